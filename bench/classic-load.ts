@@ -2,8 +2,8 @@
  * `classic-load ADDRESS TOPIC WARM SECONDS`: sends 1 KiB messages as a Java producer does, with 64 in flight on each of four
  * Remoting connections, to eight queues in turn. It needs no JVM, and prints the same lines as the gRPC generator.
  */
-import { RemotingClient } from '../src/remoting/client.ts'
-import { ResponseCode } from '../src/remoting/codes.ts'
+import { RemotingClient } from '../src/frontends/classic/client.ts'
+import { ResponseCode } from '../src/frontends/classic/codes.ts'
 import { sendClassic } from './classic/send-request.ts'
 import { TimedRun } from './timed-run.ts'
 

@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { connect as connectTcp } from 'node:net'
 import { sleep } from '../harness/wait.ts'
 import { type Client, connect, DledgerError } from '../src/client/index.ts'
-import { encodeFrame } from '../src/remoting/codec/frame.ts'
-import { RequestCode, ResponseCode } from '../src/remoting/codes.ts'
-import { FrameReader } from '../src/remoting/server/frame-reader.ts'
+import { encodeFrame } from '../src/frontends/classic/codec/frame.ts'
+import { RequestCode, ResponseCode } from '../src/frontends/classic/codes.ts'
+import { FrameReader } from '../src/frontends/classic/server/frame-reader.ts'
 
 const CALL_MS = 5_000
 /** The pause of a client after a refusal. */

@@ -7,9 +7,9 @@ import { compileTool, ROOT } from './setup.mjs'
 const DIRECTORIES = [
   'test/config',
   'test/cli',
-  'test/rest',
+  'test/frontends/http',
   'test/broker/attributes',
-  'test/admin/grpc',
+  'test/frontends/admin',
   'test/kubernetes',
   'test/manual',
 ]

@@ -1,8 +1,8 @@
 /** A send of 1 KiB as a Java producer writes it. */
 import { randomBytes } from 'node:crypto'
-import type { RemotingClient } from '../../src/remoting/client.ts'
-import type { Command } from '../../src/remoting/codec/command.ts'
-import { RequestCode } from '../../src/remoting/codes.ts'
+import type { RemotingClient } from '../../src/frontends/classic/client.ts'
+import type { Command } from '../../src/frontends/classic/codec/command.ts'
+import { RequestCode } from '../../src/frontends/classic/codes.ts'
 
 const QUEUES = 8
 const BODY = Buffer.alloc(1024, 'x')

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { query, routed } from '../../harness/clients/classic-calls.ts'
 import { eventually } from '../../harness/wait.ts'
-import { RequestCode } from '../../src/remoting/codes.ts'
+import { RequestCode } from '../../src/frontends/classic/codes.ts'
 
 const QUEUES = 8
 const READ_AND_WRITE = 6

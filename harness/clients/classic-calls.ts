@@ -1,8 +1,8 @@
 /** Single Remoting calls to a broker or a name server, either this project's or Apache RocketMQ's. */
-import type { Command, Request } from '../../src/remoting/codec/command.ts'
-import { RequestCode } from '../../src/remoting/codes.ts'
+import type { Command, Request } from '../../src/frontends/classic/codec/command.ts'
+import { RequestCode } from '../../src/frontends/classic/codes.ts'
 import { eventually } from '../wait.ts'
-import { RemotingClient } from '../../src/remoting/client.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
 
 const CALL_MS_MAX = 10_000
 

@@ -1,8 +1,8 @@
 /** A light classic client: it finds queues through a name server, and never retries a Remoting request. */
-import { RemotingClient } from '../../src/remoting/client.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
 import { BrokerError, messageOf } from '../../src/base/errors.ts'
-import type { Command, Request } from '../../src/remoting/codec/command.ts'
-import { decodeFastjson } from '../../src/remoting/codec/fastjson.ts'
+import type { Command, Request } from '../../src/frontends/classic/codec/command.ts'
+import { decodeFastjson } from '../../src/frontends/classic/codec/fastjson.ts'
 import { newMessageId } from './light.ts'
 
 const REQUEST = { send: 10, pull: 11, queryOffset: 14, updateOffset: 15, heartbeat: 34, route: 105 } as const

@@ -1,15 +1,15 @@
 /** One AMQP 1.0 connection with one session, which uses the frames of Qpid JMS. `rhea` has no transactions. */
 import { connect, type Socket } from 'node:net'
-import { decodePerformative, decodeSasl } from '../../src/amqp/codec/decode.ts'
-import { encodeControl, encodeFrame, encodeSasl } from '../../src/amqp/codec/encode.ts'
-import { FrameReader, PROTOCOL_HEADER } from '../../src/amqp/codec/frame-reader.ts'
+import { decodePerformative, decodeSasl } from '../../src/frontends/amqp/codec/decode.ts'
+import { encodeControl, encodeFrame, encodeSasl } from '../../src/frontends/amqp/codec/encode.ts'
+import { FrameReader, PROTOCOL_HEADER } from '../../src/frontends/amqp/codec/frame-reader.ts'
 import type {
   Attach,
   DeliveryState,
   Performative,
   Source,
   Target,
-} from '../../src/amqp/codec/performatives.ts'
+} from '../../src/frontends/amqp/codec/performatives.ts'
 import { FRAME_BYTES_MAX } from '../../src/base/amqp/amqp-limits.ts'
 import { DESCRIPTOR } from '../../src/base/amqp/descriptors.ts'
 import { AmqpReader } from '../../src/base/amqp/reader.ts'

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { isListed, subscriptionWarnings, deletionWarnings } from '../../src/admin/client-list.ts'
-import type { Session } from '../../src/proxy/session/client-sessions.ts'
+import type { Session } from '../../src/frontends/grpc/session/client-sessions.ts'
 import type { Settings } from '../../src/rpc/generated/apache-definition.ts'
-import { FakeStream } from '../proxy/support/fake-stream.ts'
-import { connectedClient } from '../../src/proxy/session/local-clients.ts'
+import { FakeStream } from '../frontends/grpc/support/fake-stream.ts'
+import { connectedClient } from '../../src/frontends/grpc/session/local-clients.ts'
 
 const RESOURCE = { resourceNamespace: '' }
 const NOTHING: Settings = { userAgent: null, metric: null, clientProperties: {} }

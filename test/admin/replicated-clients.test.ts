@@ -1,9 +1,9 @@
 /** MQTT and AMQP clients in the list of all clients. */
 import { expect, onTestFinished, test } from 'vitest'
-import { visibleClients } from '../../src/admin/grpc/clients-service.ts'
+import { visibleClients } from '../../src/frontends/admin/clients-service.ts'
 import { ClientAdmin, type ClientSource, EVERYBODY } from '../../src/admin/client-admin.ts'
 import { replicatedClient } from '../../src/admin/replicated-clients.ts'
-import { amqpClients } from '../../src/amqp/admin/clients.ts'
+import { amqpClients } from '../../src/frontends/amqp/admin/clients.ts'
 import type { Permission } from '../../src/auth/permission.ts'
 import { grants } from '../../src/auth/policy.ts'
 import { nodeId } from '../../src/base/brand.ts'

@@ -1,7 +1,7 @@
 /** Topics, consumer groups and clients in Chromium, on two broker groups with authentication. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { RemotingClient } from '../../src/remoting/client.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
 import { ADMIN, WAIT } from './support/cluster.ts'
 import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { RemotingConfig } from '../../src/config/config.ts'
 import { brokerConfigText, parseBrokerConfig, resolveBrokerConfig } from '../../src/config/config-file.ts'
-import { advertisedAddresses } from '../../src/remoting/failover/route-presence.ts'
+import { advertisedAddresses } from '../../src/frontends/classic/failover/route-presence.ts'
 
 const MEMBER = 'id: 1\ndata: /data\nmembers: [{id: 1, client: "a:8081", peer: "a:40911"}]\n'
 

@@ -5,14 +5,14 @@ import { guard } from '../../src/auth/guard.ts'
 import { Principal } from '../../src/auth/principal.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Aborter } from '../../src/base/signal.ts'
-import { serveForwarded } from '../../src/proxy/access/forwarded-access.ts'
+import { serveForwarded } from '../../src/frontends/grpc/access/forwarded-access.ts'
 import { ForwardedCalls } from '../../src/core/forwarded-calls.ts'
-import { routeRequests, subscriptions } from '../../src/proxy/codecs.ts'
+import { routeRequests, subscriptions } from '../../src/frontends/grpc/codecs.ts'
 import { LEADER_METHODS, type LeaderMethod } from '../../src/routing/call-head.ts'
 import type { WireCaller } from '../../src/routing/calls/envelope.ts'
 import type { CallContext } from '../../src/rpc/service.ts'
 import { World } from '../auth/support/world.ts'
-import { headFor } from '../proxy/support/facade-world.ts'
+import { headFor } from '../frontends/grpc/support/facade-world.ts'
 
 const ANONYMOUS = { user: '', address: '10.0.0.1', proof: '' }
 const ROUTE = routeRequests.encode({ topic: { name: 't' } })

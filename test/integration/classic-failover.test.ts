@@ -5,11 +5,11 @@ import { connect } from 'node:net'
 import * as dns from 'dns-packet'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { WAIT } from '../../harness/wait.ts'
-import { RemotingClient } from '../../src/remoting/client.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
 import { Group, type GroupOptions } from '../../harness/group.ts'
 import { loopbackPlaces } from '../../harness/member.ts'
 import { freePort } from '../../harness/ports.ts'
-import { RequestCode } from '../../src/remoting/codes.ts'
+import { RequestCode } from '../../src/frontends/classic/codes.ts'
 
 const NAME = 'broker.mq.test'
 

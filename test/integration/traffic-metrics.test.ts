@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { RemotingClient } from '../../src/remoting/client.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
 import type { Member } from '../../harness/member.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
-import { RequestCode, ResponseCode } from '../../src/remoting/codes.ts'
+import { RequestCode, ResponseCode } from '../../src/frontends/classic/codes.ts'
 import { TestCluster, WAIT } from '../browser/support/cluster.ts'
 import { Page } from '../support/metrics-page.ts'
 

@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { cliProgram, tryCli } from '../../harness/clients/cli.ts'
 import { eventually } from '../../harness/wait.ts'
 import { Peer } from '../../src/cli/migrate/peer.ts'
-import { RequestCode } from '../../src/remoting/codes.ts'
-import { type MessageRecord, propertiesOf } from '../../src/remoting/message/record-reader.ts'
+import { RequestCode } from '../../src/frontends/classic/codes.ts'
+import { type MessageRecord, propertiesOf } from '../../src/frontends/classic/message/record-reader.ts'
 import type { ClientSecurity } from '../../src/rpc/client-security.ts'
 
 export const BORN_MS = 1_700_000_000_000

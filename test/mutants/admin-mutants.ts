@@ -12,7 +12,7 @@ export const ADMIN_MUTANTS = [
   ...mutantsOf('admin/list-page.ts', null, [
     ['repeats the last row of a page on the next', 'compare(place, after) <= 0', 'compare(place, after) < 0'],
   ]),
-  ...mutantsOf('mqtt/admin/mqtt-admin.ts', null, [
+  ...mutantsOf('frontends/mqtt/admin/mqtt-admin.ts', null, [
     [
       'deletes retained messages in a dry run',
       'if (!dryRun) await',

@@ -30,28 +30,28 @@ export const AMQP_MUTANTS = [
       'isVisible && offset >= 0',
     ],
   ]),
-  ...mutantsOf('amqp/endpoint/transactions.ts', null, [
+  ...mutantsOf('frontends/amqp/endpoint/transactions.ts', null, [
     [
       'keeps the deliveries of an AMQP commit that was refused',
       "} else this.#returnReceipts(isShortage(result) ? 'excuse' : 'fail')",
       '} else shared.counters.rolledBack += Number(isShortage(result))',
     ],
   ]),
-  ...mutantsOf('amqp/endpoint/copy-feed.ts', null, [
+  ...mutantsOf('frontends/amqp/endpoint/copy-feed.ts', null, [
     [
       'sends a subscriber a new page before the messages it returned',
       ' && this.#returned.length === 0 && page',
       ' && page',
     ],
   ]),
-  ...mutantsOf('amqp/endpoint/producer-link.ts', null, [
+  ...mutantsOf('frontends/amqp/endpoint/producer-link.ts', null, [
     [
       'checks no permission for a transacted AMQP send',
       'permissions.admit(address, bytes.length) ?? transaction?.send(message)',
       'transaction === undefined ? permissions.admit(address, bytes.length) : transaction.send(message)',
     ],
   ]),
-  ...mutantsOf('amqp/access/client-permissions.ts', null, [
+  ...mutantsOf('frontends/amqp/access/client-permissions.ts', null, [
     [
       'lets a JMS subscriber keep a group that was revoked',
       'flatMap((source) => toReceive(source, containerId))',

@@ -188,21 +188,21 @@ export const BROKER_MUTANTS = [
       'if (isOfEarlierAttempt([], [], undefined))',
     ],
   ]),
-  ...mutantsOf('proxy/receive/receive.ts', null, [
+  ...mutantsOf('frontends/grpc/receive/receive.ts', null, [
     [
       'leaves messages hidden whose answer comes too late',
       'if (items !== undefined) releaseClaims(options, head, items)',
       'if (items !== undefined) return',
     ],
   ]),
-  ...mutantsOf('proxy/send/send-batcher.ts', null, [
+  ...mutantsOf('frontends/grpc/send/send-batcher.ts', null, [
     [
       'takes a send along over one of several groups',
       'if (one.request === undefined ||',
       'if (one.request === undefined) continue\n      if (false ||',
     ],
   ]),
-  ...mutantsOf('proxy/send/send-together.ts', null, [
+  ...mutantsOf('frontends/grpc/send/send-together.ts', null, [
     [
       'does not send again what got no answer',
       'one.answer = answers?.[i + 1]',

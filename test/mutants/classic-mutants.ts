@@ -2,10 +2,10 @@
 import { mutantsOf } from './mutant.ts'
 
 export const CLASSIC_MUTANTS = [
-  ...mutantsOf('remoting/failover/reset-on-close.ts', null, [
+  ...mutantsOf('frontends/classic/failover/reset-on-close.ts', null, [
     ['closes the duplicate without setting SO_LINGER', ' && duplicate.reset() !== 0)', ')'],
   ]),
-  ...mutantsOf('remoting/failover/dns-zone.ts', null, [
+  ...mutantsOf('frontends/classic/failover/dns-zone.ts', null, [
     ['lets resolvers cache the address of a member', 'zone.apexAddress(), 0)', 'zone.apexAddress(), 30)'],
     ['answers for names that only end like its zone', 'endsWith(`.${zone.name}`)', 'endsWith(zone.name)'],
   ]),
@@ -90,7 +90,7 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/consume/group-lags.ts', null, [
     ['counts lag for broadcasting consumers', ': classic.hasClusteringMembers', ': true'],
   ]),
-  ...mutantsOf('remoting/consumer/pop-ack.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/pop-ack.ts', null, [
     [
       'applies a batch acknowledgement of a retry to the topic itself',
       "isRetry: r !== '0'",
@@ -184,7 +184,7 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('cli/migrate/topic-migration.ts', null, [
     ['counts a delayed message without a copy as migrated', ' + missingDelayed', ''],
   ]),
-  ...mutantsOf('remoting/failover/member-name.ts', null, [
+  ...mutantsOf('frontends/classic/failover/member-name.ts', null, [
     ['directs clients to a member that is stopping', 'this.#isConnected = undefined', ''],
   ]),
   ...mutantsOf('cli/migrate/copies.ts', null, [
@@ -196,7 +196,7 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('cli/migrate/old-delays.ts', null, [
     ['migrates a recalled message', 'if (recalls !== undefined) recalled.add(recalls)', ''],
   ]),
-  ...mutantsOf('remoting/server/status.ts', null, [
+  ...mutantsOf('frontends/classic/server/status.ts', null, [
     ['answers an unknown outcome that a client misreads', 'instead?.unknown ?? ', ''],
     [
       'takes Java 4.9 for a client that knows errors from absence',
@@ -204,7 +204,7 @@ export const CLASSIC_MUTANTS = [
       'version < 400',
     ],
   ]),
-  ...mutantsOf('remoting/consumer/pull.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/pull.ts', null, [
     ['serves a pull with an older subscription', ' && stored.version >= version', ' && version >= 0'],
     [
       'lets the commit of a pull move back',
@@ -222,10 +222,10 @@ export const CLASSIC_MUTANTS = [
       'waitMsOf(command) >= 0',
     ],
   ]),
-  ...mutantsOf('remoting/consumer/offsets.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/offsets.ts', null, [
     ['gives the offset after an upper time boundary', 'Math.max(after - 1,', 'Math.max(after,'],
   ]),
-  ...mutantsOf('remoting/consumer/locks.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/locks.ts', null, [
     [
       'reports a lock as granted by its queue id alone',
       'keys.has(`${queues[at]?.queueId}/${topic}`)',
@@ -239,7 +239,7 @@ export const CLASSIC_MUTANTS = [
       '=== 0) return undefined',
     ],
   ]),
-  ...mutantsOf('remoting/consumer/departures.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/departures.ts', null, [
     [
       'removes a consumer that has another connection',
       'if (!connected.has(keyOf(group, clientId))) await',
@@ -251,10 +251,10 @@ export const CLASSIC_MUTANTS = [
       '(isSilent && since < 0) || clock',
     ],
   ]),
-  ...mutantsOf('remoting/consumer/membership.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/membership.ts', null, [
     ['answers with an empty list of consumers', 'consumerIdList.length > 0', 'consumerIdList.length >= 0'],
   ]),
-  ...mutantsOf('remoting/admin/catalog-upserts.ts', null, [
+  ...mutantsOf('frontends/classic/admin/catalog-upserts.ts', null, [
     [
       'drops the permission of a topic that mqadmin creates',
       'if (isSame(TOPIC_RULES, {}, settings)) return',
@@ -271,13 +271,13 @@ export const CLASSIC_MUTANTS = [
       "onGroup(name, 'Update')",
     ],
   ]),
-  ...mutantsOf('remoting/admin/catalog.ts', null, [
+  ...mutantsOf('frontends/classic/admin/catalog.ts', null, [
     ['fails when mqadmin deletes a topic twice', "unless(['TOPIC_NOT_FOUND']", "unless(['GROUP_NOT_FOUND']"],
   ]),
-  ...mutantsOf('remoting/admin/broker-config.ts', null, [
+  ...mutantsOf('frontends/classic/admin/broker-config.ts', null, [
     ['accepts and ignores a fixed broker property', 'refused.length > 0', 'refused.length > 99'],
   ]),
-  ...mutantsOf('remoting/admin/plain-acl.ts', null, [
+  ...mutantsOf('frontends/classic/admin/plain-acl.ts', null, [
     ['keeps what an ACL 1.0 update withdraws', "...removal('Allow'), ", ''],
   ]),
   ...mutantsOf('broker/classic/recent-resets.ts', null, [
@@ -287,7 +287,7 @@ export const CLASSIC_MUTANTS = [
       'offset === reset.offset',
     ],
   ]),
-  ...mutantsOf('remoting/admin/progress.ts', null, [
+  ...mutantsOf('frontends/classic/admin/progress.ts', null, [
     ['takes a reset to offset 0 for none', 'offset >= 0\n', 'offset > 0\n'],
     ['replays a queue that mqadmin skips', "time < 0 ? 'latest'", "time < -1 ? 'latest'"],
     [
@@ -302,25 +302,25 @@ export const CLASSIC_MUTANTS = [
     ],
     ['ignores the topic of a progress request', "named === '' ? read", 'named.length >= 0 ? read'],
   ]),
-  ...mutantsOf('remoting/message/message-type.ts', null, [
+  ...mutantsOf('frontends/classic/message/message-type.ts', null, [
     [
       'starts a served timer again',
       'delayMs === servedMs ? undefined : delayMs',
       'delayMs === servedMs + 1 ? undefined : delayMs',
     ],
   ]),
-  ...mutantsOf('remoting/message/record.ts', null, [
+  ...mutantsOf('frontends/classic/message/record.ts', null, [
     [
       'gives a due message the store time of its send',
       'source.arrivedAtMs ?? header.storedAtMs',
       'header.storedAtMs',
     ],
   ]),
-  ...mutantsOf('remoting/failover/address-arbiter.ts', null, [
+  ...mutantsOf('frontends/classic/failover/address-arbiter.ts', null, [
     ['moves the floating address to every new leader', '(id === incumbent?.id ? 2 : 0)', '0'],
     ['waits for a killed holder to fall silent', '!hasExited && silentMs', 'silentMs'],
   ]),
-  ...mutantsOf('remoting/consumer/lost-pulls.ts', null, [
+  ...mutantsOf('frontends/classic/consumer/lost-pulls.ts', null, [
     [
       'restarts the pulls of every new Go connection',
       'restart !== null && mono < restart.endMono',

@@ -33,19 +33,19 @@ export const FRONT_END_MUTANTS = [
       'if (original === null) return',
     ],
   ]),
-  ...mutantsOf('mqtt/session/send-window.ts', null, [
+  ...mutantsOf('frontends/mqtt/session/send-window.ts', null, [
     ['sends a PUBLISH of QoS 2 before the log has its packet id', 'qos === 2 && isPersistent', 'false'],
   ]),
-  ...mutantsOf('mqtt/session/inbox.ts', null, [
+  ...mutantsOf('frontends/mqtt/session/inbox.ts', null, [
     ['keeps an inbound QoS 2 packet id only in memory', 'qos === 2 && isPersistent ? packetId : 0', '0'],
   ]),
-  ...mutantsOf('mqtt/session/message-cache.ts', null, [
+  ...mutantsOf('frontends/mqtt/session/message-cache.ts', null, [
     ['skips the messages that a lagging member lacks', '(found.end > offset || isRetained)', 'true'],
   ]),
   ...mutantsOf('base/deferred-timers.ts', null, [
     ['runs a deferred timer that was cancelled after it started', 'timer.cancel?.()', 'void timer'],
   ]),
-  ...mutantsOf('proxy/send/send-merger.ts', null, [
+  ...mutantsOf('frontends/grpc/send/send-merger.ts', null, [
     ['merges the sends of two clients', '    head.clientId === first.head.clientId &&\n', ''],
     [
       'merges a request that is more than one message',
@@ -94,10 +94,10 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('routing/groups/send-routing.ts', null, [
     ['tries another broker group after an unknown outcome', " && error.outcome === 'none'\n", '\n'],
   ]),
-  ...mutantsOf('proxy/receive/consumer-routing.ts', null, [
+  ...mutantsOf('frontends/grpc/receive/consumer-routing.ts', null, [
     ["hides one broker group's refusal of a subscription", 'replies.find((items) => !isOk(items)) ?? ', ''],
   ]),
-  ...mutantsOf('proxy/proxy.ts', null, [
+  ...mutantsOf('frontends/grpc/proxy.ts', null, [
     ['stops without reporting its last deliveries', '    this.#handedOver.flush()\n', ''],
   ]),
   ...mutantsOf('member/member.ts', null, [
@@ -173,7 +173,7 @@ export const FRONT_END_MUTANTS = [
   ...mutantsOf('auth/remoting-signature.ts', null, [
     ['does not verify the body of a Remoting request', '.update(values).update(body)', '.update(values)'],
   ]),
-  ...mutantsOf('remoting/server/access.ts', null, [
+  ...mutantsOf('frontends/classic/server/access.ts', null, [
     ['lets a user without Create create names', 'resource.type === type &&', 'resource.type !== type &&'],
     [
       'delivers a long poll after a revocation',
@@ -186,14 +186,14 @@ export const FRONT_END_MUTANTS = [
       'if (isStatus) this.#refuse(',
     ],
   ]),
-  ...mutantsOf('remoting/server/server.ts', null, [
+  ...mutantsOf('frontends/classic/server/server.ts', null, [
     [
       'serves an internal request to clients',
       "return handler?.permissions === 'internal' ? undefined : handler",
       'return handler',
     ],
   ]),
-  ...mutantsOf('remoting/server/forward-codec.ts', null, [
+  ...mutantsOf('frontends/classic/server/forward-codec.ts', null, [
     ['drops the confinement of a forwarded request', '(call.isConfined ? CONFINED : 0)', '0'],
     [
       'forwards an unknown outcome as a refusal',
@@ -201,17 +201,17 @@ export const FRONT_END_MUTANTS = [
       "outcome: 'none'",
     ],
   ]),
-  ...mutantsOf('remoting/server/group-requests.ts', null, [
+  ...mutantsOf('frontends/classic/server/group-requests.ts', null, [
     [
       'reports a refusal after a lost attempt as final',
       'const isDoubtful = request.isUnknown &&',
       'const isDoubtful = !request.isUnknown &&',
     ],
   ]),
-  ...mutantsOf('remoting/server/ordered-lanes.ts', null, [
+  ...mutantsOf('frontends/classic/server/ordered-lanes.ts', null, [
     ['lets a request overtake a running one of its queue', '      this.#running.add(key)\n', ''],
   ]),
-  ...mutantsOf('remoting/producer/reply.ts', null, [
+  ...mutantsOf('frontends/classic/producer/reply.ts', null, [
     [
       'delivers a reply to any user with the client id',
       'const query = { ...requester, permission',
@@ -220,7 +220,7 @@ export const FRONT_END_MUTANTS = [
     ["binds a relayed request to the relay's user", '(?!${OWNED})', ''],
     ['takes a reply on any topic', '!header.topic.endsWith(REPLY_SUFFIX)', "header.topic === ''"],
   ]),
-  ...mutantsOf('remoting/producer/transactions.ts', null, [
+  ...mutantsOf('frontends/classic/producer/transactions.ts', null, [
     [
       'lets anybody end a classic transaction',
       "      if (half !== undefined) call.require(onTopic(half.topic, 'Pub'))\n",
@@ -237,14 +237,14 @@ export const FRONT_END_MUTANTS = [
       "'commit'",
     ],
   ]),
-  ...mutantsOf('remoting/producer/topic-creation.ts', null, [
+  ...mutantsOf('frontends/classic/producer/topic-creation.ts', null, [
     [
       'creates a topic for a confined send',
       '{ name, isEnabled, isConfined,',
       '{ name, isEnabled, isConfined: false,',
     ],
   ]),
-  ...mutantsOf('remoting/session/registrations.ts', null, [
+  ...mutantsOf('frontends/classic/session/registrations.ts', null, [
     [
       'addresses a client id whoever presents it',
       '(user === undefined || (this.#userOf(session) ?? user) === user)',
@@ -267,7 +267,7 @@ export const FRONT_END_MUTANTS = [
       'session.producers.size > 0)',
     ],
   ]),
-  ...mutantsOf('remoting/session/client-relay.ts', null, [
+  ...mutantsOf('frontends/classic/session/client-relay.ts', null, [
     [
       'picks one of several users for a bare client id',
       'asked.user === undefined && this.#isEnforcing()',
@@ -275,7 +275,7 @@ export const FRONT_END_MUTANTS = [
     ],
     ["takes a client of the caller for another user's", 'user !== caller)', 'user === caller)'],
   ]),
-  ...mutantsOf('remoting/codec/frame.ts', null, [
+  ...mutantsOf('frontends/classic/codec/frame.ts', null, [
     ["leaves the length field out of a frame's size", 'bytes.readUInt32BE(at) + 4', 'bytes.readUInt32BE(at)'],
     [
       'accepts a header of any size',
@@ -298,11 +298,11 @@ export const FRONT_END_MUTANTS = [
       "typeof value === 'boolean'",
     ],
   ]),
-  ...mutantsOf('remoting/codec/fields.ts', null, [
+  ...mutantsOf('frontends/classic/codec/fields.ts', null, [
     ['accepts a number beyond 64 bits', ' && BigInt.asIntN(64, value) === value', ''],
     ['reads True as false', "text.toLowerCase() === 'true'", "text === 'true'"],
   ]),
-  ...mutantsOf('remoting/names/classic-routes.ts', null, [
+  ...mutantsOf('frontends/classic/names/classic-routes.ts', null, [
     ['routes sends to a draining broker group', 'settings.draining ? 0 : WRITE', 'WRITE'],
     ['lets consumers read the alias of a broker group', 'name: alias, perm: WRITE,', 'name: alias, perm,'],
     [
@@ -317,7 +317,7 @@ export const FRONT_END_MUTANTS = [
       "cluster === ''",
     ],
   ]),
-  ...mutantsOf('remoting/names/name-requests.ts', null, [
+  ...mutantsOf('frontends/classic/names/name-requests.ts', null, [
     ['answers an unknown topic with an empty route', 'if (parts.length === 0) {', 'if (parts.length < 0) {'],
   ]),
 ]

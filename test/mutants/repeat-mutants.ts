@@ -2,7 +2,7 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const REPEAT_MUTANTS: readonly Mutant[] = [
-  ...mutantsOf('mqtt/session/inbox.ts', 'directed', [
+  ...mutantsOf('frontends/mqtt/session/inbox.ts', 'directed', [
     [
       "takes a restarted device's publish for a repeat because of its packet id",
       'isRepeat(known, packet, fingerprint)',
@@ -20,24 +20,24 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/message/amqp-transfer.ts', 'directed', [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
-  ...mutantsOf('proxy/send/cut-message.ts', 'directed', [
+  ...mutantsOf('frontends/grpc/send/cut-message.ts', 'directed', [
     ['takes a gRPC message with other attributes for a repeat', 'level >= RESOURCES_LEVEL', 'false'],
   ]),
-  ...mutantsOf('mqtt/session/session.ts', 'directed', [
+  ...mutantsOf('frontends/mqtt/session/session.ts', 'directed', [
     [
       'deletes an MQTT subscription and its backlog in a passing condition, a missing permission',
       '    this.inbox.resume(stored)',
       "    this.inbox.resume(stored)\n    for (const { text } of subscriptions) if (this.#host.permissions.subscribeFault(text)) this.#host.requests.submit({ type: 'unsubscribe', connection: this.#host.connection, text }, () => undefined)",
     ],
   ]),
-  ...mutantsOf('mqtt/access/revoked-wills.ts', null, [
+  ...mutantsOf('frontends/mqtt/access/revoked-wills.ts', null, [
     [
       'discards a delayed will in a passing condition, a missing permission',
       'broker.machine.level >= RESOURCES_LEVEL',
       '!isDenied',
     ],
   ]),
-  ...mutantsOf('amqp/endpoint/sessions.ts', null, [
+  ...mutantsOf('frontends/amqp/endpoint/sessions.ts', null, [
     [
       'uses an attempt of an AMQP delivery in a passing condition, a missing permission',
       'if (isExcused) for',

@@ -6,7 +6,7 @@ export const REQUEST_MUTANTS = [
     ['decodes a list of any length', 'if (field.isRepeated) this.#count(field, visit)', ''],
     ['passes a number beyond 2^53 to a handler', '!isExact && !field.isOpenEnded', 'false'],
   ]),
-  ...mutantsOf('remoting/codec/field-rules.ts', null, [
+  ...mutantsOf('frontends/classic/codec/field-rules.ts', null, [
     ['leaves a header field without a rule unbounded', "else if (value !== '')", 'else if (false)'],
   ]),
   ...mutantsOf('console/server/json.ts', null, [
@@ -28,13 +28,13 @@ export const REQUEST_MUTANTS = [
   ...mutantsOf('core/quotas/quotas.ts', null, [
     ['charges a send again in the broker group that stores it', 'isCharged ? quotas', 'false ? quotas'],
   ]),
-  ...mutantsOf('proxy/session/telemetry.ts', null, [
+  ...mutantsOf('frontends/grpc/session/telemetry.ts', null, [
     ['forgets settings that it could not push', 'else this.#retryLater()', ''],
   ]),
   ...mutantsOf('broker/catalog/auto-creation.ts', null, [
     ['gives no route to a consumer that awaits dead letters', ' && !isLookUp', ''],
   ]),
-  ...mutantsOf('proxy/receive/plain-bodies.ts', null, [
+  ...mutantsOf('frontends/grpc/receive/plain-bodies.ts', null, [
     ['expands every oversized body of a receive', ' || budget.isSpent', ''],
   ]),
 ]

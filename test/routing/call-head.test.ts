@@ -7,7 +7,7 @@ import {
   LEADER_METHODS,
   type LeaderMethod,
 } from '../../src/routing/call-head.ts'
-import { headFor } from '../proxy/support/facade-world.ts'
+import { headFor } from '../frontends/grpc/support/facade-world.ts'
 
 test('every head is read back', () => {
   const methods = Object.keys(LEADER_METHODS) as LeaderMethod[]

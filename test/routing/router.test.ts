@@ -7,7 +7,7 @@ import type { LeaderPlace } from '../../src/routing/cluster.ts'
 import { Deadline } from '../../src/routing/deadline.ts'
 import { Router, type RoutedCall, type RunHere } from '../../src/routing/router.ts'
 import { ManualClock, settle } from '../support/manual-clock.ts'
-import { FakeCluster, headFor } from '../proxy/support/facade-world.ts'
+import { FakeCluster, headFor } from '../frontends/grpc/support/facade-world.ts'
 
 const REQUEST = Uint8Array.from([1, 2, 3])
 const REPLY = [Uint8Array.from([9])]

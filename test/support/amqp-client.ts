@@ -2,9 +2,9 @@
 import { DESCRIPTOR } from '../../src/base/amqp/descriptors.ts'
 import { AmqpReader } from '../../src/base/amqp/reader.ts'
 import { AmqpWriter } from '../../src/base/amqp/writer.ts'
-import { decodePerformative, decodeSasl } from '../../src/amqp/codec/decode.ts'
-import { encodeControl, encodeFrame, encodeSasl } from '../../src/amqp/codec/encode.ts'
-import { FrameReader, PROTOCOL_HEADER } from '../../src/amqp/codec/frame-reader.ts'
+import { decodePerformative, decodeSasl } from '../../src/frontends/amqp/codec/decode.ts'
+import { encodeControl, encodeFrame, encodeSasl } from '../../src/frontends/amqp/codec/encode.ts'
+import { FrameReader, PROTOCOL_HEADER } from '../../src/frontends/amqp/codec/frame-reader.ts'
 import type {
   AmqpError,
   Attach,
@@ -20,7 +20,7 @@ import type {
   Target,
   TransactionControl,
   Transfer,
-} from '../../src/amqp/codec/performatives.ts'
+} from '../../src/frontends/amqp/codec/performatives.ts'
 import type { ClientStream, StreamPeer, StreamReader } from '../../src/rpc/streams/client-stream.ts'
 
 export const ACCEPTED: Outcome = { type: 'accepted' }

@@ -9,8 +9,8 @@ import {
   type Packet,
   parser,
 } from 'mqtt-packet'
-import type { Connection } from '../../src/mqtt/session/connection.ts'
-import type { MqttHolder } from '../../src/mqtt/session/holder.ts'
+import type { Connection } from '../../src/frontends/mqtt/session/connection.ts'
+import type { MqttHolder } from '../../src/frontends/mqtt/session/holder.ts'
 import type { Peer } from '../../src/core/holder/ports.ts'
 
 export type PacketOf<Command extends Packet['cmd']> = Extract<Packet, { cmd: Command }>

@@ -1,7 +1,7 @@
 /** Members that hold AMQP connections, on one simulated broker as their store. */
-import type { Open } from '../../src/amqp/codec/performatives.ts'
-import { AmqpHolder, type AmqpHolderOptions } from '../../src/amqp/endpoint/holder.ts'
-import type { Authenticate, Permissions } from '../../src/amqp/endpoint/ports.ts'
+import type { Open } from '../../src/frontends/amqp/codec/performatives.ts'
+import { AmqpHolder, type AmqpHolderOptions } from '../../src/frontends/amqp/endpoint/holder.ts'
+import type { Authenticate, Permissions } from '../../src/frontends/amqp/endpoint/ports.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
 import type { AmqpStore } from '../../src/broker/amqp/amqp-store.ts'

@@ -5,7 +5,7 @@ import { parse as parseYaml, YAMLError } from 'yaml'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
-import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
+import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
 import { openInput, readAll } from '../input/byte-input.ts'
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024

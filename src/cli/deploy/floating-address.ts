@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { z } from 'zod'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { failoverHost } from '../../config/config.ts'
-import { isInNetwork } from '../../remoting/failover/address-movers.ts'
+import { isInNetwork } from '../../frontends/classic/failover/address-movers.ts'
 import type { Deployment } from '../init/deployment.ts'
 import { memberConfig } from '../init/host-files.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the configuration of a broker, and finds the settings that applications would miss in the new cluster. */
 import { BrokerError } from '../../base/errors.ts'
-import { RequestCode } from '../../remoting/codes.ts'
+import { RequestCode } from '../../frontends/classic/codes.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { Peer } from './peer.ts'
 

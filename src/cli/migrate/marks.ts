@@ -4,9 +4,13 @@
  */
 import { createHash } from 'node:crypto'
 import { isReservedKey } from '../../broker/message/reserved-keys.ts'
-import { SYS_FLAG_COMPRESSED } from '../../remoting/message/format.ts'
-import { offsetMessageId } from '../../remoting/message/address.ts'
-import { type MessageRecord, propertiesOf, withProperties } from '../../remoting/message/record-reader.ts'
+import { SYS_FLAG_COMPRESSED } from '../../frontends/classic/message/format.ts'
+import { offsetMessageId } from '../../frontends/classic/message/address.ts'
+import {
+  type MessageRecord,
+  propertiesOf,
+  withProperties,
+} from '../../frontends/classic/message/record-reader.ts'
 
 const MARK = 'MIGRATED_FROM'
 const MARK_FORM = /^(.+)\/(?:(\d{1,15})|delayed(?:-(\d{1,16}))?)\/([0-9a-f]{16})$/

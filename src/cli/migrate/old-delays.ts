@@ -1,8 +1,8 @@
 /** Finds the pending delayed messages and retries of an old broker, in the system topics where RocketMQ keeps them. */
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
-import { RequestCode, ResponseCode } from '../../remoting/codes.ts'
-import { propertiesOf } from '../../remoting/message/record-reader.ts'
+import { RequestCode, ResponseCode } from '../../frontends/classic/codes.ts'
+import { propertiesOf } from '../../frontends/classic/message/record-reader.ts'
 import { countText } from '../output/format.ts'
 import { delayLevelsOf } from './broker-settings.ts'
 import { originalOf } from './marks.ts'

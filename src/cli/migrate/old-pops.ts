@@ -5,8 +5,8 @@
  */
 import { z } from 'zod'
 import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
-import { decodeFastjson } from '../../remoting/codec/fastjson.ts'
-import { type MessageRecord, propertiesOf } from '../../remoting/message/record-reader.ts'
+import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
+import { type MessageRecord, propertiesOf } from '../../frontends/classic/message/record-reader.ts'
 import { countText } from '../output/format.ts'
 import type { Obstacle } from './obstacles.ts'
 import { type OldBroker, type OldCluster, queueCountOf } from './old-cluster.ts'

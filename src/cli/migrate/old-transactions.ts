@@ -1,6 +1,6 @@
 /** Finds the open transactions of an old broker: the half messages that no operation record has ended. */
 import { HALF_TOPIC } from '../../base/text/system-names.ts'
-import { propertiesOf } from '../../remoting/message/record-reader.ts'
+import { propertiesOf } from '../../frontends/classic/message/record-reader.ts'
 import { countText } from '../output/format.ts'
 import type { Obstacle } from './obstacles.ts'
 import type { OldBroker, OldCluster } from './old-cluster.ts'

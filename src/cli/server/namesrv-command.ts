@@ -57,7 +57,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
   const { startNameServer } = await import('../../namesrv/server.ts')
-  const { nameFrontEnd } = await import('../../remoting/names/name-front-end.ts')
+  const { nameFrontEnd } = await import('../../frontends/classic/names/name-front-end.ts')
   const fields = { node: 'namesrv' }
   const log = openLogger({ level: config.logLevel, file: config.logFile, fields })
   const { logger } = log

@@ -10,7 +10,7 @@ import {
 import { countDelayedMessages, listDelayedMessages } from '../../../src/admin/cluster/delayed-messages.ts'
 import { listForwards, startForward } from '../../../src/admin/cluster/forwards.ts'
 import type { AdminLinks, GroupClients } from '../../../src/admin/cluster/group-client.ts'
-import { adminService } from '../../../src/admin/grpc/admin-service.ts'
+import { adminService } from '../../../src/frontends/admin/admin-service.ts'
 import { transferLeadership } from '../../../src/admin/cluster/leadership.ts'
 import { visibleCoverage } from '../../../src/admin/cluster/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/admin/cluster/messages.ts'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
-import { RequestCode } from '../../../src/remoting/codes.ts'
-import { ConsumerHarness, FakeConnection } from '../../remoting/consumer/harness.ts'
+import { RequestCode } from '../../../src/frontends/classic/codes.ts'
+import { ConsumerHarness, FakeConnection } from '../../frontends/classic/consumer/harness.ts'
 import { groupRequest, requestKey, type SimBroker } from '../../support/sim-broker.ts'
 
 const PULL = {

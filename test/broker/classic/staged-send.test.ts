@@ -3,8 +3,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ALL_MESSAGES, parseTagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
-import { type StoredSend, storeInParts, storeMessages } from '../../../src/remoting/message/store-message.ts'
-import { batchBody, classicSend } from '../../remoting/message/classic-messages.ts'
+import {
+  type StoredSend,
+  storeInParts,
+  storeMessages,
+} from '../../../src/frontends/classic/message/store-message.ts'
+import { batchBody, classicSend } from '../../frontends/classic/message/classic-messages.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 
 const IDS = ['A', 'B', 'C']

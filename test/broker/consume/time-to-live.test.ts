@@ -6,8 +6,8 @@ import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { ALL_MESSAGES as ALL } from '../../../src/broker/filter/tag-filter.ts'
 import { verdictOf } from '../../../src/broker/delivery/verdict.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
-import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import { draftMessage, sendBytes, systemOf } from '../../proxy/support/facade-world.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
 
 let sim: SimBroker

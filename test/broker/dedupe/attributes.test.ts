@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
-import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
 import type { Draft } from '../../../src/rpc/draft.ts'
 import type { SystemProperties } from '../../../src/rpc/generated/apache-definition.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'

@@ -9,7 +9,7 @@ import {
 } from '../../../src/broker/message/compression.ts'
 import { plainMessage } from '../../../src/broker/message/plain-message.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
-import { storedOne } from '../../remoting/message/classic-messages.ts'
+import { storedOne } from '../../frontends/classic/message/classic-messages.ts'
 
 const PLAIN = Buffer.from('order '.repeat(2000))
 

@@ -4,8 +4,8 @@ import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { proposeSteps } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { storeMessages } from '../../../src/remoting/message/store-message.ts'
-import { classicSend } from '../../remoting/message/classic-messages.ts'
+import { storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
+import { classicSend } from '../../frontends/classic/message/classic-messages.ts'
 import {
   fill as fillTopic,
   restartWithoutTables,

@@ -6,7 +6,7 @@ import {
   encodeAppendBody,
   encodeLedgerCommand,
 } from '../../../src/broker/machine/ledger/index.ts'
-import { Sweeper } from '../../../src/ledger-service/sweeper.ts'
+import { Sweeper } from '../../../src/frontends/ledger/sweeper.ts'
 import {
   groupRequest,
   LONG_TICKS,

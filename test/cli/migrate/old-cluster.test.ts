@@ -4,9 +4,14 @@ import { expect, onTestFinished, test } from 'vitest'
 import { discoverMembers } from '../../../src/cli/clients/member-discovery.ts'
 import { surveyOldCluster } from '../../../src/cli/migrate/old-cluster.ts'
 import type { Peer } from '../../../src/cli/migrate/peer.ts'
-import { RequestCode } from '../../../src/remoting/codes.ts'
-import { type Reply, RESPONSE_FLAG } from '../../../src/remoting/codec/command.ts'
-import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../../../src/remoting/codec/frame.ts'
+import { RequestCode } from '../../../src/frontends/classic/codes.ts'
+import { type Reply, RESPONSE_FLAG } from '../../../src/frontends/classic/codec/command.ts'
+import {
+  decodeFrame,
+  encodeFrame,
+  frameBytesAt,
+  PREFIX_BYTES,
+} from '../../../src/frontends/classic/codec/frame.ts'
 
 /** Answers every Remoting request with `reply`, and closes a connection of another protocol, as RocketMQ does. */
 async function rocketmqServer(reply: Reply): Promise<string> {

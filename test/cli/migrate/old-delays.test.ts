@@ -4,7 +4,7 @@ import { marked, markOf, originalOf } from '../../../src/cli/migrate/marks.ts'
 import { destinationOf } from '../../../src/cli/migrate/old-cluster.ts'
 import { findDelayed } from '../../../src/cli/migrate/old-delays.ts'
 import { findOpenTransactions } from '../../../src/cli/migrate/old-transactions.ts'
-import { readRecord } from '../../../src/remoting/message/record-reader.ts'
+import { readRecord } from '../../../src/frontends/classic/message/record-reader.ts'
 import { recordOf } from './records.ts'
 import { scriptedBroker } from './scripted-broker.ts'
 

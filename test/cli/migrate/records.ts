@@ -2,7 +2,7 @@ import {
   type MessageRecord,
   readRecord,
   withProperties,
-} from '../../../src/remoting/message/record-reader.ts'
+} from '../../../src/frontends/classic/message/record-reader.ts'
 
 /** A record that was stored at 1,000 ms. */
 export function recordOf(offset: number, properties: Record<string, string>, body = ''): MessageRecord {

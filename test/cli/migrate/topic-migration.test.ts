@@ -3,7 +3,7 @@ import { marked, originalOf } from '../../../src/cli/migrate/marks.ts'
 import type { DelayedMessage } from '../../../src/cli/migrate/old-delays.ts'
 import type { Peer, Range } from '../../../src/cli/migrate/peer.ts'
 import { migrateTopic } from '../../../src/cli/migrate/topic-migration.ts'
-import { type MessageRecord, readRecord } from '../../../src/remoting/message/record-reader.ts'
+import { type MessageRecord, readRecord } from '../../../src/frontends/classic/message/record-reader.ts'
 import { recordOf } from './records.ts'
 
 const ORIGIN = 'old/a/orders/0'

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { DONE, type Operation, type Result } from '../../../src/broker/machine/mqtt/operations.ts'
 import { BatchStream, type BatchStreamOptions } from '../../../src/core/holder/batch-stream.ts'
 import type { Publication } from '../../../src/broker/message/mqtt-message.ts'
-import { ENDED, MQTT_BATCHES } from '../../../src/mqtt/session/batches.ts'
+import { ENDED, MQTT_BATCHES } from '../../../src/frontends/mqtt/session/batches.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 function streamOn(submit: BatchStreamOptions<Operation<Publication>, Result>['store']['submit']) {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Scheduler } from '../../../src/base/scheduler.ts'
 import { Holder } from '../../../src/core/holder/holder.ts'
-import { MQTT_BATCHES } from '../../../src/mqtt/session/batches.ts'
+import { MQTT_BATCHES } from '../../../src/frontends/mqtt/session/batches.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 /** A protocol without connections. */

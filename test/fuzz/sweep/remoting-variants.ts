@@ -2,11 +2,11 @@
 import { dirname, join } from 'node:path/posix'
 import type { Prng } from '../../../src/base/prng.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
-import { commandOf, type Request } from '../../../src/remoting/codec/command.ts'
-import { encodeFastjson } from '../../../src/remoting/codec/fastjson.ts'
-import { RequestCode, requestName } from '../../../src/remoting/codes.ts'
-import { KNOWN } from '../../../src/remoting/message/property-scan.ts'
-import { fieldNames } from '../../../src/remoting/producer/send-header.ts'
+import { commandOf, type Request } from '../../../src/frontends/classic/codec/command.ts'
+import { encodeFastjson } from '../../../src/frontends/classic/codec/fastjson.ts'
+import { RequestCode, requestName } from '../../../src/frontends/classic/codes.ts'
+import { KNOWN } from '../../../src/frontends/classic/message/property-scan.ts'
+import { fieldNames } from '../../../src/frontends/classic/producer/send-header.ts'
 import { filesBelow, textOf } from '../../support/tree.ts'
 import { EDGE_FLOATS, EDGE_INTEGERS, EDGE_TEXTS, LONE_SURROGATE, shown } from './edge-values.ts'
 
@@ -134,7 +134,7 @@ const SENDS: readonly number[] = [
   RequestCode.SEND_REPLY_MESSAGE_V2,
 ]
 
-const SOURCES = new Map(filesBelow(['src/remoting']).map((file) => [file, textOf(file)]))
+const SOURCES = new Map(filesBelow(['src/frontends/classic']).map((file) => [file, textOf(file)]))
 
 /** Whether each header field that any handler reads is a number. The sources are searched, so that none is forgotten. */
 export const READ_FIELDS: ReadonlyMap<string, boolean> = new Map(

@@ -9,7 +9,7 @@ import { Calls } from '../../../src/routing/calls/calls.ts'
 import { EMPTY_JSON, json, TEXT } from '../../../src/routing/calls/codecs.ts'
 import { CLIENT_CALL } from '../../../src/routing/client-call.ts'
 import { CLOCK_CALL } from '../../../src/routing/replication-calls.ts'
-import { headFor } from '../../proxy/support/facade-world.ts'
+import { headFor } from '../../frontends/grpc/support/facade-world.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 import { type Frame, leaderCalls, testCalls } from '../../support/test-calls.ts'
 

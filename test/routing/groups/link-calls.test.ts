@@ -9,7 +9,7 @@ import {
   openFrame,
 } from '../../../src/routing/calls/envelope.ts'
 import { GROUP_CLIENT_CALL, METHOD_CALL, WATCH_CALL } from '../../../src/routing/groups/link-calls.ts'
-import { headFor } from '../../proxy/support/facade-world.ts'
+import { headFor } from '../../frontends/grpc/support/facade-world.ts'
 
 const text = fc.string({ unit: 'grapheme', maxLength: 8 })
 const id = fc.nat(0xffff_ffff)

@@ -4,7 +4,7 @@ import { Aborter } from '../../../src/base/signal.ts'
 import { LINK_BYTES_MAX } from '../../../src/routing/calls/registry.ts'
 import { WATCH_MS } from '../../../src/routing/groups/link-calls.ts'
 import { IDLE_MS } from '../../../src/routing/groups/remote-group.ts'
-import { headFor } from '../../proxy/support/facade-world.ts'
+import { headFor } from '../../frontends/grpc/support/facade-world.ts'
 import { GRACE_MS, groupOf, LinksWorld, WHO } from './links-world.ts'
 
 const NOTHING = new Uint8Array(0)

@@ -6,7 +6,7 @@ import { Deadline } from '../../../src/routing/deadline.ts'
 import { GroupRouters } from '../../../src/routing/groups/group-routers.ts'
 import { routeSend } from '../../../src/routing/groups/send-routing.ts'
 import { Router } from '../../../src/routing/router.ts'
-import { FakeCluster, headFor } from '../../proxy/support/facade-world.ts'
+import { FakeCluster, headFor } from '../../frontends/grpc/support/facade-world.ts'
 import { RoutesWorld, topicOf } from './routes-world.ts'
 
 /** Sends from group `a`. Each leader answers with the name of its group. */

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { apacheRefusal } from '../../../src/proxy/request-checks.ts'
+import { apacheRefusal } from '../../../src/frontends/grpc/request-checks.ts'
 import { checkedMethods } from '../../../src/rpc/checks/checked-methods.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { callsOf, serviceNames } from '../../../src/rpc/protos.ts'
 import { type BidiStream, type CallContext, GrpcCode, type Method } from '../../../src/rpc/service.ts'
-import { FakeStream } from '../../proxy/support/fake-stream.ts'
+import { FakeStream } from '../../frontends/grpc/support/fake-stream.ts'
 
 const CALLS = serviceNames().flatMap((name) => Object.values(callsOf(name)))
 /** Field 2,047 is unknown to every message. */

@@ -2,8 +2,8 @@
  * The accounted AMQP clients of a seed with the condition `amqp`. Senders fill a queue, competing movers take its
  * messages to a second queue and a topic in transactions, and readers consume those.
  */
-import { encodeControl } from '../../../src/amqp/codec/encode.ts'
-import type { Source } from '../../../src/amqp/codec/performatives.ts'
+import { encodeControl } from '../../../src/frontends/amqp/codec/encode.ts'
+import type { Source } from '../../../src/frontends/amqp/codec/performatives.ts'
 import { queueGroupName, subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'

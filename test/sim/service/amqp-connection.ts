@@ -1,6 +1,6 @@
 /** An AMQP client's connection over a simulated socket. It fails the run if a request stalls without a fault. */
-import { HEARTBEAT } from '../../../src/amqp/codec/encode.ts'
-import type { Filter, Open, Outcome } from '../../../src/amqp/codec/performatives.ts'
+import { HEARTBEAT } from '../../../src/frontends/amqp/codec/encode.ts'
+import type { Filter, Open, Outcome } from '../../../src/frontends/amqp/codec/performatives.ts'
 import { DESCRIPTOR } from '../../../src/base/amqp/descriptors.ts'
 import { assert } from '../../../src/base/assert.ts'
 import type { Prng } from '../../../src/base/prng.ts'

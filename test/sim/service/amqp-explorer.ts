@@ -2,7 +2,7 @@
  * Random AMQP clients and operator's steps on a few shared container ids and addresses, some of which are the explorer's
  * topics. The accounts, the audits, the watchdog and the limit on the wait for an answer check the results.
  */
-import type { Outcome, Source } from '../../../src/amqp/codec/performatives.ts'
+import type { Outcome, Source } from '../../../src/frontends/amqp/codec/performatives.ts'
 import { isTemporaryAddress, queueGroupName, topicOfAddress } from '../../../src/base/amqp/names.ts'
 import { groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import { proposeSteps } from '../../../src/broker/amqp/amqp-maintenance.ts'

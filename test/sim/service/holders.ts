@@ -2,16 +2,16 @@
  * The MQTT and AMQP holders that all clients of a seed share. A client that signs in passes the production access control.
  * The others may do everything.
  */
-import { authenticator as amqpAuthenticator } from '../../../src/amqp/access/authenticate.ts'
-import { AmqpHolder } from '../../../src/amqp/endpoint/holder.ts'
-import type { Authenticate as AmqpAuthenticate } from '../../../src/amqp/endpoint/ports.ts'
+import { authenticator as amqpAuthenticator } from '../../../src/frontends/amqp/access/authenticate.ts'
+import { AmqpHolder } from '../../../src/frontends/amqp/endpoint/holder.ts'
+import type { Authenticate as AmqpAuthenticate } from '../../../src/frontends/amqp/endpoint/ports.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import type { AmqpStore } from '../../../src/broker/amqp/amqp-store.ts'
 import type { MqttStore } from '../../../src/broker/mqtt/mqtt-store.ts'
-import { authenticator as mqttAuthenticator } from '../../../src/mqtt/access/authenticate.ts'
-import { MqttHolder } from '../../../src/mqtt/session/holder.ts'
-import type { Authenticate as MqttAuthenticate } from '../../../src/mqtt/session/ports.ts'
+import { authenticator as mqttAuthenticator } from '../../../src/frontends/mqtt/access/authenticate.ts'
+import { MqttHolder } from '../../../src/frontends/mqtt/session/holder.ts'
+import type { Authenticate as MqttAuthenticate } from '../../../src/frontends/mqtt/session/ports.ts'
 import { admitting } from '../../support/sim-amqp-endpoint.ts'
 import { ALLOW_ALL } from '../../support/sim-mqtt.ts'
 import type { Cluster } from './cluster.ts'

@@ -16,11 +16,11 @@ import {
   MESSAGE_TYPE_TRANSACTION,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
-import { cutSendRequest } from '../../../src/proxy/send/cut-message.ts'
-import { storeInParts, storeMessages } from '../../../src/remoting/message/store-message.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { storeInParts, storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { batchBody, classicSend, type Properties } from '../../remoting/message/classic-messages.ts'
+import { batchBody, classicSend, type Properties } from '../../frontends/classic/message/classic-messages.ts'
 import { HOUR_MS } from './settings.ts'
 
 const KEY_PATTERN = /<(m\d{6})>/g

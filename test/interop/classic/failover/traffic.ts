@@ -3,8 +3,8 @@
  * consumer, each on its own connections. A feed through a member that stays up measures the consumers.
  */
 import { join } from 'node:path'
-import { RemotingClient } from '../../../../src/remoting/client.ts'
-import { RequestCode, ResponseCode } from '../../../../src/remoting/codes.ts'
+import { RemotingClient } from '../../../../src/frontends/classic/client.ts'
+import { RequestCode, ResponseCode } from '../../../../src/frontends/classic/codes.ts'
 import { Agent } from '../../driver/agent.ts'
 import { pause } from '../../driver/case.ts'
 import { eventually } from '../driver/checks.ts'

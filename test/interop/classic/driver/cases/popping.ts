@@ -1,8 +1,8 @@
 /** Consumers that the broker balances, which pull or pop. */
 import { query } from '../../../../../harness/clients/classic-calls.ts'
-import { RemotingClient } from '../../../../../src/remoting/client.ts'
-import { encodeFastjson } from '../../../../../src/remoting/codec/fastjson.ts'
-import { RequestCode } from '../../../../../src/remoting/codes.ts'
+import { RemotingClient } from '../../../../../src/frontends/classic/client.ts'
+import { encodeFastjson } from '../../../../../src/frontends/classic/codec/fastjson.ts'
+import { RequestCode } from '../../../../../src/frontends/classic/codes.ts'
 import { pause, until } from '../../../driver/case.ts'
 import { mustEqual, mustReceive, numbered, QUIET_MS, WAIT_MS_MAX } from '../checks.ts'
 import type { Case, Consumer, Scenario } from '../scenario.ts'

@@ -1,0 +1,237 @@
+/** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
+import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
+import type { Action } from '../../base/access/access.ts'
+import { skipMessage } from '../../broker/consume/skip-message.ts'
+import type { AdminService, Declaration } from '../../core/admin-method.ts'
+import type { Core } from '../../core/core.ts'
+import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'
+import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import * as consumers from '../../admin/cluster/consumer-groups.ts'
+import * as forwards from '../../admin/cluster/forwards.ts'
+import { visibleCoverage } from '../../admin/cluster/merge.ts'
+import { createTopic } from '../../admin/cluster/topic-creation.ts'
+import * as topics from '../../admin/cluster/topics.ts'
+import { inspectGroup } from '../../admin/diagnosis/inspect-group.ts'
+import { describeMember } from '../../admin/status/describe-member.ts'
+import { statusFor } from './monitor-service.ts'
+import { withSettings } from './settings-service.ts'
+import { readsTopic, seesGroup, seesTopic } from './visibility.ts'
+
+const STATUS = {
+  audit: null,
+  filter: null,
+  limits: {},
+  target: 'member',
+  merge: null,
+  isStatus: true,
+} as const
+const CATALOG = { filter: null, limits: {}, target: 'group', console: 'exposed' } as const
+const READ = { ...CATALOG, audit: null }
+const FORWARD = {
+  ...CATALOG,
+  audit: ({ from, to }: Record<'from' | 'to', string>) => `Topic:${from} to Topic:${to}`,
+  limits: { from: TOPIC, to: TOPIC },
+  target: 'leader',
+} as const
+const REDRIVE = {
+  ...CATALOG,
+  // Redriven messages reach only the group itself, so they need no Pub.
+  requires: ({ group, to }: Record<'group' | 'to', string>) => [
+    onGroup(group, 'Update'),
+    ...(to === '' ? [] : [readsTopic(to)]),
+  ],
+  audit: ({ group }: Record<'group', string>) => `Group:${group}`,
+  limits: { to: TOPIC },
+}
+
+export function adminService(core: Core): AdminService<AdminCalls> {
+  const { admin, broker, process } = core
+  const findHomeGroup = (): Promise<string> => core.homeGroup.at(async (group) => group)
+  /** Only an elected home group records a destination, and a cluster has none before its first MQTT or AMQP client. */
+  const electFor = async (destination: number | null | undefined): Promise<void> => {
+    if (destination) await core.homeGroup.find()
+  }
+  return {
+    name: 'dledger.v1.Admin',
+    methods: {
+      DescribeMember: {
+        ...STATUS,
+        requires: () => [onCluster('Get')],
+        filter: statusFor,
+        note: 'Only topics and groups with List/Get are named.',
+        console: 'exposed',
+        run: async () => describeMember(core.facts()),
+      },
+      DescribeConfig: {
+        ...STATUS,
+        requires: 'superUser',
+        console: 'exposed',
+        run: async () => ({ entries: withSettings(process.effectiveConfig(), broker.machine) }),
+      },
+      GetMetrics: {
+        ...STATUS,
+        requires: 'superUser',
+        console: 'hidden',
+        run: async () => ({ text: await process.metrics() }),
+      },
+      CreateTopic: {
+        ...changes('Topic', 'Create'),
+        merge: (cluster, request) =>
+          electFor(request.destination).then(() =>
+            createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
+          ),
+        run: (request) => admin.broker.createTopic(request),
+      },
+      UpdateTopic: {
+        ...changes('Topic', 'Update'),
+        merge: (cluster, request) =>
+          electFor(request.destination).then(() => topics.updateTopic(cluster, request)),
+        run: (request) => admin.broker.updateTopic(request),
+      },
+      DeleteTopic: {
+        ...changes('Topic', 'Delete'),
+        merge: topics.deleteTopic,
+        run: ({ name }) => admin.broker.deleteTopic(name),
+      },
+      ListTopics: {
+        ...READ,
+        requires: () => [onSome('Topic', 'List', 'Get')],
+        filter: ({ topics: all, coverage }, caller) => ({
+          topics: all.filter(({ name }) => seesTopic(caller, name)),
+          coverage: coverage && visibleCoverage(coverage, (name) => seesTopic(caller, name)),
+        }),
+        merge: topics.listTopics,
+        run: async ({ names, withUsage }) => {
+          const all = await admin.broker.listTopics(names)
+          return { topics: withUsage ? all.map((topic) => admin.broker.withTopicUsage(topic)) : all }
+        },
+      },
+      DescribeTopic: {
+        ...READ,
+        requires: ({ name }) => [onTopic(name, 'Get')],
+        filter: (topic, caller) => ({
+          ...topic,
+          groups: topic.groups.filter((name) => seesGroup(caller, name)),
+        }),
+        note: 'Only groups with List/Get are shown.',
+        limits: { name: TOPIC },
+        merge: topics.describeTopic,
+        run: async ({ name, withUsage }) => {
+          const topic = await admin.broker.describeTopic(name)
+          return withUsage ? { ...topic, summary: admin.broker.withTopicUsage(topic.summary) } : topic
+        },
+      },
+      StartForward: {
+        ...FORWARD,
+        requires: ({ from, to }) => [onTopic(from, 'Update'), onTopic(from, 'Sub'), onTopic(to, 'Pub')],
+        note: 'The forward outlives these permissions.',
+        merge: forwards.startForward,
+        call: 'startForward',
+        runOnLeader: (request) => admin.broker.forwards.start(request),
+      },
+      StopForward: {
+        ...FORWARD,
+        requires: ({ from }) => [onTopic(from, 'Update')],
+        merge: forwards.stopForward,
+        call: 'stopForward',
+        runOnLeader: (request) => admin.broker.forwards.stop(request),
+      },
+      ListForwards: {
+        ...READ,
+        requires: () => [onSome('Topic', 'List', 'Get')],
+        filter: (list, caller) => ({
+          ...list,
+          forwards: list.forwards.filter(({ from, to }) => seesTopic(caller, from) && seesTopic(caller, to)),
+        }),
+        note: 'A forward is listed if both of its topics are.',
+        merge: forwards.listForwards,
+        run: async () => ({ forwards: await admin.broker.listForwards() }),
+      },
+      CreateGroup: {
+        ...changes('Group', 'Create'),
+        merge: consumers.createGroup,
+        run: (request) => admin.broker.createGroup(request),
+      },
+      UpdateGroup: {
+        ...changes('Group', 'Update'),
+        merge: consumers.updateGroup,
+        run: (request) => admin.broker.updateGroup(request),
+      },
+      DeleteGroup: {
+        ...changes('Group', 'Delete'),
+        merge: consumers.deleteGroup,
+        run: async ({ name }) => ({ warnings: await admin.broker.deleteGroup(name) }),
+      },
+      ListGroups: {
+        ...READ,
+        requires: () => [onSome('Group', 'List', 'Get')],
+        filter: ({ groups, coverage }, caller) => ({
+          groups: groups.filter(({ name }) => seesGroup(caller, name)),
+          coverage: coverage && visibleCoverage(coverage, (name) => seesGroup(caller, name)),
+        }),
+        merge: consumers.listGroups,
+        run: async ({ names, withUsage }) => {
+          const groups = await admin.broker.listGroups(names)
+          return { groups: withUsage ? groups.map((group) => admin.broker.withGroupUsage(group)) : groups }
+        },
+      },
+      DescribeGroup: {
+        ...READ,
+        requires: ({ name }) => [onGroup(name, 'Get')],
+        limits: { name: GROUP },
+        merge: consumers.describeGroup,
+        run: ({ name, withBacklog }) =>
+          withBacklog ? admin.broker.describeBacklog(name) : admin.broker.describeGroup(name),
+      },
+      InspectGroup: {
+        ...READ,
+        requires: ({ group }) => [onGroup(group, 'Get')],
+        merge: consumers.inspectGroup,
+        target: 'leader',
+        call: 'inspectGroup',
+        runOnLeader: ({ group }) => inspectGroup(broker, admin.broker.catalog, group),
+      },
+      SkipMessage: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.skipMessage,
+        target: 'leader',
+        call: 'skipMessage',
+        runOnLeader: async (request) => ({ skipped: await skipMessage(broker, request) }),
+      },
+      ResetOffsets: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: consumers.resetOffsets,
+        run: (request) => admin.broker.resetOffsets(request),
+      },
+      RedriveDeadLetters: {
+        ...REDRIVE,
+        merge: consumers.redriveDeadLetters,
+        run: (request) => admin.broker.redriveDeadLetters(request),
+      },
+      RedriveSelectedDeadLetters: {
+        ...REDRIVE,
+        merge: consumers.redriveSelected,
+        target: 'leader',
+        call: 'redriveSelected',
+        runOnLeader: (request) => broker.deadLetters.redriveSelected(request),
+      },
+    },
+  }
+}
+
+/** The shared fields of the methods that change the topic or consumer group `name`. */
+function changes(
+  type: 'Topic' | 'Group',
+  action: Action,
+): typeof CATALOG & Pick<Declaration<{ readonly name: string }, object>, 'requires' | 'audit'> {
+  return {
+    ...CATALOG,
+    requires: ({ name }) => [(type === 'Topic' ? onTopic : onGroup)(name, action)],
+    audit: ({ name }) => `${type}:${name}`,
+    limits: { name: type === 'Topic' ? TOPIC : GROUP },
+  }
+}

@@ -1,0 +1,69 @@
+/** Wires the administration of the cluster's broker groups. */
+import { GrowthAdmin } from '../../admin/growth/growth-admin.ts'
+import { type GroupFacts, LeaderSteps } from '../../admin/growth/leader-steps.ts'
+import { probePeerPort } from '../../admin/growth/peer-probe.ts'
+import { watchRemoval } from '../../admin/growth/removal-watch.ts'
+import { clusterService } from './cluster-service.ts'
+import type { MemberFacts } from '../../admin/status/describe-member.ts'
+import { readRestoredStateTime } from '../../dledger/membership/restore-record.ts'
+import type { LedgersView } from '../../broker/machine/ledger/view.ts'
+import type { Core } from '../../core/core.ts'
+import { SettingsOperations } from '../../broker/settings/settings-operations.ts'
+
+export interface MemberGrowth {
+  readonly service: ReturnType<typeof clusterService>
+  /** Watches for this group's removal and for new topics. After `stop`, it may not resolve until the broker closes. */
+  run(stop: AbortSignal): Promise<unknown>
+}
+
+export function openGrowth(core: Core): MemberGrowth {
+  const { broker, facts, ledgers, links, clock } = core
+  const logger = core.logger.child({ part: 'groups' })
+  const { ownGroup } = links
+  const steps = new LeaderSteps({
+    view: broker.machine,
+    log: broker.log,
+    catalog: core.admin.broker.catalog,
+    changes: broker.clusterChanges,
+    writePermission: broker.writePermission,
+    progress: broker.placementProgress,
+    settings: new SettingsOperations(broker),
+    facts: () => groupFacts(facts(), ledgers),
+    restoredStateMs: () => readRestoredStateTime(core.storage.disk),
+  })
+  const probePeer = (group: string, address: string): Promise<string | undefined> =>
+    probePeerPort(group, address, core.process.peerTls())
+  const watch = {
+    ownGroup,
+    directory: broker.brokerGroups,
+    isLeading: () => broker.log.leading,
+    reachability: () => links.reachability(),
+    changes: broker.clusterChanges,
+    clock,
+    logger,
+  }
+  const admin = new GrowthAdmin({ ownGroup, steps, calls: links.calls, clock, probePeer })
+  const forwards = { view: broker.machine, now: () => broker.now(), isLeading: watch.isLeading, logger }
+  return {
+    service: clusterService(admin),
+    run: (stop) => Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]),
+  }
+}
+
+function groupFacts(
+  { config, storage, members, securityModes }: MemberFacts,
+  ledgers: LedgersView,
+): GroupFacts {
+  return {
+    own: {
+      name: config.group,
+      clusterId: storage.identity.identity.clusterId,
+      members: members.members.map(({ id, peer, client }) => ({ id, peer, client })),
+    },
+    cluster: config.cluster,
+    authMode: securityModes.authMode,
+    peerTlsMode: securityModes.peerTlsMode,
+    isolatesNamespaces: config.namespaces.isolate,
+    ledgers: [...ledgers.ledgers()].map(({ name }) => name),
+  }
+}

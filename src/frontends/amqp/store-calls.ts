@@ -1,0 +1,80 @@
+/** `AmqpStore` as calls between members, so that a member of any broker group can hold connections. */
+import { BYTES, FLAG, list, NUMBER, optional, struct, TEXT } from '../../base/encoding/layout.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { AmqpStore, Changes, Outgoing, ScanPage, Submitted } from '../../broker/amqp/amqp-store.ts'
+import { CHANGES_WAIT_MS } from '../../broker/lease/change-journal.ts'
+import { CURSOR, RECEIPT, REQUEST_BATCH, RESULTS } from '../../broker/machine/amqp/amqp-codec.ts'
+import type { Request } from '../../broker/machine/amqp/operations.ts'
+import type { GroupLocator } from '../../core/holder/group-locator.ts'
+import { homeStore, STORE_CALL_MS, storeCalls } from '../../core/holder/store-calls.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+
+const call = storeCalls<AmqpStore>('amqp')
+
+const OUTGOING = struct<Outgoing>({ bytes: BYTES, expiresAtMs: NUMBER })
+
+const SUBMIT = {
+  ...call('submit', 140, REQUEST_BATCH, struct<Submitted>({ index: NUMBER, results: optional(RESULTS) })),
+  target: 'leader',
+} as const
+const READ = call('read', 141, struct({ index: NUMBER, receipts: list(RECEIPT) }), list(optional(OUTGOING)))
+const SCAN = call(
+  'scan',
+  142,
+  struct({ index: NUMBER, link: NUMBER, cursor: CURSOR, countMax: NUMBER }),
+  struct<ScanPage>({
+    messages: list(OUTGOING),
+    receipts: list(RECEIPT),
+    cursor: CURSOR,
+    isExhausted: FLAG,
+    skipped: NUMBER,
+  }),
+)
+const CHANGES = {
+  ...call(
+    'changes',
+    143,
+    struct({ index: NUMBER, member: TEXT }),
+    struct<Changes>({
+      index: NUMBER,
+      ready: list(NUMBER),
+      ended: list(NUMBER),
+      existing: optional(list(NUMBER)),
+    }),
+  ),
+  timeoutMs: CHANGES_WAIT_MS + STORE_CALL_MS,
+}
+
+/** Serves the calls from this member's broker. Call it once per member. */
+export function serveStore(calls: Calls, own: AmqpStore): void {
+  calls.serve(SUBMIT, (request, signal) => own.submit(request, signal))
+  calls.serve(READ, (request, signal) => own.read(request, signal))
+  calls.serve(SCAN, (request, signal) => own.scan(request, signal))
+  calls.serve(CHANGES, (request, signal) => own.changes(request, signal))
+}
+
+/** The store of the home group, for one holder. */
+export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): AmqpStore {
+  const { submitting, reading } = homeStore(calls, locator)
+  return {
+    submit: toAnyLevel(submitting(SUBMIT)),
+    read: reading(READ),
+    scan: reading(SCAN),
+    changes: reading(CHANGES),
+  }
+}
+
+/** A leader of level 14 cannot decode `inspect`, an outcome's details or a sender's kind. The batch is then repeated without them. */
+export function toAnyLevel(submit: AmqpStore['submit']): AmqpStore['submit'] {
+  const plain = (one: Request): Request => {
+    if (one.type === 'declare') return { ...one, type: 'resolve' }
+    return one.type === 'explain' || one.type === 'bar' || one.type === 'inspect' ? { type: 'nothing' } : one
+  }
+  return (batch, signal) =>
+    submit(batch, signal).catch((error: unknown) => {
+      const isUnread = error instanceof BrokerError && error.code === 'BAD_REQUEST'
+      if (!isUnread || batch.operations.every((one) => plain(one) === one)) throw error
+      const operations = batch.operations.map(plain)
+      return submit({ ...batch, operations }, signal)
+    })
+}

@@ -1,0 +1,92 @@
+/** The offsets of consumer groups, and the offsets of a queue by position and by time. */
+import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
+import { millis, queueOffset } from '../../../base/brand.ts'
+import type { Broker } from '../../../broker/broker.ts'
+import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
+import type { Call, Command, Handler, Reply } from '../api.ts'
+import { booleanField, integerField, textField } from '../codec/fields.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
+
+export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
+  const ofQueue = (code: number, handle: (command: Command) => Promise<Reply>): Handler => ({
+    code,
+    at: 'leader',
+    permissions: (command) => [readsTopic(command)],
+    handle: (_: Call, command: Command) => handle(command),
+  })
+  const at = async (command: Command, position: 'beginning' | 'end'): Promise<Reply> =>
+    offsetReply(await broker.queueReads.queryOffset(queueNameOf(command), position))
+  return [
+    {
+      code: RequestCode.QUERY_CONSUMER_OFFSET,
+      at: 'leader',
+      permissions: (command) => [
+        readsTopic(command),
+        onGroup(textField(command, 'consumerGroup'), 'Sub', 'Get'),
+      ],
+      handle: (_, command) => groupOffset(broker, command),
+    },
+    {
+      code: RequestCode.UPDATE_CONSUMER_OFFSET,
+      at: 'leader',
+      permissions: consumes,
+      handle: (call, command) => commit(broker, call, command),
+    },
+    ofQueue(RequestCode.GET_MIN_OFFSET, (command) => at(command, 'beginning')),
+    ofQueue(RequestCode.GET_MAX_OFFSET, (command) => at(command, 'end')),
+    ofQueue(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (command) => offsetAtTime(broker, command)),
+    ofQueue(RequestCode.GET_EARLIEST_MSG_STORETIME, (command) => oldestTime(broker, command)),
+  ]
+}
+
+async function groupOffset(broker: Broker, command: Command): Promise<Reply> {
+  const group = textField(command, 'consumerGroup')
+  const queue = queueNameOf(command)
+  const wantsStart = booleanField(command, 'setZeroIfNotFound', true)
+  const stored = await broker.classic.getOffset(group, queue)
+  const offset = stored ?? (wantsStart ? await broker.classic.startOffset(group, queue) : undefined)
+  if (offset !== undefined) return offsetReply(offset)
+  // Go 2.1.1 takes QUERY_NOT_FOUND for a failure and never reads the queue. It takes -1 for no offset, as later versions do.
+  if (command.language === 'GO') return offsetReply(-1)
+  const remark = `group "${group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}"`
+  return { code: ResponseCode.QUERY_NOT_FOUND, remark }
+}
+
+async function commit(broker: Broker, call: Call, command: Command): Promise<Reply> {
+  const group = textField(command, 'consumerGroup')
+  const offset = integerField(command, 'commitOffset')
+  await requireMayUseGroup(broker, call, group)
+  await broker.classic.commitOffset({ ...queueNameOf(command), requestKey: call.requestKey, group, offset })
+  return { code: ResponseCode.SUCCESS }
+}
+
+/** The first message at or after the time; with the boundary type UPPER, the last one at or before it. */
+async function offsetAtTime({ queueReads }: Broker, command: Command): Promise<Reply> {
+  const queue = queueNameOf(command)
+  const time = Math.max(0, Math.min(integerField(command, 'timestamp'), Number.MAX_SAFE_INTEGER - 1))
+  if (textField(command, 'boundaryType', '').toUpperCase() !== 'UPPER') {
+    return offsetReply(await queueReads.queryOffset(queue, { time: millis(time) }))
+  }
+  const after = await queueReads.queryOffset(queue, { time: millis(time + 1) })
+  return offsetReply(Math.max(after - 1, await queueReads.queryOffset(queue, 'beginning')))
+}
+
+/** -1 for an empty queue. */
+async function oldestTime(broker: Broker, command: Command): Promise<Reply> {
+  const name = queueNameOf(command)
+  const offset = await broker.queueReads.queryOffset(name, 'beginning')
+  const queue = queueViewOf(broker, name)
+  const isEmpty = queue === undefined || offset >= queue.nextOffset
+  const stored = isEmpty ? undefined : await broker.reader.read(queue.queue, queueOffset(offset))
+  const timestamp = (stored && readStoredHeader(stored)?.storedAtMs) ?? -1
+  return { code: ResponseCode.SUCCESS, fields: { timestamp } }
+}
+
+function readsTopic(command: Command): Permission {
+  return onTopic(textField(command, 'topic'), 'Sub', 'Get')
+}
+
+function offsetReply(offset: number): Reply {
+  return { code: ResponseCode.SUCCESS, fields: { offset } }
+}

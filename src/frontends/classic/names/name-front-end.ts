@@ -1,0 +1,38 @@
+/** The Remoting side of a name server. */
+import { TLSSocket } from 'node:tls'
+import type { RemotingFrontEnd } from '../../../namesrv/server.ts'
+import { ResponseCode } from '../codes.ts'
+import { plainHost } from '../message/address.ts'
+import { callBroker } from './broker-call.ts'
+import { ClassicRoutes } from './classic-routes.ts'
+import { serveNameConnection } from './name-connection.ts'
+import { answerNameRequest, errorReply } from './name-requests.ts'
+import { RELAYED_REQUESTS_MAX, RELAYS } from './relayed-requests.ts'
+
+/** For `NameServerDependencies.remoting`. */
+export const nameFrontEnd: RemotingFrontEnd = (table, clock, trustedCa) => {
+  const routes = new ClassicRoutes(table, () => clock.mono())
+  let relayedCount = 0
+  return (socket, gate) => {
+    const facts = { routes, listenPort: socket.localPort ?? 0 }
+    const origin = plainHost(socket.remoteAddress ?? '')
+    return serveNameConnection(socket, (command) => {
+      const refusal = gate.admitRequest(true)
+      if (refusal !== undefined) return { code: ResponseCode.SYSTEM_BUSY, remark: refusal }
+      const relay = RELAYS.get(command.code)
+      if (relay === undefined) return answerNameRequest(facts, command)
+      if (relayedCount >= RELAYED_REQUESTS_MAX) {
+        const remark = `a name server relays at most ${RELAYED_REQUESTS_MAX} requests at a time`
+        return { code: ResponseCode.SYSTEM_BUSY, remark }
+      }
+      // A client uses TLS for brokers exactly if it does for name servers, and so does its relayed request.
+      const tls = socket instanceof TLSSocket ? { ca: trustedCa() } : undefined
+      relayedCount++
+      return relay(routes.brokers(), command, (address) =>
+        callBroker(address, { ...command, remark: origin }, tls),
+      )
+        .catch((error: unknown) => errorReply(error, command))
+        .finally(() => relayedCount--)
+    })
+  }
+}

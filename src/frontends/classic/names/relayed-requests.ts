@@ -1,0 +1,152 @@
+/**
+ * The requests whose effect must outlast a name server. It passes them unchanged to the broker groups, which
+ * authenticate the caller and store the change (`admin/name-server.ts`). The name server adds no authority of its own.
+ */
+import { z } from 'zod'
+import { BrokerError } from '../../../base/errors.ts'
+import { NAME_VALUES_MAX } from '../../../base/limits.ts'
+import { type Command, type Reply, RemotingError } from '../codec/command.ts'
+import { encodeFastjson } from '../codec/fastjson.ts'
+import { textField } from '../codec/fields.ts'
+import { RequestCode, ResponseCode } from '../codes.ts'
+import type { ClassicBroker } from './broker-addresses.ts'
+
+/** Each running request has one connection to a member at a time. */
+export const RELAYED_REQUESTS_MAX = 16
+/** Of a name that a remark repeats. */
+const QUOTED_LENGTH_MAX = 255
+
+const { SUCCESS, QUERY_NOT_FOUND, REQUEST_CODE_NOT_SUPPORTED, SYSTEM_ERROR } = ResponseCode
+const KEY_VALUE_LIST = z.object({ table: z.record(z.string(), z.string()) })
+
+/** Sends the request to one member. Rejects with `BrokerError`. */
+export type SendToMember = (address: string) => Promise<Command>
+
+type Relay = (brokers: readonly ClassicBroker[], command: Command, send: SendToMember) => Promise<Reply>
+
+/** By request code. Each rejects with `RemotingError`. */
+export const RELAYS: ReadonlyMap<number, Relay> = new Map([
+  [RequestCode.WIPE_WRITE_PERM_OF_BROKER, setWritePermission],
+  [RequestCode.ADD_WRITE_PERM_OF_BROKER, setWritePermission],
+  [RequestCode.PUT_KV_CONFIG, putValue],
+  [RequestCode.DELETE_KV_CONFIG, deleteValue],
+  [RequestCode.GET_KV_CONFIG, getValue],
+  [RequestCode.GET_KVLIST_BY_NAMESPACE, listValues],
+])
+
+async function setWritePermission(
+  brokers: readonly ClassicBroker[],
+  command: Command,
+  send: SendToMember,
+): Promise<Reply> {
+  const name = textField(command, 'brokerName')
+  const [broker, namesake] = brokers.filter((one) => one.name === name)
+  if (broker === undefined || namesake !== undefined) {
+    const count = broker === undefined ? 'no' : 'more than one'
+    const remark = `${count} broker group with the name ${name.slice(0, QUOTED_LENGTH_MAX)} serves classic clients`
+    throw new RemotingError(SYSTEM_ERROR, remark)
+  }
+  return { code: SUCCESS, fields: (await ask(broker, send, [])).fields }
+}
+
+/** Every group stores the value, so that it outlives any of them. */
+async function putValue(brokers: readonly ClassicBroker[], _: Command, send: SendToMember): Promise<Reply> {
+  if (brokers.length === 0)
+    throw new RemotingError(
+      SYSTEM_ERROR,
+      'broker groups store the key-value configuration, and none is registered',
+    )
+  for (const broker of brokers) await ask(broker, send, [])
+  return { code: SUCCESS }
+}
+
+async function deleteValue(
+  brokers: readonly ClassicBroker[],
+  _: Command,
+  send: SendToMember,
+): Promise<Reply> {
+  for (const broker of brokers) await ask(broker, send, [REQUEST_CODE_NOT_SUPPORTED])
+  return { code: SUCCESS }
+}
+
+async function getValue(
+  brokers: readonly ClassicBroker[],
+  command: Command,
+  send: SendToMember,
+): Promise<Reply> {
+  const absent = notFound(`${textField(command, 'namespace')} Key: ${textField(command, 'key')}`)
+  for await (const { fields } of holders(brokers, send)) return { code: SUCCESS, fields }
+  return absent
+}
+
+/** A group that was added later lacks the older values, so the lists are merged. */
+async function listValues(
+  brokers: readonly ClassicBroker[],
+  command: Command,
+  send: SendToMember,
+): Promise<Reply> {
+  const absent = notFound(textField(command, 'namespace'))
+  const table = new Map<string, string>()
+  for await (const { body } of holders(brokers, send)) {
+    for (const [key, value] of entriesOf(body)) if (!table.has(key)) table.set(key, value)
+    if (table.size > NAME_VALUES_MAX)
+      throw new RemotingError(SYSTEM_ERROR, `the namespace has more than ${NAME_VALUES_MAX} keys`)
+  }
+  return table.size === 0 ? absent : { code: SUCCESS, body: encodeFastjson({ table }) }
+}
+
+/** The answers of the groups that have what was asked for. A failure counts only if none has, since it may hide it. */
+async function* holders(brokers: readonly ClassicBroker[], send: SendToMember): AsyncGenerator<Command> {
+  let failure: RemotingError | undefined
+  let isFound = false
+  for (const broker of brokers) {
+    try {
+      const answer = await ask(broker, send, [QUERY_NOT_FOUND, REQUEST_CODE_NOT_SUPPORTED])
+      if (answer.code !== SUCCESS) continue
+      isFound = true
+      yield answer
+    } catch (error) {
+      if (!(error instanceof RemotingError)) throw error
+      failure ??= error
+    }
+  }
+  if (!isFound && failure !== undefined) throw failure
+}
+
+/** Tries the members until one can be reached. Throws `RemotingError` unless the answer is a success or `tolerated`. */
+async function ask(
+  { name, addresses }: ClassicBroker,
+  send: SendToMember,
+  tolerated: readonly number[],
+): Promise<Command> {
+  let cause = ''
+  for (const address of addresses.values()) {
+    try {
+      const answer = await send(address)
+      if (answer.code === SUCCESS || tolerated.includes(answer.code)) return answer
+      const advice = answer.code === REQUEST_CODE_NOT_SUPPORTED ? '; upgrade all its members' : ''
+      throw new RemotingError(answer.code, `broker group ${name}: ${answer.remark}${advice}`)
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      cause = error.message
+      if (error.outcome === 'unknown') break
+    }
+  }
+  throw new RemotingError(SYSTEM_ERROR, `broker group ${name} does not answer the name server: ${cause}`)
+}
+
+function entriesOf(body: Buffer): [string, string][] {
+  try {
+    return Object.entries(KEY_VALUE_LIST.parse(JSON.parse(body.toString())).table)
+  } catch {
+    throw new RemotingError(SYSTEM_ERROR, 'a broker group answered with a malformed list')
+  }
+}
+
+/** In Apache's words. */
+function notFound(what: string): Reply {
+  return {
+    code: QUERY_NOT_FOUND,
+    remark: `No config item, Namespace: ${what.slice(0, 2 * QUOTED_LENGTH_MAX)}`,
+  }
+}

@@ -1,0 +1,36 @@
+/** What the producer feature needs of its member. */
+import type { GroupClients } from '../../../admin/cluster/group-client.ts'
+import type { Clock } from '../../../base/ports.ts'
+import type { NameResolver } from '../../../broker/catalog/name-resolver.ts'
+import type { ClassicBroker } from '../../../broker/classic/classic-broker.ts'
+import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import type { ReplicatedLog } from '../../../broker/replicated-log.ts'
+import type { WriteQuotas } from '../../../core/quotas/quotas.ts'
+import type { GroupLinks } from '../../../routing/groups/api.ts'
+import type { ClassicClients } from '../session/classic-clients.ts'
+
+/** Its settings change online, so it must not be copied. */
+export interface ProducerOptions {
+  /** A `Broker` has all of these. */
+  readonly broker: {
+    readonly classic: ClassicBroker
+    readonly machine: MachineView
+    readonly log: Pick<ReplicatedLog, 'propose'>
+    readonly names: Pick<NameResolver, 'topic' | 'confirm'>
+    storeTime(): number
+  }
+  readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
+  readonly quotas: WriteQuotas
+  readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'calls'>
+  /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
+  readonly groupClients: () => GroupClients | undefined
+  readonly clock: Pick<Clock, 'wall'>
+  readonly cluster: string
+  readonly brokerName: string
+  /** The address that message ids name, from `addressBytes`. */
+  readonly storeAddress: () => Uint8Array
+  readonly autoCreateTopics: boolean
+  readonly delayLevelsMs: readonly number[]
+  readonly delayMsMax: number
+  readonly checkAfterMs: number
+}

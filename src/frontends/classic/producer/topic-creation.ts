@@ -1,0 +1,75 @@
+/** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
+import type { GroupClients } from '../../../admin/cluster/group-client.ts'
+import { createTopic } from '../../../admin/cluster/topic-creation.ts'
+import { findTopic } from '../../../admin/cluster/topics.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import { checkNewTopic } from '../../../base/text/request-rules.ts'
+import { autoQueueCount, autoTopicRefusal, isDraining } from '../../../broker/catalog/auto-creation.ts'
+import { expectReply } from '../../../broker/catalog/name-resolver.ts'
+import { encodeCommand, TOPIC_TYPE_MIXED } from '../../../broker/machine/index.ts'
+import type { TopicView } from '../../../broker/machine/view.ts'
+import type { ProducerOptions } from './options.ts'
+import type { SendHeader } from './send-header.ts'
+
+const DEFAULT_TOPIC = 'TBW102'
+
+export class TopicCreation {
+  readonly #options: ProducerOptions
+  readonly #pending = new Map<string, Promise<TopicView>>()
+
+  constructor(options: ProducerOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Synchronous for a known topic. Sends that arrive during a creation share its promise, so they keep their order.
+   * Throws ILLEGAL_TOPIC or TOPIC_NOT_FOUND.
+   */
+  resolve(header: SendHeader, isConfined: boolean): TopicView | Promise<TopicView> {
+    const { topic: name } = header
+    const { machine, names } = this.#options.broker
+    const found = this.#pending.get(name) ?? machine.topic(name)
+    if (found !== undefined) return found
+    checkNewTopic(name)
+    const isEnabled = this.#options.autoCreateTopics && header.defaultTopic === DEFAULT_TOPIC
+    const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(machine) })
+    if (refusal !== undefined)
+      return names.confirm().then(() => machine.topic(name) ?? Promise.reject(refusal))
+    const queueCount = autoQueueCount(name, header.defaultTopicQueueNums)
+    const creation = this.#create(name, queueCount).finally(() => this.#pending.delete(name))
+    this.#pending.set(name, creation)
+    return creation
+  }
+
+  async #create(name: string, queueCount: number): Promise<TopicView> {
+    const { log, machine, names } = this.#options.broker
+    const cluster = this.#options.groupClients()
+    if (cluster !== undefined) return this.#createInCluster(cluster, name, queueCount)
+    const command = { type: 'createTopic', name, messageType: TOPIC_TYPE_MIXED, queueCount } as const
+    const { reply } = await log.propose(encodeCommand(command))
+    // Somebody else may have created it meanwhile, with other settings.
+    if (machine.topic(name) === undefined) expectReply(reply, 'topic')
+    return names.topic(name)
+  }
+
+  /**
+   * A MIXED topic has a placement, which all its holders must agree on. A new topic is therefore created in every active
+   * group, so that concurrent creations choose the same one. An existing topic is added here with the placement it has.
+   */
+  async #createInCluster(cluster: GroupClients, name: string, queueCount: number): Promise<TopicView> {
+    const { machine, names } = this.#options.broker
+    try {
+      const { parts } = await findTopic(cluster, name)
+      const brokerGroups = parts.length === 0 ? [] : [cluster.ownGroup]
+      const settings = { messageType: TOPIC_TYPE_MIXED, queueCount, liteExpirationMs: 0 }
+      await createTopic(cluster, { name, ...settings, brokerGroups })
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+      if (machine.topic(name) === undefined) {
+        const message = `topic "${name}" cannot be created automatically: ${error.message}`
+        throw new BrokerError('TOPIC_NOT_FOUND', message, { cause: error })
+      }
+    }
+    return names.topic(name)
+  }
+}

@@ -1,0 +1,370 @@
+/**
+ * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
+ * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
+ */
+import { BlockList, isIPv6 } from 'node:net'
+import type { AccessControl } from '../../../auth/access-control.ts'
+import { AccessRefusal } from '../../../auth/refusal.ts'
+import { asBrokerError } from '../../../base/health/defects.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import {
+  CLIENT_MEMORY_BYTES_DEFAULT,
+  RECEIVERS_PARKED_MAX,
+  REQUEST_BYTES_MAX,
+  REQUESTS_WAITING_MAX,
+} from '../../../base/limits.ts'
+import type { Clock, Logger } from '../../../base/ports.ts'
+import { repeat, type Repeater } from '../../../base/tasks/repeat.ts'
+import type { Family } from '../../../observe/prometheus.ts'
+import { RequestMeter } from '../../../observe/request-meter.ts'
+import { Admission } from '../../../routing/admission.ts'
+import { RequestKeys } from '../../../routing/request-keys.ts'
+import { BUDGET_EXHAUSTED, ByteBudget } from '../../../rpc/limits/byte-budget.ts'
+import type { OtherProtocol } from '../../../rpc/transport/server.ts'
+import type { Command, EntryCall, EntryHandler, LeaderHandler, ListenerName, Reply, Request } from '../api.ts'
+import { commandOf, RemotingError } from '../codec/command.ts'
+import { checkFields } from '../codec/field-rules.ts'
+import { requestName, ResponseCode } from '../codes.ts'
+import { Caller } from './access.ts'
+import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
+import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnection } from './connection.ts'
+import type { GroupRequests } from './group-requests.ts'
+import { type HandlerTable, unsupported } from './handler-table.ts'
+import { RequestTimers, UNSUPPORTED } from './request-timers.ts'
+import { answerOf, outcomeOf } from './status.ts'
+
+/** Idle connections and revoked credentials are looked for at this interval. */
+const SWEEP_MS = 1_000
+/** A request with more time than this is a long poll, and does not count towards its connection's backpressure. */
+const LONG_REQUEST_MS = 12_000
+/** Java clients after 5.3.1 repeat a request on a new connection after GO_AWAY. */
+const GO_AWAY_VERSION_FIRST = 476
+
+export interface RemotingServerOptions {
+  readonly handlers: HandlerTable
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Absent on a name server, which has only `entry` handlers. */
+  readonly group?: GroupRequests
+  /** Absent: no request is checked. */
+  readonly access?: AccessControl
+  /** Default: one of its own, of the default size. */
+  readonly budget?: ByteBudget
+  /** Default: one of its own. */
+  readonly meter?: RequestMeter | undefined
+}
+
+type ClientHandler = EntryHandler | LeaderHandler
+
+export class RemotingServer implements ConnectionHost {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly budget: ByteBudget
+  readonly #options: RemotingServerOptions
+  readonly #keys = new RequestKeys()
+  readonly #connections = new Set<RemotingConnection>()
+  readonly #requests = new Admission(REQUESTS_WAITING_MAX, Number.POSITIVE_INFINITY)
+  readonly #polls = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
+  /** Cancels each call whose signal is in use. */
+  readonly #waiting = new Set<() => void>()
+  readonly #requestCounts = new Map<number, number>()
+  readonly #responseCounts = new Map<number, number>()
+  readonly #closeCounts = new Map<CloseReason, number>()
+  readonly #timers: RequestTimers
+  readonly #sweeps: Repeater
+  #isStopping = false
+
+  constructor(options: RemotingServerOptions) {
+    this.#options = options
+    this.#timers = new RequestTimers(options.meter ?? new RequestMeter())
+    this.clock = options.clock
+    this.logger = options.logger
+    this.budget = options.budget ?? new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, options.clock, options.logger)
+    this.#sweeps = repeat(this.clock, SWEEP_MS, () => this.#sweep())
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size
+  }
+
+  /** For `RpcServerOptions.otherProtocol`. */
+  protocol(listener: ListenerName = 'main'): OtherProtocol {
+    return (socket, gate) => {
+      const connection = new RemotingConnection(socket, gate, listener, this)
+      this.#connections.add(connection)
+      this.#sweeps.start()
+      connection.onClose(() => {
+        this.#connections.delete(connection)
+        if (this.#connections.size === 0) this.#sweeps.stop()
+      })
+      return connection
+    }
+  }
+
+  /** Answers the waiting polls, and refuses new requests. Other running requests finish. */
+  stop(): void {
+    this.#isStopping = true
+    for (const cancel of this.#waiting) cancel()
+  }
+
+  /** Makes all clients reconnect, because their address now leads to another member. */
+  closeConnections(): void {
+    for (const connection of this.#connections) connection.closeFor('moved')
+  }
+
+  /** Closes the connections to an IP address that is leaving this host. Nothing more can arrive on them. */
+  closeConnectionsTo(host: string): void {
+    const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv6(address) ? 'ipv6' : 'ipv4')
+    const moved = new BlockList()
+    moved.addAddress(host, familyOf(host))
+    for (const connection of this.#connections) {
+      const { localAddress } = connection
+      if (moved.check(localAddress, familyOf(localAddress))) connection.closeFor('moved')
+    }
+  }
+
+  received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void {
+    this.#serve(connection, command, frameBytes, isTruncated).catch((error: unknown) => {
+      // The response could not be written, so closing is the only answer left.
+      connection.closeFor('unavailable', asBrokerError(error, { request: command.code }).message)
+    })
+  }
+
+  closing(reason: CloseReason): void {
+    count(this.#closeCounts, reason)
+  }
+
+  metrics(): Family[] {
+    const prefix = 'rocketmq_dledger_remoting_'
+    return [
+      {
+        type: 'gauge',
+        name: `${prefix}connections`,
+        help: 'Open connections of classic clients.',
+        samples: [{ value: this.#connections.size }],
+      },
+      {
+        type: 'counter',
+        name: `${prefix}requests_total`,
+        help: 'Requests of classic clients.',
+        samples: [...this.#requestCounts].map(([code, value]) => ({
+          labels: { request: code < 0 ? 'unsupported' : requestName(code) },
+          value,
+        })),
+      },
+      {
+        type: 'counter',
+        name: `${prefix}responses_total`,
+        help: 'Results of the requests of classic clients, by response code.',
+        samples: [...this.#responseCounts].map(([code, value]) => ({
+          labels: { code: String(code) },
+          value,
+        })),
+      },
+      {
+        type: 'counter',
+        name: `${prefix}closed_connections_total`,
+        help: 'Connections of classic clients that this member closed.',
+        samples: CLOSE_REASONS.map((reason) => ({
+          labels: { reason },
+          value: this.#closeCounts.get(reason) ?? 0,
+        })),
+      },
+    ]
+  }
+
+  async #serve(
+    connection: RemotingConnection,
+    command: Command,
+    frameBytes: number,
+    isTruncated: boolean,
+  ): Promise<void> {
+    const handler = this.#handlerOf(command.code)
+    const code = handler === undefined ? UNSUPPORTED : command.code
+    count(this.#requestCounts, code)
+    const timer = this.#timers.begin(code)
+    const startMono = this.clock.mono()
+    let outcome: Reply | BrokerError
+    try {
+      const refusal = connection.gate.admitRequest(this.#options.access === undefined)
+      if (refusal !== undefined) throw new BrokerError('FORBIDDEN', refusal)
+      if (handler === undefined) throw unsupported(command.code)
+      if (this.#isStopping) throw stopping(command)
+      if (isTruncated) throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
+      outcome = await this.#run(connection, handler, command, frameBytes)
+    } catch (error) {
+      outcome = orEmptyPoll(handler, command, outcomeOf(error))
+    }
+    const answer = answerOf(command, outcome)
+    this.#timers.end(timer, command, answer, this.clock.mono() - startMono)
+    if (answer !== 'silence') count(this.#responseCounts, answer.code)
+    else
+      this.logger.debug({ request: requestName(code), peer: connection.peer }, 'failed request not answered')
+    connection.answer(command, answer)
+  }
+
+  #handlerOf(code: number): ClientHandler | undefined {
+    const { entry, leader } = this.#options.handlers
+    const handler = entry.get(code) ?? leader.get(code)
+    return handler?.permissions === 'internal' ? undefined : handler
+  }
+
+  /** Rule: nothing is awaited before the handler starts, so requests start in the order of their arrival. */
+  async #run(
+    connection: RemotingConnection,
+    handler: ClientHandler,
+    command: Command,
+    frameBytes: number,
+  ): Promise<Reply> {
+    const caller = this.#authenticate(connection, command)
+    if (frameBytes > REQUEST_BYTES_MAX) {
+      throw new RemotingError(
+        ResponseCode.MESSAGE_ILLEGAL,
+        `a request has at most ${REQUEST_BYTES_MAX} bytes`,
+      )
+    }
+    checkFields(command)
+    const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
+    const dueMono = this.clock.mono() + timeoutMs
+    const isPoll = timeoutMs > LONG_REQUEST_MS || (handler.at === 'leader' && handler.emptyPoll !== undefined)
+    const admission = isPoll ? this.#polls : this.#requests
+    admission.enter(0)
+    if (!this.budget.acquire(frameBytes)) {
+      admission.leave(0)
+      throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
+    }
+    if (!isPoll) connection.enter(frameBytes)
+    let call: ClientCall | undefined
+    let result = 'error'
+    try {
+      if (caller !== undefined) {
+        const current = this.#untilCurrent(connection, caller, handler, dueMono)
+        if (current !== undefined) {
+          await current
+          caller.review()
+        }
+        if (handler.permissions !== 'internal')
+          caller.authorize(handler.permissions, command, handler.isStatus === true)
+      }
+      const { peer, listener } = connection
+      const facts = {
+        peer,
+        listener,
+        requestKey: this.#keys.next(),
+        caller,
+        isConfined: caller?.isConfined ?? false,
+        dueMono,
+        checked: command,
+      }
+      call = new ClientCall(facts, this.clock, connection, this.#options.group, this.#waiting)
+      const reply = await (handler.at === 'entry' ? handler.handle(call, command) : call.toLeader(command))
+      result = reply.code === ResponseCode.SUCCESS ? 'ok' : `response code ${reply.code}`
+      if (isPoll) caller?.review()
+      return reply
+    } catch (error) {
+      if (error instanceof BrokerError) result = error.code
+      throw error
+    } finally {
+      if (call !== undefined && handler.change !== undefined)
+        caller?.auditChange(handler.change, command, result)
+      call?.finish()
+      admission.leave(0)
+      this.budget.release(frameBytes)
+      if (!isPoll) connection.leave(frameBytes)
+    }
+  }
+
+  #authenticate(connection: RemotingConnection, command: Command): Caller | undefined {
+    const { access } = this.#options
+    if (access === undefined || access.mode === 'off') return undefined
+    const caller = Caller.of(access, command, connection.peer.host, connection.principal)
+    const excess = connection.gate.assign(access.chargedUser(caller.principal))
+    if (excess !== undefined) throw new BrokerError('BUSY', excess)
+    if (caller.principal !== undefined) connection.authenticated(caller.principal)
+    return caller
+  }
+
+  /** Waits while this member's users may be outdated, as during an election. Requests resume in order. */
+  #untilCurrent(
+    connection: RemotingConnection,
+    caller: Caller,
+    handler: ClientHandler,
+    dueMono: number,
+  ): Promise<void> | undefined {
+    const { access } = this.#options
+    if (access?.isBehind !== true || caller.principal === undefined || handler.isStatus === true)
+      return undefined
+    const { peer, listener } = connection
+    const facts = { peer, listener, requestKey: this.#keys.next(), caller, isConfined: false, dueMono }
+    const wait = new ClientCall(facts, this.clock, connection, undefined, this.#waiting)
+    return access.untilCurrent(dueMono, wait.signal).finally(() => wait.finish())
+  }
+
+  #sweep(): void {
+    const { access } = this.#options
+    for (const connection of this.#connections) {
+      connection.closeIfIdle()
+      if (access?.mode !== 'enforce' || connection.principal === undefined) continue
+      const current = access.refresh(connection.principal)
+      if (current instanceof AccessRefusal) connection.closeFor('revoked')
+      else connection.principal = current
+    }
+  }
+}
+
+class ClientCall extends RunningCall implements EntryCall {
+  readonly connection: RemotingConnection
+  readonly #group: GroupRequests | undefined
+  readonly #waiting: Set<() => void>
+
+  constructor(
+    facts: CallFacts,
+    clock: Clock,
+    connection: RemotingConnection,
+    group: GroupRequests | undefined,
+    waiting: Set<() => void>,
+  ) {
+    super(facts, clock)
+    this.connection = connection
+    this.#group = group
+    this.#waiting = waiting
+  }
+
+  toLeader(request: Request): Promise<Reply> {
+    const command = request === this.checked ? this.checked : commandOf(request)
+    return this.#group?.route(this, command, this.connection) ?? Promise.reject(unsupported(request.code))
+  }
+
+  protected override follow(cancel: () => void): () => void {
+    this.#waiting.add(cancel)
+    this.connection.onClose(cancel)
+    return () => {
+      this.#waiting.delete(cancel)
+      this.connection.offClose(cancel)
+    }
+  }
+}
+
+/** A long poll that ends without a result has its empty answer. */
+function orEmptyPoll(
+  handler: ClientHandler | undefined,
+  command: Command,
+  outcome: Reply | BrokerError,
+): Reply | BrokerError {
+  const isOver = outcome.code === 'CANCELLED' || outcome.code === 'TIMEOUT' || outcome.code === 'NO_LEADER'
+  try {
+    return (isOver && handler?.at === 'leader' ? handler.emptyPoll?.(command) : undefined) ?? outcome
+  } catch (malformed) {
+    return outcomeOf(malformed)
+  }
+}
+
+function stopping({ version, language }: Command): Error {
+  const message = 'this member is stopping'
+  const repeats = language === 'JAVA' && version >= GO_AWAY_VERSION_FIRST
+  return repeats ? new RemotingError(ResponseCode.GO_AWAY, message) : new BrokerError('CLOSED', message)
+}
+
+function count<Key>(counts: Map<Key, number>, key: Key): void {
+  counts.set(key, (counts.get(key) ?? 0) + 1)
+}

@@ -1,0 +1,57 @@
+/** AckMessage at the leader. Each entry has its own status, and a repeated acknowledgement succeeds. */
+import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
+import type { Receipt } from '../../../broker/machine/commands.ts'
+import { readHandle } from './issued-handle.ts'
+import { Code } from '../../../rpc/generated/apache-enums.ts'
+import type { AckMessageRequest } from '../../../rpc/generated/apache-service.ts'
+import { ackRequests, ackResponses, readable } from '../codecs.ts'
+import { invalidHandle } from './invalid-handle.ts'
+import { isOfOtherTopic } from '../access/confinement.ts'
+import type { LeaderPart } from '../leader-context.ts'
+import { refuse } from '../refusal.ts'
+import { commonStatus, OK, type ClientStatus } from '../status.ts'
+import { statusReply } from '../status-reply.ts'
+
+const INVALID = invalidHandle('expired')
+
+/** Returns one status per entry, in order. Throws `Refusal` for an invalid request. */
+export const ackMessage: LeaderPart = async (context, head, request) => {
+  const { operations, view } = context
+  const decoded = ackRequests.decode(request)
+  const topic = checkTopic(decoded.topic?.name)
+  const group = checkGroup(decoded.group?.name)
+  if (decoded.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
+  const groupId = view.group(group)?.id
+  const receipts = decoded.entries.map(({ receiptHandle }): Receipt | undefined => {
+    const receipt = readHandle(context, receiptHandle)
+    if (receipt === undefined || receipt.groupId !== groupId) return undefined
+    return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
+  })
+  const { requestKey, clientId } = head
+  const valid = await operations.ack({ requestKey, clientId, receipts })
+  const statuses = decoded.entries.map((_, i) => (valid[i] === true ? OK : INVALID))
+  return [ackReply(decoded, statuses, commonStatus(statuses))]
+}
+
+/** Refuses a whole request. Every entry repeats the status, because clients check entries before the overall status. */
+export function ackRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
+  const decoded = readable(ackRequests, request)
+  if (decoded === undefined) return statusReply(status)
+  const statuses = decoded.entries.map(() => status)
+  return ackReply(decoded, statuses, status)
+}
+
+function ackReply(
+  { entries }: AckMessageRequest,
+  statuses: readonly ClientStatus[],
+  status: ClientStatus,
+): Uint8Array {
+  return ackResponses.encode({
+    status,
+    entries: entries.map(({ messageId, receiptHandle }, i) => ({
+      messageId,
+      receiptHandle,
+      status: statuses[i] ?? null,
+    })),
+  })
+}

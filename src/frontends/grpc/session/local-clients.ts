@@ -1,0 +1,62 @@
+/** The clients with a telemetry stream on this member, as administration lists and queries them. */
+import type { LocalClients } from '../../../admin/client-admin.ts'
+import type { Clock } from '../../../base/ports.ts'
+import { ClientType, Language } from '../../../rpc/generated/apache-enums.ts'
+import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
+import type { ClientCommands } from './client-commands.ts'
+import type { ClientSessions, Session } from './client-sessions.ts'
+
+const KINDS: Readonly<Record<number, string>> = {
+  [ClientType.PRODUCER]: 'producer',
+  [ClientType.PUSH_CONSUMER]: 'push',
+  [ClientType.SIMPLE_CONSUMER]: 'simple',
+  [ClientType.PULL_CONSUMER]: 'pull',
+  [ClientType.LITE_PUSH_CONSUMER]: 'lite push',
+  [ClientType.LITE_SIMPLE_CONSUMER]: 'lite simple',
+}
+
+const LANGUAGES = new Map<number, string>(Object.entries(Language).map(([name, number]) => [number, name]))
+
+/** Adapts the proxy's sessions on member `memberId` to the `LocalClients` interface of administration. */
+export function localClients(
+  { sessions, commands }: { readonly sessions: ClientSessions; readonly commands: ClientCommands },
+  memberId: number,
+  clock: Clock,
+): LocalClients {
+  return {
+    type: 'local',
+    list: () => Array.from(sessions.all(), (session) => connectedClient(session, memberId, clock.mono())),
+    ids: () => Array.from(sessions.all(), ({ caller }) => caller.clientId),
+    stack: (clientId) => commands.stack(clientId),
+    verify: (clientId, message) => commands.verify(clientId, message),
+    reconnect: (clientId) => commands.reconnect(clientId),
+    unsubscribeLite: (clientId, liteTopic) => commands.unsubscribeLite(clientId, liteTopic),
+  }
+}
+
+/** Describes a session as of the member's monotonic time `mono`. */
+export function connectedClient(session: Session, memberId: number, mono: number): ConnectedClient {
+  const { caller, peer, settings } = session
+  const { subscription, publishing, userAgent } = settings
+  const language = LANGUAGES.get(userAgent?.language ?? 0)
+  return {
+    clientId: caller.clientId,
+    kind: KINDS[settings.clientType ?? 0] ?? (subscription === undefined ? 'producer' : 'push'),
+    language: userAgent?.language ? (language ?? '') : caller.language,
+    version: userAgent?.version || caller.clientVersion,
+    address: peer,
+    hostname: userAgent?.hostname ?? '',
+    memberId,
+    group: subscription?.group?.name ?? '',
+    subscriptions: (subscription?.subscriptions ?? []).map(({ topic, expression }) => ({
+      topic: topic?.name ?? '',
+      expressionType: expression?.type ?? 0,
+      expression: expression?.expression ?? '',
+    })),
+    topics: subscription === undefined ? (publishing?.topics ?? []).map(({ name }) => name) : [],
+    connectedMs: Math.round(mono - session.connectedMono),
+    silentMs: Math.round(mono - session.heardMono),
+    liteTopics: [],
+    liteTopicCount: 0,
+  }
+}

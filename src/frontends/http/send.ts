@@ -1,0 +1,100 @@
+/** Sends one raw message, or a JSON batch that is stored all or none. */
+import { randomUUID } from 'node:crypto'
+import type { z } from 'zod'
+import { hostOf } from '../../auth/source-address.ts'
+import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import { durationOf } from '../../rpc/durations.ts'
+import type { Message } from '../../rpc/generated/apache-definition.ts'
+import { Code, Encoding, MessageType } from '../../rpc/generated/apache-enums.ts'
+import { badRequest, requireOk } from './errors.ts'
+import { parse, parseJson, parseQuery } from './input.ts'
+import { queryRoute, type RestCall, type RestResult, sendMessage } from './messaging.ts'
+import { BATCH, IDEMPOTENCY_KEY, type MESSAGE, NO_QUERY, SEND_QUERY } from './schemas.ts'
+
+type Fields = z.infer<typeof MESSAGE>
+
+const TRACE_HEADERS = ['traceparent', 'tracestate']
+
+export async function sendOne(call: RestCall): Promise<RestResult> {
+  const query = call.query === '' ? undefined : parseQuery(SEND_QUERY, call.query)
+  const key = keyOf(call)
+  const message = messageOf(call, { ...query, keys: query?.key }, call.body, key)
+  const [json = {}] = await store(call, [message], key !== undefined)
+  return { json }
+}
+
+/** A message without a key of its own gets the key of the request, followed by its position. */
+export async function sendBatch(call: RestCall): Promise<RestResult> {
+  parseQuery(NO_QUERY, call.query)
+  const { messages } = parseJson(BATCH, call.body)
+  const batchKey = keyOf(call)
+  const keys = messages.map(({ idempotencyKey }, at) => idempotencyKey ?? (batchKey && `${batchKey}#${at}`))
+  const isKeyed = keys.some((key) => key !== undefined)
+  if (isKeyed && keys.includes(undefined)) {
+    throw badRequest('either all messages of a batch have an idempotencyKey, or none')
+  }
+  const drafts = messages.map((fields, at) => messageOf(call, fields, bodyOf(fields), keys[at]))
+  return { json: { results: await store(call, drafts, isKeyed) } }
+}
+
+async function store(call: RestCall, messages: Draft<Message>[], isKeyed: boolean): Promise<object[]> {
+  const clientId = isKeyed ? KEYED_CLIENT_ID : HTTP_CLIENT_ID
+  let response = await sendMessage(call, { messages }, clientId)
+  if (response.status?.code === Code.TOPIC_NOT_FOUND) {
+    // With `topics.autoCreate`, a route query creates the topic.
+    requireOk((await queryRoute(call, { topic: call.topic })).status)
+    response = await sendMessage(call, { messages }, clientId)
+  }
+  requireOk(response.status)
+  return response.entries.map(({ messageId }) => ({ messageId }))
+}
+
+function keyOf({ context }: RestCall): string | undefined {
+  const key = context.metadata('idempotency-key')
+  return key === undefined ? undefined : parse(IDEMPOTENCY_KEY, key, 'Idempotency-Key')
+}
+
+function bodyOf({ body, bodyBase64 }: Fields): Buffer {
+  if (body !== undefined && bodyBase64 === undefined) return Buffer.from(body)
+  if (body === undefined && bodyBase64 !== undefined) return Buffer.from(bodyBase64, 'base64')
+  throw badRequest('a message has either body or bodyBase64')
+}
+
+function messageOf(
+  { topic, context, nowMs }: RestCall,
+  fields: Fields,
+  body: Buffer,
+  key?: string,
+): Draft<Message> {
+  const { tag, keys, messageGroup, priority, delay, deliverAt, properties = {} } = fields
+  if (properties['traceparent'] === undefined) {
+    for (const name of TRACE_HEADERS) {
+      const value = context.metadata(name)
+      if (value !== undefined) properties[name] = value
+    }
+  }
+  const messageType = typeOf(fields)
+  const dueMs = deliverAt === undefined ? nowMs + Math.ceil((delay ?? 0) * 1000) : Date.parse(deliverAt)
+  const systemProperties = {
+    messageId: key ?? randomUUID(),
+    tag,
+    keys,
+    messageType,
+    messageGroup,
+    priority,
+    deliveryTimestamp: messageType === MessageType.DELAY ? durationOf(Math.max(0, dueMs)) : undefined,
+    bodyEncoding: Encoding.IDENTITY,
+    bornTimestamp: durationOf(nowMs),
+    bornHost: hostOf(context.peer),
+  }
+  return { topic, userProperties: properties, systemProperties, body }
+}
+
+function typeOf({ messageGroup, delay, deliverAt, priority }: Fields): number {
+  const given = [messageGroup, delay, deliverAt, priority].filter((value) => value !== undefined).length
+  if (given > 1) throw badRequest('a message has at most one of messageGroup, delay, deliverAt and priority')
+  if (given === 0) return MessageType.NORMAL
+  if (messageGroup !== undefined) return MessageType.FIFO
+  return priority === undefined ? MessageType.DELAY : MessageType.PRIORITY
+}

@@ -1,0 +1,60 @@
+/** The entry point of the front end for `dledger.v1.Ledger`. */
+import { grpcService } from '../../core/admin-binding.ts'
+import { identityOf } from '../../core/cluster-wide.ts'
+import type { Core } from '../../core/core.ts'
+import type { FrontEnd } from '../../core/front-end.ts'
+import { membersHandlers } from '../../core/members-handlers.ts'
+import { AppendQuotas } from './append-quotas.ts'
+import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
+import { EntryMover } from './entry-mover.ts'
+import { ledgerCluster } from './forwarding.ts'
+import { LedgerLeader } from './ledger-leader.ts'
+import { LEDGER_SERVICE } from './methods.ts'
+import { LedgerService } from './service.ts'
+import { Sweeper } from './sweeper.ts'
+
+export function ledgerFrontEnd(core: Core): FrontEnd {
+  const { ledgers: view, broker, links, access, clock } = core
+  const { budget } = core.overload
+  const shared = { view, log: broker.log, clock }
+  const leaderPart = new LedgerLeader({
+    ...shared,
+    term: () => broker.log.role.term,
+    requireSpace: () => {
+      broker.groupSpace.requireSpace()
+      const refusal = core.memory.admit(0)
+      if (refusal !== null) throw refusal
+    },
+    room: broker.room,
+    repeats: broker.repeats,
+  })
+  broker.retention.moveLedgersBy(new EntryMover(shared))
+  const quotas = new AppendQuotas(core.quotas, access)
+  const service = new LedgerService({
+    ...shared,
+    leaderPart,
+    members: membersHandlers(core.admin.members),
+    budget,
+    quotas,
+    cluster: ledgerCluster(core.cluster, core.calls, leaderPart),
+    leadership: () => broker.log.role,
+  })
+  const allGroups = new ClusterLedgers({
+    local: service,
+    view,
+    links,
+    clock,
+    identityOf: (context) => identityOf(access, context),
+    isForwarded: (context) => context.forwarded !== undefined,
+  })
+  const logger = core.logger.child({ part: 'ledger' })
+  const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
+  return {
+    clients: null,
+    grpc: grpcService(LEDGER_SERVICE, quotas.before(allGroups.methods()), core),
+    facts: () => ({ jobs: [sweeper.health] }),
+    applied: () => service.changed(view.takeChanged()),
+    start: () => sweeper.start(),
+    close: () => sweeper.stop(),
+  }
+}

@@ -1,0 +1,125 @@
+/** The leader side of ledger calls: looks up the ledger, proposes a command, and converts the machine's reply. */
+import { unreachable } from '../../base/assert.ts'
+import type { LogIndex, Millis } from '../../base/brand.ts'
+import { BrokerError, notLeader } from '../../base/errors.ts'
+import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
+import type { DroppedRepeats } from '../../broker/dedupe/dropped-repeats.ts'
+import type { RetainedBudget } from '../../broker/retention/retained-budget.ts'
+import type { EncodedCommand } from '../../broker/machine/index.ts'
+import type { Applied } from '../../dledger/replication/proposals.ts'
+import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
+import { encodeAppend } from '../../broker/machine/ledger/append-codec.ts'
+import { encodeLedgerCommand } from '../../broker/machine/ledger/command-codec.ts'
+import { isLedgerReply, type LedgerCommand, type LedgerReply } from '../../broker/machine/ledger/commands.ts'
+import type { LedgersView } from '../../broker/machine/ledger/view.ts'
+import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+
+export interface LedgerLeaderOptions {
+  readonly view: LedgersView
+  readonly log: ReplicatedLog
+  /** This member's current term. */
+  readonly term: () => number
+  /** Throws DISK_FULL when there is no room for entries. */
+  readonly requireSpace: () => void
+  /** Throws LIMIT_REACHED when the limit on retained data is reached. */
+  readonly room: Pick<RetainedBudget, 'admitEntries'>
+  readonly repeats: Pick<DroppedRepeats, 'counts'>
+}
+
+const NO_STAMP = 0 as Millis
+
+export class LedgerLeader {
+  readonly #options: LedgerLeaderOptions
+
+  constructor(options: LedgerLeaderOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Appends reach the log in call order. Throws `BrokerError`: BUSY, DISK_FULL, the machine's refusals, and NOT_LEADER
+   * (outcome none or unknown), which includes the case that a nonzero `term` is not the current term.
+   */
+  async run(request: LedgerRequest, term: number): Promise<LedgerAnswer> {
+    const { log } = this.#options
+    if (!log.leading || (term !== 0 && term !== this.#options.term())) throw notLeader()
+    switch (request.type) {
+      case 'append': {
+        this.#options.requireSpace()
+        const { view, room } = this.#options
+        const { body } = request
+        const { id, bytes, entries } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
+        const append = (): Promise<LedgerAnswer> => this.#propose(encodeAppend(id, body))
+        const [head] = body.chunks
+        // A repeat stores nothing, so it bypasses the limit. A client that lost the answer gets it again.
+        if (head !== undefined && view.isRepeat(id, head)) return append()
+        return room.admitEntries(bytes + entries * LEDGER_POINTER_BYTES, body.size, append)
+      }
+      case 'command':
+        return this.#command(request.command)
+      case 'confirm':
+        return answer(await log.requests.readIndex())
+      default:
+        return unreachable(request)
+    }
+  }
+
+  /**
+   * Throws LEDGER_NOT_FOUND after confirming leadership, so that a deposed leader never reports a ledger as missing. A
+   * ledger created in the meantime is ignored, because this append would land after appends that were requested later.
+   */
+  async #missing(name: string): Promise<never> {
+    await this.#options.log.requests.readIndex()
+    return ledgerMissing(name)
+  }
+
+  /** A large ledger is deleted in steps, which bounds the work of applying one log entry. */
+  async #command(command: LedgerCommand): Promise<LedgerAnswer> {
+    for (;;) {
+      const { index, reply } = await this.#replyTo(encodeLedgerCommand(command))
+      if (command.type !== 'deleteLedger' || reply.type !== 'trimmed') return answerOf(index, reply)
+    }
+  }
+
+  async #propose(command: EncodedCommand): Promise<LedgerAnswer> {
+    const { index, reply } = await this.#replyTo(command)
+    if (reply.type === 'appended' && reply.repeated) this.#options.repeats.counts.ledger += reply.count
+    return answerOf(index, reply)
+  }
+
+  async #replyTo(command: EncodedCommand): Promise<Applied<LedgerReply>> {
+    const { index, reply } = await this.#options.log.propose(command)
+    if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
+    if (reply.type !== 'part' || !isLedgerReply(reply.reply)) {
+      throw new BrokerError('BAD_REQUEST', `the log answered ${reply.type} to a ledger`)
+    }
+    return { index, reply: reply.reply }
+  }
+}
+
+/** Throws LEDGER_NOT_FOUND with a hint on how to create the ledger. */
+export function ledgerMissing(name: string): never {
+  const hint = `to create it: dledger-cli ledger create ${name}`
+  throw new BrokerError('LEDGER_NOT_FOUND', `ledger "${name}" does not exist; ${hint}`)
+}
+
+function answerOf(index: LogIndex, reply: LedgerReply): LedgerAnswer {
+  switch (reply.type) {
+    case 'refused':
+      throw new BrokerError(reply.code, reply.message)
+    case 'appended': {
+      const { firstIndex, count, stampMs, repeated } = reply
+      return { index, value: firstIndex, count, stampMs, repeated }
+    }
+    case 'trimmed':
+      return { ...answer(index), value: reply.firstIndex }
+    case 'created':
+    case 'done':
+      return answer(index)
+    default:
+      return unreachable(reply)
+  }
+}
+
+function answer(index: LogIndex): LedgerAnswer {
+  return { index, value: 0, count: 0, stampMs: NO_STAMP, repeated: false }
+}

@@ -1,0 +1,64 @@
+/**
+ * The leader marks the wills that their users may not publish, and clears the mark when the permission returns. A
+ * connection checks its will when it ends, but that check misses a delayed will and the wills of a member that has died.
+ */
+import { ITEM_UNITS, jobOwner } from '../../../base/scheduler.ts'
+import { onMqtt } from '../../../auth/permission.ts'
+import { hostOf } from '../../../auth/source-address.ts'
+import type { Broker } from '../../../broker/broker.ts'
+import { LeaderJob } from '../../../broker/leader-job.ts'
+import { RESOURCES_LEVEL } from '../../../broker/machine/levels.ts'
+import type { Step } from '../../../broker/machine/mqtt/operations.ts'
+import { proposeSteps } from '../../../broker/mqtt/mqtt-maintenance.ts'
+import type { Core } from '../../../core/core.ts'
+import { sessionRefusal } from './session-access.ts'
+
+const ROUND_EVERY_MS = 1_000
+const OWNER = jobOwner('mqtt_wills')
+
+export interface RevokedWillsOptions extends Pick<Core, 'access' | 'clock' | 'logger'> {
+  readonly broker: Pick<Broker, 'log' | 'machine' | 'scheduler'>
+}
+
+/** The job acts only on the leader. It checks each new will, and all wills after a change of the users or the leader. */
+export function revokedWillsJob(options: RevokedWillsOptions): LeaderJob {
+  const { access, broker, clock, logger } = options
+  let checked: { readonly generation: number; readonly mode: string; readonly lastId: number } | undefined
+  const round = async (): Promise<void> => {
+    if (!broker.log.leading || access.isBehind) {
+      checked = undefined
+      return
+    }
+    const { generation, mode } = access
+    const { lastId } = broker.machine.mqtt.counters.fields
+    const checkedId = checked?.generation === generation && checked.mode === mode ? checked.lastId : 0
+    if (checkedId === lastId || (checkedId > 0 && mode !== 'enforce')) return
+    await proposeSteps(broker.log, await changedWills(options, checkedId))
+    checked = { generation, mode, lastId }
+  }
+  const phrase = 'the permissions of MQTT wills could not be recorded'
+  return new LeaderJob({ name: 'mqtt_wills', phrase, everyMs: ROUND_EVERY_MS, round, clock, logger })
+}
+
+async function changedWills({ access, broker }: RevokedWillsOptions, checkedId: number): Promise<Step[]> {
+  const { sessions, held } = broker.machine.mqtt
+  const steps: Step[] = []
+  const { scheduler } = broker
+  for (const session of sessions.values()) {
+    const { id, fields } = session
+    const will = fields.will > checkedId ? held.get(fields.will) : undefined
+    if (will === undefined) continue
+    const refusal = sessionRefusal(access, session, [onMqtt(will.fields.name, fields.clientId, 'Pub')])
+    const isDenied = refusal !== undefined
+    if (isDenied !== fields.isWillDenied) {
+      if (isDenied)
+        access.audit.refused({ address: hostOf(fields.address), method: 'mqtt/WILL' }, refusal, true)
+      if (broker.machine.level >= RESOURCES_LEVEL)
+        steps.push({ type: 'denyWill', session: id, will: will.id, isDenied })
+      else steps.push({ type: 'discardWill', session: id, will: will.id })
+    }
+    scheduler.charge(ITEM_UNITS)
+    if (scheduler.mustWait(OWNER)) await scheduler.wait(OWNER)
+  }
+  return steps
+}

@@ -1,0 +1,159 @@
+/** `MqttStore` as calls between members, so that a member of any broker group can hold connections. */
+import {
+  BYTES,
+  choice,
+  converted,
+  FLAG,
+  type Layout,
+  list,
+  NUMBER,
+  optional,
+  struct,
+  TEXT,
+} from '../../base/encoding/layout.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { CHANGES_WAIT_MS } from '../../broker/lease/change-journal.ts'
+import { MQTT_LEVEL } from '../../broker/machine/levels.ts'
+import { batchLayout, CURSOR, DELIVERY, OPTIONS, RESULTS } from '../../broker/machine/mqtt/mqtt-codec.ts'
+import { EVICTIONS } from '../../broker/machine/mqtt/mqtt-rows.ts'
+import { PART_FIELDS, type Publication, type UserProperty } from '../../broker/message/mqtt-message.ts'
+import {
+  type Changes,
+  type FeedMessage,
+  type FeedPage,
+  type MqttStore,
+  PAGE_MESSAGES_MAX,
+  type StoredReceipt,
+  type StoredSession,
+  type StoredSubscription,
+  type Submitted,
+} from '../../broker/mqtt/mqtt-store.ts'
+import type { GroupLocator } from '../../core/holder/group-locator.ts'
+import { homeStore, STORE_CALL_MS, storeCalls } from '../../core/holder/store-calls.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+
+const call = storeCalls<MqttStore>('mqtt')
+
+const USER_PROPERTY = converted(
+  struct({ name: TEXT, value: TEXT }),
+  ([name, value]: UserProperty) => ({ name, value }),
+  ({ name, value }) => [name, value] as const,
+)
+const PUBLICATION = struct<Publication>({
+  ...PART_FIELDS,
+  payload: BYTES,
+  userProperties: list(USER_PROPERTY),
+  host: TEXT,
+})
+const EVICTION = choice(EVICTIONS)
+
+const SUBMIT = {
+  ...call(
+    'submit',
+    130,
+    batchLayout(PUBLICATION),
+    struct<Submitted>({ index: NUMBER, results: optional(RESULTS) }),
+  ),
+  target: 'leader',
+} as const
+const SESSION = sessionCall(
+  137,
+  NUMBER,
+  struct<StoredReceipt>({ packetId: NUMBER, fingerprint: optional(NUMBER) }),
+)
+/** The session call for members that do not support `RESOURCES_LEVEL`. Its reply has no level and no fingerprints. */
+const FORMER_SESSION = sessionCall(
+  131,
+  { write: () => undefined, read: () => MQTT_LEVEL },
+  converted(
+    NUMBER,
+    ({ packetId }: StoredReceipt) => packetId,
+    (packetId) => ({ packetId, fingerprint: undefined }),
+  ),
+)
+const READ_FIELDS = { index: NUMBER, feed: NUMBER, offset: NUMBER }
+const PAGE = struct<FeedPage>({
+  start: NUMBER,
+  end: NUMBER,
+  messages: list(optional(struct<FeedMessage>({ ...PART_FIELDS, payload: BYTES, order: NUMBER }))),
+})
+const READ = call('read', 132, struct(READ_FIELDS), PAGE)
+/** Only members that support `RESOURCES_LEVEL` serve this call. */
+const SHORT_READ = call('read', 150, struct({ ...READ_FIELDS, countMax: NUMBER }), PAGE)
+const RETAINED = call(
+  'retained',
+  133,
+  struct({ index: NUMBER, filter: TEXT, start: NUMBER, end: NUMBER, countMax: NUMBER }),
+  list(NUMBER),
+)
+const CHANGES = {
+  ...call(
+    'changes',
+    134,
+    struct({ index: NUMBER }),
+    struct<Changes>({
+      index: NUMBER,
+      isComplete: FLAG,
+      feeds: list(struct({ feed: NUMBER, end: NUMBER })),
+      evicted: list(struct({ connection: NUMBER, eviction: EVICTION })),
+    }),
+  ),
+  timeoutMs: CHANGES_WAIT_MS + STORE_CALL_MS,
+}
+
+/** Serves the calls from this member's broker. Call it once per member. */
+export function serveStore(calls: Calls, own: MqttStore): void {
+  calls.serve(SUBMIT, (request, signal) => own.submit(request, signal))
+  calls.serve(SESSION, (request, signal) => own.session(request, signal))
+  calls.serve(FORMER_SESSION, (request, signal) => own.session(request, signal))
+  calls.serve(READ, (request, signal) => own.read(request, signal))
+  calls.serve(SHORT_READ, (request, signal) => own.read(request, signal))
+  calls.serve(RETAINED, (request, signal) => own.retained(request, signal))
+  calls.serve(CHANGES, (request, signal) => own.changes(request, signal))
+}
+
+/** The store of the home group, for one holder. */
+export function storeAt(calls: Calls, locator: Pick<GroupLocator, 'atKnown'>): MqttStore {
+  const { submitting, reading } = homeStore(calls, locator)
+  return {
+    submit: submitting(SUBMIT),
+    session: (request, signal) =>
+      orFormer(reading(SESSION)(request, signal), () => reading(FORMER_SESSION)(request, signal)),
+    read: (request, signal) =>
+      (request.countMax ?? PAGE_MESSAGES_MAX) < PAGE_MESSAGES_MAX
+        ? orFormer(reading(SHORT_READ)(request, signal), () => reading(READ)(request, signal))
+        : reading(READ)(request, signal),
+    retained: reading(RETAINED),
+    changes: reading(CHANGES),
+  }
+}
+
+/** Falls back to the former call if the member does not know the newer one. */
+function orFormer<Reply>(reply: Promise<Reply>, former: () => Promise<Reply>): Promise<Reply> {
+  return reply.catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
+    return former()
+  })
+}
+
+function sessionCall(
+  id: number,
+  level: Layout<number>,
+  receipt: Layout<StoredReceipt>,
+): ReturnType<typeof call<'session'>> {
+  const subscription = struct<StoredSubscription>({
+    text: TEXT,
+    options: OPTIONS,
+    feed: NUMBER,
+    feedEnd: NUMBER,
+    cursor: CURSOR,
+  })
+  const session = struct<StoredSession>({
+    eviction: EVICTION,
+    level,
+    receipts: list(receipt),
+    deliveries: list(DELIVERY),
+    subscriptions: list(subscription),
+  })
+  return call('session', id, struct({ index: NUMBER, connection: NUMBER }), optional(session))
+}

@@ -1,0 +1,131 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { MessageProperties } from '../../../../src/broker/filter/sql/message-properties.ts'
+import { TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/index.ts'
+import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
+import { classicPartOf, producerGroupOf } from '../../../../src/broker/message/classic-part.ts'
+import {
+  CLASSIC_WORDS_MAX,
+  hasId,
+  hasKey,
+  messageWords,
+  topicHash,
+  wordHash,
+  wordsOf,
+} from '../../../../src/broker/query/message-words.ts'
+import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
+import { IllegalMessage } from '../../../../src/frontends/classic/message/illegal-message.ts'
+import { type ClassicSend, storeMessages } from '../../../../src/frontends/classic/message/store-message.ts'
+import { MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
+import { batchBody, classicSend, NOW_MS, type Properties, storedOf, storedOne } from './classic-messages.ts'
+
+const { NORMAL, DELAY, TRANSACTION, FIFO, PRIORITY } = MessageType
+
+test.each<[Properties, Partial<ClassicSend>, number, number]>([
+  [{ DELAY: '0' }, {}, NORMAL, 0],
+  [{ DELAY: '2', TIMER_DELAY_MS: '1' }, {}, DELAY, NOW_MS + 5000],
+  [{ DELAY: '99' }, {}, DELAY, NOW_MS + 10_000],
+  [{ TIMER_DELAY_SEC: '3' }, {}, DELAY, NOW_MS + 3000],
+  [{ TIMER_DELAY_MS: '30' }, {}, DELAY, NOW_MS + 30],
+  [{ TIMER_DELIVER_MS: '-4' }, {}, DELAY, 0],
+  [{ TRAN_MSG: 'true' }, {}, TRANSACTION, 6000],
+  [{ TRAN_MSG: 'true', CHECK_IMMUNITY_TIME_IN_SECONDS: '20' }, {}, TRANSACTION, 20_000],
+  [{ TRAN_MSG: 'true', DELAY: '1' }, { reconsumeTimes: 1 }, DELAY, NOW_MS + 1000],
+  [{ __SHARDINGKEY: 'k' }, {}, NORMAL, 0],
+  [{ __SHARDINGKEY: 'k' }, { topicType: TOPIC_TYPE_MIXED }, FIFO, 0],
+  [{}, { topicType: FIFO }, FIFO, 0],
+  [{ _SYS_MSG_PRIORITY_: '5' }, { topicType: PRIORITY }, PRIORITY, 5],
+])('the properties %j with %j make type %d with value %d', (properties, rest, messageType, value) => {
+  expect(readStoredHeader(storedOne(properties, rest))).toMatchObject({ messageType, value })
+})
+
+test.each<[string, Properties, Partial<ClassicSend>]>([
+  ['DELAY must be a whole number', { DELAY: 'soon' }, {}],
+  ['at most 1 hours', { TIMER_DELAY_SEC: '3601' }, {}],
+  ['cannot be delayed', { TRAN_MSG: 'true', DELAY: '1' }, {}],
+  ['recall handle', { TIMER_DEL_UNIQKEY: 'ID0' }, {}],
+  ['MESSAGE_TTL_MS', { MESSAGE_TTL_MS: '0' }, {}],
+  ['UNIQ_KEY has at most', { UNIQ_KEY: 'i'.repeat(257) }, {}],
+  ['the properties have', { big: 'v'.repeat(32_000) }, {}],
+  ['not UTF-8', {}, { properties: Buffer.from([0x61, 1, 0xff]) }],
+  ['the body has', {}, { body: Buffer.alloc((4 << 20) + 1) }],
+  ['unknown algorithm', {}, { sysFlag: 0x401 }],
+  ['has no message', {}, { isBatch: true, body: Buffer.alloc(0) }],
+  ['at most 190650 messages', {}, { isBatch: true, body: Buffer.alloc(22 * 190_651) }],
+])('a send is refused with "%s"', (text, properties, rest) => {
+  expect(() => storeMessages(classicSend(properties, rest))).toThrow(text)
+})
+
+test('filters and queries read a classic message', () => {
+  const stored = storedOne({ TAGS: 'paid', KEYS: 'k1  k2', size: 'L', CORRELATION_ID: 'c' })
+  const names = ['TAGS', 'KEYS', 'UNIQ_KEY', 'size', 'CORRELATION_ID', 'other']
+  expect(new MessageProperties(names).read(stored)).toEqual(['paid', 'k1  k2', 'ID1', 'L', 'c', null])
+  expect([hasId(stored, 'ID1'), hasKey(stored, 'k2'), hasKey(stored, 'k')]).toEqual([true, true, false])
+  expect(producerGroupOf(stored)).toBe('shop')
+})
+
+test('the index takes the keys of a batch of trace records, up to the limit', () => {
+  const keys = Array.from({ length: CLASSIC_WORDS_MAX + 100 }, (_, i) => `k${i}`)
+  const wordsFor = (count: number): readonly number[] =>
+    messageWords(storedOne({ KEYS: keys.slice(0, count).join(' ') }), 1)
+  const hashes = keys.slice(0, 900).map((key) => topicHash(1, wordHash(key)))
+  expect(new Set(wordsFor(900))).toEqual(new Set([wordHash('ID1'), ...hashes]))
+  const some = keys.slice(0, 50).join(' ')
+  expect(messageWords(storedOne({ KEYS: `${some} ${some}` }), 1)).toEqual(wordsFor(50))
+  expect(wordsFor(keys.length)).toContain(wordHash('ID1'))
+  expect(wordsFor(keys.length)).toHaveLength(CLASSIC_WORDS_MAX)
+})
+
+test('the index splits keys at the same white space as a query', () => {
+  const unit = fc.constantFrom('a', 'b', 'é', ' ', '\b', '\t', '\r', '\u000e', '\u00a0', '\u2003', '\ufeff')
+  fc.assert(
+    fc.property(fc.string({ unit, maxLength: 12 }), (text) => {
+      const hashes = wordsOf(`k${text}`).map((word) => topicHash(7, wordHash(word)))
+      expect(messageWords(storedOne({ KEYS: `k${text}` }), 7)).toEqual([...new Set(hashes), wordHash('ID1')])
+    }),
+  )
+})
+
+test('the identity follows the request key and the place in the batch, not UNIQ_KEY', () => {
+  const item = { flag: 0, body: Buffer.from('x'), properties: { UNIQ_KEY: 'same' } }
+  const identities = (key: number): string[] =>
+    storedOf(
+      classicSend(
+        {},
+        { isBatch: true, body: batchBody([item, item]), requestKey: new Uint8Array(16).fill(key) },
+      ),
+    )
+      .map((stored) => readStoredHeader(stored))
+      .map((header) => `${header?.identityA} ${header?.identityB}`)
+  expect(identities(1)).toEqual(identities(1))
+  expect(new Set([...identities(1), ...identities(2)]).size).toBe(4)
+})
+
+test('each message of a batch has its own flag, and an id even if it was sent without one', () => {
+  const body = batchBody([-1, 2].map((flag) => ({ flag, body: Buffer.from('x'), properties: {} })))
+  const stored = storedOf(classicSend({}, { isBatch: true, body }))
+  expect(stored.map((one) => classicPartOf(one)?.flag)).toEqual([-1, 2])
+  expect(stored.map((one) => messageIdOf(one))).toEqual([`${'07'.repeat(16)}0000`, `${'07'.repeat(16)}0001`])
+})
+
+test('a damaged batch is stored as valid messages or refused as illegal', () => {
+  const item = { flag: 1, body: Buffer.from('hello'), properties: { TAGS: 'a', DELAY: '1' } }
+  const intact = batchBody([item, item])
+  const at = fc.nat({ max: intact.length - 1 })
+  fc.assert(
+    fc.property(at, fc.nat({ max: 255 }), fc.option(at), (index, byte, end) => {
+      const body = Buffer.from(intact)
+        .fill(byte, index, index + 1)
+        .subarray(0, end ?? intact.length)
+      let isSound: boolean
+      try {
+        isSound = storedOf(classicSend({}, { isBatch: true, body })).every(
+          (one) => producerGroupOf(one) === 'shop',
+        )
+      } catch (error) {
+        isSound = error instanceof IllegalMessage
+      }
+      expect(isSound).toBe(true)
+    }),
+  )
+})

@@ -1,0 +1,322 @@
+/** A Remoting server on loopback, whose member leads or forwards to a second one in the same process. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { RemotingClient, type RemotingClientOptions } from '../../../../src/frontends/classic/client.ts'
+import { AccessControl } from '../../../../src/auth/access-control.ts'
+import { AuditLog } from '../../../../src/auth/audit-log.ts'
+import { onTopic } from '../../../../src/auth/permission.ts'
+import { remotingCredentials } from '../../../../src/auth/remoting-signature.ts'
+import type { User, UserDirectory } from '../../../../src/base/access/access.ts'
+import { broken } from '../../../../src/base/assert.ts'
+import { nodeId } from '../../../../src/base/brand.ts'
+import { BrokerError } from '../../../../src/base/errors.ts'
+import type { Logger } from '../../../../src/base/ports.ts'
+import type { Handler, LeaderHandler } from '../../../../src/frontends/classic/api.ts'
+import { GroupRequests } from '../../../../src/frontends/classic/server/group-requests.ts'
+import { HandlerTable } from '../../../../src/frontends/classic/server/handler-table.ts'
+import { RemotingServer } from '../../../../src/frontends/classic/server/server.ts'
+import { BUDGET_EXHAUSTED } from '../../../../src/rpc/limits/byte-budget.ts'
+import { sleepOn } from '../../../../src/store/sleep.ts'
+import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
+import { startRpcServer } from '../../../../src/rpc/transport/server.ts'
+import { recordDefects } from '../../../support/defects.ts'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Calls } from '../../../../src/routing/calls/calls.ts'
+import { testCalls } from '../../../support/test-calls.ts'
+import { steppedClock as clock } from '../../../support/stepped-clock.ts'
+
+const ignore = (): void => undefined
+const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }
+const ANN = { accessKey: 'ann', secretKey: 'secret' }
+const WAIT = { timeout: 20_000 }
+
+function onLeader(code: number, handle: LeaderHandler['handle'], rest: Partial<LeaderHandler> = {}): Handler {
+  const permissions: LeaderHandler['permissions'] = ({ fields }) => [onTopic(fields['topic'] ?? '', 'Pub')]
+  return { code, at: 'leader', permissions, timeoutMs: () => 60_000, handle, ...rest }
+}
+
+const echo = onLeader(10, (call, { body }) => ({
+  code: 0,
+  body,
+  fields: { user: call.principal?.name, isConfined: call.isConfined },
+}))
+
+async function start(
+  list: readonly Handler[],
+  { forwards = true, mode = 'off' as 'off' | 'log' | 'enforce' } = {},
+) {
+  const entries = [
+    {
+      resource: { type: 'Topic', pattern: 'Literal', name: 'orders' },
+      actions: ['Pub'],
+      sourceIps: [],
+      decision: 'Allow',
+    },
+  ] as const
+  const ann: User = {
+    name: 'ann',
+    type: 'Normal',
+    isEnabled: true,
+    secret: 'secret',
+    previousSecret: undefined,
+    entries,
+    createdAtMs: 0,
+    updatedAtMs: 0,
+  }
+  const users = new Map([['ann', ann]])
+  const directory: UserDirectory = {
+    version: 1,
+    hasEverHadUsers: true,
+    user: (name: string) => users.get(name),
+  }
+  const audit = new AuditLog(clock, logger)
+  const access = new AccessControl({
+    directory,
+    isCurrent: () => true,
+    cluster: 'c',
+    clock,
+    audit,
+    settings: { mode },
+  })
+  const handlers = new HandlerTable().add(list)
+  const leaderCalls: Calls = testCalls({ id: 2, clock })
+  const member = (id: number, place: 'here' | 'elsewhere'): GroupRequests =>
+    new GroupRequests({
+      ownId: nodeId(id),
+      members: () => [nodeId(1), nodeId(2)],
+      cluster: { leaderPlace: () => place, leaderChange: (signal) => sleepOn(clock, 60_000, signal) },
+      calls: id === 2 ? leaderCalls : testCalls({ id, clock, leader: () => 2, route: () => leaderCalls }),
+      handlers,
+      access,
+      clock,
+    })
+  const leader = member(2, 'here')
+  const group = forwards ? member(1, 'elsewhere') : leader
+  const server = new RemotingServer({ handlers, group, access, clock, logger })
+  const port = await startRpcServer({
+    host: '127.0.0.1',
+    port: 0,
+    methods: [],
+    otherProtocol: server.protocol(),
+    isEnforcing: () => mode === 'enforce',
+    clock,
+    logger,
+  })
+  onTestFinished(async () => {
+    await port.close(0)
+    audit.flush()
+  })
+  return {
+    server,
+    port,
+    group,
+    users,
+    audit,
+    connect: (options?: RemotingClientOptions) => RemotingClient.connect(port.port, options),
+  }
+}
+
+test.each(['json', 'binary'] as const)(
+  'a %s request is answered in its encoding, and an unknown code with 3',
+  async (encoding) => {
+    const { connect, server } = await start([
+      echo,
+      onLeader(11, () => ({ code: 0 }), { permissions: 'internal' }),
+    ])
+    using client = await connect({ encoding })
+    const body = Buffer.alloc(1_000_000, 7)
+    const response = await client.request({ code: 10, body })
+    expect([response.code, response.encoding, response.body.equals(body)]).toEqual([0, encoding, true])
+    expect((await client.request({ code: 999 })).code).toBe(3)
+    expect((await client.request({ code: 11 })).code).toBe(3)
+    await vi.waitFor(() => expect(server.budget.usedBytes).toBe(0), WAIT)
+  },
+)
+
+test('a malformed or oversized frame costs only its connection', async () => {
+  const { connect } = await start([echo])
+  using other = await connect()
+  for (const hex of ['00000006000000027b7b', '00ffffff00000002', '0000000409000000']) {
+    const client = await connect()
+    client.socket.write(Buffer.from(hex, 'hex'))
+    await client.closed
+  }
+  expect((await other.request({ code: 10 })).code).toBe(0)
+})
+
+test.each([true, false])(
+  'pipelined requests keep their order and key through a lost leader (forwarded: %s)',
+  async (forwards) => {
+    const stored = new Map<string, string | undefined>()
+    let attempts = 0
+    let isDeposed = false
+    const send: LeaderHandler['handle'] = ({ requestKey }, { fields }) => {
+      if (isDeposed) throw new BrokerError('NOT_LEADER', 'deposed')
+      stored.set(Buffer.from(requestKey).toString('hex'), fields['n'])
+      if (++attempts !== 100) return { code: 0 }
+      isDeposed = true
+      setImmediate(() => (isDeposed = false))
+      throw new BrokerError('NOT_LEADER', 'deposed', { outcome: 'unknown' })
+    }
+    const { connect } = await start([onLeader(10, send, { orderKey: () => 'queue' })], { forwards })
+    using client = await connect()
+    const numbers = Array.from({ length: 600 }, (_, n) => String(n))
+    const responses = await Promise.all(numbers.map((n) => client.request({ code: 10, fields: { n } })))
+    expect(responses.filter(({ code }) => code !== 0)).toEqual([])
+    expect([...stored.values()]).toEqual(numbers)
+  },
+)
+
+test.each([true, false])(
+  'a defect fails only its request of a batch, and is not repeated (forwarded: %s)',
+  async (forwards) => {
+    const defects = recordDefects()
+    const handled: string[] = []
+    const handle: LeaderHandler['handle'] = (_call, { body }) => {
+      handled.push(String(body))
+      return String(body) === 'bad' ? broken('a rule') : { code: 0 }
+    }
+    const { connect } = await start([onLeader(10, handle, { orderKey: () => 'queue' })], { forwards })
+    using client = await connect()
+    const bodies = ['a', 'bad', 'c']
+    const replies = await Promise.all(
+      bodies.map((text) => client.request({ code: 10, body: Buffer.from(text) })),
+    )
+    expect(replies.map(({ code }) => code === 0)).toEqual([true, false, true])
+    expect(replies[1]?.remark).toMatch(/^outcome unknown: the request failed with an internal error/)
+    expect([handled, defects]).toEqual([bodies, ['a rule']])
+  },
+)
+
+test('a defect in an entry or a member handler fails its request', async () => {
+  const defects = recordDefects()
+  const { connect, group } = await start([
+    echo,
+    { code: 11, at: 'entry', permissions: () => [], handle: () => broken('entry') },
+    { code: 11, at: 'member', handle: () => broken('member') },
+  ])
+  using client = await connect()
+  expect((await client.request({ code: 11 })).remark).toMatch(/^outcome unknown: /)
+  await expect(group.toMember(nodeId(2), { code: 11 })).rejects.toMatchObject({
+    code: 'INTERNAL',
+    outcome: 'unknown',
+  })
+  expect((await client.request({ code: 10 })).code).toBe(0)
+  expect(defects).toEqual(['entry', 'member'])
+})
+
+test('overload is 14, and a request that must not be answered leaves its connection open', async () => {
+  const busy = (): never => {
+    throw new BrokerError('BUSY', 'busy')
+  }
+  const { connect } = await start([onLeader(10, busy), onLeader(14, busy)])
+  using client = await connect()
+  const query = client.request({ code: 14, version: 409 })
+  for (let n = 0; n < 2; n++) expect((await client.request({ code: 10 })).code).toBe(14)
+  client.close()
+  await expect(query).rejects.toThrow('closed')
+})
+
+test.each(['json', 'binary'] as const)(
+  'a %s upload that does not fit into client memory is refused as busy, and its connection stays',
+  async (encoding) => {
+    const { connect, server } = await start([echo])
+    using client = await connect({ encoding })
+    const taken = server.budget.limitBytes - 1_000_000
+    server.budget.overdraw(taken)
+    const large = { code: 10, body: Buffer.alloc(4_000_000) }
+    const [refused, small] = await Promise.all([client.request(large), client.request({ code: 10 })])
+    expect([refused.code, refused.remark, small.code]).toEqual([14, BUDGET_EXHAUSTED, 0])
+    server.budget.release(taken)
+    expect((await client.request(large)).code).toBe(0)
+    await vi.waitFor(() => expect(server.budget.usedBytes).toBe(0), WAIT)
+  },
+)
+
+test('a stopping member answers waiting pulls and sends newer clients away', async () => {
+  let isWaiting = false
+  const pull: LeaderHandler['handle'] = async ({ signal }) => {
+    isWaiting = true
+    await sleepOn(clock, 60_000, signal)
+    return { code: 0 }
+  }
+  const { connect, server } = await start([onLeader(11, pull, { emptyPoll: () => ({ code: 19 }) })])
+  using client = await connect()
+  const pulled = client.request({ code: 11 })
+  await vi.waitFor(() => expect(isWaiting).toBe(true), WAIT)
+  server.stop()
+  expect((await pulled).code).toBe(19)
+  expect((await client.request({ code: 11, version: 513 })).code).toBe(1500)
+  expect((await client.request({ code: 11, version: 409 })).code).toBe(14)
+})
+
+test('the server can ask a client and the other members', async () => {
+  const ask: Handler = {
+    code: 1,
+    at: 'entry',
+    permissions: () => [],
+    handle: ({ connection }) => connection.request({ code: 307 }, 60_000),
+  }
+  const { connect, group } = await start([ask, { code: 2, at: 'member', handle: () => ({ code: 0 }) }])
+  using client = await connect()
+  client.onRequest = () => ({ code: 0, remark: 'running' })
+  expect((await client.request({ code: 1 })).remark).toBe('running')
+  expect((await client.request({ code: 2 })).code).toBe(3)
+  expect((await group.toMembers({ code: 2 })).size).toBe(2)
+})
+
+test("the signature of Apache's client is accepted", () => {
+  const fields = { AccessKey: 'alice', username: 'ann', Signature: '3+iNwZrPCskN0U/iYpKHEUOlvYA=' }
+  const body = Buffer.from('{"password":"pw","userType":"Normal","username":"ann"}')
+  const credentials = remotingCredentials({ fields, body, language: 'JAVA', version: 513 })
+  expect('proves' in credentials && [credentials.proves('secret'), credentials.proves('other')]).toEqual([
+    true,
+    false,
+  ])
+})
+
+test('enforce refuses with 16, confines a normal user, and closes the connection of a revoked one', async () => {
+  const { connect, users } = await start([echo], { mode: 'enforce' })
+  const orders = { code: 10, fields: { topic: 'orders' } }
+  using anonymous = await connect()
+  using wrong = await connect({ user: { ...ANN, secretKey: 'wrong' } })
+  using ann = await connect({ user: ANN })
+  expect((await anonymous.request(orders)).code).toBe(16)
+  expect((await wrong.request(orders)).code).toBe(16)
+  expect((await ann.request({ code: 10, fields: { topic: 'other' } })).code).toBe(16)
+  expect((await ann.request({ ...orders, body: Buffer.alloc(1_000_000) })).fields).toEqual({
+    user: 'ann',
+    isConfined: 'true',
+  })
+  expect((await ann.request(orders)).code).toBe(0)
+  users.clear()
+  await ann.closed
+})
+
+test('log counts a refusal and serves the request', async () => {
+  const { connect, audit } = await start([echo], { mode: 'log' })
+  using client = await connect()
+  expect((await client.request({ code: 10 })).code).toBe(0)
+  expect(audit.refusals.unauthenticated.value).toBe(1)
+})
+
+test('TLS shares the port, and requiring it ends plaintext', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'remoting-tls-'))
+  onTestFinished(() => rm(directory, { recursive: true }))
+  await loadOrCreateCertificate(directory, ['127.0.0.1'], clock.wall())
+  const [key, cert, ca] = await Promise.all([
+    readFile(join(directory, 'server.key')),
+    readFile(join(directory, 'server.crt')),
+    readFile(join(directory, 'ca.crt')),
+  ])
+  const { connect, port } = await start([echo])
+  using before = await connect()
+  await before.request({ code: 10 })
+  port.setTls({ key, cert, mode: 'required' })
+  await before.closed
+  using plain = await connect()
+  using secure = await connect({ tls: { ca } })
+  expect((await plain.request({ code: 10 })).remark).toContain('requires TLS')
+  expect((await secure.request({ code: 10 })).code).toBe(0)
+})

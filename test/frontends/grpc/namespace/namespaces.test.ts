@@ -1,0 +1,260 @@
+/** What handlers and clients see on either side of the namespace wrappers. */
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { isolateNamespaces, watchNamespaces } from '../../../../src/frontends/grpc/namespace/namespaces.ts'
+import { qualify, unqualify } from '../../../../src/frontends/grpc/namespace/qualified-name.ts'
+import { NAME_FIELDS_MAX } from '../../../../src/frontends/grpc/namespace/rewrite.ts'
+import {
+  NAMES_TRACKED_MAX,
+  SHARED_NAMES_MAX,
+  SharedNames,
+  USE_WINDOW_MS,
+} from '../../../../src/frontends/grpc/namespace/shared-names.ts'
+import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { callsOf } from '../../../../src/rpc/protos.ts'
+import { type CallContext, GrpcCode, type Method } from '../../../../src/rpc/service.ts'
+import { ManualClock } from '../../../support/manual-clock.ts'
+import { silentLogger } from '../../../namesrv/silent-logger.ts'
+import { FakeStream } from '../support/fake-stream.ts'
+
+const CALLS = { ...callsOf('apache.rocketmq.v2.MessagingService'), ...callsOf('apache.rocketmq.v2.Admin') }
+const OK = { code: Code.OK, message: 'OK' }
+
+function definitionOf(name: string) {
+  const call = CALLS[name]
+  if (call === undefined) throw new Error(`there is no method ${name}`)
+  return call
+}
+
+function contextWith(header: string | undefined): CallContext {
+  return { metadata: (name: string) => (name === 'x-mq-namespace' ? header : undefined) } as CallContext
+}
+
+const named = (name: string, resourceNamespace = '') => ({ resourceNamespace, name })
+
+/** One unary call through `wrap`: what the handler received, if anything, and what the client received. */
+async function call(
+  name: string,
+  header: string | undefined,
+  request: object,
+  response: object = { status: OK },
+  wrap: (methods: readonly Method[]) => Method[] = isolateNamespaces,
+) {
+  const { path, request: requests, response: responses } = definitionOf(name)
+  const sent = request instanceof Uint8Array ? Buffer.from(request) : requests.encode(request)
+  let received: Buffer | undefined
+  const handle = async (_: CallContext, bytes: Buffer) => {
+    received = bytes
+    return responses.encode(response)
+  }
+  const [method] = wrap([{ type: 'unary', path, handle }])
+  if (method?.type !== 'unary') throw new Error('the wrapper changed the type of the method')
+  const reply = responses.decode(await method.handle(contextWith(header), sent))
+  return { sent, received, reply, seen: () => received && requests.decode(received) }
+}
+
+describe('qualified names', () => {
+  test('the namespace follows the prefix of a dead letter or retry topic', () => {
+    expect(['t', '%DLQ%g', '%RETRY%g', ''].map((name) => qualify('a', name))).toEqual([
+      'a%t',
+      '%DLQ%a%g',
+      '%RETRY%a%g',
+      '',
+    ])
+  })
+
+  test('a qualified name belongs to its own namespace alone, whatever the client calls it', () => {
+    const namespaces = fc.constantFrom('a', 'b', 'ab', 'DLQ', 'RETRY')
+    const names = fc.array(fc.constantFrom('a', 'b', '%', 'DLQ', '%DLQ%', '%RETRY%'), { minLength: 1 })
+    fc.assert(
+      fc.property(namespaces, namespaces, names, (own, other, parts) => {
+        const name = parts.join('')
+        expect(unqualify(other, qualify(own, name))).toBe(own === other ? name : undefined)
+      }),
+    )
+  })
+})
+
+describe('isolation', () => {
+  test.each([undefined, ''])('a call without a namespace (header %j) keeps its bytes', async (header) => {
+    const { sent, received } = await call('SendMessage', header, { messages: [{ topic: named('t') }] })
+    expect(received).toBe(sent)
+  })
+
+  test.each([
+    ['the header', 'live', '', ''],
+    ['the resources', undefined, 'live', 'live'],
+    ['one resource', undefined, '', 'live'],
+  ])('the namespace comes from %s', async (_, header, ofGroup, ofTopic) => {
+    const { seen } = await call('AckMessage', header, {
+      group: named('g', ofGroup),
+      topic: named('t', ofTopic),
+    })
+    expect(seen()).toMatchObject({ group: named('live%g'), topic: named('live%t') })
+  })
+
+  test('a batch changes in its topics only', async () => {
+    const { request } = definitionOf('SendMessage')
+    const bodies = fc.array(fc.uint8Array({ maxLength: 20_000, size: 'max' }), { minLength: 1, maxLength: 3 })
+    await fc.assert(
+      fc.asyncProperty(bodies, async (all) => {
+        const batch = (topic: object) => ({
+          messages: all.map((body) => ({ topic, body, userProperties: { k: 'v' } })),
+        })
+        const { seen } = await call('SendMessage', 'live', batch(named('t', 'live')))
+        expect(request.encode(seen() ?? {}).equals(request.encode(batch(named('live%t'))))).toBe(true)
+      }),
+      { numRuns: 10 },
+    )
+  })
+
+  test.each([
+    ['a%b', '', 'may contain only'],
+    ['', '%DLQ', 'may contain only'],
+    ['a b', '', 'may contain only'],
+    ['n'.repeat(65), '', 'at most 64 characters'],
+    ['live', 'staging', 'not both "live" and "staging"'],
+  ])('header %j with resource namespace %j is refused', async (header, stated, cause) => {
+    const { received, reply } = await call('QueryRoute', header, { topic: named('t', stated) })
+    expect(received).toBeUndefined()
+    expect(reply).toMatchObject({
+      status: { code: Code.BAD_REQUEST, message: expect.stringContaining(cause) },
+    })
+  })
+
+  test('a request with too many names is refused', async () => {
+    const topics = Array.from({ length: NAME_FIELDS_MAX + 1 }, () => named('t'))
+    const { received, reply } = await call('QueryTimeSpan', 'live', { topics })
+    expect(received).toBeUndefined()
+    expect(reply).toMatchObject({ status: { message: expect.stringContaining(`${NAME_FIELDS_MAX}`) } })
+  })
+
+  test('a damaged request is passed on or refused, and never throws', async () => {
+    const whole = definitionOf('SendMessage').request.encode({
+      messages: [{ topic: named('t', 'live'), body: Buffer.from('body') }],
+    })
+    const headers = fc.constantFrom('live', undefined)
+    await fc.assert(
+      fc.asyncProperty(headers, fc.nat(whole.length - 1), fc.nat(255), async (header, at, byte) => {
+        const { received, reply } = await call('SendMessage', header, Uint8Array.from(whole).with(at, byte))
+        expect(reply).toMatchObject({ status: { code: received === undefined ? Code.BAD_REQUEST : Code.OK } })
+      }),
+    )
+  })
+
+  test('the error for a missing topic names the namespace', async () => {
+    const status = { code: Code.TOPIC_NOT_FOUND, message: 'topic create live%t' }
+    const { reply } = await call('QueryRoute', 'live', { topic: named('t') }, { status })
+    expect(reply).toMatchObject({
+      status: { ...status, message: 'in namespace "live": topic create live%t' },
+    })
+  })
+
+  test('a listing omits other namespaces', async () => {
+    const subscriptionInfo = ['staging%', 'live%', ''].map((prefix) => ({
+      group: named(`${prefix}g`),
+      topic: named(`${prefix}t`),
+    }))
+    const { reply } = await call('ListSubscription', 'live', {}, { status: OK, subscriptionInfo })
+    expect(reply).toMatchObject({
+      subscriptionInfo: [{ group: named('g', 'live'), topic: named('t', 'live') }],
+    })
+  })
+
+  test('names that are map keys or the origin of a dead letter are restored', async () => {
+    const topicAccumulation = { 'live%t': { accumulation: 3 } }
+    const lag = await call('DescribeGroupAccumulation', 'live', {}, { topicAccumulation })
+    expect(lag.reply).toMatchObject({ topicAccumulation: { t: { accumulation: 3 } } })
+    const messages = [
+      { topic: named('%DLQ%live%g'), systemProperties: { deadLetterQueue: { topic: 'live%t' } } },
+    ]
+    expect((await call('QueryMessage', 'live', {}, { messages })).reply).toMatchObject({
+      messages: [{ topic: named('%DLQ%g', 'live'), systemProperties: { deadLetterQueue: { topic: 't' } } }],
+    })
+  })
+
+  test('a streamed reply keeps its delivery callbacks', async () => {
+    const { path, request, response } = definitionOf('ReceiveMessage')
+    const callbacks = { onDelivered: () => {}, onLost: () => {} }
+    const items = [response.encode({ message: { topic: named('live%t') } })]
+    const [method] = isolateNamespaces([
+      { type: 'serverStream', path, handle: async () => ({ items, ...callbacks }) },
+    ])
+    if (method?.type !== 'serverStream') throw new Error('the wrapper changed the type of the method')
+    const reply = await method.handle(contextWith('live'), request.encode({ group: named('g') }))
+    expect(reply).toMatchObject(callbacks)
+    expect(reply.items.map(response.decode)).toMatchObject([{ message: { topic: named('t', 'live') } }])
+  })
+
+  test('a telemetry stream without the header keeps the namespace of its first settings', async () => {
+    const { path, request: codec } = definitionOf('Telemetry')
+    const settings = (topic: object) => ({ settings: { publishing: { topics: [topic] } } })
+    const seen: object[] = []
+    const [method] = isolateNamespaces([
+      {
+        type: 'bidi',
+        path,
+        handle: async (_, echo) => {
+          for await (const bytes of echo) {
+            seen.push(codec.decode(bytes))
+            echo.send(bytes)
+          }
+        },
+      },
+    ])
+    if (method?.type !== 'bidi') throw new Error('the wrapper changed the type of the method')
+    const stream = new FakeStream()
+    for (const namespace of ['live', '', 'staging'])
+      stream.push(codec.encode(settings(named('t', namespace))))
+    await expect(method.handle(contextWith(undefined), stream)).rejects.toMatchObject({
+      code: GrpcCode.INVALID_ARGUMENT,
+    })
+    expect(seen).toMatchObject([settings(named('live%t')), settings(named('live%t'))])
+    expect(stream.sent.map(codec.decode)).toMatchObject([
+      settings(named('t', 'live')),
+      settings(named('t', 'live')),
+      { status: { code: Code.BAD_REQUEST } },
+    ])
+  })
+})
+
+describe('without isolation', () => {
+  function world() {
+    const clock = new ManualClock()
+    const warnings: object[] = []
+    const names = new SharedNames(clock, { ...silentLogger, warn: (facts) => void warnings.push(facts) })
+    return { clock, warnings, names }
+  }
+
+  test('a name that two namespaces use is logged once, and noted until the sharing ends', async () => {
+    const { clock, warnings, names } = world()
+    for (const header of ['live', 'staging', 'live']) {
+      const wrap = (methods: readonly Method[]) => watchNamespaces(methods, names)
+      const { sent, received } = await call('QueryRoute', header, { topic: named('t') }, {}, wrap)
+      expect(received).toBe(sent)
+    }
+    expect(warnings).toEqual([{ kind: 'topic', resource: 't', namespaces: '"live" and "staging"' }])
+    expect(names.notes()).toEqual([expect.stringContaining('topic "t" ("live" and "staging")')])
+    clock.advance(USE_WINDOW_MS + 1)
+    names.used('topic', 't', 'staging')
+    expect(names.notes()).toEqual([])
+  })
+
+  test('a topic and a group of one name are distinct, and no namespace is a namespace', () => {
+    const { names } = world()
+    names.used('topic', 'x', 'live')
+    names.used('group', 'x', 'staging')
+    expect(names.notes()).toEqual([])
+    names.used('group', 'x', '')
+    expect(names.notes()).toEqual([expect.stringContaining('group "x" ("staging" and none)')])
+  })
+
+  test('the remembered names and the warnings are bounded', () => {
+    const { warnings, names } = world()
+    for (let n = 0; n <= NAMES_TRACKED_MAX; n += 1) names.used('topic', `t${n}`, 'live')
+    names.used('topic', 't0', 'staging')
+    expect(warnings).toEqual([])
+    for (let n = 2; n < 2 * SHARED_NAMES_MAX; n += 1) names.used('topic', `t${n}`, 'staging')
+    expect(warnings).toHaveLength(SHARED_NAMES_MAX)
+  })
+})

@@ -1,0 +1,12 @@
+/** The code with which something is refused, for tests. */
+import { statusOf } from '../../../../src/frontends/grpc/status.ts'
+
+/** The `Code` of the refusal that `run` throws; 0 when it throws none. */
+export function codeOf(run: () => unknown): number {
+  try {
+    run()
+    return 0
+  } catch (error) {
+    return statusOf(error).code
+  }
+}

@@ -1,0 +1,188 @@
+/** The HTTP API on a port whose gRPC methods the test supplies, on each of its three transports. */
+import { once } from 'node:events'
+import { request as http1Request } from 'node:http'
+import { connect } from 'node:http2'
+import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { RequestMeter } from '../../../src/observe/request-meter.ts'
+import { statusOf } from '../../../src/frontends/grpc/status.ts'
+import { OK_REPLY, statusReply } from '../../../src/frontends/grpc/status-reply.ts'
+import { restFrontEnd } from '../../../src/frontends/http/front-end.ts'
+import { receiveResponses } from '../../../src/frontends/http/messaging.ts'
+import { SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
+import { Encoding } from '../../../src/rpc/generated/apache-enums.ts'
+import { grpcJsTransport } from '../../../src/rpc/grpc-js/transport.ts'
+import type { Method, ServerStreamMethod, UnaryMethod } from '../../../src/rpc/service.ts'
+import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
+import { budgetOf, clock, keepingLogger, plainSocket, serve, until } from '../../rpc/support/rpc-world.ts'
+import { textOf } from '../../support/tree.ts'
+import { REFERENCE_PATH, withCurrentTables } from './reference.ts'
+
+const sending = (handle: UnaryMethod): Method => ({
+  type: 'unary',
+  path: `${SERVICE_PATH}SendMessage`,
+  handle,
+})
+const receiving = (handle: ServerStreamMethod): Method => ({
+  type: 'serverStream',
+  path: `${SERVICE_PATH}ReceiveMessage`,
+  handle,
+})
+const serviceOf = (...methods: Method[]) =>
+  restFrontEnd({ clock, requests: new RequestMeter() }).http?.(methods)
+
+test('the published OpenAPI file is up to date', () => {
+  expect(textOf(REFERENCE_PATH), 'run: npm run generate').toBe(withCurrentTables())
+})
+
+test('a connection whose request never ends is closed', async () => {
+  await using server = await serve([], { http: serviceOf(), pingEveryMs: 10 })
+  const { socket, closed } = await plainSocket(server.port)
+  socket.write('POST /v1/')
+  expect(await closed).toHaveLength(0)
+})
+
+test('HEAD of the OpenAPI file, as a load balancer sends it, has the headers of GET', async () => {
+  await using server = await serve([], { http: serviceOf() })
+  const url = `http://127.0.0.1:${server.port}/v1/openapi.json`
+  const { byteLength } = await (await fetch(url)).arrayBuffer()
+  const { status, headers } = await fetch(url, { method: 'HEAD' })
+  expect([status, headers.get('content-length')]).toEqual([200, String(byteLength)])
+})
+
+describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
+  async function setUp(method: Method, options = {}) {
+    const budget = budgetOf(1_000_000)
+    const transport = kind === 'grpc-js' && { transport: grpcJsTransport() }
+    const server = await serve([], {
+      http: serviceOf(method),
+      budget,
+      requestBytesMax: 2_000_000,
+      ...transport,
+      ...options,
+    })
+    onTestFinished(() => server.close(0))
+    const origin = `http://127.0.0.1:${server.port}`
+    const open = (action: string, headers = {}) => {
+      const path = action.startsWith('/') ? action : `/v1/topics/t/${action}`
+      const session = kind === 'HTTP/1' ? undefined : connect(origin).on('error', () => undefined)
+      const stream = session?.request({ ':method': 'POST', ':path': path, ...headers })
+      const request = stream ?? http1Request(origin + path, { method: 'POST', headers })
+      request.on('error', () => undefined)
+      const finish = async (body = '') => {
+        const [head] = await once(request.end(body), 'response')
+        const retryAfter = (head.headers ?? head)['retry-after']
+        return {
+          status: head.statusCode ?? head[':status'],
+          retryAfter,
+          ...JSON.parse(await text(stream ?? head)),
+        }
+      }
+      return { request, finish, leave: () => (session ?? request).destroy() }
+    }
+    return { server, budget, open }
+  }
+
+  test('a large body that is sent before the challenge does not close the connection', async () => {
+    const logger = keepingLogger()
+    const admit = () => new RequestRefused('unauthenticated', 'no credentials')
+    const method = sending(async () => OK_REPLY)
+    const { open } = await setUp(method, { admit, isEnforcing: () => true, logger })
+    expect(await open('messages').finish('x'.repeat(1_500_000))).toMatchObject({ status: 401 })
+    expect(JSON.stringify(logger.lines)).not.toContain('"exceeded":"bytes"')
+  })
+
+  test('a path without the version is told where the API is described', async () => {
+    const { open } = await setUp(sending(async () => OK_REPLY))
+    const error = { message: expect.stringContaining('/v1/openapi.json') }
+    expect(await open('/topics/t/messages').finish('x')).toMatchObject({ status: 404, error })
+  })
+
+  test.each([
+    ['BUSY', 'none', 429, '1'],
+    ['NO_LEADER', 'none', 503, '1'],
+    ['NO_LEADER', 'unknown', 504, undefined],
+  ] as const)('%s with the outcome %s is %i', async (code, outcome, status, retryAfter) => {
+    const { open } = await setUp(
+      sending(async () => statusReply(statusOf(new BrokerError(code, 'why', { outcome })))),
+    )
+    expect(await open('messages').finish('x')).toMatchObject({ status, retryAfter, error: { outcome } })
+  })
+
+  test('a body is charged before it arrives, and an incomplete one is not sent', async () => {
+    let sends = 0
+    const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
+    const { request, leave } = open('messages', { 'content-length': 500_000, expect: '100-continue' })
+    await once(request, 'continue')
+    expect(budget.usedBytes).toBe(500_000)
+    request.write('x', leave)
+    await until(() => budget.usedBytes === 0)
+    for (const [bytes, status] of [
+      [1_500_000, 429],
+      [2_000_001, 413],
+    ] as const) {
+      expect(await open('messages', { 'content-length': bytes }).finish('x'.repeat(bytes))).toMatchObject({
+        status,
+      })
+    }
+    await until(() => budget.usedBytes === 0)
+    expect(sends).toBe(0)
+  })
+
+  test('a body of unknown length is not sent if its caller leaves before its end', async () => {
+    let sends = 0
+    const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
+    const { request, leave } = open('messages')
+    request.write('the first half')
+    await until(() => budget.usedBytes > 0)
+    leave()
+    await until(() => budget.usedBytes === 0)
+    expect(sends).toBe(0)
+  })
+
+  test('a batch is sent as keyed if the request or its messages have a key', async () => {
+    const clientIds: unknown[] = []
+    const { open } = await setUp(
+      sending(async (context) => (clientIds.push(context.metadata('x-mq-client-id')), OK_REPLY)),
+    )
+    await open('batch').finish('{"messages":[{"body":"x"}]}')
+    await open('batch', { 'idempotency-key': 'k' }).finish('{"messages":[{"body":"x"}]}')
+    await open('batch').finish('{"messages":[{"body":"x","idempotencyKey":"k"}]}')
+    expect(clientIds).toEqual([HTTP_CLIENT_ID, KEYED_CLIENT_ID, KEYED_CLIENT_ID])
+  })
+
+  test('a poll ends when its caller leaves, and releases what it has claimed', async () => {
+    const lost: number[] = []
+    const { open } = await setUp(
+      receiving(async ({ signal }) => {
+        leave()
+        await until(() => signal.aborted)
+        return { items: [OK_REPLY], onLost: (written) => lost.push(written) }
+      }),
+    )
+    const { request, leave } = open('groups/g/receive')
+    request.end()
+    await until(() => lost.length > 0)
+    expect(lost).toEqual([0])
+  })
+
+  test('a draining port delivers a compressed message as text, keeps its claim and closes', async () => {
+    const lost: number[] = []
+    const message = { body: gzipSync('plain'), systemProperties: { bodyEncoding: Encoding.GZIP } }
+    const { open, server } = await setUp(
+      receiving(async () => {
+        server.startDraining()
+        return {
+          items: [OK_REPLY, receiveResponses.encode({ message })],
+          onLost: (written) => lost.push(written),
+        }
+      }),
+    )
+    expect(await open('groups/g/receive').finish()).toMatchObject({ messages: [{ body: 'plain' }] })
+    await until(() => server.connections === 0)
+    expect(lost).toEqual([])
+  })
+})

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { LedgerLocator } from '../../../src/frontends/ledger/cluster/ledger-locator.ts'
+import { RemoteLedgers } from '../../../src/frontends/ledger/cluster/remote-ledgers.ts'
+import { cutAppend } from '../../../src/frontends/ledger/cut-append.ts'
+import type { AppendRequest, AppendResponse } from '../../../src/rpc/generated/ledger-types.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import { ManualClock, settle } from '../../support/manual-clock.ts'
+
+const DUE_MS = 60_000
+const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')
+const responses = codecOf<AppendResponse>('dledger.v1.AppendResponse')
+const locator: Pick<LedgerLocator, 'withGroup'> = { withGroup: (_name, _signal, use) => use('b') }
+
+/** The first `failures` calls to the other group fail with this outcome. */
+function start(outcome: 'none' | 'unknown', failures: number) {
+  const clock = new ManualClock()
+  const sent = { count: 0 }
+  const call = async (): Promise<Buffer> => {
+    if (++sent.count <= failures) throw new BrokerError('NO_LEADER', 'no leader', { outcome })
+    return Buffer.from(responses.encode({ firstIndex: 7, lastIndex: 7 }))
+  }
+  const remote = new RemoteLedgers(locator as LedgerLocator, call, clock)
+  const append = async (idempotencyKey = ''): Promise<unknown> => {
+    const cut = cutAppend(requests.encode({ ledger: 'l', entries: [Buffer.from('x')], idempotencyKey }))
+    const results: unknown[] = []
+    const keep = (result: unknown): number => results.push(result)
+    void remote.append([cut], DUE_MS).then(keep, keep)
+    for (await settle(); results.length === 0; await settle()) clock.advance(200)
+    return results[0]
+  }
+  return { clock, sent, append }
+}
+
+test('an append is repeated if it had no effect, or if it has a key', async () => {
+  expect(await start('none', 2).append()).toMatchObject({ value: 7, count: 1 })
+  expect(await start('unknown', 2).append('key')).toMatchObject({ value: 7, count: 1 })
+})
+
+test('an append in doubt without a key is neither repeated nor overtaken', async () => {
+  const { append, sent } = start('unknown', 1)
+  expect(await append()).toMatchObject({ code: 'NO_LEADER', outcome: 'unknown' })
+  expect(await append()).toMatchObject({ code: 'CLOSED', outcome: 'none' })
+  expect(sent.count).toBe(1)
+})
+
+test('a call to a group that stays down fails long before its deadline', async () => {
+  const { append, clock } = start('none', Infinity)
+  expect(await append()).toMatchObject({ code: 'NO_LEADER', outcome: 'none' })
+  expect(clock.mono()).toBeLessThan(DUE_MS / 2)
+})
