@@ -130,7 +130,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
       [path, 'test/frontends/mqtt and test/frontends/amqp use them through their front ends'] as const,
   ),
   ...[
-    'admin/cluster/quotas.ts',
+    'cluster/fan-out/quotas.ts',
     'frontends/admin/front-end.ts',
     'frontends/admin/growth.ts',
     'frontends/admin/monitor.ts',
@@ -146,7 +146,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'frontends/classic/failover/open-floating-address.ts',
     'frontends/classic/features.ts',
     'frontends/classic/front-end.ts',
-    'admin/status/member-metrics.ts',
+    'health/status/member-metrics.ts',
     'dledger/membership/init-directory.ts',
   ].map((path) => [path, 'test/integration starts whole members'] as const),
 ]

@@ -299,7 +299,7 @@ export const BROKEN: readonly Broken[] = [
     name: 'keys-move-early',
     bug: 'FIFO keys move to another broker group before consumers have finished them in the old one',
     mutants: changes([
-      'admin/placement/change-placement.ts',
+      'cluster/placement/change-placement.ts',
       'if (reasons.length === 0) break',
       'if (reasons.length >= 0) break',
     ]),

@@ -1,5 +1,5 @@
 /** The expected `status` report for a group of three while each fault is in effect. Pure. */
-import { type GroupVerdict, type Verdict, VERDICTS } from '../../src/admin/status/status-facts.ts'
+import { type GroupVerdict, type Verdict, VERDICTS } from '../../src/health/status/status-facts.ts'
 
 /** The best that `status` may report. Load and overlapping faults can only make the verdict worse. */
 export interface ExpectedStatus {

@@ -12,7 +12,7 @@ import { ClientAdmin, type ClientSource } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
 import { SettingsAdmin } from './settings/settings-admin.ts'
-import type { MemberFacts } from './status/describe-member.ts'
+import type { MemberFacts } from '../health/status/describe-member.ts'
 import { StorageOperations } from './storage-operations.ts'
 import { TransactionOperations } from './transaction-operations.ts'
 

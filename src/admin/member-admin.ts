@@ -10,7 +10,7 @@ import type { MemberList, SwitchSiteRequest } from '../rpc/generated/members-typ
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import { leaderCall, leaderRead } from './admin-call.ts'
-import { type MemberFacts, peerStates } from './status/describe-member.ts'
+import { type MemberFacts, peerStates } from '../health/status/describe-member.ts'
 import type { MemberChanges, MemberUpdate, NewMember } from './member-changes.ts'
 import type { SwitchedSite } from './site-switch.ts'
 

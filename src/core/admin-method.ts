@@ -2,7 +2,7 @@
  * The declaration of a `dledger.v1` method. Its binding, access rule, field limits, leader call, cluster-wide form,
  * console exposure and rows in the manual all derive from this declaration.
  */
-import type { GroupClients } from '../admin/cluster/group-client.ts'
+import type { GroupClients } from '../cluster/fan-out/group-client.ts'
 import type { Permission } from '../auth/permission.ts'
 import type { Principal } from '../auth/principal.ts'
 import type { FieldLimit } from '../rpc/checks/field-limits.ts'

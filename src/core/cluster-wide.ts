@@ -2,7 +2,7 @@
  * Makes gRPC methods act on the whole cluster. A call that a member forwarded, and any call to a group that has not
  * joined, goes to the group's own method unchanged.
  */
-import type { AdminLinks, CallerIdentity, GroupClients } from '../admin/cluster/group-client.ts'
+import type { AdminLinks, CallerIdentity, GroupClients } from '../cluster/fan-out/group-client.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import { authenticateCall } from '../auth/grpc-caller.ts'
 import { AccessRefusal } from '../auth/refusal.ts'

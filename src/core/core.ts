@@ -1,9 +1,9 @@
 /** The parts of an open member that a front end may use. `member/assemble.ts` builds them. */
 import type { Administration } from '../admin/administration.ts'
 import type { MemberQueries } from '../admin/member-queries.ts'
-import type { Journal } from '../admin/monitor/journal.ts'
-import type { MemberFacts } from '../admin/status/describe-member.ts'
-import type { Overload } from '../admin/status/overload.ts'
+import type { Journal } from '../health/monitor/journal.ts'
+import type { MemberFacts } from '../health/status/describe-member.ts'
+import type { Overload } from '../health/status/overload.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerError } from '../base/errors.ts'

@@ -12,7 +12,7 @@ import type {
   GroupClient,
   GroupClients,
   ServiceCaller,
-} from '../admin/cluster/group-client.ts'
+} from '../cluster/fan-out/group-client.ts'
 import { lookUpMethod } from './member-look-ups.ts'
 
 /** A change can wait 10 s for a leader and 3 s for the other members. */

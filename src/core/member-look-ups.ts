@@ -5,7 +5,7 @@
 import { BrokerError } from '../base/errors.ts'
 import { codecOf } from '../rpc/protos.ts'
 import type { BrokerAdmin } from '../admin/broker-admin.ts'
-import type { AdminLinks } from '../admin/cluster/group-client.ts'
+import type { AdminLinks } from '../cluster/fan-out/group-client.ts'
 import { DESCRIBE_GROUP, DESCRIBE_TOPIC } from '../admin/broker-calls.ts'
 
 const LOOK_UPS = [

@@ -1,6 +1,6 @@
 /** A member's TLS settings toward its peers and name servers. They track reloads and certificate changes. */
 import { isDeepStrictEqual } from 'node:util'
-import { openPeerPortNote } from '../admin/status/peer-notes.ts'
+import { openPeerPortNote } from '../health/status/peer-notes.ts'
 import type { AuthMode, BrokerConfig, PeerTlsConfig, PeerTlsMode } from '../config/config.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import { addressOf } from '../routing/peer-link.ts'

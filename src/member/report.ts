@@ -1,9 +1,9 @@
 /** What an open member reports about itself: its status facts, its metrics page and its readiness. */
-import { backupWarnings } from '../admin/backup/last-backup.ts'
+import { backupWarnings } from '../admin/last-backup.ts'
 import { writePermissionWarnings } from '../broker/groups/write-permission.ts'
-import { MetricsPage } from '../admin/metrics/metrics-page.ts'
-import type { MemberFacts } from '../admin/status/describe-member.ts'
-import { memberMetrics } from '../admin/status/member-metrics.ts'
+import { MetricsPage } from '../health/metrics/metrics-page.ts'
+import type { MemberFacts } from '../health/status/describe-member.ts'
+import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import type { MemberParts } from './assemble.ts'

@@ -4,8 +4,8 @@
  * rebuilt the same way.
  */
 import { randomUUID } from 'node:crypto'
-import { Journal } from '../admin/monitor/journal.ts'
-import { recordingLogger } from '../admin/monitor/logged-events.ts'
+import { Journal } from '../health/monitor/journal.ts'
+import { recordingLogger } from '../health/monitor/logged-events.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { OpenFrontEnd } from '../core/front-end.ts'

@@ -1,5 +1,5 @@
 /** Made-up members for tests of the judge and of the tables. */
-import type { MemberFacts } from '../../src/admin/status/status-facts.ts'
+import type { MemberFacts } from '../../src/health/status/status-facts.ts'
 import type { MemberStatus } from '../../src/rpc/generated/admin-types.ts'
 
 /** The state of a member of a quiet, healthy group of three whose leader is member 1. */

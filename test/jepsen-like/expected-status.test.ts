@@ -9,8 +9,8 @@ import {
   isOptimistic,
 } from '../../jepsen-like/nemesis/expected-status.ts'
 import { FAULTS } from '../../jepsen-like/nemesis/faults.ts'
-import type { MemberFacts } from '../../src/admin/status/status-facts.ts'
-import { judgeGroup } from '../../src/admin/status/status-verdict.ts'
+import type { MemberFacts } from '../../src/health/status/status-facts.ts'
+import { judgeGroup } from '../../src/health/status/status-verdict.ts'
 import { down, peersOf, up } from '../cli/made-up.ts'
 
 const LEADERLESS = { role: 'preCandidate', leaderId: 0 }

@@ -26,7 +26,7 @@ export const ADMIN_MUTANTS = [
       '[child.name()]',
     ],
   ]),
-  ...mutantsOf('admin/cluster/fan-out.ts', null, [
+  ...mutantsOf('cluster/fan-out/fan-out.ts', null, [
     [
       'calls a partial change one without effect',
       "parts.length === 0 && failed.every(({ error }) => error.outcome === 'none')",
@@ -38,7 +38,7 @@ export const ADMIN_MUTANTS = [
       'named.length > 0 || active.length >= 0 ? groups : active',
     ],
   ]),
-  ...mutantsOf('admin/cluster/topics.ts', null, [
+  ...mutantsOf('cluster/fan-out/topics.ts', null, [
     [
       'takes the oldest placement of a topic for the latest',
       'other.epoch - one.epoch',
@@ -50,20 +50,20 @@ export const ADMIN_MUTANTS = [
       '[...placement.brokerGroups]',
     ],
   ]),
-  ...mutantsOf('admin/cluster/topic-creation.ts', null, [
+  ...mutantsOf('cluster/fan-out/topic-creation.ts', null, [
     [
       'opens a closed topic in a further group',
       'Object.keys(rules).length === 0',
       'rules.retentionMs === undefined',
     ],
   ]),
-  ...mutantsOf('admin/cluster/forwards.ts', null, [
+  ...mutantsOf('cluster/fan-out/forwards.ts', null, [
     ['forwards between topics with different placements', 'fromOwners !== toOwners', "fromOwners === ''"],
   ]),
-  ...mutantsOf('admin/cluster/consumer-groups.ts', null, [
+  ...mutantsOf('cluster/fan-out/consumer-groups.ts', null, [
     ['redrives its whole limit in every group', 'max: max - moved', 'max'],
   ]),
-  ...mutantsOf('admin/growth/catch-up.ts', null, [
+  ...mutantsOf('cluster/growth/catch-up.ts', null, [
     [
       'keeps a revoked user in a restored group',
       'names.length === 0 || own.users.length === 0',
@@ -77,34 +77,34 @@ export const ADMIN_MUTANTS = [
     ],
     ['takes a placement from a restored group', 'this.#currentTopics.get(name) ?? topic', 'topic'],
   ]),
-  ...mutantsOf('admin/growth/join-plan.ts', null, [
+  ...mutantsOf('cluster/growth/join-plan.ts', null, [
     ['lets the oldest backup prevail', 'stateTimeOf(b) - stateTimeOf(a)', 'stateTimeOf(a) - stateTimeOf(b)'],
   ]),
-  ...mutantsOf('admin/growth/sync.ts', null, [
+  ...mutantsOf('cluster/growth/sync.ts', null, [
     [
       'spreads the state of a restored group',
       "  requireCurrent(survey.own, 'synchronize')\n",
       "  if (dryRun) requireCurrent(survey.own, 'synchronize')\n",
     ],
   ]),
-  ...mutantsOf('admin/growth/leader-steps.ts', null, [
+  ...mutantsOf('cluster/growth/leader-steps.ts', null, [
     ['repairs a forward without the stored messages', "start: 'earliest'", "start: 'latest'"],
   ]),
-  ...mutantsOf('admin/growth/topic-copy.ts', null, [
+  ...mutantsOf('cluster/growth/topic-copy.ts', null, [
     [
       'copies only the first forward of a chain',
       '      reached.add(forward.to)\n',
       '      reached.add(forward.from)\n',
     ],
   ]),
-  ...mutantsOf('admin/growth/drain.ts', null, [
+  ...mutantsOf('cluster/growth/drain.ts', null, [
     [
       'drains the only group that has a topic',
       'copies.has(group) && ![...copies.keys()].some(isAlternative)',
       'copies.has(group) && copies.size === 0',
     ],
   ]),
-  ...mutantsOf('admin/placement/change-placement.ts', null, [
+  ...mutantsOf('cluster/placement/change-placement.ts', null, [
     [
       'moves keys without waiting for the consumers',
       'if (reasons.length === 0) break',
@@ -116,7 +116,7 @@ export const ADMIN_MUTANTS = [
       'retained > 0 && present.has(name)',
     ],
   ]),
-  ...mutantsOf('admin/status/cluster-findings.ts', null, [
+  ...mutantsOf('health/status/cluster-findings.ts', null, [
     [
       'reports a forward as missing in a group of an earlier version',
       '?.includes(target) === false',
@@ -128,7 +128,7 @@ export const ADMIN_MUTANTS = [
       'catalog == null',
     ],
   ]),
-  ...mutantsOf('admin/status/cluster-verdict.ts', null, [
+  ...mutantsOf('health/status/cluster-verdict.ts', null, [
     ['calls a group with drift healthy', 'faults.length > 0', 'faults.length > 1'],
     [
       'lists a restored group twice',
@@ -136,7 +136,7 @@ export const ADMIN_MUTANTS = [
       'awaitsRejoin(successor)) return false',
     ],
   ]),
-  ...mutantsOf('admin/status/status-visibility.ts', null, [
+  ...mutantsOf('health/status/status-visibility.ts', null, [
     [
       'shows the target of a forward to a caller who may not list it',
       'topic.forwards.topics.filter((name) => caller.seesTopic(name))',
@@ -147,14 +147,14 @@ export const ADMIN_MUTANTS = [
     ['passes a drill whose partition had no effect', '>= cutPairs, REACTION_MS_MAX', '>= 0, REACTION_MS_MAX'],
     ['passes a drill in which the majority accepts no send', '() > acknowledged,', '() >= acknowledged,'],
   ]),
-  ...mutantsOf('admin/monitor/catalog-drift.ts', null, [
+  ...mutantsOf('health/monitor/catalog-drift.ts', null, [
     [
       'hides a missing forward from the console',
       'a.forwards?.topics.join() === b.forwards?.topics.join()',
       'a.forwards?.topics.join() === a.forwards?.topics.join()',
     ],
   ]),
-  ...mutantsOf('admin/backup/backup-restore.ts', null, [
+  ...mutantsOf('backup/backup-restore.ts', null, [
     [
       'restores tables with another digest',
       'index === manifest.appliedIndex && digest',
@@ -162,7 +162,7 @@ export const ADMIN_MUTANTS = [
     ],
     ['forgets how recent a backup was', 'return machine.now', 'return 0'],
   ]),
-  ...mutantsOf('admin/backup/backup-directory.ts', null, [
+  ...mutantsOf('backup/backup-directory.ts', null, [
     [
       'prunes a complete backup in favor of a damaged one',
       'complete.findLast(({ savedAtMs })',
@@ -171,14 +171,14 @@ export const ADMIN_MUTANTS = [
     ['prunes a log file that a kept backup needs', 'file.last >= first &&', 'file.first > last - 2 &&'],
     ['takes a truncated log file for a whole one', 'file?.bytes === size', 'file !== undefined'],
   ]),
-  ...mutantsOf('admin/backup/backup-online.ts', null, [
+  ...mutantsOf('backup/backup-online.ts', null, [
     [
       'continues the backup of another history',
       'parsed.header.headerCrc === chain ?',
       'parsed.header.headerCrc >= 0 ?',
     ],
   ]),
-  ...mutantsOf('admin/backup/backup-check.ts', null, [
+  ...mutantsOf('backup/backup-check.ts', null, [
     [
       'accepts a backup whose log has a gap',
       '!follows || position >= end',

@@ -54,7 +54,7 @@ const BUGS: readonly Bug[] = [
     'timeWithLeader, pausedMs) ? millis(now) : now',
   ],
   [
-    'admin/backup/backup-save.ts',
+    'backup/backup-save.ts',
     'ends the backup of a crashed member at its tables',
     'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
     'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',

@@ -35,7 +35,7 @@ const BUGS: readonly Bug[] = [
     '',
   ],
   [
-    'admin/status/status-verdict.ts',
+    'health/status/status-verdict.ts',
     'on full disks, calls a group that refuses every send degraded',
     "if (refusesSends(quorum)) return 'refusing sends'",
     '',

@@ -50,7 +50,7 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/consume/redrive.ts', null, [
     ['redrives a selected dead letter again', 'state.redriven.of(queue.queue).has(next) || ', ''],
   ]),
-  ...mutantsOf('admin/status/disk-forecast.ts', null, [
+  ...mutantsOf('health/status/disk-forecast.ts', null, [
     ['predicts a full disk for a log at its steady size', 'bytesPerMs - logBytes / ageMs', 'bytesPerMs'],
   ]),
   ...mutantsOf('broker/retention/queue-trimmer.ts', null, [
@@ -75,7 +75,7 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
       'level >= this.#searchedLevel',
     ],
   ]),
-  ...mutantsOf('admin/status/describe-member.ts', null, [
+  ...mutantsOf('health/status/describe-member.ts', null, [
     ['stays healthy after finding an unreadable message', '...facts.broker.unreadable.problems, ', ''],
   ]),
   ...mutantsOf('broker/queue/unreadable-messages.ts', null, [

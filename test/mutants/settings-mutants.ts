@@ -18,7 +18,7 @@ export const SETTINGS_MUTANTS = [
   ...mutantsOf('broker/settings/group-settings.ts', null, [
     ['never notices a changed setting', 'this.#version !== this.#view.settingsVersion', 'this.#version < 0'],
   ]),
-  ...mutantsOf('admin/growth/leader-steps.ts', null, [
+  ...mutantsOf('cluster/growth/leader-steps.ts', null, [
     [
       'cannot copy settings when one would delete messages',
       "deletes && key.startsWith('retention.')",

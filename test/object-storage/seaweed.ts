@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { join } from 'node:path'
 import { vi } from 'vitest'
 import { freePort } from '../../harness/ports.ts'
-import { s3Client, type S3Settings } from '../../src/admin/backup/storage/s3-client.ts'
+import { s3Client, type S3Settings } from '../../src/backup/storage/s3-client.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
 
 const HOST = '127.0.0.1'

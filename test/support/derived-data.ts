@@ -1,6 +1,6 @@
 /** A simulated one-member group whose tables can be damaged, deleted and recovered as a member does at its start. */
-import { restoreBackup } from '../../src/admin/backup/backup-restore.ts'
-import { saveBackup } from '../../src/admin/backup/backup-save.ts'
+import { restoreBackup } from '../../src/backup/backup-restore.ts'
+import { saveBackup } from '../../src/backup/backup-save.ts'
 import { type LogIndex, logPosition, nodeId } from '../../src/base/brand.ts'
 import type { Kv } from '../../src/base/ports.ts'
 import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../src/dledger/snapshot/row-pages.ts'

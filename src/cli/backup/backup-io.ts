@@ -3,20 +3,10 @@ import { once } from 'node:events'
 import { createReadStream, rmSync } from 'node:fs'
 import { open, rm, stat } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
-import {
-  BackupDirectory,
-  groupStore,
-  groupStores,
-  isBackupEntry,
-} from '../../admin/backup/backup-directory.ts'
-import {
-  choosePoint,
-  framesAt,
-  type PointChoice,
-  type RestorePoint,
-} from '../../admin/backup/backup-reader.ts'
-import { verifyBackup } from '../../admin/backup/backup-verify.ts'
-import type { BackupStore } from '../../admin/backup/storage/backup-store.ts'
+import { BackupDirectory, groupStore, groupStores, isBackupEntry } from '../../backup/backup-directory.ts'
+import { choosePoint, framesAt, type PointChoice, type RestorePoint } from '../../backup/backup-reader.ts'
+import { verifyBackup } from '../../backup/backup-verify.ts'
+import type { BackupStore } from '../../backup/storage/backup-store.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'

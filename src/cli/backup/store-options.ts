@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { parseDocument } from 'yaml'
 import { z } from 'zod'
-import type { BackupStore } from '../../admin/backup/storage/backup-store.ts'
-import { DirectoryStore } from '../../admin/backup/storage/directory-store.ts'
-import { encryptedStore } from '../../admin/backup/storage/encrypted-store.ts'
-import type { S3Settings } from '../../admin/backup/storage/s3-client.ts'
+import type { BackupStore } from '../../backup/storage/backup-store.ts'
+import { DirectoryStore } from '../../backup/storage/directory-store.ts'
+import { encryptedStore } from '../../backup/storage/encrypted-store.ts'
+import type { S3Settings } from '../../backup/storage/s3-client.ts'
 import { messageOf } from '../../base/errors.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -73,8 +73,8 @@ async function openBucket(
   const host = `${bucket}.${new URL(settings.endpoint).hostname}`
   if (settings.addressing === 'virtual' && (!URL.canParse(`http://${host}`) || /[A-Z]/.test(bucket)))
     throw new UsageError(`${host} cannot be the host name of a bucket: use "addressing: path"`)
-  const { s3Client } = await import('../../admin/backup/storage/s3-client.ts')
-  const { S3Store } = await import('../../admin/backup/storage/s3-store.ts')
+  const { s3Client } = await import('../../backup/storage/s3-client.ts')
+  const { S3Store } = await import('../../backup/storage/s3-store.ts')
   const clock = new RealClock()
   return new S3Store(path, s3Client(settings, bucket, clock), clock)
 }

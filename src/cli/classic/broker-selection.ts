@@ -1,6 +1,6 @@
 /** Finds the broker groups and members that mqadmin's `-n`, `-c` and `-b` select. */
-import type { GroupFacts } from '../../admin/status/status-facts.ts'
-import { type Ask, gather } from '../../admin/status/status-gather.ts'
+import type { GroupFacts } from '../../health/status/status-facts.ts'
+import { type Ask, gather } from '../../health/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { AdminClient } from '../clients/admin-client.ts'

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { permissionBits } from '../../admin/rocketmq/topic-config.ts'
-import type { GroupFacts, MemberFacts } from '../../admin/status/status-facts.ts'
+import type { GroupFacts, MemberFacts } from '../../health/status/status-facts.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { TopicDescription } from '../../rpc/generated/admin-types.ts'
 import type { AdminClient } from '../clients/admin-client.ts'

@@ -1,5 +1,5 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
-import { withoutRemoved } from '../../admin/status/removed-groups.ts'
+import { withoutRemoved } from '../../health/status/removed-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'

@@ -1,5 +1,5 @@
 /** Calls of dledger.v1.Cluster for the `cluster` commands and `topic extend`. */
-import type { ServiceCaller } from '../../admin/cluster/group-client.ts'
+import type { ServiceCaller } from '../../cluster/fan-out/group-client.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { ClusterCalls } from '../../rpc/generated/cluster-types.ts'

@@ -13,7 +13,7 @@ import { type ChangeOptions, DRY_RUN, reportChanges } from './changes-text.ts'
 import { callCluster } from './cluster-client.ts'
 import { addDrainCommands } from './drain-command.ts'
 import { groupList } from './extend-command.ts'
-import { joinGroups } from './join.ts'
+import { joinGroups } from '../../cluster/growth/join.ts'
 import { addRestartCommand } from './restart-command.ts'
 
 const EXAMPLES = `Examples:

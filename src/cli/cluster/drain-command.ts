@@ -1,7 +1,7 @@
 /** `cluster drain` and `cluster remove`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
-import { backlogPhrases } from '../../admin/growth/backlog.ts'
+import { backlogPhrases } from '../../cluster/growth/backlog.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { DrainGroupResponse, GroupBacklog } from '../../rpc/generated/cluster-types.ts'
 import { UsageError } from '../exit-codes.ts'

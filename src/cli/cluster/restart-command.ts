@@ -1,9 +1,9 @@
 /** `cluster restart`: a rolling restart or upgrade through a command that the operator supplies. */
 import { spawn } from 'node:child_process'
 import type { Command } from 'commander'
-import { judgeCluster } from '../../admin/status/cluster-verdict.ts'
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
-import { type Ask, gather } from '../../admin/status/status-gather.ts'
+import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import { type Ask, gather } from '../../health/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import { RealClock } from '../../store/real-clock.ts'

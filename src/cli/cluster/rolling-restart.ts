@@ -1,5 +1,5 @@
 /** Restarts the members of one or more broker groups one at a time, and stops at the first step that fails. */
-import type { GroupVerdict, MemberFacts } from '../../admin/status/status-facts.ts'
+import type { GroupVerdict, MemberFacts } from '../../health/status/status-facts.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { obstacleTo, pollUntil } from '../status/status-wait.ts'

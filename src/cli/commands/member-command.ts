@@ -1,6 +1,6 @@
 /** `member list|add|update|promote|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
-import type { ServiceCaller } from '../../admin/cluster/group-client.ts'
+import type { ServiceCaller } from '../../cluster/fan-out/group-client.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { sitesUnsupported } from '../../dledger/membership/site-rules.ts'

@@ -9,7 +9,7 @@ import { abandonDoubt, DOUBT_PATH, readDoubt } from '../../dledger/repair/doubt-
 import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-recovery.ts'
 import { openOfflineLog } from '../../dledger/log/offline-log.ts'
 import { initDirectory } from '../../dledger/membership/init-directory.ts'
-import { verifiedTables } from '../../admin/backup/backup-save.ts'
+import { verifiedTables } from '../../backup/backup-save.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import { UsageError } from '../exit-codes.ts'

@@ -16,10 +16,10 @@ import {
   type BackupManifest,
   tailOf,
 } from '../../dledger/snapshot/backup-frames.ts'
-import { configurationSteps, withSavedIds } from '../../admin/backup/restored-members.ts'
-import { restoreBackup } from '../../admin/backup/backup-restore.ts'
-import { saveBackup } from '../../admin/backup/backup-save.ts'
-import { verifyBackup } from '../../admin/backup/backup-verify.ts'
+import { configurationSteps, withSavedIds } from '../../backup/restored-members.ts'
+import { restoreBackup } from '../../backup/backup-restore.ts'
+import { saveBackup } from '../../backup/backup-save.ts'
+import { verifyBackup } from '../../backup/backup-verify.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { openCliClient } from '../clients/connections.ts'
 import { LevelKv } from '../../store/level-kv.ts'

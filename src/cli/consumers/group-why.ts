@@ -1,6 +1,6 @@
 /** `group why`: prints the causes of a backlog, with the commands that address them. */
 import type { Command } from 'commander'
-import type { Diagnosis, DiagnosisCalls } from '../../admin/diagnosis/explain-backlog.ts'
+import type { Diagnosis, DiagnosisCalls } from '../../health/diagnosis/explain-backlog.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
@@ -27,7 +27,7 @@ export function addGroupWhy(group: Command): void {
 }
 
 async function why(name: string, options: CommonOptions, command: Command): Promise<void> {
-  const { explainBacklog } = await import('../../admin/diagnosis/explain-backlog.ts')
+  const { explainBacklog } = await import('../../health/diagnosis/explain-backlog.ts')
   const diagnosis = await withAdmin(options, (admin) =>
     explainBacklog(callsOf(admin, options), name)
       .catch(withUpgradeHint)

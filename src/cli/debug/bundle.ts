@@ -1,5 +1,5 @@
 /** The files of a debug bundle. */
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import { statusJson, statusText } from '../status/status-render.ts'
 import { jsonText, type MemberReport } from './member-report.ts'

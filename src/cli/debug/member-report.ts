@@ -2,7 +2,7 @@
  * What a debug bundle holds of one member. Every call here is answered without a leader, and no response has a field
  * for a secret or for the content of a message. A call that is added must keep both properties.
  */
-import { EVENTS_MAX } from '../../admin/monitor/records.ts'
+import { EVENTS_MAX } from '../../health/monitor/records.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'

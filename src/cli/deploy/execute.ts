@@ -6,9 +6,9 @@ import {
   lagOf,
   type MemberFacts,
   memberName,
-} from '../../admin/status/status-facts.ts'
-import { quorumOf } from '../../admin/status/status-quorum.ts'
-import { digestFault } from '../../admin/status/status-verdict.ts'
+} from '../../health/status/status-facts.ts'
+import { quorumOf } from '../../health/status/status-quorum.ts'
+import { digestFault } from '../../health/status/status-verdict.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'

@@ -1,7 +1,7 @@
 /** Decides whether a group is founded, and which member runs on each of its hosts. */
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { majorityOf } from '../../admin/status/status-quorum.ts'
+import { majorityOf } from '../../health/status/status-quorum.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'

@@ -1,6 +1,6 @@
 /** `doctor -e`: checks running members through what they report. Contacts only the given addresses and broker id 0. */
 import { isIP } from 'node:net'
-import { nameServerFinding } from '../../admin/status/name-server-findings.ts'
+import { nameServerFinding } from '../../health/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkResolution, resolveAll } from './address-checks.ts'

@@ -1,9 +1,9 @@
 /** `drill`: partitions a broker group on its own hosts while `verify` checks its traffic, and prints a verdict. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { newestState } from '../../admin/status/cluster-findings.ts'
-import { type GroupVerdict, activeMembers } from '../../admin/status/status-facts.ts'
-import { gather } from '../../admin/status/status-gather.ts'
-import { judgeGroup } from '../../admin/status/status-verdict.ts'
+import { newestState } from '../../health/status/cluster-findings.ts'
+import { type GroupVerdict, activeMembers } from '../../health/status/status-facts.ts'
+import { gather } from '../../health/status/status-gather.ts'
+import { judgeGroup } from '../../health/status/status-verdict.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { parseList } from '../../base/text/human-input.ts'
 import { RealClock } from '../../store/real-clock.ts'

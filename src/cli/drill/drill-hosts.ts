@@ -1,5 +1,5 @@
 /** The hosts of a broker group, in the file format of the partition scripts (jepsen-like/scripts/lib.sh). */
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 import { UsageError } from '../exit-codes.ts'

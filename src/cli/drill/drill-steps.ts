@@ -1,5 +1,5 @@
 /** Injects the partitions of a drill one after another, checks how the group behaves in each, and heals it. */
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { VerifyReport } from '../verify/report.ts'

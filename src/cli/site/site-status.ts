@@ -1,7 +1,7 @@
 /** `site status`: the active site, the standbys and their recovery point in every broker group. */
-import { judgeCluster } from '../../admin/status/cluster-verdict.ts'
-import type { GroupVerdict } from '../../admin/status/status-facts.ts'
-import { gather } from '../../admin/status/status-gather.ts'
+import { judgeCluster } from '../../health/status/cluster-verdict.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import { gather } from '../../health/status/status-gather.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { EXIT } from '../exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'

@@ -1,6 +1,6 @@
 /** `events`: the recent elections, lost peers, membership changes and warnings of the whole cluster. */
 import type { Command } from 'commander'
-import { EVENTS_MAX } from '../../admin/monitor/records.ts'
+import { EVENTS_MAX } from '../../health/monitor/records.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { ClusterEvent, ClusterEvents, MonitorCalls } from '../../rpc/generated/monitor-types.ts'
 import { openFailoverClient } from '../clients/connections.ts'

@@ -3,7 +3,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { openCliClient } from '../clients/connections.ts'
 import type { ServiceClient } from '../../rpc/client.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
-import { type Ask, ASK_MS_MAX } from '../../admin/status/status-gather.ts'
+import { type Ask, ASK_MS_MAX } from '../../health/status/status-gather.ts'
 
 /** An `Ask` that must be closed. */
 export interface OpenStatusClient extends Ask, Disposable {

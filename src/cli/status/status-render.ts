@@ -1,7 +1,7 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
 import { bytesText, countText, durationText } from '../output/format.ts'
 import { retentionLines } from '../output/retention-text.ts'
-import { lacksClassicFailover } from '../../admin/status/classic-failover.ts'
+import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
 import {
   committedBy,
   type GroupVerdict,
@@ -9,11 +9,11 @@ import {
   type MemberFacts,
   type Verdict,
   worstOf,
-} from '../../admin/status/status-facts.ts'
+} from '../../health/status/status-facts.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { type Column, tableText } from '../output/text-table.ts'
-import { secondsText } from '../../admin/status/standby-verdict.ts'
-import { quorumOf } from '../../admin/status/status-quorum.ts'
+import { secondsText } from '../../health/status/standby-verdict.ts'
+import { quorumOf } from '../../health/status/status-quorum.ts'
 
 const DIGEST_DIGITS = 8
 const CELLS_BEFORE_ERROR = 3

@@ -1,6 +1,6 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
-import { recordersOf } from '../../admin/status/cluster-findings.ts'
-import { type GroupVerdict, type Verdict, VERDICTS, activeMembers } from '../../admin/status/status-facts.ts'
+import { recordersOf } from '../../health/status/cluster-findings.ts'
+import { type GroupVerdict, type Verdict, VERDICTS, activeMembers } from '../../health/status/status-facts.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const POLL_MS = 250

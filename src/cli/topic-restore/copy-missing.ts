@@ -7,7 +7,7 @@ import { expiresAtOf } from '../../broker/consume/time-to-live.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/machine/index.ts'
 import { fingerprintOf, headerOf } from '../../broker/restore/restored-message.ts'
 import type { ScanPosition, TopicRestore } from '../../broker/restore/topic-restore.ts'
-import type { SavedMessage } from '../../admin/backup/saved-topic.ts'
+import type { SavedMessage } from '../../backup/saved-topic.ts'
 
 export interface Copying {
   readonly name: string

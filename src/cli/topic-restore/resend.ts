@@ -1,7 +1,7 @@
 /** `produce --resend`: appends the messages in a file of `site return` that their topics lack. */
 import { tmpdir } from 'node:os'
-import { type Origin, parseExportedLine } from '../../admin/backup/exported-message.ts'
-import type { SavedMessage } from '../../admin/backup/saved-topic.ts'
+import { type Origin, parseExportedLine } from '../../backup/exported-message.ts'
+import type { SavedMessage } from '../../backup/saved-topic.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'

@@ -1,6 +1,6 @@
 /** `topic restore`: copies one topic from a backup into a running cluster, one broker group at a time. */
 import { tmpdir } from 'node:os'
-import type { ReplayedState } from '../../admin/backup/backup-replay.ts'
+import type { ReplayedState } from '../../backup/backup-replay.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { TopicView } from '../../broker/machine/view.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
@@ -15,7 +15,7 @@ import { countText } from '../output/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { type CopyCounts, type Copying, copyMissing } from './copy-missing.ts'
-import { savedMessages } from '../../admin/backup/saved-topic.ts'
+import { savedMessages } from '../../backup/saved-topic.ts'
 import { resuming } from './resuming.ts'
 import { prepareTarget } from './target-topic.ts'
 

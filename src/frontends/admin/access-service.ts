@@ -3,7 +3,7 @@ import { userNameFault } from '../../base/access/access-limits.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { AccessCalls, UpdateUserRequest } from '../../rpc/generated/access-types.ts'
-import * as users from '../../admin/cluster/users.ts'
+import * as users from '../../cluster/fan-out/users.ts'
 
 /** A user who can change a policy can grant anything, so no method can be delegated. */
 const ACCESS = {

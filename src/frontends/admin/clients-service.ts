@@ -5,7 +5,7 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { ClientList, ClientsCalls, ListClientsRequest } from '../../rpc/generated/clients-types.ts'
 import { isRocketMqClient } from '../../admin/client-list.ts'
-import { clientStack, listClients, reconnectClient, verifyMessage } from '../../admin/cluster/clients.ts'
+import { clientStack, listClients, reconnectClient, verifyMessage } from '../../cluster/fan-out/clients.ts'
 import { readsTopic } from './visibility.ts'
 
 const CLIENTS = { filter: null, limits: {}, target: 'group', console: 'exposed' } as const

@@ -2,7 +2,7 @@
 import { onCluster, onEvery, onTopic } from '../../auth/permission.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { ClusterCalls } from '../../rpc/generated/cluster-types.ts'
-import type { GrowthAdmin } from '../../admin/growth/growth-admin.ts'
+import type { GrowthAdmin } from '../../cluster/growth/growth-admin.ts'
 
 /** A group that joins receives every user's secret, so only a super user changes the groups. */
 const GROWTH = {

@@ -4,7 +4,7 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { membersHandlers } from '../../core/members-handlers.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
-import { transferLeadership } from '../../admin/cluster/leadership.ts'
+import { transferLeadership } from '../../cluster/fan-out/leadership.ts'
 
 const MEMBERS = { filter: null, limits: {}, target: 'group', merge: null } as const
 const CHANGE = {

@@ -8,8 +8,8 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { MonitorCalls } from '../../rpc/generated/monitor-types.ts'
 import type { CallContext } from '../../rpc/service.ts'
-import type { Monitor } from '../../admin/monitor/monitor.ts'
-import { visibleStatus } from '../../admin/status/status-visibility.ts'
+import type { Monitor } from '../../health/monitor/monitor.ts'
+import { visibleStatus } from '../../health/status/status-visibility.ts'
 
 const STATUS = {
   requires: () => [onCluster('Get')],

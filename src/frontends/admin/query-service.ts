@@ -5,8 +5,8 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { QUEUE_POSITIONS_MAX } from '../../rpc/checks/field-limits.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
-import { countDelayedMessages, listDelayedMessages } from '../../admin/cluster/delayed-messages.ts'
-import * as messages from '../../admin/cluster/messages.ts'
+import { countDelayedMessages, listDelayedMessages } from '../../cluster/fan-out/delayed-messages.ts'
+import * as messages from '../../cluster/fan-out/messages.ts'
 import { readsTopic, seesTopic } from './visibility.ts'
 
 // Without a topic, an id is looked up in all topics and in the dead letters of all groups.

@@ -2,7 +2,7 @@
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { QuotasCalls } from '../../rpc/generated/quotas-types.ts'
-import { listQuotas } from '../../admin/cluster/quotas.ts'
+import { listQuotas } from '../../cluster/fan-out/quotas.ts'
 
 export function quotasService(core: Core): AdminService<QuotasCalls> {
   return {

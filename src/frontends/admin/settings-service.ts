@@ -7,7 +7,7 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { ConfigEntry } from '../../rpc/generated/admin-types.ts'
 import type { SettingsCalls } from '../../rpc/generated/settings-types.ts'
-import { changeSettings, listSettings, previewSettings } from '../../admin/cluster/settings.ts'
+import { changeSettings, listSettings, previewSettings } from '../../cluster/fan-out/settings.ts'
 
 /** Even the reads need a super user, because their answers name users and topics. */
 const SUPER_USER = {

@@ -8,12 +8,7 @@ import type {
   SnapshotCalls,
   SnapshotPart,
 } from '../../rpc/generated/snapshot-types.ts'
-import {
-  copyCommitted,
-  type SavedMember,
-  saveRunning,
-  type WriteChunks,
-} from '../../admin/backup/backup-online.ts'
+import { copyCommitted, type SavedMember, saveRunning, type WriteChunks } from '../../backup/backup-online.ts'
 
 /** The fail-stop boundary of the replicated log. */
 interface Boundary {

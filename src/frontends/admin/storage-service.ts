@@ -4,7 +4,7 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { TOPIC } from '../../rpc/checks/field-limits.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
-import { compact, planCompaction, purgeTopic, restoreStep } from '../../admin/cluster/storage.ts'
+import { compact, planCompaction, purgeTopic, restoreStep } from '../../cluster/fan-out/storage.ts'
 
 const STORAGE = { filter: null, target: 'group', console: 'hidden' } as const
 const COMPACTION = { ...STORAGE, requires: () => [onCluster('Update')], limits: {} }

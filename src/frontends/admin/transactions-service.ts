@@ -11,7 +11,7 @@ import { Encoding } from '../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { TransactionDetail, TransactionsCalls } from '../../rpc/generated/transactions-types.ts'
-import { endTransaction, listTransactions, showTransaction } from '../../admin/cluster/transactions.ts'
+import { endTransaction, listTransactions, showTransaction } from '../../cluster/fan-out/transactions.ts'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')

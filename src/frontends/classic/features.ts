@@ -1,5 +1,5 @@
 /** Builds the features of the Remoting front end on the core of a member, and runs their background work. */
-import type { GroupClients } from '../../admin/cluster/group-client.ts'
+import type { GroupClients } from '../../cluster/fan-out/group-client.ts'
 import type { LocalClients } from '../../admin/client-admin.ts'
 import type { Core } from '../../core/core.ts'
 import { groupClients } from '../../core/group-clients.ts'

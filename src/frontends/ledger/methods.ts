@@ -1,5 +1,5 @@
 /** The declarations of the methods of `dledger.v1.Ledger`. Their handlers are in `service.ts`. */
-import { transferLeadership } from '../../admin/cluster/leadership.ts'
+import { transferLeadership } from '../../cluster/fan-out/leadership.ts'
 import { onCluster, onLedger, onSome, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { DeclaredService } from '../../core/admin-method.ts'

@@ -13,7 +13,7 @@ import { groupPolicy, policyUpdateOf } from '../../../src/broker/catalog/policy-
 import { NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
 import { MessageType, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { NEVER, World } from '../../admin/growth/world.ts'
+import { NEVER, World } from '../../cluster/growth/world.ts'
 import { Harness } from '../../broker/machine/support/harness.ts'
 
 /** A valid value other than the default. */

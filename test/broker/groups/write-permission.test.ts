@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { BrokerAdmin, type BrokerAdminOptions } from '../../../src/admin/broker-admin.ts'
-import { backlogOf, backlogPhrases } from '../../../src/admin/growth/backlog.ts'
+import { backlogOf, backlogPhrases } from '../../../src/cluster/growth/backlog.ts'
 import type { BrokerError } from '../../../src/base/errors.ts'
 import { writePermissionWarnings } from '../../../src/broker/groups/write-permission.ts'
 import { PERMISSION_READ, TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
+import { retainedHolder } from '../../../src/health/status/largest-holders.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { storeInParts, storeMessages } from '../../../src/frontends/classic/message/store-message.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { retainedHolder } from '../../../src/admin/status/largest-holders.ts'
+import { retainedHolder } from '../../../src/health/status/largest-holders.ts'
 import { OWNER_HELD_PER_FREE } from '../../../src/base/access/fair-share.ts'
 import { OPEN_TRANSACTION_BYTES_MAX, OPEN_TRANSACTIONS_MAX, TIMERS_MAX } from '../../../src/base/limits.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'

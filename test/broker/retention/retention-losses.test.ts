@@ -4,7 +4,7 @@ import { nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { groupRequest, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
-import { retentionStatus } from '../../../src/admin/status/describe-member.ts'
+import { retentionStatus } from '../../../src/health/status/describe-member.ts'
 
 const SEGMENT_BYTES = 1 << 17
 const HOUR_MS = 3_600_000

@@ -1,6 +1,6 @@
 /** The order of a rolling restart, when it stops, and the commands that it runs. */
 import { expect, test } from 'vitest'
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { commandTemplate } from '../../../src/cli/cluster/command-template.ts'
 import { planRestart, restartMembers, type RestartPorts } from '../../../src/cli/cluster/rolling-restart.ts'
 import { down, state, up } from '../made-up.ts'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { recoveryRefusal, type Survivor } from '../../../src/cli/commands/recovery-judge.ts'
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
-import type { MemberFacts } from '../../../src/admin/status/status-facts.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
+import type { MemberFacts } from '../../../src/health/status/status-facts.ts'
 import { down, state, up } from '../made-up.ts'
 
 function survivor(voterCount: number, changes: Partial<Survivor> = {}): Survivor {

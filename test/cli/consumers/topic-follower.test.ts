@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { browseMessages } from '../../../src/admin/cluster/messages.ts'
+import { browseMessages } from '../../../src/cluster/fan-out/messages.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { TopicFollower } from '../../../src/cli/consumers/topic-follower.ts'

@@ -1,5 +1,5 @@
 /** Hosts and groups in memory, on which the real planner and executor run. Safety violations are collected in `faults`. */
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { execute } from '../../../src/cli/deploy/execute.ts'
 import { plan } from '../../../src/cli/deploy/plan.ts'
 import { installedConfig } from '../../../src/cli/deploy/plan-group.ts'

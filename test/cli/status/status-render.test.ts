@@ -1,6 +1,6 @@
 /** What `status` prints. */
 import { expect, test } from 'vitest'
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
 import { down, peersOf, up } from '../made-up.ts'
 

@@ -1,7 +1,7 @@
 /** When `status --wait` stops checking. */
 import { expect, test } from 'vitest'
-import type { GroupVerdict, Verdict } from '../../../src/admin/status/status-facts.ts'
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import type { GroupVerdict, Verdict } from '../../../src/health/status/status-facts.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { obstacleTo, waitForVerdict } from '../../../src/cli/status/status-wait.ts'
 import { up } from '../made-up.ts'
 

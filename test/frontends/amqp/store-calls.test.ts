@@ -8,7 +8,7 @@ import type { Request } from '../../../src/broker/machine/amqp/operations.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { serveElection } from '../../../src/core/holder/election-calls.ts'
 import { GroupLocator } from '../../../src/core/holder/group-locator.ts'
-import { NEVER, World } from '../../admin/growth/world.ts'
+import { NEVER, World } from '../../cluster/growth/world.ts'
 
 const MESSAGES = 4
 

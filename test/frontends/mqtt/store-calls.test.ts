@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { serveElection } from '../../../src/core/holder/election-calls.ts'
 import { GroupLocator } from '../../../src/core/holder/group-locator.ts'
 import { serveStore, storeAt } from '../../../src/frontends/mqtt/store-calls.ts'
-import { NEVER, World } from '../../admin/growth/world.ts'
+import { NEVER, World } from '../../cluster/growth/world.ts'
 
 const SESSION = {
   eviction: 'none',

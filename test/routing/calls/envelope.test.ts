@@ -1,7 +1,7 @@
 /** The expected frames were written by the encoders of release c1e02927. They must never change. */
 import { expect, test } from 'vitest'
 import { DELETE_TOPIC, DESCRIBE_TOPIC, READ_INDEX } from '../../../src/admin/broker-calls.ts'
-import { stepsAt } from '../../../src/admin/growth/steps.ts'
+import { stepsAt } from '../../../src/cluster/growth/steps.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
 import { CLIENT_CALL, type ClientRequest } from '../../../src/routing/client-call.ts'

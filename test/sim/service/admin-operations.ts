@@ -4,7 +4,7 @@ import { SENDS_CLOSED_KEY, type SettingChange } from '../../../src/base/attribut
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
-import { inspectGroup } from '../../../src/admin/diagnosis/inspect-group.ts'
+import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
 import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
 import {

@@ -3,7 +3,7 @@
  * and the gRPC front end. They are wired as in `assemble`, which cannot run here because it opens real files and sockets.
  */
 import { BrokerAdmin } from '../../../src/admin/broker-admin.ts'
-import { Overload } from '../../../src/admin/status/overload.ts'
+import { Overload } from '../../../src/health/status/overload.ts'
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
 import type { AccessRules } from '../../../src/auth/rule.ts'

@@ -1,7 +1,7 @@
 /** Computes the `dledger-cli status` verdict on the simulated group with the production code. */
-import { describeMember, type MemberFacts } from '../../../src/admin/status/describe-member.ts'
-import type { GroupVerdict } from '../../../src/admin/status/status-facts.ts'
-import { judgeGroup } from '../../../src/admin/status/status-verdict.ts'
+import { describeMember, type MemberFacts } from '../../../src/health/status/describe-member.ts'
+import type { GroupVerdict } from '../../../src/health/status/status-facts.ts'
+import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import type { NodeId } from '../../../src/base/brand.ts'
 import type { MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'

@@ -2,7 +2,7 @@
 import { dirname, join, resolve } from 'node:path'
 import type { Writable } from 'node:stream'
 import { z } from 'zod'
-import type { PointChoice } from '../../../admin/backup/backup-reader.ts'
+import type { PointChoice } from '../../../backup/backup-reader.ts'
 import { shellWord } from '../../../base/text/shell-word.ts'
 import { storeFilesOf, type StoreOptions } from '../../backup/store-options.ts'
 import { hostOption } from '../../init/init-options.ts'

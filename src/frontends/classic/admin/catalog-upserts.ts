@@ -1,8 +1,8 @@
 /** Creates and changes topics and consumer groups, singly or by list. A setting without an equivalent is refused. */
 import { z } from 'zod'
-import { checkCopyable, placementFor } from '../../../admin/cluster/topic-creation.ts'
-import { findTopic } from '../../../admin/cluster/topics.ts'
-import { isOrdered } from '../../../admin/growth/survey.ts'
+import { checkCopyable, placementFor } from '../../../cluster/fan-out/topic-creation.ts'
+import { findTopic } from '../../../cluster/fan-out/topics.ts'
+import { isOrdered } from '../../../cluster/growth/survey.ts'
 import { groupConfigOf, parseGroupConfig } from '../../../admin/rocketmq/group-config.ts'
 import { parseShape } from '../../../admin/rocketmq/parse-shape.ts'
 import { parseTopicConfig, queueCountsFor } from '../../../admin/rocketmq/topic-config.ts'

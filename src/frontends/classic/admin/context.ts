@@ -1,8 +1,8 @@
 /** What the handlers of administrative requests share. Each request acts on this broker group alone. */
 import type { Administration } from '../../../admin/administration.ts'
-import type { GroupClients } from '../../../admin/cluster/group-client.ts'
+import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
 import type { QueryAdmin } from '../../../admin/query-admin.ts'
-import type { MemberFacts } from '../../../admin/status/describe-member.ts'
+import type { MemberFacts } from '../../../health/status/describe-member.ts'
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { queueOffset } from '../../../base/brand.ts'
 import type { Clock } from '../../../base/ports.ts'

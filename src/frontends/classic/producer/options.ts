@@ -1,5 +1,5 @@
 /** What the producer feature needs of its member. */
-import type { GroupClients } from '../../../admin/cluster/group-client.ts'
+import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { NameResolver } from '../../../broker/catalog/name-resolver.ts'
 import type { ClassicBroker } from '../../../broker/classic/classic-broker.ts'

@@ -1,7 +1,7 @@
 /** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
-import type { GroupClients } from '../../../admin/cluster/group-client.ts'
-import { createTopic } from '../../../admin/cluster/topic-creation.ts'
-import { findTopic } from '../../../admin/cluster/topics.ts'
+import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
+import { createTopic } from '../../../cluster/fan-out/topic-creation.ts'
+import { findTopic } from '../../../cluster/fan-out/topics.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { checkNewTopic } from '../../../base/text/request-rules.ts'
 import { autoQueueCount, autoTopicRefusal, isDraining } from '../../../broker/catalog/auto-creation.ts'

@@ -3,12 +3,12 @@
  * does not answer, a read returns the partial result with the status MULTIPLE_RESULTS. ChangeLogLevel and
  * GetProxyRuntimeStats apply only to the called member, and AdminSendMessage is routed like any send.
  */
-import { listClients, verifyMessage } from '../../../admin/cluster/clients.ts'
-import { describeGroup, resetOffsets } from '../../../admin/cluster/consumer-groups.ts'
-import { type Answers, changeGroups, readGroups, reasonsOf } from '../../../admin/cluster/fan-out.ts'
-import type { GroupClient, GroupClients } from '../../../admin/cluster/group-client.ts'
-import { copiesBy, maxOf, sumOf } from '../../../admin/cluster/merge.ts'
-import { getMessage } from '../../../admin/cluster/messages.ts'
+import { listClients, verifyMessage } from '../../../cluster/fan-out/clients.ts'
+import { describeGroup, resetOffsets } from '../../../cluster/fan-out/consumer-groups.ts'
+import { type Answers, changeGroups, readGroups, reasonsOf } from '../../../cluster/fan-out/fan-out.ts'
+import type { GroupClient, GroupClients } from '../../../cluster/fan-out/group-client.ts'
+import { copiesBy, maxOf, sumOf } from '../../../cluster/fan-out/merge.ts'
+import { getMessage } from '../../../cluster/fan-out/messages.ts'
 import { BrokerError, type ErrorCode } from '../../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'

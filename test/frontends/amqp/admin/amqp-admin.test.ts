@@ -1,7 +1,7 @@
 /** The operations of `dledger.v1.Amqp` and the metrics, with scripted clients. */
 import rhea from 'rhea'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { amqpFamilies } from '../../../../src/admin/metrics/home-families.ts'
+import { amqpFamilies } from '../../../../src/health/metrics/home-families.ts'
 import { AmqpAdmin } from '../../../../src/frontends/amqp/admin/amqp-admin.ts'
 import { holderMetrics } from '../../../../src/frontends/amqp/admin/holder-metrics.ts'
 import { visibleBacklogs } from '../../../../src/frontends/amqp/admin/listings.ts'

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { GroupClients } from '../../../../src/admin/cluster/group-client.ts'
+import type { GroupClients } from '../../../../src/cluster/fan-out/group-client.ts'
 import { onSome, onTopic, type Permission } from '../../../../src/auth/permission.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import {

@@ -3,7 +3,7 @@ import type { Step } from '../../../../src/broker/machine/mqtt/operations.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { proposeSteps } from '../../../../src/broker/mqtt/mqtt-maintenance.ts'
 import { MqttAdmin } from '../../../../src/frontends/mqtt/admin/mqtt-admin.ts'
-import { NEVER } from '../../../admin/growth/world.ts'
+import { NEVER } from '../../../cluster/growth/world.ts'
 import { MqttWorld, PERSISTENT } from './mqtt-world.ts'
 
 function step(mqtt: MqttWorld, name: string, one: Step): Promise<void> {

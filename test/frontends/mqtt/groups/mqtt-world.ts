@@ -8,7 +8,7 @@ import { type MqttGroups, openMqttGroups } from '../../../../src/frontends/mqtt/
 import { MqttHolder } from '../../../../src/frontends/mqtt/session/holder.ts'
 import { serveStore } from '../../../../src/frontends/mqtt/store-calls.ts'
 import { storeMessages } from '../../../../src/frontends/classic/message/store-message.ts'
-import { NEVER, World } from '../../../admin/growth/world.ts'
+import { NEVER, World } from '../../../cluster/growth/world.ts'
 import { classicSend } from '../../classic/message/classic-messages.ts'
 import { type ConnectOptions, MqttClient } from '../../../support/mqtt-client.ts'
 import { ALLOW_ALL } from '../../../support/sim-mqtt.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { backlogPhrases } from '../../../../src/admin/growth/backlog.ts'
+import { backlogPhrases } from '../../../../src/cluster/growth/backlog.ts'
 import { loadMachine } from '../../../../src/broker/load-machine.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { relayBacklog } from '../../../../src/broker/machine/mqtt/addressed-sends.ts'

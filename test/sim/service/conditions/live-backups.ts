@@ -5,17 +5,12 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { BackupDirectory } from '../../../../src/admin/backup/backup-directory.ts'
-import type { Backup } from '../../../../src/admin/backup/backup-manifest.ts'
-import {
-  choosePoint,
-  framesAt,
-  type PointChoice,
-  timeRanges,
-} from '../../../../src/admin/backup/backup-reader.ts'
-import { addBackup } from '../../../../src/admin/backup/backup-writer.ts'
-import { type Continuation, copyCommitted } from '../../../../src/admin/backup/backup-online.ts'
-import { replayBackup } from '../../../../src/admin/backup/backup-replay.ts'
+import { BackupDirectory } from '../../../../src/backup/backup-directory.ts'
+import type { Backup } from '../../../../src/backup/backup-manifest.ts'
+import { choosePoint, framesAt, type PointChoice, timeRanges } from '../../../../src/backup/backup-reader.ts'
+import { addBackup } from '../../../../src/backup/backup-writer.ts'
+import { type Continuation, copyCommitted } from '../../../../src/backup/backup-online.ts'
+import { replayBackup } from '../../../../src/backup/backup-replay.ts'
 import { assert } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Prng } from '../../../../src/base/prng.ts'

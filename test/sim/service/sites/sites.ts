@@ -1,6 +1,6 @@
 /** A seed with two sites: switches, failovers and returns under load, each followed by a count of all messages. */
-import { exportMessagesAfter } from '../../../../src/admin/backup/export-messages.ts'
-import { parseExportedLine } from '../../../../src/admin/backup/exported-message.ts'
+import { exportMessagesAfter } from '../../../../src/backup/export-messages.ts'
+import { parseExportedLine } from '../../../../src/backup/exported-message.ts'
 import type { MemberChanges } from '../../../../src/admin/member-changes.ts'
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'

@@ -1,5 +1,5 @@
 /** An event as a sentence in the current language. */
-import type { EventType } from '../../../../admin/monitor/event-types.ts'
+import type { EventType } from '../../../../health/monitor/event-types.ts'
 import type { ClusterEvent } from '../../../../rpc/generated/monitor-types.ts'
 import { formatBytes } from '../../core/format.ts'
 import { language } from '../../core/preferences.ts'

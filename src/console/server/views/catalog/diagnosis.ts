@@ -4,7 +4,7 @@ import {
   type DiagnosisCalls,
   explainBacklog,
   explainSession,
-} from '../../../../admin/diagnosis/explain-backlog.ts'
+} from '../../../../health/diagnosis/explain-backlog.ts'
 import type { View } from '../../api.ts'
 
 const REQUEST = z.object({ subject: z.string(), isSession: z.boolean().default(false) })

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { EVENT_TYPES } from '../../../../../src/admin/monitor/event-types.ts'
+import { EVENT_TYPES } from '../../../../../src/health/monitor/event-types.ts'
 import { language } from '../../../../../src/console/browser/core/preferences.ts'
 import { eventText } from '../../../../../src/console/browser/pages/overview/event-text.ts'
 

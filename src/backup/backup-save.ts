@@ -1,0 +1,161 @@
+/**
+ * Saves a stopped member: its tables and its whole log. After a crash the tables are behind the log, and the entries
+ * between them may have been acknowledged. Every record is checked before it is written.
+ */
+import { logPosition } from '../base/brand.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
+import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
+import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
+import { readCheckpointIndex, readCheckpointRows } from '../dledger/tables/checkpoint-file.ts'
+import { refusePartial } from '../dledger/log/partial-marker.ts'
+import { membersOf } from '../dledger/membership/forced-recovery.ts'
+import type { Identity } from '../dledger/membership/identity-store.ts'
+import { readLogBase } from '../dledger/log/log-base.ts'
+import { openOfflineLog } from '../dledger/log/offline-log.ts'
+import { type LogShape, type SegmentFiles, segmentStart } from '../dledger/log/files/segment.ts'
+import { BackupEncoder, type BackupManifest, tailFields } from '../dledger/snapshot/backup-frames.ts'
+import { readFully } from '../store/read-fully.ts'
+import { examineRows } from '../broker/load-machine.ts'
+import { savedPeers } from './restored-members.ts'
+
+/** How much of the log a frame holds. */
+const LOG_FRAME_BYTES = 1024 * 1024
+
+export interface SavedFolder {
+  readonly disk: Disk
+  /** `undefined` when the tables are too damaged to open. */
+  readonly kv: Kv | undefined
+  readonly identity: Pick<Identity, 'clusterId' | 'group' | 'members' | 'known' | 'foundedAt'>
+  readonly clock: Clock
+  /** The limits of the log. The segment size is read from the data directory. */
+  readonly limits: Omit<LogShape, 'segmentBytes'>
+  /** Saves a log that is damaged after the applied index up to the damage, instead of refusing it. */
+  readonly allowIncomplete?: boolean
+}
+
+/**
+ * Passes the bytes of a backup file to `write`. Throws DATA_DAMAGED if the durable part of the log is damaged, or if no
+ * verified tables reach the start of the log; the operator must then save another member.
+ */
+export async function saveBackup(
+  folder: SavedFolder,
+  write: (chunks: readonly Uint8Array[]) => Promise<void>,
+): Promise<BackupManifest> {
+  const { disk, kv, identity, clock, limits } = folder
+  const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, limits)
+  try {
+    const { base, lastIndex, end } = index
+    const { applied, rows: tableRows } = await verifiedTables(disk, kv)
+    if (lastIndex < applied.index) {
+      throw damaged(
+        `the log is intact only up to entry ${lastIndex} of ${applied.index}: ${damage ?? 'it ends there'}`,
+      )
+    }
+    if (damage !== undefined && folder.allowIncomplete !== true) {
+      throw damaged(
+        `the log is damaged after entry ${lastIndex}: ${damage} (--allow-incomplete saves it up to there)`,
+      )
+    }
+    const { members } = membersOf(identity, index.configurations, [])
+    const manifest: BackupManifest = {
+      ...tailFields(applied.index, { lastIndex, lastTerm: index.termOf(lastIndex), inDoubt }),
+      clusterId: identity.clusterId,
+      group: identity.group,
+      members: members.map(({ id }) => id),
+      savedAtMs: clock.wall(),
+      appliedIndex: applied.index,
+      term: index.termOf(applied.index),
+      digest: applied.digest,
+      segmentBytes: shape.segmentBytes,
+      base: { position: base.position, index: base.index, term: base.term, chain: base.chain },
+      end,
+    }
+    const encoder = new BackupEncoder()
+    await write(encoder.start(manifest))
+    let rowCount = 0
+    for await (const rows of tableRows()) {
+      rowCount += rows.length
+      await write(encoder.frame({ type: 'rows', rows }))
+    }
+    const logBytes = await saveLog(files, shape, base.position, end, async (position, bytes) => {
+      await write(encoder.frame({ type: 'log', position: logPosition(position), bytes }))
+    })
+    await write(encoder.frame({ type: 'end', rows: rowCount, logBytes, ...savedPeers(members) }))
+    return manifest
+  } finally {
+    await files.close()
+  }
+}
+
+/** Rows that were checked against their digest, and the entry up to which they hold the log. */
+export interface VerifiedTables {
+  readonly applied: Awaited<ReturnType<typeof examineRows>>
+  readonly rows: () => KvRows
+  /** The table store, if it is the source of the rows. */
+  readonly kv: Kv | undefined
+}
+
+/**
+ * The first source of rows that matches its digest and from which the log can be replayed: the tables, the checkpoint, or
+ * no rows at all. A source after `indexMax` is the last resort. Changes nothing. Throws DATA_DAMAGED when there is none.
+ */
+export async function verifiedTables(
+  disk: Disk,
+  kv: Kv | undefined,
+  indexMax = Number.POSITIVE_INFINITY,
+): Promise<VerifiedTables> {
+  await refusePartial(disk)
+  const base = await readLogBase(disk)
+  const sources: (() => KvRows)[] = []
+  if (kv !== undefined) sources.push(() => kv.scan(MACHINE_ROWS_START, MACHINE_ROWS_END))
+  if ((await readCheckpointIndex(disk)) !== undefined) sources.push(() => readCheckpointRows(disk))
+  let cause: unknown
+  let later: VerifiedTables | undefined
+  for (const rows of [...sources, noRows]) {
+    try {
+      const applied = await examineRows(rows())
+      if (applied.index < base.index) continue
+      const tables = { applied, rows, kv: rows === sources[0] ? kv : undefined }
+      if (applied.index <= indexMax) return tables
+      later ??= tables
+    } catch (error) {
+      // A corrupt row can make the loader fail in any way.
+      cause ??= error
+    }
+  }
+  if (later !== undefined) return later
+  const why = cause === undefined ? '' : ` (${messageOf(cause)})`
+  const message = `Neither the tables nor the checkpoint of this member are usable${why}, and its log starts after entry ${base.index}. Use another member.`
+  throw new BrokerError('DATA_DAMAGED', message, { cause })
+}
+
+/** The tables before the first entry. */
+async function* noRows(): KvRows {}
+
+/** Passes the log bytes in `[start, end)` to `save`, without the gaps at the ends of segments, and returns their number. */
+async function saveLog(
+  files: SegmentFiles,
+  { segmentBytes }: LogShape,
+  start: number,
+  end: number,
+  save: (position: number, bytes: Uint8Array) => Promise<void>,
+): Promise<number> {
+  let total = 0
+  for (let segment = start; segment < end; segment += segmentBytes) {
+    const file = files.at(segment)
+    const size = Math.min((await file?.size()) ?? 0, end - segment)
+    for (let offset = 0; offset < size; offset += LOG_FRAME_BYTES) {
+      const wanted = Math.min(LOG_FRAME_BYTES, size - offset)
+      const bytes = file === undefined ? undefined : await readFully(file, new Uint8Array(wanted), offset)
+      if (bytes?.byteLength !== wanted)
+        throw damaged(`segment ${segmentStart(segment, segmentBytes)} is short`)
+      await save(segment + offset, bytes)
+      total += wanted
+    }
+  }
+  return total
+}
+
+function damaged(what: string): BrokerError {
+  return new BrokerError('DATA_DAMAGED', `This member cannot be saved: ${what}. Save another member.`)
+}

@@ -1,0 +1,210 @@
+/**
+ * Exports the messages that a stopped member accepted after an entry, for `site return`. The log holds no results, so it is
+ * applied again from an earlier state: only `apply` knows which sends were refused, repeated, rolled back or recalled.
+ */
+import { broken } from '../base/assert.ts'
+import { logIndex, logPosition } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Kv } from '../base/ports.ts'
+import { machineOf } from '../broker/load-machine.ts'
+import { holdsOldMessages } from '../broker/machine/catalog/topics.ts'
+import type { TopicId } from '../broker/machine/commands.ts'
+import type { BrokerMachine } from '../broker/machine/index.ts'
+import type { MachineObserver } from '../broker/machine/observer.ts'
+import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
+import { LogReader } from '../dledger/log/log-reader.ts'
+import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
+import { readFully } from '../store/read-fully.ts'
+import { type SavedFolder, verifiedTables } from './backup-save.ts'
+import { exportedLine, type Origin } from './exported-message.ts'
+import { type RawRecord, splitRawRecords } from './record-chain.ts'
+import { savedPointers } from './saved-topic.ts'
+
+const BATCH_BYTES = 1024 * 1024
+
+export interface ExportedFolder extends Pick<SavedFolder, 'disk' | 'kv' | 'clock' | 'limits'> {
+  readonly identity: { readonly group: string }
+}
+
+export interface Exported {
+  /** The number of lines. */
+  readonly messages: number
+  /** The part of `messages` whose transactions were still open. */
+  readonly undecided: number
+  /** Why the lines may not be exactly the accepted messages. */
+  readonly warnings: readonly string[]
+}
+
+type Write = (chunks: readonly Uint8Array[]) => Promise<void>
+
+interface Found {
+  readonly origin: Origin
+  readonly position: number
+  readonly size: number
+}
+
+/**
+ * Passes the lines for the entries after `afterIndex` to `write`, and changes nothing. The whole log counts, because a
+ * member cannot know which of its last entries were acknowledged. Throws DATA_DAMAGED if no state is usable or a
+ * needed record is damaged.
+ */
+export async function exportMessagesAfter(
+  folder: ExportedFolder,
+  afterIndex: number,
+  write: Write,
+): Promise<Exported> {
+  const { disk, kv, clock, limits, identity } = folder
+  // A scan of the whole log would end at a damaged record, even in a segment that the export does not need.
+  const log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
+  try {
+    const { base, lastIndex } = log.index
+    const warnings =
+      log.damage === undefined ? [] : [`the log is damaged after entry ${lastIndex}: ${log.damage}`]
+    if (lastIndex <= afterIndex) return { messages: 0, undecided: 0, warnings }
+    const tables = await verifiedTables(disk, kv, afterIndex)
+    const { machine } = await machineOf(tables.rows())
+    const reader = new LogReader(log.files, log.index, log.shape.segmentBytes)
+    const first = afterIndex + 1
+    const start =
+      afterIndex < base.index ? 0 : ((await reader.locate(first, first, 0)).locations[0]?.position ?? 0)
+    const found = new Collector(machine, log, identity.group, afterIndex, write)
+    if (machine.appliedIndex > afterIndex) {
+      if (tables.kv === undefined)
+        throw new BrokerError(
+          'DATA_DAMAGED',
+          `The tables are damaged and the checkpoint is after entry ${afterIndex}. Use another member.`,
+        )
+      for (
+        let next = Math.max(afterIndex, base.index) + 1;
+        next <= Math.min(machine.appliedIndex, lastIndex);
+      )
+        next += (await checkedRecords(reader, next, lastIndex)).length
+      await collectHeld(machine, tables.kv, start, found)
+      warnings.push(
+        `retention has replaced the state at entry ${afterIndex}, so the file has the later messages that the topics still held, including forwarded copies and older messages that retention had moved`,
+      )
+    }
+    await replay(machine, reader, lastIndex, found)
+    const undecided = await found.finish(start)
+    if (found.deletedCount > 0) warnings.push(`retention had deleted ${found.deletedCount} of the messages`)
+    return { messages: found.count, undecided, warnings }
+  } finally {
+    await log.files.close()
+  }
+}
+
+async function collectHeld(view: BrokerMachine, kv: Kv, start: number, found: Collector): Promise<void> {
+  for (const topic of view.topics()) {
+    if (holdsOldMessages(topic.name)) continue
+    for await (const { pointer, queueId, timerId } of savedPointers({ view, kv }, topic)) {
+      if (pointer.position < start) continue
+      found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId)
+      await found.flush()
+    }
+  }
+}
+
+async function replay(
+  machine: BrokerMachine,
+  reader: LogReader,
+  lastIndex: number,
+  found: Collector,
+): Promise<void> {
+  machine.setObserver(found)
+  while (machine.appliedIndex < lastIndex) {
+    for (const { header, bytes } of await checkedRecords(reader, machine.appliedIndex + 1, lastIndex)) {
+      const body = bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
+      machine.apply(
+        { index: logIndex(header.index), position: logPosition(header.position + RECORD_HEADER_BYTES) },
+        body,
+      )
+      if (machine.isDrainDue) machine.drain()
+    }
+    // `apply` never reads the tables, so the changed rows are discarded.
+    machine.drain()
+    machine.takeEffects()
+    await found.flush()
+  }
+}
+
+/** One batch of the records from `first` on. Throws DATA_DAMAGED. */
+async function checkedRecords(reader: LogReader, first: number, last: number): Promise<readonly RawRecord[]> {
+  const located = await reader.locate(first, last, BATCH_BYTES)
+  const records = new Uint8Array(located.bytes)
+  await reader.readAsIs(located.locations, records)
+  return splitRawRecords(records, 'the log').records
+}
+
+class Collector implements MachineObserver {
+  count = 0
+  deletedCount = 0
+  readonly #machine: BrokerMachine
+  readonly #log: OfflineLog
+  readonly #group: string
+  readonly #afterIndex: number
+  readonly #write: Write
+  readonly #ready: Found[] = []
+  /** Delayed messages are written last, because a later entry can recall them. */
+  readonly #delayed = new Map<number, Found>()
+
+  constructor(machine: BrokerMachine, log: OfflineLog, group: string, afterIndex: number, write: Write) {
+    this.#machine = machine
+    this.#log = log
+    this.#group = group
+    this.#afterIndex = afterIndex
+    this.#write = write
+  }
+
+  observes(index: number): boolean {
+    return index > this.#afterIndex
+  }
+
+  accepted(topicId: TopicId, queueId: number, position: number, size: number, timerId?: number): void {
+    const found = { origin: this.#originOf(topicId, queueId, false), position, size }
+    if (timerId === undefined) this.#ready.push(found)
+    else this.#delayed.set(timerId, found)
+  }
+
+  timerRecalled(timerId: number): void {
+    this.#delayed.delete(timerId)
+  }
+
+  /** Returns the number of open transactions from the position `start` on. The successor resolves the earlier ones. */
+  async finish(start: number): Promise<number> {
+    const open = [...this.#machine.transactions()].filter(({ transaction }) => transaction >= start)
+    for (const found of this.#delayed.values()) this.#ready.push(found)
+    for (const { topicId, queueId = 0, position, size } of open)
+      this.#ready.push({ origin: this.#originOf(topicId, queueId, true), position, size })
+    await this.flush()
+    return open.length
+  }
+
+  async flush(): Promise<void> {
+    const { files, index, shape } = this.#log
+    for (const { origin, position, size } of this.#ready.splice(0)) {
+      const file = position < index.base.position ? undefined : files.at(position)
+      if (file === undefined) {
+        this.deletedCount++
+        continue
+      }
+      const stored = Buffer.alloc(size)
+      await readFully(file, stored, position % shape.segmentBytes)
+      await this.#write([exportedLine(origin, stored)])
+      this.count++
+    }
+  }
+
+  #originOf(topicId: TopicId, queueId: number, undecided: boolean): Origin {
+    const topic = this.#machine.topicById(topicId) ?? broken('an accepted message has a topic', { topicId })
+    const { name, messageType, destination } = topic
+    const creation = { messageType, destination, queueCount: topic.jmsPriority ? 1 : topic.queueCount }
+    return { group: this.#group, topic: name, queueId, undecided, creation }
+  }
+
+  stored(): void {}
+  timerAdded(): void {}
+  timerFired(): void {}
+  transactionEnded(): void {}
+  deadLettered(): void {}
+  sentBack(): void {}
+}

@@ -1,0 +1,49 @@
+/** One line of the file that `site return` writes. Lines are independent, so an operator can filter and concatenate files. */
+import { z } from 'zod'
+import { BrokerError } from '../base/errors.ts'
+import { liteTopicOf, messageIdOf } from '../broker/queue/stored-field.ts'
+import { headerOf } from '../broker/restore/restored-message.ts'
+import { requireWellFormed } from '../broker/restore/well-formed.ts'
+import type { SavedMessage } from './saved-topic.ts'
+
+const PREVIEW_BYTES_MAX = 256
+const WHOLE = z.number().int().nonnegative()
+const LINE = z.object({
+  version: z.literal(1),
+  group: z.string().min(1),
+  topic: z.string().min(1),
+  queueId: WHOLE,
+  /** The half message of a transaction that was still open. */
+  undecided: z.boolean(),
+  /** The settings with which `produce --create` creates the topic. */
+  creation: z.object({ messageType: WHOLE, queueCount: WHOLE, destination: WHOLE }),
+  stored: z.string(),
+})
+
+export type Origin = Omit<z.infer<typeof LINE>, 'version' | 'stored'>
+
+/** `messageId`, `storedAtMs` and `preview` only serve a reader of the file. */
+export function exportedLine(origin: Origin, stored: Buffer): Uint8Array {
+  const { storedAtMs, headerBytes, bodyStart, bodyLength } = headerOf(stored)
+  const start = headerBytes + bodyStart
+  const preview = stored.toString('utf8', start, start + Math.min(bodyLength, PREVIEW_BYTES_MAX))
+  const summary = { messageId: messageIdOf(stored), storedAtMs, preview }
+  return Buffer.from(
+    `${JSON.stringify({ version: 1, ...origin, ...summary, stored: stored.toString('base64') })}\n`,
+  )
+}
+
+/** Throws BAD_REQUEST, with `source` as the name of the line. */
+export function parseExportedLine(text: string, source: string): Origin & SavedMessage {
+  try {
+    const line = LINE.parse(JSON.parse(text))
+    const stored = Buffer.from(line.stored, 'base64')
+    requireWellFormed(stored, headerOf(stored))
+    return { ...line, stored, liteTopic: liteTopicOf(stored), isPending: true }
+  } catch (cause) {
+    if (!(cause instanceof Error)) throw cause
+    const issue = cause instanceof z.ZodError ? cause.issues[0] : undefined
+    const reason = issue === undefined ? cause.message : `${issue.path.join('.')}: ${issue.message}`
+    throw new BrokerError('BAD_REQUEST', `${source} is not a message of "site return": ${reason}`, { cause })
+  }
+}

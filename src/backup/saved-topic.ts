@@ -1,0 +1,114 @@
+/** Reads the messages that a topic holds in a replayed backup. */
+import type { ReplayedState } from './backup-replay.ts'
+import { millis, type QueueOffset } from '../base/brand.ts'
+import { BrokerError } from '../base/errors.ts'
+import type { Pointer, QueueNumber } from '../broker/machine/commands.ts'
+import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/machine/index.ts'
+import type { GroupView, TopicView } from '../broker/machine/view.ts'
+import { HeldOffsets } from '../broker/restore/held-offsets.ts'
+
+export interface SavedMessage {
+  readonly stored: Uint8Array
+  readonly queueId: number
+  /** Empty outside a lite topic. */
+  readonly liteTopic: string
+  /** The message was still delayed. */
+  readonly isPending: boolean
+}
+
+type Tables = Pick<ReplayedState, 'view' | 'kv'>
+
+interface Queued {
+  readonly pointer: Pointer
+  readonly queueId: number
+  /** The position in the queue's page, which orders the messages of different queues. */
+  readonly order: number
+}
+
+/** Queued messages come first. With `group`, only those that it had not finished, including its redriven dead letters. */
+export async function* savedMessages(
+  state: ReplayedState,
+  topic: TopicView,
+  group: GroupView | undefined,
+): AsyncGenerator<SavedMessage> {
+  for await (const { pointer, timerId, ...place } of savedPointers(state, topic, group))
+    yield { ...place, stored: await state.read(pointer), isPending: timerId !== undefined }
+}
+
+export async function* savedPointers(
+  state: Tables,
+  topic: TopicView,
+  group?: GroupView,
+): AsyncGenerator<Omit<Queued, 'order'> & { readonly liteTopic: string; readonly timerId?: number }> {
+  const { view, kv } = state
+  const held = new HeldOffsets(view)
+  const redriven = (group && view.retryTopic(group.id, topic.id))?.queues ?? []
+  const parts = [
+    { liteTopic: '', queues: [...topic.queues, ...redriven] },
+    ...Array.from(view.liteTopics(topic.id), ({ name, queue }) => ({ liteTopic: name, queues: [queue] })),
+  ]
+  for (const { liteTopic, queues } of parts) {
+    for await (const { pointer, queueId } of inLogOrder(
+      queues.map((queue) => queued(state, queue, held, group)),
+    ))
+      yield { pointer, queueId, liteTopic }
+  }
+  if (!view.timersByTopic.has(topic.id)) return
+  for await (const rows of kv.scan(timerRowKey({ dueMs: millis(0), id: 0 }), TIMER_ROWS_END)) {
+    for (const [key, value] of rows) {
+      const timer = readTimer(key, value)
+      if (timer?.topicId !== topic.id) continue
+      const { queueId = timer.id % topic.writableCount } = timer
+      yield { pointer: timer, queueId, liteTopic: '', timerId: timer.id }
+    }
+  }
+}
+
+async function* queued(
+  state: Tables,
+  queue: QueueNumber,
+  held: HeldOffsets,
+  group: GroupView | undefined,
+): AsyncGenerator<Queued> {
+  const { view, kv } = state
+  const queueId = view.queue(queue)?.queueId ?? 0
+  let page: Uint8Array | undefined
+  for (const offset of held.of(queue)) {
+    if (group !== undefined && isFinished(state, group, queue, offset)) continue
+    if (page === undefined || view.entryInPage(page, offset) === undefined)
+      page = view.pageInMemory(queue, offset) ?? (await kv.get(view.pageKey(queue, offset)))
+    const pointer = view.pointerInMemory(queue, offset) ?? (page && view.pointerInPage(page, offset))
+    if (pointer === undefined || pointer.position < view.floors.position)
+      throw new BrokerError(
+        'DATA_DAMAGED',
+        `the backup lacks the message at offset ${offset} of queue ${queueId}`,
+      )
+    yield { pointer, queueId, order: (page && view.entryInPage(page, offset))?.position ?? 0 }
+  }
+}
+
+function isFinished({ view }: Tables, group: GroupView, queue: QueueNumber, offset: QueueOffset): boolean {
+  const isCommitted = offset < (view.pullOffset(group.id, queue)?.offset ?? 0)
+  if (group.isPulled(view.queue(queue)?.topicId ?? 0)) return isCommitted
+  // The gRPC clients that pull also store offsets, and have no claims.
+  const state = view.stateOf(group.id, queue, offset) ?? 'waiting'
+  return state === 'done' || (state === 'waiting' && group.classic === undefined && isCommitted)
+}
+
+/** A message group spans several queues if queues were added, and only the log has its order. */
+async function* inLogOrder(queues: readonly AsyncGenerator<Queued>[]): AsyncGenerator<Queued> {
+  const heads: { readonly head: Queued; readonly rest: AsyncGenerator<Queued> }[] = []
+  const advance = async (rest: AsyncGenerator<Queued>): Promise<void> => {
+    const next = await rest.next()
+    if (next.done === true) return
+    heads.splice(heads.findLastIndex(({ head }) => head.order <= next.value.order) + 1, 0, {
+      head: next.value,
+      rest,
+    })
+  }
+  for (const queue of queues) await advance(queue)
+  for (let first = heads.shift(); first !== undefined; first = heads.shift()) {
+    yield first.head
+    await advance(first.rest)
+  }
+}

@@ -1,0 +1,245 @@
+/** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
+import { groupSettingsIn } from '../../base/attributes/group.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { selectByName } from '../../base/text/name-selector.ts'
+import type {
+  CreateGroupRequest,
+  DeleteGroupRequest,
+  DeleteGroupResponse,
+  DescribeGroupRequest,
+  GroupDescription,
+  GroupInspection,
+  GroupSummary,
+  InspectGroupRequest,
+  ListGroupsRequest,
+  ListGroupsResponse,
+  RedriveDeadLettersRequest,
+  RedriveDeadLettersResponse,
+  RedriveSelectedDeadLettersRequest,
+  ResetOffsetsRequest,
+  ResetOffsetsResponse,
+  SkipMessageRequest,
+  SkipMessageResponse,
+  UpdateGroupRequest,
+} from '../../rpc/generated/admin-types.ts'
+import { REDRIVEN_MAX } from '../../admin/broker-admin.ts'
+import {
+  answersOf,
+  changeGroups,
+  completed,
+  coverageOf,
+  createHoldersFirst,
+  gather,
+  joinResults,
+  readGroups,
+  reasonsOf,
+  type Results,
+  selectGroups,
+} from './fan-out.ts'
+import type { GroupClients } from './group-client.ts'
+import { type Copies, copiesBy, differences, maxOf, minOf, sumOf, tagged, totalUsage } from './merge.ts'
+import { findTopic, onlyHolder } from './topics.ts'
+
+const ABSENT = ['GROUP_NOT_FOUND'] as const
+
+/** Creates a consumer group in the selected broker groups, including draining ones, which still deliver messages. */
+export async function createGroup(cluster: GroupClients, request: CreateGroupRequest): Promise<object> {
+  const { name } = request
+  const targets = selectGroups(cluster, request.brokerGroups)
+  const create = (group: string): Promise<object> =>
+    cluster.on(group).admin('CreateGroup', { ...request, brokerGroups: [] })
+  // The broker groups that have the consumer group go first: if they refuse the settings, no other one gets them.
+  const found = await gather(
+    targets,
+    (group) => cluster.asMember(group).admin('DescribeGroup', { name }),
+    ABSENT,
+  )
+  await createHoldersFirst(targets, found, 'GROUP_EXISTS', create)
+  return {}
+}
+
+export async function updateGroup(cluster: GroupClients, request: UpdateGroupRequest): Promise<object> {
+  await changeGroups(
+    cluster,
+    request,
+    (on) => on.admin('UpdateGroup', { ...request, brokerGroups: [] }),
+    ABSENT,
+  )
+  return {}
+}
+
+export async function deleteGroup(
+  cluster: GroupClients,
+  request: DeleteGroupRequest,
+): Promise<DeleteGroupResponse> {
+  const { name } = request
+  const { parts } = await changeGroups(cluster, request, (on) => on.admin('DeleteGroup', { name }), ABSENT)
+  return { warnings: [...new Set(parts.flatMap(({ value }) => value.warnings))] }
+}
+
+export async function listGroups(
+  cluster: GroupClients,
+  request: ListGroupsRequest,
+): Promise<ListGroupsResponse> {
+  const { names, withUsage } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('ListGroups', { names, withUsage }))
+  const groups = copiesBy(
+    answers.parts,
+    // A broker group of an older version ignores the selector.
+    (value) => selectByName(value.groups, names),
+    ({ name }) => name,
+  )
+  return {
+    groups: groups.map(mergeSummaries),
+    coverage: coverageOf(answers, groups.flatMap(groupDifferences)),
+  }
+}
+
+export async function describeGroup(
+  cluster: GroupClients,
+  request: DescribeGroupRequest,
+): Promise<GroupDescription> {
+  const { name, withBacklog } = request
+  const answers = await readGroups(
+    cluster,
+    request,
+    (on) => on.admin('DescribeGroup', { name, withBacklog }),
+    ABSENT,
+  )
+  const { parts } = answers
+  const [copies] = copiesBy(
+    parts,
+    ({ summary }) => (summary === null ? [] : [summary]),
+    () => name,
+  )
+  return {
+    summary: copies === undefined ? null : mergeSummaries(copies),
+    queues: tagged(parts, (value) => value.queues),
+    losses: {
+      undelivered: sumOf(parts, ({ losses }) => losses?.undelivered ?? 0),
+      unacknowledged: sumOf(parts, ({ losses }) => losses?.unacknowledged ?? 0),
+      deadLetters: sumOf(parts, ({ losses }) => losses?.deadLetters ?? 0),
+      lastAtMs: maxOf(parts, ({ losses }) => losses?.lastAtMs ?? 0),
+    },
+    coverage: coverageOf(answers, copies && groupDifferences(copies)),
+  }
+}
+
+export async function inspectGroup(
+  cluster: GroupClients,
+  request: InspectGroupRequest,
+): Promise<GroupInspection> {
+  const { group } = request
+  const answers = await readGroups(cluster, request, (on) => on.admin('InspectGroup', { group }), ABSENT)
+  const { parts } = answers
+  return {
+    lag: sumOf(parts, (value) => value.lag),
+    paused: parts.some(({ value }) => value.paused),
+    attemptsMax: maxOf(parts, (value) => value.attemptsMax),
+    consumedPerSecond: sumOf(parts, (value) => value.consumedPerSecond),
+    sentPerSecond: sumOf(parts, (value) => value.sentPerSecond),
+    receivers: [...new Set(parts.flatMap(({ value }) => value.receivers))],
+    queues: tagged(parts, (value) => value.queues),
+    latestRetries: tagged(parts, (value) => value.latestRetries),
+    delayedRetries: sumOf(parts, (value) => value.delayedRetries),
+    deadLetters: sumOf(parts, (value) => value.deadLetters),
+    coverage: coverageOf(answers),
+  }
+}
+
+export async function skipMessage(
+  cluster: GroupClients,
+  request: SkipMessageRequest,
+): Promise<SkipMessageResponse> {
+  const holder = await onlyHolder(cluster, request.topic, request)
+  return cluster.on(holder).admin('SkipMessage', { ...request, brokerGroups: [] })
+}
+
+/** Resets offsets in every broker group that has the topic. A request with a queue id or an offset must resolve to one group. */
+export async function resetOffsets(
+  cluster: GroupClients,
+  request: ResetOffsetsRequest,
+): Promise<ResetOffsetsResponse> {
+  const { topic, to, queueId } = request
+  const isOfOneGroup = to === 'offset' || queueId !== undefined
+  const named = isOfOneGroup ? [await onlyHolder(cluster, topic, request)] : request.brokerGroups
+  const holders = answersOf(await findTopic(cluster, topic, selectGroups(cluster, named)))
+  const reset = await gather(
+    holders.parts.map(({ group }) => group),
+    (group) => cluster.on(group).admin('ResetOffsets', { ...request, brokerGroups: [] }),
+  )
+  const answers = completed({ ...reset, failed: [...reset.failed, ...holders.failed] })
+  return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
+}
+
+/** Redrives in one broker group after the other, by name, until `max` messages are moved. A failing group does not stop the others. */
+export async function redriveDeadLetters(
+  cluster: GroupClients,
+  request: RedriveDeadLettersRequest,
+): Promise<RedriveDeadLettersResponse> {
+  const max = Math.min(Math.max(request.max, 1), REDRIVEN_MAX)
+  const isAbsent = (error: BrokerError): boolean =>
+    error.code === 'GROUP_NOT_FOUND' || isWithoutDeadLetters(error)
+  let results: Results<RedriveDeadLettersResponse> = { parts: [], absent: [], failed: [] }
+  let moved = 0
+  for (const group of selectGroups(cluster, request.brokerGroups)) {
+    const local = { ...request, brokerGroups: [], max: max - moved }
+    const result = await gather([group], () => cluster.on(group).admin('RedriveDeadLetters', local), isAbsent)
+    results = joinResults(results, result)
+    moved = sumOf(results.parts, (value) => value.moved)
+    if (moved >= max) return { moved, reason: '' }
+  }
+  return redriveOutcome(results)
+}
+
+/** Redrives each selected dead letter in the broker group that stores it. */
+export async function redriveSelected(
+  cluster: GroupClients,
+  request: RedriveSelectedDeadLettersRequest,
+): Promise<RedriveDeadLettersResponse> {
+  const groupOf = ({ brokerGroup }: { readonly brokerGroup?: string }): string =>
+    brokerGroup || cluster.ownGroup
+  const groups = selectGroups(cluster, [...new Set(request.letters.map(groupOf))])
+  const results = await gather(groups, (group) => {
+    const letters = request.letters.filter((letter) => groupOf(letter) === group)
+    return cluster.on(group).admin('RedriveSelectedDeadLetters', { ...request, letters })
+  })
+  return redriveOutcome(results)
+}
+
+/** Throws if no broker group answered. */
+function redriveOutcome(results: Results<RedriveDeadLettersResponse>): RedriveDeadLettersResponse {
+  if (results.parts.length === 0) completed(results)
+  const moved = sumOf(results.parts, (value) => value.moved)
+  const stopped = results.parts
+    .filter(({ value }) => value.reason !== '')
+    .map(({ group, value }) => ({ group, error: new BrokerError('BAD_REQUEST', value.reason) }))
+  const failed = [...stopped, ...results.failed]
+  if (failed.length === 0) return { moved, reason: '' }
+  const reason = `the redrive is not done in ${reasonsOf(failed)}; to finish it, repeat the same command when the cause is resolved`
+  return { moved, reason }
+}
+
+function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
+  const { usage: _, ...first } = copies[0].value
+  return {
+    ...first,
+    ...totalUsage(copies),
+    createdMs: minOf(copies, (value) => value.createdMs),
+    lag: sumOf(copies, (value) => value.lag),
+    inFlight: sumOf(copies, (value) => value.inFlight),
+  }
+}
+
+/**
+ * Warns if a consumer group's settings differ between broker groups. The start policy is ignored, because a broker group that
+ * the consumers reach later may legitimately have an earlier start.
+ */
+function groupDifferences(copies: Copies<GroupSummary>): string[] {
+  return differences(`consumer group "${copies[0].value.name}"`, copies, groupSettingsIn)
+}
+
+/** Recognizes the refusal by its text, because it has no error code of its own. Older leaders send the same text. */
+function isWithoutDeadLetters({ code, message }: BrokerError): boolean {
+  return code === 'BAD_REQUEST' && message.endsWith('has no dead letters')
+}

@@ -1,0 +1,180 @@
+/** The idempotent steps that a cluster-wide change runs on the leader of each group. Requests and results are sent as JSON. */
+import type { User } from '../../base/access/access.ts'
+import type { SettingChange } from '../../base/attributes/settings.ts'
+import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
+import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { type Codec, EMPTY_JSON, json } from '../../routing/calls/codecs.ts'
+import type {
+  ForwardInventory,
+  GroupBacklog,
+  GroupInventory,
+  TopicInventory,
+} from '../../rpc/generated/cluster-types.ts'
+import { leaderCall } from '../../admin/admin-call.ts'
+
+/** The consumer groups that read one topic. */
+export interface TopicReaders {
+  readonly topic: string
+  readonly consumerGroups: readonly string[]
+}
+
+/** A further copy of a topic. */
+export interface NewTopic {
+  /** The settings of the topic. The placement fields in this value are ignored. */
+  readonly topic: TopicInventory
+  readonly placement: Placement | undefined
+  readonly readers: readonly string[]
+}
+
+/** Users carry their secrets, so steps travel only between members. */
+export interface GroupSteps {
+  inventory(request: { readonly salt: string }): Promise<GroupInventory>
+  readers(): Promise<readonly TopicReaders[]>
+  /**
+   * Counts the group's unconsumed data. `readers` covers the whole cluster: a reader that is unknown here has consumed nothing
+   * here.
+   */
+  backlog(request: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog>
+  /** Adds the missing groups to the directory. */
+  record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
+  /** Replaces the directory with `groups`, including their cluster ids. */
+  replaceGroups(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
+  /** With `isPlanned`, a group that starts to drain grants classic producers their route grace period. */
+  setState(request: {
+    readonly name: string
+    readonly state: GroupState
+    readonly isPlanned?: boolean
+  }): Promise<void>
+  forget(request: { readonly names: readonly string[] }): Promise<void>
+  /** As `PlacementPort.read`. */
+  progress(request: { readonly topic: string }): Promise<{ readonly shard: ShardProgress | undefined }>
+  /** As `PlacementPort.write`. */
+  place(request: {
+    readonly topic: string
+    readonly expectedEpoch: number | null
+    readonly placement: Placement
+  }): Promise<void>
+  /** Unknown names are left out. */
+  exportUsers(request: { readonly names: readonly string[] }): Promise<readonly User[]>
+  importUsers(request: { readonly users: readonly User[] }): Promise<void>
+  deleteUsers(request: { readonly names: readonly string[] }): Promise<void>
+  exportConsumerGroups(request: { readonly names: readonly string[] }): Promise<readonly GroupRequest[]>
+  importConsumerGroups(request: { readonly groups: readonly GroupRequest[] }): Promise<void>
+  /**
+   * Applies setting changes, except for topics and users that the group lacks. Changes that would delete data are withheld, and
+   * their names returned.
+   */
+  importSettings(request: {
+    readonly changes: readonly SettingChange[]
+  }): Promise<{ readonly withheld: readonly string[] }>
+  /** Creates a topic, which takes no message before its readers have subscribed, or updates its settings. */
+  addTopic(request: NewTopic): Promise<void>
+  deleteTopic(request: { readonly name: string }): Promise<void>
+  forwards(): Promise<Pick<GroupInventory, 'forwards'>>
+  /** Starts a forward at the first offset of its source. */
+  startForward(request: ForwardInventory): Promise<void>
+  stopForward(request: ForwardInventory): Promise<void>
+}
+
+type Step = keyof GroupSteps
+type RequestOf<Name extends Step> = Parameters<GroupSteps[Name]> extends [infer Request] ? Request : void
+type ReplyOf<Name extends Step> = Awaited<ReturnType<GroupSteps[Name]>>
+type StepFunctions = { readonly [Name in Step]: (request: RequestOf<Name>) => Promise<ReplyOf<Name>> }
+
+const INVENTORY = json<GroupInventory>()
+
+const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>> } = {
+  inventory: step('inventory', json(), {
+    encode: INVENTORY.encode,
+    decode: (bytes) => withDefaults(INVENTORY.decode(bytes)),
+  }),
+  readers: step('readers', EMPTY_JSON, json()),
+  backlog: step('backlog', json(), json()),
+  record: step('record', json(), EMPTY_JSON),
+  replaceGroups: step('replaceGroups', json(), EMPTY_JSON),
+  setState: step('setState', json(), EMPTY_JSON),
+  forget: step('forget', json(), EMPTY_JSON),
+  progress: step('progress', json(), json()),
+  place: step('place', json(), EMPTY_JSON),
+  exportUsers: step('exportUsers', json(), json()),
+  importUsers: step('importUsers', json(), EMPTY_JSON),
+  deleteUsers: step('deleteUsers', json(), EMPTY_JSON),
+  exportConsumerGroups: step('exportConsumerGroups', json(), json()),
+  importConsumerGroups: step('importConsumerGroups', json(), EMPTY_JSON),
+  importSettings: step('importSettings', json(), json()),
+  addTopic: step('addTopic', json(), EMPTY_JSON),
+  deleteTopic: step('deleteTopic', json(), EMPTY_JSON),
+  forwards: step('forwards', EMPTY_JSON, json()),
+  startForward: step('startForward', json(), EMPTY_JSON),
+  stopForward: step('stopForward', json(), EMPTY_JSON),
+}
+
+/** Registers the handlers that run the steps while this member is the leader. */
+export function serveSteps(calls: Calls, steps: StepFunctions): void {
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- It ties the handler to the call of the same step.
+  const serve = <Name extends Step>(name: Name): void =>
+    calls.serve(STEP_CALLS[name], (request) => steps[name](request))
+  for (const name of Object.keys(STEP_CALLS)) if (isStep(name)) serve(name)
+}
+
+/** The steps of a group's leader. They take no signal, because a rollback must outlast its caller. */
+export function stepsAt(calls: Calls, group: string): GroupSteps {
+  const at =
+    <Name extends Step>(name: Name) =>
+    (request: RequestOf<Name>): Promise<ReplyOf<Name>> =>
+      calls.toLeader(STEP_CALLS[name], request, { group })
+  return {
+    inventory: at('inventory'),
+    readers: at('readers'),
+    backlog: at('backlog'),
+    record: at('record'),
+    replaceGroups: at('replaceGroups'),
+    setState: at('setState'),
+    forget: at('forget'),
+    progress: at('progress'),
+    place: at('place'),
+    exportUsers: at('exportUsers'),
+    importUsers: at('importUsers'),
+    deleteUsers: at('deleteUsers'),
+    exportConsumerGroups: at('exportConsumerGroups'),
+    importConsumerGroups: at('importConsumerGroups'),
+    importSettings: at('importSettings'),
+    addTopic: at('addTopic'),
+    deleteTopic: at('deleteTopic'),
+    forwards: at('forwards'),
+    startForward: at('startForward'),
+    stopForward: at('stopForward'),
+  }
+}
+
+function step<Request, Reply>(
+  name: Step,
+  request: Codec<Request>,
+  reply: Codec<Reply>,
+): Call<Request, Reply> {
+  return { ...leaderCall(name, request, reply), address: { envelope: 'step', id: name }, timeoutMs: 15_000 }
+}
+
+function isStep(name: string): name is Step {
+  return Object.hasOwn(STEP_CALLS, name)
+}
+
+/** Adds the fields that a leader of an earlier version omits. */
+function withDefaults({
+  settings = [],
+  ...rest
+}: Omit<GroupInventory, 'settings'> & Partial<GroupInventory>): GroupInventory {
+  const inventory = { ...rest, settings }
+  if (inventory.reportsForwards) return inventory
+  const topics = inventory.topics.map((topic) => ({ ...topic, nextPlacement: [] }))
+  return {
+    ...inventory,
+    topics,
+    reportsForwards: false,
+    forwards: [],
+    deadLetterTopics: [],
+    restoredStateMs: 0,
+  }
+}

@@ -1,0 +1,156 @@
+/** Collects the facts about a consumer group's backlog in one broker group, on its leader. */
+import { queueCountsOf } from '../../base/attributes/topic.ts'
+import { queueOffset } from '../../base/brand.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { CatalogAdmin, GroupQueueStatus } from '../../broker/catalog/catalog-admin.ts'
+import { withBacklog } from '../../broker/catalog/queue-backlog.ts'
+import { queueOf } from '../../broker/catalog/topic-queues.ts'
+import { isReadable, isWritable } from '../../broker/catalog/topic-rules.ts'
+import { reconsumeTimesOf } from '../../broker/classic/retry-message.ts'
+import { queueBacklog, topicsReadBy } from '../../broker/consume/group-lags.ts'
+import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
+import type { QueueNumber } from '../../broker/machine/commands.ts'
+import type { ClaimDetail, GroupView, TopicView } from '../../broker/machine/view.ts'
+import { readBarrier } from '../../broker/replicated-log.ts'
+import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
+import { receiversOf } from '../../admin/client-admin.ts'
+
+const QUEUES_MAX = 256
+const SCAN = 'group inspections'
+
+/** Throws GROUP_NOT_FOUND. */
+export async function inspectGroup(
+  broker: Broker,
+  catalog: CatalogAdmin,
+  name: string,
+): Promise<GroupInspection> {
+  const { machine: view, reader, scheduler } = broker
+  await readBarrier(broker.log)
+  const group = await broker.names.group(name)
+  const { summary, queues: all } = catalog.describeGroup(name)
+  const largest = all
+    .filter(({ lag }) => lag > 0)
+    .sort((one, other) => other.lag - one.lag)
+    .slice(0, QUEUES_MAX)
+    // A consumer that pulls can also have a cursor, which never moves.
+    .map((one) =>
+      one.inFlight > 0 ? one : { ...one, committed: Math.max(one.committed, one.storedOffset ?? 0) },
+    )
+  const queues: LaggingQueue[] = []
+  for (const status of await withBacklog({ view, reader, now: broker.storeTime() }, name, largest)) {
+    if (scheduler.mustWait(SCAN)) await scheduler.wait(SCAN)
+    scheduler.charge(status.inFlight * ITEM_UNITS)
+    const queue = inspectQueue(broker, group, status)
+    if (queue !== undefined) queues.push(queue)
+  }
+  const retryTopic = view.topic(RETRY_PREFIX + name)
+  const delayedRetries = view.timersByTopic.get(retryTopic?.id ?? 0) ?? 0
+  const { messagesPerSecond, deadLetters } = broker.usage.ofGroup(group)
+  const sent = Array.from(topicsReadBy(view, group), (topic) => topic.sent.at(broker.now()).messagesPerSecond)
+  return {
+    lag: summary.lag,
+    paused: group.policy.paused === true,
+    attemptsMax: group.attemptsMax,
+    consumedPerSecond: messagesPerSecond,
+    sentPerSecond: sent.reduce((sum, rate) => sum + rate, 0),
+    receivers: receiversOf(broker, name),
+    queues,
+    delayedRetries,
+    latestRetries: delayedRetries > 0 ? await latestRetries(broker, retryTopic?.queues ?? []) : [],
+    deadLetters,
+  }
+}
+
+async function latestRetries(
+  { machine, reader }: Broker,
+  queues: readonly QueueNumber[],
+): Promise<RetriedMessage[]> {
+  const found: RetriedMessage[] = []
+  for (const [queueId, queue] of queues.entries()) {
+    const { minOffset = 0, nextOffset = 0 } = machine.queue(queue) ?? {}
+    const offset = nextOffset - 1
+    const stored = offset < minOffset ? undefined : await reader.read(queue, queueOffset(offset))
+    if (stored !== undefined) found.push({ queueId, offset, attempts: reconsumeTimesOf(stored) + 1 })
+  }
+  return found
+}
+
+function inspectQueue(broker: Broker, group: GroupView, status: GroupQueueStatus): LaggingQueue | undefined {
+  const { machine } = broker
+  const { queueId, lag, lagMs = 0, liteTopic, storedAtMs } = status
+  const topic = machine.topic(status.topic)
+  const queue = topic && queueOf(machine, topic, queueId)
+  const backlog = queue === undefined ? undefined : queueBacklog(machine, group.id, queue)
+  if (topic === undefined || queue === undefined || backlog === undefined) return undefined
+  const isPull =
+    backlog.held === 0 && (status.storedOffset ?? -1) >= status.cursor && group.classic?.isClassic !== true
+  const progress = group.isPulled(topic.id) ? 'classic' : isPull ? 'pull' : 'claims'
+  const now = broker.now()
+  return {
+    topic: topic.name,
+    queueId,
+    lag,
+    lagMs: Math.floor(lagMs),
+    queueCount: topic.queues.length,
+    progress,
+    obstacle: obstacleOf(broker, group, topic, queue, status),
+    lockHolder: group.classic?.locks.get(queue) ?? '',
+    offset: backlog.held === 0 ? backlog.next : status.committed,
+    attempts: 0,
+    holder: '',
+    heldMs: progress === 'claims' ? 0 : Math.max(0, Math.min(lagMs, now - (storedAtMs ?? 0))),
+    isOrdered: group.fifo,
+    holdings: {},
+    failing: 0,
+    ...(liteTopic !== undefined && { liteTopic }),
+    ...(progress === 'claims' && claimFacts(machine.claimDetails(group.id, queue), now)),
+  }
+}
+
+function obstacleOf(
+  { machine }: Broker,
+  group: GroupView,
+  topic: TopicView,
+  queue: QueueNumber,
+  status: GroupQueueStatus,
+): string {
+  if (!isReadable(topic)) return isWritable(topic) ? 'writeOnly' : 'closed'
+  if (group.isPulled(topic.id) && status.queueId >= queueCountsOf(topic).readQueueNums) return 'hidden'
+  const readers = machine.liteTopicOf(queue)?.readers
+  if (readers !== undefined && ![...readers].some(({ groupId }) => groupId === group.id))
+    return 'unsubscribed'
+  return status.inFlight >= machine.inFlightMax(group.id) ? 'full' : ''
+}
+
+function claimFacts(claims: Iterable<ClaimDetail>, now: number): Partial<LaggingQueue> {
+  const holdings: Record<string, number> = {}
+  const heldMs = (claim: ClaimDetail): number =>
+    claim.visibleAt > now ? Math.max(0, now - claim.firstClaimedAt) : 0
+  let worst: ClaimDetail | undefined
+  let failing = 0
+  for (const claim of claims) {
+    const holder = holderOf(claim)
+    if (holder !== '' && claim.visibleAt > now) holdings[holder] = (holdings[holder] ?? 0) + 1
+    if (claim.isBehindInLane) continue
+    if (claim.countedAttempts > 1) failing++
+    if (
+      worst === undefined ||
+      (claim.countedAttempts - worst.countedAttempts || heldMs(claim) - heldMs(worst)) > 0
+    )
+      worst = claim
+  }
+  if (worst === undefined) return { holdings }
+  return {
+    holdings,
+    failing,
+    offset: worst.offset,
+    attempts: worst.countedAttempts,
+    holder: holderOf(worst),
+    heldMs: heldMs(worst),
+  }
+}
+
+function holderOf({ client }: ClaimDetail): string {
+  return client.some(Boolean) ? Buffer.from(client).toString('hex') : ''
+}

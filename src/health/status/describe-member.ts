@@ -1,0 +1,334 @@
+/** A member's own state in one answer, for `dledger-cli status` and tests. */
+import type { NodeId } from '../../base/brand.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/config.ts'
+import type { JobHealth } from '../../base/health/job-health.ts'
+import type { Clock, Disk } from '../../base/ports.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/index.ts'
+import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
+import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
+import { type KnownMembers, isStandby } from '../../dledger/membership/known-members.ts'
+import type { PeerTransport } from '../../dledger/peers/index.ts'
+import type { ScrubState } from '../../dledger/repair/scrub.ts'
+import { PROGRAM_VERSION } from '../../observe/version.ts'
+import type {
+  DiskForecast,
+  LogCondition,
+  MemberAddress,
+  MemberStatus,
+  NameServerFailure,
+  PeerStatus,
+  RetentionStatus,
+} from '../../rpc/generated/admin-types.ts'
+import type { Draft } from '../../rpc/draft.ts'
+import { lastBackupMs } from '../../admin/last-backup.ts'
+import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
+import { fallbackNotes } from './peer-notes.ts'
+import type { Overload } from './overload.ts'
+import type { LogStore } from '../../dledger/log/log-store.ts'
+import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
+import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
+import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
+import { runbook } from './status-facts.ts'
+
+/** How a member serves classic clients. */
+export interface ClassicFacts {
+  /** The advertised address of the classic listener. */
+  readonly address: string
+  /** What routes give as broker id 0 in place of the leader's address, or empty. */
+  readonly stableAddress: string
+  /** Empty without an alias. */
+  readonly aliasAddress: string
+  /** The member is stopping and has left the routes. */
+  readonly isLeaving: boolean
+  readonly connections: number
+  /** Whether the member has the floating address. Absent if none is configured. */
+  readonly holdsAddress?: boolean | undefined
+}
+
+export interface MemberFacts {
+  /** Absent unless the member listens for classic clients. */
+  readonly classic?: ClassicFacts | undefined
+  readonly config: BrokerConfig
+  readonly storage: {
+    readonly disk: Disk
+    readonly identity: IdentityStore
+    readonly log: LogStore
+    readonly rebuilds: Rebuilds
+  }
+  readonly broker: Broker
+  readonly clock: Clock
+  readonly startedMono: number
+  readonly scrub: ScrubState
+  readonly diskForecast?: DiskForecast | undefined
+  /** Messages that the message index lacks yet. A function, because it visits every queue and only a scrape needs it. */
+  readonly indexBehind: () => number
+  readonly jobs: readonly JobHealth[]
+  readonly members: KnownMembers
+  /** How far a standby is behind; `undefined` if that is unknown here. */
+  readonly behindMs: (standby: NodeId) => number | undefined
+  readonly links: LinkState
+  readonly overload: Overload
+  readonly connected: (peer: NodeId) => boolean
+  /** Why a peer is refused or refuses this member; empty if neither. */
+  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
+  /** A memory limit that is too small, or that has refused sends, in sentences. */
+  readonly memoryProblems: readonly string[]
+  /** Why a leader refuses all sends for lack of memory. */
+  readonly memoryRefusal?: string | undefined
+  /** Why this member does not found its group yet, in sentences. */
+  readonly foundingProblems: readonly string[]
+  /** Warnings about the clients, as sentences. Only the leader has any. */
+  readonly clientWarnings: readonly string[]
+  /** Sentences about what needs attention but does not affect the verdict. */
+  readonly warnings: readonly string[]
+  readonly nameServerFailures: readonly NameServerFailure[]
+  /** The modes that are in effect, which a reload can change. */
+  readonly securityModes: {
+    readonly peerTlsMode: PeerTlsMode
+    readonly clientTlsMode: TlsMode
+    readonly authMode: AuthMode
+  }
+  readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
+  /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
+  readonly securityNotes: readonly string[]
+  readonly firstUser: 'stored' | 'pending' | ''
+}
+
+/** `summarize` makes the catalog summary, which only the leader of a joined group reports. */
+export function describeMember(
+  facts: MemberFacts,
+  summarize: typeof catalogSummary = catalogSummary,
+): Draft<MemberStatus> {
+  const { config, storage, broker, clock } = facts
+  const raft = broker.log.status
+  const digests = broker.machine.digests()
+  const dedupe = broker.dedupeWindow()
+  const { descriptorLimit } = facts.overload.connections
+  const { freeBytes, totalBytes } = broker.diskGuard.space
+  const members = memberAddresses(facts)
+  const peers = peerStates(facts)
+  const sendRefusal = broker.diskGuard.low
+    ? "the leader's disk is nearly full"
+    : (broker.groupSpace.refusal ?? facts.memoryRefusal)
+  const backupMs = lastBackupMs(broker.machine)
+  const brokerGroups = recordedGroups(facts.links)
+  return {
+    clusterId: storage.identity.identity.clusterId,
+    group: config.group,
+    id: config.id,
+    role: broker.log.refusal === null ? raft.role : 'refused',
+    term: raft.term,
+    leaderId: raft.leader,
+    lastIndex: raft.lastIndex,
+    durableIndex: raft.durableIndex,
+    commitIndex: raft.commitIndex,
+    appliedIndex: broker.machine.appliedIndex,
+    digests: [...digests.samples, digests.applied],
+    members,
+    ...(members.some(({ standby }) => standby) && {
+      recoveryPointMsMax: broker.settings.value('standby.recoveryPointMsMax'),
+    }),
+    peers,
+    uptimeMs: Math.round(clock.mono() - facts.startedMono),
+    diskFreeBytes: freeBytes,
+    diskTotalBytes: totalBytes,
+    ...(facts.diskForecast && { diskForecast: facts.diskForecast }),
+    logBytes: storage.log.end,
+    version: PROGRAM_VERSION,
+    processId: process.pid,
+    problems: problemsOf(facts),
+    warnings: facts.warnings,
+    dedupeIds: dedupe.ids,
+    dedupeWindowMs: dedupe.reachMs,
+    dedupeConflicts: dedupe.conflicts,
+    memoryBytes: process.memoryUsage.rss(),
+    dataFolder: config.dataFolder,
+    logTimeMs: broker.now(),
+    wallTimeMs: clock.wall(),
+    ...(Number.isFinite(descriptorLimit) ? { descriptorLimit } : {}),
+    memoryLimitBytes: config.memory?.limitBytes ?? 0,
+    diskReserveBytes: config.log.diskReserveBytes,
+    ...(broker.log.leading && sendRefusal !== undefined && { sendRefusal }),
+    logTimeSkewMs: broker.time.skewMs,
+    formatLevel: broker.machine.level,
+    formatLevelKnown: NEWEST_LEVEL,
+    logCondition: logCondition(facts),
+    retention: retentionStatus(broker),
+    ...(backupMs === undefined ? {} : { lastBackupMs: backupMs }),
+    nameServerFailures: facts.nameServerFailures,
+    securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
+    ...facts.securityModes,
+    // The first user is not reported as pending below `ACCESS_LEVEL`, because older members can delay that level indefinitely.
+    firstUser: broker.machine.level < ACCESS_LEVEL ? '' : facts.firstUser,
+    ...(facts.classic && {
+      remotingEndpoint: facts.classic.address,
+      remotingStableAddress: facts.classic.stableAddress,
+      remotingConnections: facts.classic.connections,
+      ...(facts.classic.holdsAddress !== undefined && { holdsFloatingAddress: facts.classic.holdsAddress }),
+    }),
+    brokerGroups,
+    ...(brokerGroups.length > 0 && broker.log.leading ? { catalog: summarize(broker.machine) } : {}),
+  }
+}
+
+function logCondition({ storage, broker, scrub }: MemberFacts): LogCondition {
+  const { found, repaired, open } = storage.log.integrity.damage
+  return {
+    inDoubt: broker.log.status.doubtTerm !== null,
+    damagedRecords: found,
+    repairedRecords: repaired,
+    openRecords: open,
+    scrubPasses: scrub.passes,
+    scrubbedBytes: scrub.bytes,
+    retainedBytes: storage.log.integrity.bytes,
+  }
+}
+
+export function memberAddresses({ members }: MemberFacts): MemberAddress[] {
+  return members.members.map(({ id, client, peer, role, goal, replaces, site }) => ({
+    id,
+    clientEndpoint: client,
+    peerEndpoint: peer,
+    role,
+    joining: role === 'learner' && goal === 'voter',
+    replaces,
+    ...(site ? { site } : {}),
+    ...(isStandby({ role, goal }) && { standby: true }),
+  }))
+}
+
+/** The other members as this one sees them. */
+export function peerStates(facts: MemberFacts): PeerStatus[] {
+  const progress = new Map(facts.broker.log.status.peers.map((peer) => [peer.peer, peer]))
+  return facts.members.members
+    .filter((member) => member.id !== facts.config.id)
+    .map(({ id }) => {
+      const known = progress.get(id)
+      const behindMs = facts.behindMs(id)
+      const tlsError = facts.peerTls.tlsFailure(id)
+      return {
+        id,
+        connected: facts.connected(id),
+        refusal: facts.refusalOf(id, facts.connected(id)),
+        usesTls: facts.peerTls.usesTls(id),
+        ...(behindMs === undefined ? {} : { behindMs }),
+        ...(tlsError === '' ? {} : { tlsError }),
+        ...(known === undefined
+          ? {}
+          : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),
+      }
+    })
+}
+
+function problemsOf(facts: MemberFacts): string[] {
+  const problems: string[] = []
+  const { failure, loadFailure } = facts.broker.log.retained.checkpoint
+  if (loadFailure !== null) {
+    problems.push(
+      `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
+    )
+  }
+  if (failure !== null) {
+    problems.push(
+      `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
+    )
+  }
+  const { refusal } = facts.broker.log
+  problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
+  const { rejoinReason } = facts.broker.brokerGroups
+  const { open } = facts.storage.log.integrity.damage
+  if (open > 0)
+    problems.push(`${open} records of the log are damaged and no other member could supply them yet`)
+  if (facts.broker.log.status.doubtTerm !== null) {
+    problems.push('the end of the log was damaged: its vote counts only where all members vote')
+  }
+  problems.push(
+    ...ownStanding(facts),
+    ...(rejoinReason === undefined ? [] : [rejoinReason]),
+    ...facts.clientWarnings,
+    ...facts.overload.problems(),
+    ...facts.memoryProblems,
+    ...(facts.broker.log.leading && facts.memoryRefusal !== undefined ? [facts.memoryRefusal] : []),
+  )
+  const { lagging } = facts.broker.activation
+  if (lagging !== null) problems.push(lagging)
+  if (facts.broker.retention.isHeldByLedgers) {
+    problems.push(
+      'old entries of ledgers keep segments of the log that retention would let go, until all members run a version of the program that moves them up',
+    )
+  }
+  const { parked } = facts.broker.machine.transactionCounts
+  if (parked > 0 && facts.broker.log.leading) {
+    problems.push(
+      `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
+    )
+  }
+  if (facts.broker.log.leading) {
+    for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
+      problems.push(
+        `no producer of topic "${topic}" is there to be asked about its transactions: dledger-cli transaction list --topic ${shellWord(topic)}`,
+      )
+    }
+  }
+  problems.push(...facts.broker.unreadable.problems, ...facts.broker.time.problems)
+  const { isOff, offsetMs } = facts.broker.clocks.state
+  if (isOff) {
+    problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)
+  }
+  problems.push(...diskProblems(facts), ...diskHealthProblems(facts.broker.log.diskHealth))
+  problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
+  return problems
+}
+
+/** The problems of disk space. A follower reports only its own disk; the leader also reports refused sends and full followers. */
+function diskProblems({ broker, members }: MemberFacts): string[] {
+  const { diskGuard, groupSpace, log } = broker
+  if (!log.leading) {
+    if (!diskGuard.low) return []
+    return ['the disk is nearly full: this member stops replicating before it fills up']
+  }
+  const problems: string[] = []
+  if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
+  if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
+  if (problems.length > 0) {
+    problems.push(
+      `to free disk space: dledger-cli topic purge, then dledger-cli log compact (${runbook('the-disks-are-full')})`,
+    )
+  }
+  if (groupSpace.isReserveExhausted) {
+    problems.push(
+      'nothing is received or acknowledged either: the remaining disk space is reserved for retention',
+    )
+  }
+  for (const id of groupSpace.spared) {
+    if (members.members.some((member) => member.id === id && isStandby(member))) continue
+    problems.push(`member ${id} receives no log entries until its disk has free space`)
+  }
+  return problems
+}
+
+/** The problem to report if this member was removed from the group or has not been added yet. */
+function ownStanding({ members, config, storage }: MemberFacts): string[] {
+  const id = config.id as NodeId
+  if (members.isRemoved(id)) return ['this member was removed from the group: stop it permanently']
+  const isMember = members.members.some((member) => member.id === id)
+  if (isMember || storage.identity.identity.members.length > 0) return []
+  return ['this member is waiting to be added to the group: dledger-cli member add, or member replace']
+}
+
+const GROUPS_NAMED_MAX = 5
+
+/** Names the consumer groups with the most recent losses, the latest first. */
+export function retentionStatus({ machine, grace }: Pick<Broker, 'machine' | 'grace'>): RetentionStatus {
+  const losses = machine.losses()
+  const latestFirst = [...losses].sort(([, one], [, other]) => other.lastAtMs - one.lastAtMs)
+  return {
+    graceRemainingMs: grace.remainingMs,
+    losses: losses.get(ALL_GROUPS) ?? NO_LOSSES,
+    groups: latestFirst.flatMap(([id]) => machine.groupById(id)?.name ?? []).slice(0, GROUPS_NAMED_MAX),
+    mqttLost: machine.mqtt.counters.fields.lost,
+    mqttLostAtMs: machine.mqtt.counters.fields.lostAt,
+  }
+}

@@ -1,0 +1,76 @@
+/** Join, sync, extend and rejoin give every group the cluster's settings and quotas. */
+import { expect, test } from 'vitest'
+import { catalogSummary } from '../../../src/health/status/describe-cluster.ts'
+import type { SettingChange } from '../../../src/base/attributes/settings.ts'
+import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
+import { requestKey } from '../../support/sim-broker.ts'
+import { NEVER, World } from './world.ts'
+
+const HOURS = { scope: 'group', name: '', key: 'retention.hours', value: 100 } as const
+const CHECKS = { scope: 'group', name: '', key: 'transactions.checksMax', value: 3 } as const
+const OF_TOPIC = { scope: 'topic', name: 't', key: 'quota.storedBytes', value: 1_000 } as const
+const OF_USER = { scope: 'user', name: 'root', key: 'quota.connections', value: 5 } as const
+const OF_NAMESPACE = { scope: 'namespace', name: 'n', key: 'quota.connections', value: 7 } as const
+
+function set(world: World, group: string, ...changes: SettingChange[]): Promise<unknown> {
+  const { sim } = world.at(group)
+  return world.finish(new SettingsOperations(sim.broker).change(requestKey(), changes, false))
+}
+
+const settingsOf = (world: World, group: string) => world.at(group).sim.broker.machine.settings()
+const digestOf = (world: World, group: string) =>
+  catalogSummary(world.at(group).sim.broker.machine).settingsDigest
+const sync = (world: World) =>
+  world.finish(world.at('a').admin.sync({ importFrom: [], dryRun: false }, NEVER))
+
+test("a joining group gets the cluster's settings and brings its quotas, but overrides no configuration", async () => {
+  const world = await World.start('a', 'b')
+  await set(world, 'a', HOURS, OF_USER)
+  await set(world, 'b', CHECKS, OF_NAMESPACE)
+  const { warnings } = await world.join(['a', 'b'])
+  expect(settingsOf(world, 'a')).toEqual([HOURS, OF_USER, OF_NAMESPACE])
+  expect(settingsOf(world, 'b')).toEqual([HOURS, CHECKS, OF_USER, OF_NAMESPACE])
+  expect(warnings).toContainEqual(
+    expect.stringContaining('b has setting transactions.checksMax, which a lacks'),
+  )
+})
+
+test('a new copy of a topic gets its quotas, and a sync repairs a difference', async () => {
+  const world = await World.start('a', 'b')
+  await world.join(['a', 'b'])
+  await world.finish(world.at('a').sim.admin.createTopic('t', 0, 1))
+  await set(world, 'a', OF_TOPIC)
+  expect((await sync(world)).changes).toEqual([])
+  const request = { topics: ['t'], all: false, brokerGroups: [], fenceMs: 200, dryRun: false }
+  await world.finish(world.at('a').admin.extend(request, NEVER))
+  expect(settingsOf(world, 'b')).toEqual([OF_TOPIC])
+
+  await set(world, 'a', HOURS, { ...OF_TOPIC, value: 2 })
+  expect(digestOf(world, 'b')).not.toBe(digestOf(world, 'a'))
+  await sync(world)
+  expect(settingsOf(world, 'b')).toEqual([HOURS, { ...OF_TOPIC, value: 2 }])
+  expect(digestOf(world, 'b')).toBe(digestOf(world, 'a'))
+})
+
+test('a restored group gets the settings of the cluster and loses those of its backup', async () => {
+  const world = await World.start('a', 'b')
+  await set(world, 'a', CHECKS)
+  await world.join(['a', 'b'])
+  const backup = await world.backUp('b')
+  await set(world, 'a', HOURS, { ...CHECKS, value: undefined })
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  expect(settingsOf(world, 'b')).toEqual([HOURS])
+})
+
+test('a copy withholds a retention that would delete messages', async () => {
+  const world = await World.withSegments(1 << 17, 'a', 'b')
+  await world.join(['a', 'b'])
+  const { sim } = world.at('b')
+  await world.finish(sim.admin.createTopic('t', 0, 1))
+  for (let at = 0; at < 8; at++) await sim.send('t', [String(at).padEnd(50_000, '.')])
+  await set(world, 'a', { ...HOURS, key: 'retention.bytes', value: 1 << 17 }, CHECKS)
+  const { warnings } = await sync(world)
+  expect(settingsOf(world, 'b')).toEqual([CHECKS])
+  expect(warnings).toEqual([expect.stringContaining('b keeps its setting retention.bytes')])
+})

@@ -1,0 +1,217 @@
+/** The diagnosis of a simulated broker's groups, and the remedies that it names. */
+import type { Command } from 'commander'
+import { afterEach, expect, test } from 'vitest'
+import { diagnoseMqtt } from '../../../src/health/diagnosis/diagnose-mqtt.ts'
+import { type DiagnosisCalls, explainBacklog } from '../../../src/health/diagnosis/explain-backlog.ts'
+import type { Finding } from '../../../src/health/diagnosis/finding.ts'
+import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
+import { cliProgram } from '../../../src/cli/cli-program.ts'
+import { groupRequest, message, requestKey, SimBroker } from '../../support/sim-broker.ts'
+import { SimDiskError } from '../../support/sim-disk.ts'
+
+const GROUP = groupRequest('g', 'earliest', 0, 16)
+const PLACE = { group: 'g', topic: 't', queueId: 0 }
+let sim: SimBroker
+
+afterEach(() => expect(sim?.broker.machine.faults() ?? []).toEqual([]))
+
+/** Puts `count` messages into the first of two queues. */
+async function start(fifo: boolean, count = 2): Promise<void> {
+  sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 0, 2))
+  await sim.finish(sim.admin.createGroup({ ...GROUP, fifo }))
+  await sim.run(2_000, 100)
+  for (let at = 0; at < count; at++)
+    await sim.finish(
+      sim.broker.classic.send({ ...message('t', `m${at}`, '', sim.broker.storeTime()), queueId: 0 }),
+    )
+}
+
+const client = (clientId = 'client', expression = '', protocol = 'grpc', topic = 't') => ({
+  clientId,
+  group: 'g',
+  protocol,
+  connectedMs: 60_000,
+  subscriptions: [{ topic, expression }],
+})
+const stall = () => sim.run(31_000, 500)
+const receive = (invisibleMs: number, messagesMax = 1) =>
+  sim.finish(sim.receive({ messagesMax, invisibleMs }))
+const skip = (offset: number, deadLetter = false) =>
+  sim.finish(skipMessage(sim.broker, { ...PLACE, offset, deadLetter }))
+const commit = (offset: number) =>
+  sim.finish(sim.broker.classic.commitOffset({ ...PLACE, requestKey: requestKey(), offset }))
+const causes = async (...clients: object[]) => (await why(...clients)).findings.map(({ cause }) => cause)
+
+async function why(...clients: object[]) {
+  const calls = {
+    InspectGroup: () => inspectGroup(sim.broker, sim.admin, 'g'),
+    List: async () => ({ clients, unreachable: [], omitted: [] }),
+    BrowseMessages: async () => ({ messages: [] }),
+  }
+  const diagnosis = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, 'g'))
+  await parseCommands(diagnosis.findings)
+  return diagnosis
+}
+
+/** Throws unless the CLI accepts each command. */
+async function parseCommands(findings: readonly Finding[]): Promise<void> {
+  const disarm = (command: Command): void => {
+    command.exitOverride().commands.forEach(disarm)
+    if (command.commands.length === 0) command.action(() => {})
+  }
+  for (const words of findings.flatMap(({ commands }) => commands.map((one) => one.split(' ')))) {
+    const program = await cliProgram(words)
+    disarm(program)
+    await program.parseAsync(words, { from: 'user' })
+  }
+}
+
+const BOTH = [false, true]
+const KINDS = BOTH.flatMap((fifo) => BOTH.map((deadLetter) => ({ fifo, deadLetter })))
+
+test.each(KINDS.flatMap((kind) => BOTH.map((isHeld) => ({ ...kind, isHeld }))))(
+  'a failing message is named with its holder, and ends once: %o',
+  async ({ fifo, deadLetter, isHeld }) => {
+    await start(fifo)
+    await receive(1_000)
+    await sim.run(1_500, 100)
+    await receive(1_000)
+    if (!isHeld) await sim.run(1_500, 100)
+    expect((await why(client())).findings).toMatchObject([
+      { cause: 'failing', message: { offset: 0, attempts: 2, holder: 'client' } },
+    ])
+    await expect(skip(1)).rejects.toThrow('not in flight')
+    expect([await skip(0, deadLetter), await skip(0, deadLetter)]).toEqual([true, false])
+    expect(await why(client())).toMatchObject({ lag: 1, deadLetters: Number(deadLetter) })
+    expect(await receive(1_000)).toMatchObject([{ receipt: { offset: 1 } }])
+  },
+)
+
+test.each(KINDS)(
+  'a classic consumer that locks a queue is moved past its message: %o',
+  async ({ fifo, deadLetter }) => {
+    await start(fifo)
+    await sim.finish(
+      sim.broker.classic.lock({ group: 'g', clientId: 'client', user: 'ann', queues: [PLACE] }),
+    )
+    await commit(0)
+    await stall()
+    await commit(0)
+    expect(await causes(client('other'))).toEqual(['lock'])
+    expect((await why(client(), client('other'))).findings).toMatchObject([
+      { cause: 'held', message: { offset: 0, holder: 'client' } },
+    ])
+    await expect(skip(1)).rejects.toThrow('committed offset, 0')
+    expect([await skip(0, deadLetter), await skip(0, deadLetter)]).toEqual([true, false])
+    expect(await why(client())).toMatchObject({ lag: 1, deadLetters: Number(deadLetter) })
+  },
+)
+
+test('a classic group keeps its message until the dead letter is stored', async () => {
+  await start(false)
+  await commit(0)
+  // After a restart, the message is read from the disk.
+  await sim.finish(sim.broker.close())
+  sim = await SimBroker.start({ after: sim })
+  await sim.run(2_000, 100)
+  sim.disk.hook = ({ kind }) => {
+    if (kind === 'read') throw new SimDiskError('EIO')
+  }
+  const isSkipped = await skip(0, true).catch(() => false)
+  sim.disk.hook = undefined
+  expect({ isSkipped, ...(await why(client())) }).toMatchObject({ isSkipped: false, lag: 2, deadLetters: 0 })
+  expect(await skip(0, true)).toBe(true)
+  expect(await why(client())).toMatchObject({ lag: 1, deadLetters: 1 })
+})
+
+test('each condition of a group and its consumers has its own cause', async () => {
+  await start(false, 13)
+  await receive(1_000)
+  await skip(0)
+  expect(await causes(client())).toEqual(['none'])
+  await stall()
+  expect(await causes()).toEqual(['no-consumer'])
+  expect(await causes(client('a', '', 'grpc', 'other'))).toEqual(['no-consumer'])
+  expect(await causes(client())).toEqual(['slow'])
+  expect(await causes(client(), client('b', 'red'))).toEqual(['filter', 'slow'])
+  expect(await causes(client('a', 'size > 1', 'amqp'))).toEqual(['filter'])
+  await receive(600_000, 32)
+  await stall()
+  expect(await causes(client(), client('b'))).toEqual(['held', 'uneven', 'slow'])
+  await sim.finish(sim.admin.updateGroup({ ...GROUP, paused: true }))
+  await sim.finish(sim.admin.updateTopic({ name: 't', permission: 3 }))
+  expect(await causes(client())).toEqual(['paused', 'unreadable', 'held'])
+})
+
+test('the latest retry of a classic group is named with its attempt', async () => {
+  await start(false, 0)
+  const retry = {
+    group: 'g',
+    stored: Buffer.concat(message('t', 'bad').messages),
+    reconsumeTimes: 3,
+    maxReconsumeTimes: 16,
+  }
+  for (const delayMs of [0, 60_000])
+    await sim.finish(sim.broker.classic.sendRetry({ ...retry, delayMs, requestKey: requestKey() }))
+  expect((await why(client())).findings.map((one) => one.message)).toContainEqual(
+    expect.objectContaining({ topic: '%RETRY%g', offset: 0, attempts: 4 }),
+  )
+})
+
+test('a classic queue that moves but has the whole backlog is uneven', async () => {
+  await start(false, 12)
+  await stall()
+  await commit(1)
+  expect(await causes(client())).toEqual(['uneven', 'slow'])
+})
+
+test.each([
+  ['no-consumer', false, ''],
+  ['unreadable', true, 'no permission'],
+  ['slow', true, ''],
+])('an MQTT session can be %s', async (cause, connected, suspension) => {
+  const subscriptions = [{ filter: 'a', suspension, backlog: 5, inFlight: 0 }]
+  const findings = diagnoseMqtt(5, [{ session: { clientId: 'car', connected }, subscriptions } as never])
+  expect(findings).toMatchObject([{ cause }])
+  await parseCommands(findings)
+})
+
+test('the backlog of an MQTT share includes the messages that its members hold', async () => {
+  const filter = '$share/fleet/s/#'
+  const session = { clientId: 'w1', connected: true }
+  const calls = {
+    InspectGroup: () => Promise.reject(new BrokerError('GROUP_NOT_FOUND', 'no group')),
+    ListFilters: async () => ({ filters: [{ filter, share: 'fleet', connected: 1, backlog: 8 }], next: '' }),
+    ListSessions: async () => ({ sessions: [session], next: '' }),
+    GetSession: async () => ({
+      session,
+      subscriptions: [filter, 'other'].map((one) => ({
+        filter: one,
+        suspension: '',
+        backlog: 0,
+        inFlight: 2,
+      })),
+    }),
+  }
+  const { lag, findings } = await explainBacklog(calls, 'fleet')
+  expect(lag).toBe(10)
+  expect(findings[0].text.en).toContain('has 2 unacknowledged messages of')
+})
+
+test('the other failing messages are counted, even without the clients and the message', async () => {
+  await start(false, 3)
+  await receive(1_000, 3)
+  await sim.run(1_500, 100)
+  await receive(1_000, 3)
+  const calls = {
+    InspectGroup: () => inspectGroup(sim.broker, sim.admin, 'g'),
+    List: () => Promise.reject(new BrokerError('FORBIDDEN', 'no permission')),
+    BrowseMessages: () => Promise.reject(new BrokerError('TOPIC_NOT_FOUND', 'deleted')),
+  }
+  const { findings, warnings } = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, 'g'))
+  expect(findings.find(({ cause }) => cause === 'failing')?.text.en).toContain('one of 3 failing messages')
+  expect(warnings).toEqual(['the clients could not be listed: no permission'])
+})
