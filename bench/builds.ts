@@ -7,7 +7,7 @@ import { Group, type GroupOptions } from '../harness/group.ts'
 import { loopbackPlaces } from '../harness/member.ts'
 import { serverPorts } from '../harness/ports.ts'
 import { programOf, projectFolder } from '../harness/processes.ts'
-import type * as allocator from '../src/cli/server/allocator.ts'
+import type * as allocator from '../src/config/allocator.ts'
 import type { BenchOptions } from './options.ts'
 
 /** Starts three members of the build in `root`. With `isClassic`, the client ports also serve the Remoting protocol. */

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ALLOCATOR_ENVIRONMENT } from '../src/cli/server/allocator.ts'
+import { ALLOCATOR_ENVIRONMENT } from '../src/config/allocator.ts'
 
 /** The `dledger` executable of this build. */
 export const PROGRAM: string = programOf(projectFolder())

@@ -1,7 +1,7 @@
 /** The history of a chaos run. Its format is shared with `dledger-cli verify`. */
-import type { HistoryEvent } from '../src/cli/verify/checkers/history.ts'
+import type { HistoryEvent } from '../src/ops/verify/checkers/history.ts'
 
-export { History, isWrite } from '../src/cli/verify/checkers/history.ts'
+export { History, isWrite } from '../src/ops/verify/checkers/history.ts'
 export type {
   Answer,
   EventStore,
@@ -10,7 +10,7 @@ export type {
   Operation,
   Phase,
   SeenMessage,
-} from '../src/cli/verify/checkers/history.ts'
+} from '../src/ops/verify/checkers/history.ts'
 
 /** The number of successful operations, excluding receives, pulls, scans and transaction checks. */
 export function acknowledgedIn(history: readonly HistoryEvent[]): number {

@@ -6,8 +6,8 @@ import { checkDigests, type MemberDigests } from './checkers/digests.ts'
 import type { GroupVerdict } from '../src/health/status/status-facts.ts'
 import { gather } from '../src/health/status/status-gather.ts'
 import { judgeGroup } from '../src/health/status/status-verdict.ts'
-import { configureConnections } from '../src/cli/clients/connections.ts'
-import { openStatusClient } from '../src/cli/status/status-client.ts'
+import { configureConnections } from '../src/ops/clients/connections.ts'
+import { openStatusClient } from '../src/ops/clients/status-client.ts'
 import { expectedStatus, hasRecovered, isOptimistic } from './nemesis/expected-status.ts'
 
 const TRIES = 20

@@ -1,5 +1,5 @@
 /** The verdicts of checkers, and how they are combined. Pure. */
-import type { Verdict } from '../src/cli/verify/checkers/queue.ts'
+import type { Verdict } from '../src/ops/verify/checkers/queue.ts'
 
 export type { Verdict }
 

@@ -2,7 +2,7 @@
  * Checks write availability. It compares the longest gap between acknowledged writes around each fault with the limit
  * for that kind of fault, and checks that writes resume in time after the fault ends. Pure.
  */
-import { ackTimes, lasted, longestPause, type Stall } from '../../src/cli/verify/checkers/pauses.ts'
+import { ackTimes, lasted, longestPause, type Stall } from '../../src/ops/verify/checkers/pauses.ts'
 import { type HistoryEvent, isWrite } from '../history.ts'
 import { type Judgement, type Machine, verdictOfSlow, worstVerdict } from '../verdict.ts'
 

@@ -3,7 +3,7 @@ import { runCli } from '../../harness/clients/cli.ts'
 import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
 import type { Prng } from '../../src/base/prng.ts'
-import { EXIT } from '../../src/cli/exit-codes.ts'
+import { EXIT } from '../../src/ops/exit-codes.ts'
 import { rotBothCopies } from '../cluster/bit-rot.ts'
 import { HANG_MS } from '../verdict.ts'
 import {

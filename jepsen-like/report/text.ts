@@ -1,5 +1,5 @@
 /** The text report of a run. Pure. */
-import { ackTimes } from '../../src/cli/verify/checkers/pauses.ts'
+import { ackTimes } from '../../src/ops/verify/checkers/pauses.ts'
 import type { Availability } from '../checkers/availability.ts'
 import type { Known } from '../checkers/known.ts'
 import type { HistoryEvent } from '../history.ts'

@@ -1,6 +1,6 @@
 /** Message groups: each lane sends sequentially, and several consumers must receive its messages in that order. */
 import { BrokerError } from '../../src/base/errors.ts'
-import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
+import { outOfTurn } from '../../src/ops/verify/checkers/order.ts'
 import { createFifoGroup, createTopic } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { SeenMessage } from '../history.ts'

@@ -1,6 +1,6 @@
 /** Turns the findings of the workloads' checkers into verdicts. Pure. */
 import type { LogFindings } from '../checkers/log.ts'
-import { checkQueue, type QueueRules } from '../../src/cli/verify/checkers/queue.ts'
+import { checkQueue, type QueueRules } from '../../src/ops/verify/checkers/queue.ts'
 import { stuckIn } from '../checkers/stuck.ts'
 import type { HistoryEvent } from '../history.ts'
 import { type Judgement, verdictOfTooFewWrites } from '../verdict.ts'

@@ -1,6 +1,6 @@
 /** The message types that the official client sends: how each is sent, and its checks beyond the queue checker's. */
 import type { Producer } from 'rocketmq-client-nodejs'
-import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
+import { outOfTurn } from '../../src/ops/verify/checkers/order.ts'
 import { asSends } from '../checkers/transactions.ts'
 import type { Fate, HistoryEvent, Operation } from '../history.ts'
 import { DELAYS_MS, delayFindings } from './delay.ts'

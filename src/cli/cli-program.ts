@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
 import { addCommands, type CommandTable } from './command-table.ts'
-import { cliCommand, MANUAL_PATH } from './program-path.ts'
+import { cliCommand, MANUAL_PATH } from '../ops/program-path.ts'
 import { addSharedOptions, programOptions } from './run-cli.ts'
 
 const COMMANDS: CommandTable = [

@@ -10,9 +10,9 @@ import { networkFailureOf } from '../client/error-description.ts'
 import { parseDurationMs } from '../base/text/human-input.ts'
 import { type AccessFailure, accessFailureOf } from '../client/access-failure.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
-import { configureConnections } from './clients/connections.ts'
+import { configureConnections } from '../ops/clients/connections.ts'
 import { selectContext } from './context/select-context.ts'
-import { EXIT } from './exit-codes.ts'
+import { EXIT } from '../ops/exit-codes.ts'
 import {
   addNameServerOptions,
   locateMembers,

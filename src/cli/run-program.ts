@@ -1,10 +1,10 @@
 /** Runs a command line: wrong usage ends with 64, every error is a sentence without a stack. */
 import { type Command, CommanderError } from 'commander'
 import { sentenceOf } from './output/error-text.ts'
-import { EXIT, exitCodeOf } from './exit-codes.ts'
+import { EXIT, exitCodeOf } from '../ops/exit-codes.ts'
 import { acceptChoicesInAnyCase } from './options/choice-option.ts'
 import { note, writeText } from './output/terminal.ts'
-import { devCommand, localizeExamples } from './program-path.ts'
+import { devCommand, localizeExamples } from '../ops/program-path.ts'
 
 /** Parses the arguments of this process and runs what they name; sets the exit code. Returns the error it reported, if any. */
 export async function runProgram(program: Command): Promise<unknown> {

@@ -2,13 +2,13 @@
 import { Command } from 'commander'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { addCommands, type CommandTable } from './command-table.ts'
-import { serverCommand } from './program-path.ts'
+import { serverCommand } from '../ops/program-path.ts'
 
 const COMMANDS: CommandTable = [
   [['dev'], async () => (await import('./dev/dev-command.ts')).addDevCommand],
   [['init'], async () => (await import('./init/init-command.ts')).addInitCommand],
   [['deploy'], async () => (await import('./deploy/deploy-command.ts')).addDeployCommand],
-  [['restore'], async () => (await import('./deploy/restore/restore-command.ts')).addRestoreCommand],
+  [['restore'], async () => (await import('./deploy/restore-command.ts')).addRestoreCommand],
   [['cert'], async () => (await import('./cert/cert-command.ts')).addCertCommand],
   [['broker'], async () => (await import('./server/broker-command.ts')).addBrokerCommand],
   [['namesrv'], async () => (await import('./server/namesrv-command.ts')).addNamesrvCommand],

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { resolveEndpoints, parseAddresses } from '../../src/cli/options/endpoints.ts'
-import { bytesText, countText, durationText, listText } from '../../src/cli/output/format.ts'
+import { bytesText, countText, durationText, listText } from '../../src/ops/format.ts'
 import { parseStart } from '../../src/cli/commands/group-command.ts'
 import { messageOf } from '../../src/cli/commands/produce-command.ts'
 

@@ -13,7 +13,7 @@ import type { Member } from '../../harness/member.ts'
 import { sleep, WAIT } from '../../harness/wait.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { DrainingConsumer, until } from '../../jepsen-like/workloads/official-client.ts'
-import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
+import { outOfTurn } from '../../src/ops/verify/checkers/order.ts'
 import { cli } from './programs.ts'
 
 const DELAY = 3

@@ -10,8 +10,8 @@ import { cliProgram, tryCli } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { freePort } from '../../harness/ports.ts'
 import { PROGRAM } from '../../harness/processes.ts'
-import { namesrvUnit } from '../../src/cli/init/systemd-units.ts'
-import { ownershipFault } from '../../src/cli/member-user.ts'
+import { namesrvUnit } from '../../src/ops/deployment/systemd-units.ts'
+import { ownershipFault } from '../../src/ops/member/member-user.ts'
 
 const WAIT = { timeout: 90_000, interval: 100 }
 const TEST_MS_MAX = 300_000

@@ -6,9 +6,9 @@ import { cliProgram, runCli } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { eventually } from '../../harness/wait.ts'
-import { failOver } from '../../src/cli/site/fail-over.ts'
-import { returnSite } from '../../src/cli/site/return-site.ts'
-import type { SiteMember, SiteMembers } from '../../src/cli/site/site-members.ts'
+import { failOver } from '../../src/ops/sites/fail-over.ts'
+import { returnSite } from '../../src/ops/sites/return-site.ts'
+import type { SiteMember, SiteMembers } from '../../src/ops/sites/site-members.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
 
 function siteMember(member: Member, site: string): SiteMember {

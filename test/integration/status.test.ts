@@ -10,7 +10,7 @@ import { Member } from '../../harness/member.ts'
 import { NameServerProcess } from '../../harness/name-server.ts'
 import { freePort } from '../../harness/ports.ts'
 import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
-import type { Finding } from '../../src/cli/doctor/finding.ts'
+import type { Finding } from '../../src/ops/doctor/finding.ts'
 import { cli, editConfig, type Ended } from './programs.ts'
 
 let group: Group

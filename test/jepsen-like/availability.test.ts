@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { longestPause } from '../../src/cli/verify/checkers/pauses.ts'
+import { longestPause } from '../../src/ops/verify/checkers/pauses.ts'
 import { checkAvailability } from '../../jepsen-like/checkers/availability.ts'
 import { History } from '../../jepsen-like/history.ts'
 import { secondsOf } from '../../jepsen-like/report/series.ts'

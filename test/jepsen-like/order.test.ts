@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { outOfTurn } from '../../src/cli/verify/checkers/order.ts'
+import { outOfTurn } from '../../src/ops/verify/checkers/order.ts'
 import type { SeenMessage } from '../../jepsen-like/history.ts'
 import { HistoryBuilder } from './history-builder.ts'
 

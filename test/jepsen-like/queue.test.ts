@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkQueue, type QueueRules } from '../../src/cli/verify/checkers/queue.ts'
+import { checkQueue, type QueueRules } from '../../src/ops/verify/checkers/queue.ts'
 import { History } from '../../jepsen-like/history.ts'
 
 const RULES: QueueRules = { invisibleMs: 1_000, acknowledgedMin: 1, drained: true }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkQueue } from '../../src/cli/verify/checkers/queue.ts'
+import { checkQueue } from '../../src/ops/verify/checkers/queue.ts'
 import { asSends, seenTooSoon } from '../../jepsen-like/checkers/transactions.ts'
 import type { Fate } from '../../jepsen-like/history.ts'
 import { HistoryBuilder } from './history-builder.ts'

@@ -2,7 +2,7 @@
 import { mutantsOf } from './mutant.ts'
 
 export const ADMIN_MUTANTS = [
-  ...mutantsOf('cli/debug/bundle.ts', null, [
+  ...mutantsOf('ops/debug/bundle.ts', null, [
     [
       'lets an endpoint choose a path outside the debug bundle',
       "endpoint.replaceAll(/[^\\w.-]/g, '_')",
@@ -143,7 +143,7 @@ export const ADMIN_MUTANTS = [
       'topic.forwards.topics',
     ],
   ]),
-  ...mutantsOf('cli/drill/drill-steps.ts', null, [
+  ...mutantsOf('ops/drill/drill-steps.ts', null, [
     ['passes a drill whose partition had no effect', '>= cutPairs, REACTION_MS_MAX', '>= 0, REACTION_MS_MAX'],
     ['passes a drill in which the majority accepts no send', '() > acknowledged,', '() >= acknowledged,'],
   ]),

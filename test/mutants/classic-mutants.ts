@@ -181,19 +181,19 @@ export const CLASSIC_MUTANTS = [
       'RETRY_PREFIX',
     ],
   ]),
-  ...mutantsOf('cli/migrate/topic-migration.ts', null, [
+  ...mutantsOf('ops/migrate/topic-migration.ts', null, [
     ['counts a delayed message without a copy as migrated', ' + missingDelayed', ''],
   ]),
   ...mutantsOf('frontends/classic/failover/member-name.ts', null, [
     ['directs clients to a member that is stopping', 'this.#isConnected = undefined', ''],
   ]),
-  ...mutantsOf('cli/migrate/copies.ts', null, [
+  ...mutantsOf('ops/migrate/copies.ts', null, [
     ['moves a migrated position over a message that is no copy', 'if (newStart > at) break', ''],
   ]),
-  ...mutantsOf('cli/migrate/topic-migration.ts', null, [
+  ...mutantsOf('ops/migrate/topic-migration.ts', null, [
     ['counts copies that retention has deleted', 'await this.#target.forgetDeleted()', ''],
   ]),
-  ...mutantsOf('cli/migrate/old-delays.ts', null, [
+  ...mutantsOf('ops/migrate/old-delays.ts', null, [
     ['migrates a recalled message', 'if (recalls !== undefined) recalled.add(recalls)', ''],
   ]),
   ...mutantsOf('frontends/classic/server/status.ts', null, [

@@ -18,7 +18,7 @@ export const MEMBER_MUTANTS = [
   ...mutantsOf('broker/retention/disk-guard.ts', null, [
     ['counts all free space of a shared disk as its own', 'freeBytes / this.#sharedBy', 'freeBytes'],
   ]),
-  ...mutantsOf('cli/cluster/rolling-restart.ts', null, [
+  ...mutantsOf('ops/restart/rolling-restart.ts', null, [
     ['hands the leadership to a learner before a restart', " && ['voter', ''].includes(role)", ''],
     [
       'restarts the next member before the last one has stopped',

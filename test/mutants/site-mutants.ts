@@ -19,7 +19,7 @@ export const SITE_MUTANTS = [
       'quorums.some(isWon)',
     ],
   ]),
-  ...mutantsOf('cli/site/return-site.ts', null, [
+  ...mutantsOf('ops/sites/return-site.ts', null, [
     [
       'cuts an unsaved log if a shorter one can be exported',
       'others.some((one) => endOf(one) === endOf(best))',

@@ -30,7 +30,7 @@ export const SKIP_MUTANTS: readonly Mutant[] = [
       'askedAt)',
     ],
   ]),
-  ...mutantsOf('cli/migrate/old-delays.ts', null, [
+  ...mutantsOf('ops/migrate/old-delays.ts', null, [
     [
       'silently skips the pending retry of a pop consumer in a migration',
       'events.obstacle(obstacle)',
@@ -38,14 +38,14 @@ export const SKIP_MUTANTS: readonly Mutant[] = [
     ],
     ['silently skips the second delay of a message in a migration', '.dueMs}`, one]', '.digest}`, one]'],
   ]),
-  ...mutantsOf('cli/migrate/old-cluster.ts', null, [
+  ...mutantsOf('ops/migrate/old-cluster.ts', null, [
     [
       'silently skips the old offsets of an online group in a migration',
       'if (!groups.has(group)) continue',
       'if (groups.has(group)) continue',
     ],
   ]),
-  ...mutantsOf('cli/migrate/broker-settings.ts', null, [
+  ...mutantsOf('ops/migrate/broker-settings.ts', null, [
     ['silently skips other delay levels in a migration', 'delayLevelsOf(target)', 'delayLevelsOf(old)'],
   ]),
   ...mutantsOf('cli/input/confirmation.ts', null, [

@@ -1,7 +1,7 @@
 /** A classic producer and pull consumer, with the light Remoting client. Both follow the name server's route. */
 import { sleep } from '../../../harness/wait.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { checkQueue } from '../../../src/cli/verify/checkers/queue.ts'
+import { checkQueue } from '../../../src/ops/verify/checkers/queue.ts'
 import { misplacedIn } from '../../checkers/classic-places.ts'
 import { createTopic } from '../../clients/admin.ts'
 import { ClassicClient, type ClassicQueue } from '../../clients/classic.ts'

@@ -1,5 +1,5 @@
 /** Turns the lines of Orderly.java into a history, and judges it. Pure. */
-import { orderViolations } from '../../../src/cli/verify/checkers/order.ts'
+import { orderViolations } from '../../../src/ops/verify/checkers/order.ts'
 import type { History, HistoryEvent } from '../../history.ts'
 import type { Judgement } from '../../verdict.ts'
 import { judgeQueue, describeCases } from '../judges.ts'

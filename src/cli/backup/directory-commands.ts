@@ -10,13 +10,13 @@ import { parseList } from '../../base/text/human-input.ts'
 import { readBackup } from '../../dledger/snapshot/backup-frames.ts'
 import type { BackupGroup } from '../../rpc/generated/snapshot-types.ts'
 import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
-import { PROBES_MS_MAX, responsiveFirst } from '../clients/member-discovery.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { PROBES_MS_MAX, responsiveFirst } from '../../ops/clients/member-discovery.ts'
+import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { timeText } from '../output/client-facts.ts'
 import { sentenceOf } from '../output/error-text.ts'
-import { bytesText, countText } from '../output/format.ts'
+import { bytesText, countText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import {
@@ -26,9 +26,14 @@ import {
   type OutputOptions,
   readDirectories,
   withProgress,
-} from './backup-io.ts'
-import { explainOlderMember, listBackupGroups, receiveBackup, recordBackup } from './snapshot-client.ts'
-import { openStore, type StoreOptions } from './store-options.ts'
+} from '../../ops/backup/backup-io.ts'
+import {
+  explainOlderMember,
+  listBackupGroups,
+  receiveBackup,
+  recordBackup,
+} from '../../ops/clients/snapshot-client.ts'
+import { openStore, type StoreOptions } from '../../ops/backup/store-options.ts'
 import { withStoreOptions } from './backup-flags.ts'
 
 const KEEP_HELP = 'delete what is not needed to restore this long before the newest backup, such as 7d'

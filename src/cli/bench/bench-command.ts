@@ -5,7 +5,7 @@ import { BATCH_MESSAGES_MAX, MESSAGE_BODY_BYTES_MAX, QUEUES_PER_TOPIC_MAX } from
 import { withCommonOptions } from '../options/cli-options.ts'
 import { sizeBytes } from '../options/size-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 import { BENCH_LIMITS, type BenchMode, type BenchOptions, planOf } from './bench-plan.ts'
 
 const DESCRIPTIONS: readonly (readonly [BenchMode, string])[] = [

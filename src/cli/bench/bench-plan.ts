@@ -3,9 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { MIB } from '../../base/units.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { binaryText } from '../output/format.ts'
+import { binaryText } from '../../ops/format.ts'
 
 const NAMESPACE = /^[|\w-]{1,64}$/
 

@@ -2,7 +2,7 @@
 import type { Latencies } from '../../load/histogram.ts'
 import type { Measurement } from '../../load/load.ts'
 import type { Tally } from '../../load/tally.ts'
-import { binaryText } from '../output/format.ts'
+import { binaryText } from '../../ops/format.ts'
 import { tableText } from '../output/text-table.ts'
 import type { BenchMode, BenchPlan } from './bench-plan.ts'
 

@@ -1,9 +1,9 @@
 /** Checks the cluster before a `bench` run, and creates its temporary topic and consumer group. */
 import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
-import { type AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
-import { UsageError } from '../exit-codes.ts'
-import { binaryText } from '../output/format.ts'
+import { type AdminClient, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
+import { binaryText } from '../../ops/format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
 
 /** The most that the run adds to the log. */

@@ -5,7 +5,12 @@ import { AUTHORITY_DAYS, CERTIFICATE_DAYS, type CertificateSubject } from '../..
 import { hostOption, nameOption } from '../init/init-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { say } from '../output/terminal.ts'
-import { type AuthorityPaths, renewFile, writeAuthority, writeIssued } from './cert-files.ts'
+import {
+  type AuthorityPaths,
+  renewFile,
+  writeAuthority,
+  writeIssued,
+} from '../../ops/deployment/cert-files.ts'
 
 const DAYS_MAX = 36_500
 const HOSTS_MAX = 100

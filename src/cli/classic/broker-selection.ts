@@ -3,11 +3,11 @@ import type { GroupFacts } from '../../health/status/status-facts.ts'
 import { type Ask, gather } from '../../health/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
-import { AdminClient } from '../clients/admin-client.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { AdminClient } from '../../ops/clients/admin-client.ts'
+import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, type LocateOptions } from '../options/cli-options.ts'
 import { note } from '../output/terminal.ts'
-import { openStatusClient } from '../status/status-client.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
 
 export interface SelectionOptions extends LocateOptions {
   /** The name of a broker group, or an address of a member. */

@@ -1,16 +1,16 @@
 /** `import`: creates the topics, consumer groups and users of a RocketMQ cluster's files. */
 import type { Command } from 'commander'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import { type AdminClient, withAdmin } from '../clients/admin-client.ts'
+import { type AdminClient, withAdmin } from '../../ops/clients/admin-client.ts'
 import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
-import { EXIT } from '../exit-codes.ts'
+import { EXIT } from '../../ops/exit-codes.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { say } from '../output/terminal.ts'
-import { planOffsets } from './import-offsets.ts'
-import { type Catalog, type ImportStep, planImport } from './import-plan.ts'
-import { importUsers } from './import-users.ts'
-import { readMetadata } from './metadata-file.ts'
+import { planOffsets } from '../../ops/import/import-offsets.ts'
+import { type Catalog, type ImportStep, planImport } from '../../ops/import/import-plan.ts'
+import { importUsers } from '../../ops/import/import-users.ts'
+import { readMetadata } from '../../ops/import/metadata-file.ts'
 
 const EXAMPLES = `Examples:
   mqadmin exportMetadata -n old:9876 -c DefaultCluster -f export

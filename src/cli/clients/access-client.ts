@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { listText } from '../output/format.ts'
+import { listText } from '../../ops/format.ts'
 import { note } from '../output/terminal.ts'
 import { scopedCallerOf } from './service-calls.ts'
 

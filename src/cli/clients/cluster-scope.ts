@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { parseList } from '../../base/text/human-input.ts'
 import type { Coverage } from '../../rpc/generated/admin-types.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { note } from '../output/terminal.ts'
 import type { Column } from '../output/text-table.ts'

@@ -1,14 +1,14 @@
 /** What the commands about messages share: a client for dledger.v1.Query, and messages as people read them. */
 import { displayName } from '../../base/text/display-names.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import type {
   MessagesResponse,
   QueryCalls,
   StoredMessage,
   WaitingMessage,
 } from '../../rpc/generated/query-types.ts'
-import { countText, durationText } from '../output/format.ts'
-import { cliCommand } from '../program-path.ts'
+import { countText, durationText } from '../../ops/format.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 import { emptyText } from './cluster-scope.ts'
 import { scopedCallerOf } from './service-calls.ts'
 

@@ -3,7 +3,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { reportCoverage, scopeOf } from './cluster-scope.ts'
-import { openFailoverClient } from './connections.ts'
+import { openFailoverClient } from '../../ops/clients/connections.ts'
 
 /** `timeoutMs` applies to each member that is tried, and replaces the `callMs` of the service. */
 export type CommandCaller<Calls extends CallTypes> = <Name extends keyof Calls & string>(

@@ -1,11 +1,11 @@
 /** `topic extend`. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseList } from '../../base/text/human-input.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { type ChangeOptions, DRY_RUN, reportChanges } from './changes-text.ts'
-import { callCluster } from './cluster-client.ts'
+import { callCluster } from '../../ops/clients/cluster-client.ts'
 
 const FENCE_MS_MAX = 600_000
 

@@ -7,17 +7,22 @@ import { type Ask, gather } from '../../health/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import { openFailoverClient } from '../clients/connections.ts'
+import { openFailoverClient } from '../../ops/clients/connections.ts'
 import { endpointsOf, type LocateOptions, withCommonOptions } from '../options/cli-options.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
-import { openStatusClient } from '../status/status-client.ts'
+import { cliCommand } from '../../ops/program-path.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { type ChangeOptions, DRY_RUN } from './changes-text.ts'
-import { commandTemplate } from './command-template.ts'
-import { planRestart, restartMembers, type RestartPorts, stepName } from './rolling-restart.ts'
+import { commandTemplate } from '../../ops/restart/command-template.ts'
+import {
+  planRestart,
+  restartMembers,
+  type RestartPorts,
+  stepName,
+} from '../../ops/restart/rolling-restart.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli cluster restart --exec 'ssh {host} sudo systemctl restart dledger-broker'

@@ -10,7 +10,7 @@ import { parseActions, parseSelector, selectorText } from '../../base/access/acc
 import { filterFault, nameFault, splitShare } from '../../base/mqtt/names.ts'
 import type { UserPolicy } from '../../rpc/generated/access-types.ts'
 import { callAccess, changeAccess, userName } from '../clients/access-client.ts'
-import { asUsage, EXIT, UsageError } from '../exit-codes.ts'
+import { asUsage, EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { policiesText } from '../output/access-tables.ts'
 import { note, say } from '../output/terminal.ts'

@@ -6,7 +6,7 @@ import { grants } from '../../auth/policy.ts'
 import { entriesFor } from '../../auth/source-address.ts'
 import type { FindOrigin, Origin, PolicyEntry } from '../../base/access/access.ts'
 import type { AclEntry, GroupOrigin, UserDetail } from '../../rpc/generated/access-types.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 
 /** Beside this entry, only a deny can refuse. */
 const ALLOW_ALL = parseEntry({ resource: '*', actions: ['All'], sourceIps: [], decision: 'Allow' })

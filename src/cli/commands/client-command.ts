@@ -12,7 +12,7 @@ import type {
   VerifyMessageResponse,
 } from '../../rpc/generated/clients-types.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { durationText } from '../output/format.ts'
+import { durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { note, say } from '../output/terminal.ts'

@@ -5,13 +5,13 @@ import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { NAME_PROPERTY } from '../../broker/machine/mqtt/addressed-name.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
-import { AdminClient, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { AdminClient, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
-import { durationText } from '../output/format.ts'
+import { durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
-import { openMessaging } from '../clients/connections.ts'
+import { openMessaging } from '../../ops/clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- consume hello -g me            print messages until Ctrl-C

@@ -5,11 +5,11 @@ import { HOME_LIST_MAX } from '../../base/limits.ts'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
-import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { withAdmin, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import { HOME_CALL_MS } from './home-commands.ts'
 
 const NAMES_SHOWN_MAX = 20

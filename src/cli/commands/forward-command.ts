@@ -1,11 +1,11 @@
 /** `topic forward` and `topic forwards`: sending what comes into a topic to another one as well. */
 import { type Command, Option } from 'commander'
 import type { ForwardStatus } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
+import { withAdmin, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:

@@ -1,7 +1,7 @@
 /** `group reset`: sets where a consumer group goes on in a topic. */
 import type { Command } from 'commander'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-client.ts'
+import { withAdmin, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { confirmOnTerminal } from '../input/confirmation.ts'
 import { previewSkip } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -9,7 +9,7 @@ import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { previewReset } from './reset-preview.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 

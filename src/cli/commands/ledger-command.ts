@@ -1,7 +1,7 @@
 /** `ledger create|list|status|trim|delete`; appending and reading are in `ledger-entries-command.ts`. */
 import { type Command, Option } from 'commander'
 import { LEDGER_BYTES_MAX, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
-import { openFailoverClient } from '../clients/connections.ts'
+import { openFailoverClient } from '../../ops/clients/connections.ts'
 import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerCalls, LedgerStatus } from '../../rpc/generated/ledger-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
@@ -13,7 +13,7 @@ import { sizeBytes } from '../options/size-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- ledger create events                          keep up to 1 GiB, then reject appends

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
-import { openCliClient, openFailoverClient } from '../clients/connections.ts'
+import { openCliClient, openFailoverClient } from '../../ops/clients/connections.ts'
 import { readEverywhere } from '../../client/ledger-reader.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -18,7 +18,7 @@ import { inBatches, openInput, readAll, readLines } from '../input/byte-input.ts
 import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { dim, note, say, writeBytes } from '../output/terminal.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 
 const CALL_MS = 15_000
 /** Lines of standard input go out in appends of so many. */

@@ -4,7 +4,7 @@ import type { ServiceCaller } from '../../cluster/fan-out/group-client.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { sitesUnsupported } from '../../dledger/membership/site-rules.ts'
-import { openFailoverClient } from '../clients/connections.ts'
+import { openFailoverClient } from '../../ops/clients/connections.ts'
 import type {
   ListedMember,
   MemberList,
@@ -16,12 +16,12 @@ import { addOfflineMemberCommands } from './member-offline-commands.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { startProgress } from '../output/progress.ts'
-import { openStatusClient } from '../status/status-client.ts'
-import { UsageError } from '../exit-codes.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { catchUpText } from './member-progress.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- member list

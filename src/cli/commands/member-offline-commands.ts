@@ -12,8 +12,8 @@ import { initDirectory } from '../../dledger/membership/init-directory.ts'
 import { verifiedTables } from '../../backup/backup-save.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
-import { UsageError } from '../exit-codes.ts'
-import { listText } from '../output/format.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
+import { listText } from '../../ops/format.ts'
 import {
   clusterIdOption,
   expectedIdentity,
@@ -23,11 +23,11 @@ import {
   withDirectory,
   withStoppedMember,
   withTables,
-} from './offline-member.ts'
-import { openStatusClient } from '../status/status-client.ts'
-import { recoveryRefusal } from './recovery-judge.ts'
+} from '../../ops/member/offline-member.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
+import { recoveryRefusal } from '../../ops/member/recovery-judge.ts'
 import { say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 interface OfflineOptions {
   readonly config: string

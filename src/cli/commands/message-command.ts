@@ -22,7 +22,7 @@ import {
   timeText,
   wrong,
 } from '../clients/query-client.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 

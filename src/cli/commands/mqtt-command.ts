@@ -5,7 +5,7 @@ import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import {
   filtersText,
   retainedListText,

@@ -9,18 +9,18 @@ import {
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/messaging.ts'
-import { AdminClient, withTopicHint } from '../clients/admin-client.ts'
+import { AdminClient, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { argumentBytes } from '../input/argument-bytes.ts'
 import { inBatches, openInput, readAll, readLines, staysSilent } from '../input/byte-input.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { sizeBytes } from '../options/size-option.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
-import { openMessaging } from '../clients/connections.ts'
+import { openMessaging } from '../../ops/clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
@@ -162,7 +162,7 @@ async function produce(
 ): Promise<void> {
   if (options.resend !== undefined) {
     if (text !== undefined) throw new UsageError('give either BODY or --resend')
-    const { resend } = await import('../topic-restore/resend.ts')
+    const { resend } = await import('../../ops/topic-restore/resend.ts')
     return resend(options.resend, topic, options)
   }
   if (topic === undefined)

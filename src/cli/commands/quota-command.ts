@@ -6,12 +6,12 @@ import type { QuotasCalls, QuotaUse } from '../../rpc/generated/quotas-types.ts'
 import { brokerGroupColumn, emptyText } from '../clients/cluster-scope.ts'
 import { scopedCallerOf } from '../clients/service-calls.ts'
 import { changeSettings } from '../clients/settings-client.ts'
-import { asUsage, UsageError } from '../exit-codes.ts'
+import { asUsage, UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { binaryText, listText } from '../output/format.ts'
+import { binaryText, listText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli quota set user shop --messages 1000 --bytes 5MiB   limit the send rate of a user

@@ -2,9 +2,9 @@
 import { type ResetRequest, resetTargets } from '../../admin/reset-preview.ts'
 import { PullClient } from '../../client/pull-client.ts'
 import type { QueueOffset, QueueStatus } from '../../rpc/generated/admin-types.ts'
-import type { AdminClient } from '../clients/admin-client.ts'
+import type { AdminClient } from '../../ops/clients/admin-client.ts'
 import { note } from '../output/terminal.ts'
-import { openMessaging } from '../clients/connections.ts'
+import { openMessaging } from '../../ops/clients/connections.ts'
 import { query } from '../clients/query-client.ts'
 
 /** The offsets that the reset would set now. Throws `BrokerError` where the reset would be refused. */

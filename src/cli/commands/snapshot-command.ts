@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { nodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import { type IdentityExpected, IdentityStore } from '../../dledger/membership/identity-store.ts'
@@ -21,7 +21,7 @@ import { restoreBackup } from '../../backup/backup-restore.ts'
 import { saveBackup } from '../../backup/backup-save.ts'
 import { verifyBackup } from '../../backup/backup-verify.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
-import { openCliClient } from '../clients/connections.ts'
+import { openCliClient } from '../../ops/clients/connections.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
@@ -31,12 +31,12 @@ import {
   type SourceOptions,
   STANDARD_STREAM,
   writeBackup,
-} from '../backup/backup-io.ts'
+} from '../../ops/backup/backup-io.ts'
 import { withSourceOptions } from '../backup/backup-flags.ts'
 import { addDirectoryCommands } from '../backup/directory-commands.ts'
-import { pulled } from '../backup/pulled.ts'
-import { receiveBackup, recordBackup } from '../backup/snapshot-client.ts'
-import { addRestoreCheck } from '../backup/verify-backup.ts'
+import { pulled } from '../../ops/clients/pulled.ts'
+import { receiveBackup, recordBackup } from '../../ops/clients/snapshot-client.ts'
+import { addRestoreCheck } from '../../ops/backup/verify-backup.ts'
 import {
   addNameServerOptions,
   endpointsOf,
@@ -44,7 +44,7 @@ import {
   type LocateOptions,
   nameServersOf,
 } from '../options/cli-options.ts'
-import { bytesText, listText } from '../output/format.ts'
+import { bytesText, listText } from '../../ops/format.ts'
 import {
   clusterIdOption,
   expectedIdentity,
@@ -53,7 +53,7 @@ import {
   withDirectory,
   withStoppedMember,
   withTables,
-} from './offline-member.ts'
+} from '../../ops/member/offline-member.ts'
 import { note, say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:

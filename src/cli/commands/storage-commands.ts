@@ -11,10 +11,10 @@ import type {
   PurgeTopicResponse,
   StorageCalls,
 } from '../../rpc/generated/storage-types.ts'
-import { withAdmin, withTopicHint } from '../clients/admin-client.ts'
+import { withAdmin, withTopicHint } from '../../ops/clients/admin-client.ts'
 import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
-import { openFailoverClient } from '../clients/connections.ts'
-import { EXIT } from '../exit-codes.ts'
+import { openFailoverClient } from '../../ops/clients/connections.ts'
+import { EXIT } from '../../ops/exit-codes.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
 import {
   type CommonOptions,
@@ -22,10 +22,10 @@ import {
   endpointsOf,
   withCommonOptions,
 } from '../options/cli-options.ts'
-import { bytesText } from '../output/format.ts'
+import { bytesText } from '../../ops/format.ts'
 import { bytesProgressText, progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- log compact --dry-run   show how much space a compaction would free

@@ -10,7 +10,7 @@ import type {
 import { scopedCallerOf } from '../clients/service-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { bytesText, durationText } from '../output/format.ts'
+import { bytesText, durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'

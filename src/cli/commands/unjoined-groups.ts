@@ -1,8 +1,8 @@
 /** Detects endpoints of separate broker groups, of which a command reaches only one. */
 import { BrokerError } from '../../base/errors.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
-import { openCliClient } from '../clients/connections.ts'
-import { cliCommand } from '../program-path.ts'
+import { openCliClient } from '../../ops/clients/connections.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const CALL_MS = 1_000
 

@@ -8,9 +8,9 @@ import { callAccess, changeAccess, userName } from '../clients/access-client.ts'
 import { type SecretOptions, withNewSecret } from '../input/new-secret.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { usersText, userText } from '../output/access-tables.ts'
-import { durationText } from '../output/format.ts'
+import { durationText } from '../../ops/format.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli user create billing                    create a user and show its generated secret key once

@@ -5,14 +5,14 @@ import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
-import { type AdminClient, namesOrNone, unknownName, withAdmin } from '../clients/admin-client.ts'
+import { type AdminClient, namesOrNone, unknownName, withAdmin } from '../../ops/clients/admin-client.ts'
 import { query } from '../clients/query-client.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
-import { countText } from '../output/format.ts'
+import { countText } from '../../ops/format.ts'
 import { bold, note, say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 const CALL_MS = 15_000
 const SUBJECTS = { group: 'Consumer group', share: 'MQTT share', session: 'MQTT session' } as const

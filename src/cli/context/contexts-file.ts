@@ -5,7 +5,7 @@ import { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { readConfigText } from '../../config/config-text.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 
 const TEXT = z.string().min(1)
 const CONTEXT = z.union([

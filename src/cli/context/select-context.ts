@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Environment } from '../../config/environment.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { DEV_FILE, DEV_FOLDER } from '../options/endpoints.ts'
 import { resolveSecurity, type SecurityFlags, type SecuritySettings } from '../options/security-options.ts'
 import type { Context } from './contexts-file.ts'

@@ -2,18 +2,23 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import { AMQP_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { DEV_SHAPE, DevCluster } from './dev-cluster.ts'
+import { DEV_SHAPE, DevCluster } from '../../ops/dev/dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
-import { DevDirectory } from './dev-directory.ts'
-import { DEV_GROUPS_MAX, type DevShape, METRICS_PORT, portsOf } from './dev-plan.ts'
+import { DevDirectory } from '../../ops/dev/dev-directory.ts'
+import { DEV_GROUPS_MAX, type DevShape, METRICS_PORT, portsOf } from '../../ops/dev/dev-plan.ts'
 import { DEV_FOLDER } from '../options/endpoints.ts'
-import { mayReset } from './dev-reset.ts'
-import { chooseUser } from './dev-user.ts'
+import { mayReset } from '../../ops/dev/dev-reset.ts'
+import { chooseUser } from '../../ops/dev/dev-user.ts'
 import { environmentCredentials } from '../options/security-options.ts'
-import { EXIT } from '../exit-codes.ts'
+import { EXIT } from '../../ops/exit-codes.ts'
 import { onInterruptKey } from './interrupt-key.ts'
-import { withDefaultAmqp, withDefaultMetrics, withDefaultMqtt, withDefaultRemoting } from './default-ports.ts'
-import { portFault } from './port-check.ts'
+import {
+  withDefaultAmqp,
+  withDefaultMetrics,
+  withDefaultMqtt,
+  withDefaultRemoting,
+} from '../../ops/dev/default-ports.ts'
+import { portFault } from '../../ops/dev/port-check.ts'
 import { say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 

@@ -11,8 +11,8 @@ import {
   namesrvEndpoint,
   remotingEndpoints,
   USER_FILE,
-} from './dev-plan.ts'
-import { cliCommand, devCommand } from '../program-path.ts'
+} from '../../ops/dev/dev-plan.ts'
+import { cliCommand, devCommand } from '../../ops/program-path.ts'
 
 /** A process that runs. */
 export interface RunningProcess {

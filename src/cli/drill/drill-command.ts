@@ -7,13 +7,13 @@ import { judgeGroup } from '../../health/status/status-verdict.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { parseList } from '../../base/text/human-input.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand, PARTITION_SCRIPTS_PATH } from '../program-path.ts'
-import { openStatusClient } from '../status/status-client.ts'
+import { cliCommand, PARTITION_SCRIPTS_PATH } from '../../ops/program-path.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
 import {
   DRAIN_MS_DEFAULT,
   DURATION_MS_MAX,
@@ -23,9 +23,9 @@ import {
   RATE_MAX,
   runVerify,
   watchSignals,
-} from '../verify/verify-run.ts'
-import { FAULT_NAMES, type FaultName, isFaultName } from './drill-faults.ts'
-import { groupAt, HOST_PLACEHOLDER, hostsText, SSH_DEFAULT } from './drill-hosts.ts'
+} from '../../ops/verify/verify-run.ts'
+import { FAULT_NAMES, type FaultName, isFaultName } from '../../ops/drill/drill-faults.ts'
+import { groupAt, HOST_PLACEHOLDER, hostsText, SSH_DEFAULT } from '../../ops/drill/drill-hosts.ts'
 import { type DrillReport, drillReport, drillText, notStarted, stepText } from './drill-report.ts'
 import {
   type DrillTarget,
@@ -34,8 +34,8 @@ import {
   runSteps,
   stateText,
   type StepResult,
-} from './drill-steps.ts'
-import { PartitionScripts } from './partition-scripts.ts'
+} from '../../ops/drill/drill-steps.ts'
+import { PartitionScripts } from '../../ops/drill/partition-scripts.ts'
 
 const HOLD_SECONDS_DEFAULT = 10
 const HOLD_SECONDS_MAX = 600

@@ -1,8 +1,8 @@
 /** The verdict of a drill, and its report as text. Pure. */
-import { countText } from '../output/format.ts'
-import type { VerifyResult } from '../verify/verify-run.ts'
+import { countText } from '../../ops/format.ts'
+import type { VerifyResult } from '../../ops/verify/verify-run.ts'
 import { figuresText, verdictText } from '../verify/verify-text.ts'
-import type { Outcome, StepResult } from './drill-steps.ts'
+import type { Outcome, StepResult } from '../../ops/drill/drill-steps.ts'
 
 /** What `--json` prints. */
 export interface DrillReport extends Outcome {

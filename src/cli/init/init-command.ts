@@ -10,13 +10,19 @@ import {
   REMOTING_DEFAULTS,
   splitEndpoint,
 } from '../../config/config.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand, serverCommand } from '../program-path.ts'
-import { type Deployment, endpointOf, type Group, isShared, SECRET_FILES } from './deployment.ts'
-import { DEPLOYMENT_FILE, deploymentText, fileOf } from './deployment-file.ts'
-import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
+import { cliCommand, serverCommand } from '../../ops/program-path.ts'
+import {
+  type Deployment,
+  endpointOf,
+  type Group,
+  isShared,
+  SECRET_FILES,
+} from '../../ops/deployment/deployment.ts'
+import { DEPLOYMENT_FILE, deploymentText, fileOf } from '../../ops/deployment/deployment-file.ts'
+import { type ExistingCluster, readExistingCluster } from '../../ops/deployment/existing-cluster.ts'
 import {
   checkedName,
   checkPorts,
@@ -28,7 +34,7 @@ import {
   PORT_STEP,
   portsAt,
   SHARED_DNS_PORT,
-} from './groups.ts'
+} from '../../ops/deployment/groups.ts'
 import {
   classicAddressesOption,
   classicNamesOption,
@@ -41,10 +47,15 @@ import {
   siteOption,
   tlsNamesOption,
 } from './init-options.ts'
-import { deploymentFiles, secretFiles, STEPS_FILE, writeFiles } from './output-directory.ts'
+import {
+  deploymentFiles,
+  secretFiles,
+  STEPS_FILE,
+  writeFiles,
+} from '../../ops/deployment/output-directory.ts'
 import { remainingSteps } from './remaining-steps.ts'
-import { Secrets } from './secrets.ts'
-import { parseSite } from './site.ts'
+import { Secrets } from '../../ops/deployment/secrets.ts'
+import { parseSite } from '../../ops/deployment/site.ts'
 
 const SITE_DEFAULT = 'site-a'
 const STANDBY_SITE_DEFAULT = 'site-b'

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline/promises'
 import type { Readable, Writable } from 'node:stream'
 import { BrokerError } from '../../base/errors.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { escapeControls, escapeLineBreaks } from '../output/control-characters.ts'
 import { note, shownText } from '../output/terminal.ts'
 

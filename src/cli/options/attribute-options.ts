@@ -10,7 +10,7 @@ import {
   settingsIn,
   type Value,
 } from '../../base/attributes/attribute.ts'
-import { durationText } from '../output/format.ts'
+import { durationText } from '../../ops/format.ts'
 import { durationMs } from './duration-option.ts'
 import { whole } from './whole-option.ts'
 

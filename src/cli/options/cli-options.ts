@@ -8,7 +8,7 @@ import {
   type Probe,
   probeMember,
   responsiveFirst,
-} from '../clients/member-discovery.ts'
+} from '../../ops/clients/member-discovery.ts'
 import { type Endpoints, resolveEndpoints, resolveNameServers } from './endpoints.ts'
 
 export interface CommonOptions {

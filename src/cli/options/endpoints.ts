@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseList } from '../../base/text/human-input.ts'
 import { CONFIG_DEFAULTS, splitEndpoint } from '../../config/config.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 
 /** The file in the development cluster's data folder that holds its addresses. */
 export const DEV_FILE = 'dev.json'

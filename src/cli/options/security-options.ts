@@ -14,9 +14,9 @@ import {
   type Credentials,
   secureContextOf,
 } from '../../rpc/client-security.ts'
-import { UsageError } from '../exit-codes.ts'
-import { SECRET_FILES } from '../init/deployment.ts'
-import { allConfigsIn } from '../init/member-config-file.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
+import { SECRET_FILES } from '../../ops/deployment/deployment.ts'
+import { allConfigsIn } from '../../ops/deployment/member-config-file.ts'
 
 export interface SecurityFlags {
   /** Only `selectContext` reads this flag. */

@@ -10,7 +10,7 @@ import type {
 } from '../../rpc/generated/amqp-types.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { count, type Fact, factsText, table, timeText } from './client-facts.ts'
-import { durationText } from './format.ts'
+import { durationText } from '../../ops/format.ts'
 import type { Column } from './text-table.ts'
 
 const BACKLOG_COLUMNS: readonly Column<AmqpQueue | AmqpSubscription>[] = [

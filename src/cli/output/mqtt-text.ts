@@ -12,7 +12,7 @@ import type {
   MqttWill,
 } from '../../rpc/generated/mqtt-types.ts'
 import { count, type Fact, factsText, table, timeText } from './client-facts.ts'
-import { bytesText, durationText } from './format.ts'
+import { bytesText, durationText } from '../../ops/format.ts'
 
 export function summaryText(summary: MqttSummary): string {
   const { sessions, connected, subscriptions, filters, shares, retained, lost, members } = summary

@@ -1,5 +1,5 @@
 /** Progress of a long operation on standard error. An operation that ends within the first interval prints nothing. */
-import { bytesText } from './format.ts'
+import { bytesText } from '../../ops/format.ts'
 import { eraseTransient, type OutputStream, writeText, writeTransient } from './terminal.ts'
 
 const TERMINAL_INTERVAL_MS = 250

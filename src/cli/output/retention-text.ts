@@ -1,7 +1,7 @@
 /** Sentences about retention for `status` and `group describe`. */
 import type { RetentionLosses, RetentionStatus } from '../../rpc/generated/admin-types.ts'
-import { countText, durationText, listText } from './format.ts'
-import { cliCommand } from '../program-path.ts'
+import { countText, durationText, listText } from '../../ops/format.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 
 /** The grace period and the losses, if any. Neither changes the verdict: the broker group works as configured. */
 export function retentionLines(status: RetentionStatus | null): string[] {

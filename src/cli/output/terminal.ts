@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto'
 import { withDisplayNames } from '../../base/text/display-names.ts'
 import { isJournalConnected, withPriority } from '../../observe/systemd-journal.ts'
-import { locatePages } from '../program-path.ts'
+import { locatePages } from '../../ops/program-path.ts'
 import { escapeControls, escapeLineBreaks } from './control-characters.ts'
 
 /** The part of `process.stdout` and `process.stderr` that output needs. */

@@ -9,7 +9,7 @@ import {
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
 import type { QueueStatus, TopicDescription, TopicUsage } from '../../rpc/generated/admin-types.ts'
 import { attributeSentences } from '../options/attribute-options.ts'
-import { binaryText, countText, durationText, listText, rateText } from './format.ts'
+import { binaryText, countText, durationText, listText, rateText } from '../../ops/format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'

@@ -25,7 +25,7 @@ import { logWarnings, printWarnings } from './config-warnings.ts'
 import { withImplicitFounding } from './implicit-founding.ts'
 import { Reloader } from './reloader.ts'
 import { runServer, tellParent } from './server-process.ts'
-import { ownershipFault } from '../member-user.ts'
+import { ownershipFault } from '../../ops/member/member-user.ts'
 import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:

@@ -14,9 +14,9 @@ import { isJournalConnected } from '../../observe/systemd-journal.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { sentenceOf } from '../output/error-text.ts'
-import { EXIT, exitCodeOf } from '../exit-codes.ts'
+import { EXIT, exitCodeOf } from '../../ops/exit-codes.ts'
 import { note } from '../output/terminal.ts'
-import { reportResult } from './result-file.ts'
+import { reportResult } from '../../observe/result-file.ts'
 
 /** A process that does not stop by itself is cut off after this, not counting its drain. */
 const STOP_MS_MAX = 4_000

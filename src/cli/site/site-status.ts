@@ -3,14 +3,14 @@ import { judgeCluster } from '../../health/status/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import { EXIT } from '../exit-codes.ts'
+import { EXIT } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { paintVerdict, say } from '../output/terminal.ts'
-import { cliCommand, locatePages } from '../program-path.ts'
-import { openStatusClient } from '../status/status-client.ts'
+import { cliCommand, locatePages } from '../../ops/program-path.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { codeOf, onlyGroup, WAIT_MS_DEFAULT } from '../status/status-command.ts'
 import { sitesText } from '../status/status-render.ts'
-import { pollUntil } from '../status/status-wait.ts'
+import { pollUntil } from '../../ops/clients/status-wait.ts'
 
 export interface SiteStatusOptions extends CommonOptions {
   readonly brokerGroup?: string

@@ -1,5 +1,5 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
-import { bytesText, countText, durationText } from '../output/format.ts'
+import { bytesText, countText, durationText } from '../../ops/format.ts'
 import { retentionLines } from '../output/retention-text.ts'
 import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
 import {

@@ -1,13 +1,13 @@
 /** `verify`: sends numbered traffic while the operator injects faults, then checks what was delivered. */
 import type { Command } from 'commander'
 import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
-import { UsageError } from '../exit-codes.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { durationText } from '../output/format.ts'
+import { durationText } from '../../ops/format.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 import {
   DRAIN_MS_DEFAULT,
   DURATION_MS_MAX,
@@ -18,7 +18,7 @@ import {
   runVerify,
   type VerifyPlan,
   watchSignals,
-} from './verify-run.ts'
+} from '../../ops/verify/verify-run.ts'
 import { progressText, reportText } from './verify-text.ts'
 
 const DURATION_MS_DEFAULT = 60_000

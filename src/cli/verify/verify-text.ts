@@ -1,6 +1,6 @@
 /** The progress lines and the report of `verify` as text. Pure. */
-import type { VerifyReport, Violation } from './report.ts'
-import type { Progress } from './traffic.ts'
+import type { VerifyReport, Violation } from '../../ops/verify/report.ts'
+import type { Progress } from '../../ops/verify/traffic.ts'
 
 /** A send that has waited this long is shown as an outage. */
 const STALL_MS_MIN = 1_000

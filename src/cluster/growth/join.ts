@@ -8,8 +8,8 @@ import { BrokerError } from '../../base/errors.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { ClusterChanges, GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
-import { UsageError } from '../../cli/exit-codes.ts'
-import { type ClusterCall, clusterCall, type GroupAccess } from '../../cli/cluster/cluster-client.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
+import { type ClusterCall, clusterCall, type GroupAccess } from '../../ops/clients/cluster-client.ts'
 
 /** How long groups that have recorded each other get to connect. */
 const CONNECT_MS_MAX = 20_000

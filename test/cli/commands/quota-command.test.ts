@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { addQuotaCommand } from '../../../src/cli/commands/quota-command.ts'
-import { UsageError } from '../../../src/cli/exit-codes.ts'
+import { UsageError } from '../../../src/ops/exit-codes.ts'
 
 test.each([
   ['set', 'user', '--stored=1GiB'],

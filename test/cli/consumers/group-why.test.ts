@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import { afterEach, expect, test, vi } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { AdminClient } from '../../../src/cli/clients/admin-client.ts'
+import { AdminClient } from '../../../src/ops/clients/admin-client.ts'
 import { addGroupSkip } from '../../../src/cli/consumers/group-skip.ts'
 import { unknownSubject } from '../../../src/cli/consumers/group-why.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { connectionSnippets } from '../../../src/cli/init/connection-snippets.ts'
-import { parseSite } from '../../../src/cli/init/site.ts'
+import { parseSite } from '../../../src/ops/deployment/site.ts'
 
 function snippets(hosts: string, keys: object = {}): string {
   const hostSets = [{ hosts: hosts.split(','), groups: [{ name: 'g' }] }]

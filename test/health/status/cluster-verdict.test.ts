@@ -9,7 +9,7 @@ import { gather } from '../../../src/health/status/status-gather.ts'
 import { visibleStatus } from '../../../src/health/status/status-visibility.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { rejoinReasonOf } from '../../../src/broker/groups/directory-watch.ts'
-import { clusterMembers } from '../../../src/cli/clients/member-discovery.ts'
+import { clusterMembers } from '../../../src/ops/clients/member-discovery.ts'
 import type {
   CatalogSummary,
   MemberStatus,

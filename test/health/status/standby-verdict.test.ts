@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
-import { obstacleTo } from '../../../src/cli/status/status-wait.ts'
+import { obstacleTo } from '../../../src/ops/clients/status-wait.ts'
 import { down, state, up } from '../../cli/made-up.ts'
 
 const LISTED = state(1).members.map((one) =>

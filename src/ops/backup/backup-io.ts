@@ -1,0 +1,238 @@
+/** Where the `snapshot` commands read a backup from, and write one to: a file, a backup directory, or `-`. */
+import { once } from 'node:events'
+import { createReadStream, rmSync } from 'node:fs'
+import { open, rm, stat } from 'node:fs/promises'
+import { basename, dirname } from 'node:path'
+import { BackupDirectory, groupStore, groupStores, isBackupEntry } from '../../backup/backup-directory.ts'
+import { choosePoint, framesAt, type PointChoice, type RestorePoint } from '../../backup/backup-reader.ts'
+import { verifyBackup } from '../../backup/backup-verify.ts'
+import type { BackupStore } from '../../backup/storage/backup-store.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
+import { renameDurably } from '../../store/durable-files.ts'
+import { processUser } from '../../store/file-owners.ts'
+import { EXIT, UsageError } from '../exit-codes.ts'
+import { giveFilesAtEnd, memberUser } from '../member/member-user.ts'
+import { bytesProgressText, progressFor } from '../../cli/output/progress.ts'
+import { isStoreUrl, openStore, type StoreOptions } from './store-options.ts'
+
+/** In place of a file: standard input or standard output. */
+export const STANDARD_STREAM = '-'
+
+export interface OutputOptions {
+  readonly json?: true
+}
+
+export interface SourceOptions extends OutputOptions, PointChoice, StoreOptions {
+  readonly brokerGroup?: string
+}
+
+/** A backup that is ready to be read. */
+export interface BackupSource {
+  /** Reports its progress under the name of the `activity`. */
+  readonly frames: (activity: string) => AsyncGenerator<BackupFrame>
+  /** Only from a directory. */
+  readonly point?: RestorePoint
+}
+
+/** One source for a file. For a directory, one for the selected group, else for `defaultGroup`, else for each. */
+export async function openSources(
+  path: string,
+  options: SourceOptions,
+  defaultGroup?: string,
+): Promise<BackupSource[]> {
+  const isDirectory =
+    isStoreUrl(path) ||
+    (path !== STANDARD_STREAM && (await stat(path).catch(failed(path, 'read'))).isDirectory())
+  if (!isDirectory) {
+    if (options.backupKeyFile !== undefined)
+      throw new UsageError('--backup-key-file applies to a backup directory, not to a file')
+    if ((options.brokerGroup ?? options.backup ?? options.time) !== undefined) {
+      throw new UsageError('--broker-group, --backup and --time apply to a backup directory, not to a file')
+    }
+    return [{ frames: (activity) => fileFrames(path, activity, options) }]
+  }
+  const sources: BackupSource[] = []
+  for (const directory of await readDirectories(path, options.brokerGroup ?? defaultGroup, options)) {
+    const point = await choosePoint(directory, options).catch(failed(directory.path, 'read'))
+    sources.push({ point, frames: (activity) => pointFrames(directory, point, activity, options) })
+  }
+  return sources
+}
+
+/** As `openSources`, for a command that needs exactly one. */
+export async function openSource(
+  path: string,
+  options: SourceOptions,
+  defaultGroup?: string,
+): Promise<BackupSource> {
+  const [source, ...others] = await openSources(path, options, defaultGroup)
+  if (source !== undefined && others.length === 0) return source
+  throw new UsageError(`${path} has backups of several broker groups: choose one with --broker-group`)
+}
+
+/** The directory of `group`, or those of all groups. Throws unless there is at least one. */
+export async function readDirectories(
+  root: string,
+  group: string | undefined,
+  options: StoreOptions,
+): Promise<BackupDirectory[]> {
+  const stores = await openGroupStores(root, group, options)
+  return Promise.all(stores.map((one) => BackupDirectory.read(one).catch(failed(one.path, 'read'))))
+}
+
+/** As `readDirectories`, but reads no manifest. */
+export async function openGroupStores(
+  root: string,
+  group: string | undefined,
+  options: StoreOptions,
+): Promise<BackupStore[]> {
+  const store = await openStore(root, options)
+  const all = await groupStores(store).catch(failed(root, 'read'))
+  if (all.length === 0) {
+    throw new BrokerError('BAD_REQUEST', `${root} has no backups: give the directory of "snapshot backup"`)
+  }
+  const stores = all.filter(({ path }) => group === undefined || path === groupStore(store, group).path)
+  if (stores.length === 0) {
+    const names = all.map(({ path }) => basename(path)).join(', ')
+    throw new UsageError(
+      `${root} has no backup of broker group ${group}, only of ${names}: see --broker-group`,
+    )
+  }
+  return stores
+}
+
+/**
+ * Runs `change` as the only writer of a group's directory. What root writes goes to the owner of that directory or of the
+ * backup directory, whose scheduled backups could not read it otherwise.
+ */
+export function changeBackups<T>(store: BackupStore, change: () => Promise<T>): Promise<T> {
+  const { path } = store
+  if (isStoreUrl(path)) return store.withLock(change)
+  return store.withLock(async () => {
+    const owner = [path, dirname(path)].map(memberUser).find(({ uid }) => uid !== processUser().uid)
+    using _ownership = owner && giveFilesAtEnd(path, owner, isBackupEntry)
+    return await change()
+  })
+}
+
+/** Writes a backup to standard output, or to a file that appears complete, durable and verified, or not at all. */
+export function writeBackup(
+  path: string,
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<BackupManifest> {
+  if (isStoreUrl(path)) throw new UsageError('give a file or -; only "snapshot backup" writes to a bucket')
+  return path === STANDARD_STREAM ? writeOutput(options, chunks) : writeFile(path, options, chunks)
+}
+
+/** A rejection handler that names the path in an error of the file system. */
+export function failed(path: string, verb: 'read' | 'written'): (error: unknown) => never {
+  return (error) => {
+    if (error instanceof BrokerError) throw error
+    throw new BrokerError('STORAGE_FAILED', `${path} could not be ${verb}: ${messageOf(error)}`, {
+      cause: error,
+    })
+  }
+}
+
+/** Passes the chunks on, and reports how many bytes they had. */
+export async function* withProgress(
+  chunks: AsyncIterable<Uint8Array>,
+  activity: string,
+  options: OutputOptions,
+  totalBytes?: number,
+): AsyncGenerator<Uint8Array> {
+  using progress = progressFor(options)
+  let bytes = 0
+  for await (const chunk of chunks) {
+    bytes += chunk.byteLength
+    progress.update(`${activity}: ${bytesProgressText(bytes, totalBytes)}`)
+    yield chunk
+  }
+}
+
+/** The backup is verified as it passes, so only the exit code tells whether the output is whole. */
+async function writeOutput(
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<BackupManifest> {
+  if (process.stdout.isTTY) throw new UsageError('standard output is a terminal: redirect it, or give a file')
+  // A reader that closes the pipe ends the process with this code.
+  process.exitCode = EXIT.failed
+  async function* written(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of withProgress(chunks, 'Saving', options)) {
+      if (!process.stdout.write(chunk)) await once(process.stdout, 'drain')
+      yield chunk
+    }
+  }
+  const manifest = await verifyBackup(readBackup(written()))
+  const error = await new Promise((resolve) => process.stdout.write('', resolve))
+  if (error instanceof Error) failed('standard output', 'written')(error)
+  process.exitCode = EXIT.ok
+  return manifest
+}
+
+async function writeFile(
+  path: string,
+  options: OutputOptions,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<BackupManifest> {
+  const part = `${path}.part`
+  // `--timeout` ends the process without unwinding this function.
+  const removePart = (): void => rmSync(part, { force: true })
+  process.once('exit', removePart)
+  try {
+    // An existing file would keep its mode and its owner, and a symbolic link would be followed.
+    await rm(part, { force: true })
+    const file = await open(part, 'wx', 0o600)
+    try {
+      for await (const chunk of withProgress(chunks, 'Saving', options)) await file.writeFile(chunk)
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    const checked = await verifyBackup(fileFrames(part, 'Verifying', options))
+    await renameDurably(part, path)
+    return checked
+  } catch (error) {
+    await rm(part, { force: true })
+    return failed(path, 'written')(error)
+  } finally {
+    process.off('exit', removePart)
+  }
+}
+
+async function* fileFrames(
+  path: string,
+  activity: string,
+  options: OutputOptions,
+): AsyncGenerator<BackupFrame> {
+  try {
+    const size = path === STANDARD_STREAM ? undefined : (await stat(path)).size
+    const chunks = size === undefined ? process.stdin : createReadStream(path, { highWaterMark: 1024 * 1024 })
+    yield* readBackup(withProgress(chunks, activity, options, size))
+  } catch (error) {
+    failed(path, 'read')(error)
+  }
+}
+
+async function* pointFrames(
+  directory: BackupDirectory,
+  point: RestorePoint,
+  activity: string,
+  options: OutputOptions,
+): AsyncGenerator<BackupFrame> {
+  using progress = progressFor(options)
+  const start = point.backup.base.end
+  try {
+    for await (const frame of framesAt(directory, point)) {
+      if (frame.type === 'log') {
+        progress.update(`${activity}: ${bytesProgressText(frame.position - start, point.last.end - start)}`)
+      }
+      yield frame
+    }
+  } catch (error) {
+    failed(directory.path, 'read')(error)
+  }
+}

@@ -1,0 +1,317 @@
+/** Runs the steps of a plan in order, checks the groups around each restart, and stops at the first failure. */
+import {
+  committedBy,
+  type GroupVerdict,
+  LAG_ENTRIES_MAX,
+  lagOf,
+  type MemberFacts,
+  memberName,
+} from '../../health/status/status-facts.ts'
+import { quorumOf } from '../../health/status/status-quorum.ts'
+import { digestFault } from '../../health/status/status-verdict.ts'
+import { unreachable } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { MemberList } from '../../rpc/generated/members-types.ts'
+import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
+import { brokerUnitOf, type Deployment, siteOf } from '../deployment/deployment.ts'
+import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
+import type { Plan } from './plan.ts'
+import { votingSites } from './plan-sites.ts'
+import { stepText } from './plan-text.ts'
+import { checkCredentials, type SiteCluster } from './site-cluster.ts'
+import type {
+  Admission,
+  Dismissal,
+  FoundedState,
+  HostStep,
+  Member,
+  Placement,
+  Retirement,
+  Step,
+  Update,
+} from './steps.ts'
+
+/** Without steps, the groups get only the time to get over an election or a brief lag. */
+const IDLE_WAIT_MS_MAX = 10_000
+const SITES_UNSUPPORTED = 'sites need format level 15, which the group has not activated'
+
+export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'waiting'> {
+  readonly cluster: SiteCluster
+  /** The limit on each wait. */
+  readonly waitMs: number
+  readonly allowsDowntime: boolean
+  readonly allowsDegraded: boolean
+  run(step: HostStep): Promise<unknown>
+  upload(host: string): Promise<void>
+  record(group: string, state: FoundedState): void
+}
+
+type Obstacle = string | undefined
+
+/** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
+export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
+  for (const [at, step] of steps.entries()) {
+    execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
+    try {
+      const outdated = steps.slice(at).flatMap((one) => (one.type === 'update' ? one.interrupts : []))
+      await runStep(step, outdated, execution)
+    } catch (cause) {
+      throw new BrokerError(
+        'INCOMPLETE',
+        `${messageOf(cause)}\nStopped at step ${at + 1} of ${steps.length}. Fix the cause or undo the edit, and repeat the command.`,
+        { cause },
+      )
+    }
+  }
+  const names = sets.flatMap(({ groups }) => groups.map(({ name }) => name))
+  const waitMs = steps.length === 0 ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX) : execution.waitMs
+  await awaitGroups(
+    { ...execution, waitMs },
+    names,
+    'the hosts match the file, but the cluster is not healthy',
+    (group) => unhealthy(group) ?? silentMember(group, sets),
+  )
+}
+
+/** `outdated`: the running members that the plan has yet to restart. */
+async function runStep(step: Step, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+  switch (step.type) {
+    case 'upload':
+      return execution.upload(step.host)
+    case 'record':
+      return execution.record(step.group, step.state)
+    case 'update':
+      return update(step, outdated, execution)
+    case 'admit':
+      return admit(step, execution)
+    case 'join':
+      await awaitGroups(execution, step.groups, 'a new group cannot join', (group) =>
+        isHalfJoined(group) ? undefined : unhealthy(group),
+      )
+      return (await execution.cluster.join(step.groups)).forEach((warning) =>
+        execution.report(`warning: ${warning}`),
+      )
+    case 'place':
+      return place(step, execution)
+    case 'retire':
+    case 'dismiss':
+      return release(step, execution)
+    case 'found':
+    case 'backup':
+    case 'removeCaKey':
+      return execution.run(step)
+    default:
+      return unreachable(step)
+  }
+}
+
+/** A member that was stopped at the planning may have returned, and its group may depend on it by now. */
+async function update(step: Update, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+  const { set, host, restarts } = step
+  const stopped = set.groups.filter(
+    ({ name, memberIds }) =>
+      memberIds !== undefined &&
+      restarts.includes(brokerUnitOf(set, name)) &&
+      !step.interrupts.some(({ group }) => group === name),
+  )
+  const verdicts = stopped.length === 0 ? [] : await execution.cluster.check()
+  const returned = stopped.flatMap(({ name, memberIds }) =>
+    (verdicts.find(({ group }) => group === name)?.members ?? [])
+      .filter(({ id, status }) => status !== undefined && id === memberIds?.[set.hosts.indexOf(host)])
+      .map(({ id }) => ({ group: name, id })),
+  )
+  const interrupts = [...step.interrupts, ...returned]
+  return interrupts.length === 0 ? execution.run(step) : restart({ ...step, interrupts }, outdated, execution)
+}
+
+/** A degraded group is updated if it can spare the member, because the update may be the remedy. */
+async function restart(step: Update, outdated: readonly Member[], execution: Execution): Promise<void> {
+  const names = step.interrupts.map(({ group }) => group)
+  const idIn = ({ group }: GroupVerdict): number | undefined =>
+    step.interrupts.find((one) => one.group === group)?.id
+  const awaitSpare = async (): Promise<readonly GroupVerdict[]> =>
+    execution.allowsDowntime
+      ? (await execution.cluster.check()).filter(({ group }) => names.includes(group))
+      : awaitGroups(
+          execution,
+          names,
+          `${step.host} was not restarted`,
+          (group) =>
+            obstacleToStop(group, idIn(group)) ??
+            (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated, step.set)),
+        )
+  const before = await awaitSpare()
+  const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
+  for (const group of led) {
+    const { voters, replicating } = quorumOf(group.members)
+    const successor = voters.find((one) => one.id !== group.leaderId && replicating.includes(one))
+    if (successor !== undefined) await transfer(group, successor.id, execution.cluster)
+  }
+  if (led.length > 0) await awaitSpare()
+  await execution.run(step)
+  const healthy = before.filter(({ verdict }) => verdict === 'healthy').map(({ group }) => group)
+  await awaitGroups(
+    execution,
+    healthy,
+    `a group did not recover from the restart of ${step.host}`,
+    (group) => unhealthy(group) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group)),
+  )
+}
+
+/** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
+function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
+  const { members, margin } = group
+  const { voters, replicating } = quorumOf(members)
+  const own = voters.find((member) => member.id === id)
+  if (own === undefined) return undefined
+  const isCurrent = (member: MemberFacts): boolean =>
+    replicating.includes(member) && (lagOf(member, committedBy(members)) ?? Infinity) <= LAG_ENTRIES_MAX
+  const isSpare =
+    voters.every((member) => member === own || isCurrent(member)) &&
+    (margin > 0 || !replicating.includes(own))
+  if (isSpare && digestFault(members) === undefined) return undefined
+  const reason = unhealthy(group) ?? `${group.group} cannot spare ${memberName(own)}`
+  return `${reason}, so a restart could stop the group (--allow-downtime accepts that)`
+}
+
+/** Rule: a change reaches no member without problems while a member that already has the change reports one. */
+function obstacleToSpread(
+  verdict: GroupVerdict,
+  id: number | undefined,
+  outdated: readonly Member[],
+  set: Deployment,
+): Obstacle {
+  const { group, members, reasons } = verdict
+  const problemsOf = (member: MemberFacts): string[] =>
+    reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
+  const own = members.find((member) => member.id === id)
+  if (own?.status === undefined || problemsOf(own).length > 0) return undefined
+  const isUpdated = (member: MemberFacts): boolean =>
+    !outdated.some((one) => one.group === group && one.id === member.id)
+  const [problem = silentMember(verdict, [set], isUpdated)] = quorumOf(members)
+    .voters.filter(isUpdated)
+    .flatMap(problemsOf)
+  return problem && `the change may have degraded ${group} (--allow-degraded continues): ${problem}`
+}
+
+/** Each standby catches up before the next is added, so that the next one copies the log within its site. */
+function admit(step: Admission, execution: Execution): Promise<unknown> {
+  const { cluster } = execution
+  const isVoter = step.standbySite === undefined
+  const site = siteOf(step.set, step.host)
+  let neededIndex: number | undefined
+  const failure = `member ${step.id} is not a ${isVoter ? 'voter' : 'standby'} yet`
+  return changeMembers(execution, step, failure, async (group, list) => {
+    if (site !== undefined && votingSites(step.set, list).includes(site) !== isVoter) throw switched()
+    if (!isVoter && !list.supportsSites) return SITES_UNSUPPORTED
+    neededIndex ??= list.lastIndex
+    const member = list.members.find(({ id }) => id === step.id)
+    const isCaughtUp = (member?.matchIndex ?? -1) >= neededIndex
+    if (member === undefined) await cluster.admit(group, step)
+    else if (isVoter && member.standby && member.replaces === 0 && isCaughtUp)
+      await cluster.promote(group, step.id)
+    const hasRole = isVoter ? member?.role === 'voter' : isCaughtUp
+    if (hasRole && list.members.every(({ id }) => id !== step.oldId)) return undefined
+    return `member ${step.id} of ${step.group} has ${member?.matchIndex ?? 0} of ${list.lastIndex} entries`
+  })
+}
+
+function place(step: Placement, execution: Execution): Promise<unknown> {
+  return changeMembers(execution, step, `member ${step.id} has no site yet`, async (group, list) => {
+    if (!list.supportsSites) return SITES_UNSUPPORTED
+    await execution.cluster.place(group, step)
+    return undefined
+  })
+}
+
+/** Rule: a member that a switch has made a voter since the planning is neither disabled nor removed. */
+function release(step: Dismissal | Retirement, execution: Execution): Promise<unknown> {
+  return changeMembers(execution, step, `member ${step.id} was not removed`, async (group, { members }) => {
+    if (members.some(({ id, role }) => id === step.id && role === 'voter')) throw switched()
+    if (step.type === 'dismiss') await execution.cluster.remove(group, step.id)
+    else
+      await execution
+        .run(step)
+        .catch((error: unknown) =>
+          execution.report(
+            `warning: if ${step.host} still exists, disable its dledger units. ${messageOf(error)}`,
+          ),
+        )
+    return undefined
+  })
+}
+
+/** Repeats `attempt` with the committed membership until no obstacle is left. */
+function changeMembers(
+  execution: Execution,
+  { group: name }: Member,
+  failure: string,
+  attempt: (group: GroupVerdict, list: MemberList) => Promise<Obstacle>,
+): Promise<unknown> {
+  return awaitGroups(execution, [name], failure, async (group) => {
+    const list = await execution.cluster.list(group)
+    return list?.committed === true
+      ? attempt(group, list)
+      : `${name} has no leader, or is changing its members`
+  })
+}
+
+function switched(): BrokerError {
+  return new BrokerError('ILLEGAL_OPERATION', 'the active site has changed since the plan was made')
+}
+
+/** The health of a group leaves out its standbys, so the members that `sets` keep are checked separately. */
+function silentMember(
+  { group, members }: GroupVerdict,
+  sets: readonly Deployment[],
+  matters: (member: MemberFacts) => boolean = () => true,
+): Obstacle {
+  const kept = sets.flatMap(({ groups }) => groups).find(({ name }) => name === group)?.memberIds ?? []
+  const silent = members.filter(matters).find(({ id, status }) => status === undefined && kept.includes(id))
+  return silent && `${memberName(silent)} of ${group} does not answer: ${silent.error}`
+}
+
+/** An interrupted join can leave a group degraded until the join is repeated. */
+function isHalfJoined({ verdict, members }: GroupVerdict): boolean {
+  return (
+    verdict === 'degraded' &&
+    members.every(({ status }) => status !== undefined && status.brokerGroups.length > 0)
+  )
+}
+
+function unhealthy(group: GroupVerdict): Obstacle {
+  return obstacleTo('healthy', [group])
+}
+
+/** Returns the named groups from one check in which none has an obstacle. Throws TIMEOUT with `failure` otherwise. */
+async function awaitGroups(
+  execution: Execution,
+  names: readonly string[],
+  failure: string,
+  obstacleOf: (group: GroupVerdict) => Obstacle | Promise<Obstacle>,
+): Promise<readonly GroupVerdict[]> {
+  const check = async (): Promise<readonly GroupVerdict[] | string> => {
+    const all = await execution.cluster.check()
+    checkCredentials(all)
+    for (const name of names) {
+      const group = all.find((one) => one.group === name)
+      const causes = all.filter((one) => one.group === '').flatMap(({ reasons }) => reasons.slice(-1))
+      const obstacle =
+        group === undefined
+          ? [`no member of ${name} answers this machine`, ...causes].join('; ')
+          : await obstacleOf(group)
+      if (obstacle === undefined) continue
+      execution.waiting(obstacle)
+      return obstacle
+    }
+    return all.filter(({ group }) => names.includes(group))
+  }
+  const last = await pollUntil(
+    check,
+    (result) => typeof result !== 'string',
+    execution.waitMs,
+    execution.clock,
+  )
+  if (typeof last === 'string') throw new BrokerError('TIMEOUT', `${failure}: ${last}`)
+  return last
+}

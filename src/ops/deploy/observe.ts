@@ -1,0 +1,146 @@
+/** Reads the state of the hosts. It changes nothing, and no private key leaves a host. */
+import { z } from 'zod'
+import { BrokerError } from '../../base/errors.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
+import {
+  BACKUP_UNIT,
+  BROKER_UNIT,
+  brokerUnitOf,
+  dataDirectoryOf,
+  type Deployment,
+  GROUPS_SUFFIX,
+  NAMESRV_UNIT,
+  SECRET_FILES,
+  SECRETS_DIRECTORY,
+  TARGET_UNIT,
+} from '../deployment/deployment.ts'
+import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
+import { type Hosts, onAll } from '../hosts/hosts.ts'
+
+/** Has a file for each unit whose process may be older than its files. */
+export const PENDING_DIRECTORY = '/etc/dledger/restart-pending'
+export const BACKUP_TIMER_UNIT = `${BACKUP_UNIT}.timer`
+
+const identitySchema = z.object({
+  clusterId: z.string().regex(/^[\w.@-]+$/),
+  group: z.string(),
+  memberId: z.int(),
+  /** 1 until the member starts for the first time. */
+  startCount: z.int(),
+  /** The founders; empty on a member that joined. */
+  members: z.array(z.int()),
+  foundedAt: z.int().optional(),
+  fenced: z.string().optional(),
+})
+export type MemberIdentity = z.output<typeof identitySchema>
+
+export interface HostFacts {
+  /** The link target of the installed `dledger`, and its version. Empty without one. */
+  readonly program: string
+  readonly version: string
+  /** Configurations, units and certificates by path. The text of a secret is empty. */
+  readonly files: ReadonlyMap<string, string>
+  /** The SHA-256 of the first user's file. */
+  readonly firstUserHash: string | undefined
+  /** By group. A data directory without a member has no entry. */
+  readonly identities: ReadonlyMap<string, MemberIdentity>
+  /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
+  readonly lacksGroupsDisk: boolean
+  /** Why the host cannot hold the floating addresses of its groups. */
+  readonly failoverFaults: readonly string[]
+  /** Units by their state. Services are named without `.service`. */
+  readonly active: ReadonlySet<string>
+  readonly enabled: ReadonlySet<string>
+  readonly masked: ReadonlySet<string>
+  readonly pending: ReadonlySet<string>
+}
+
+/** The facts by host. Rejects unless every host answers. */
+export async function observeHosts(
+  sets: readonly Deployment[],
+  hosts: Hosts,
+  { skipsData = false }: { readonly skipsData?: boolean } = {},
+): Promise<Map<string, HostFacts>> {
+  const observe = (set: Deployment): Promise<[string, HostFacts][]> =>
+    onAll(set.hosts, async (host) => [
+      host,
+      parseFacts(set, host, await hosts.run(host, factsScript(set, host, skipsData))),
+    ])
+  return new Map((await Promise.all(sets.map(observe))).flat())
+}
+
+/** Prints lines of `KIND NAME BASE64`. */
+function factsScript(set: Deployment, host: string, skipsData: boolean): string {
+  const units = [
+    BROKER_UNIT,
+    NAMESRV_UNIT,
+    TARGET_UNIT,
+    BACKUP_TIMER_UNIT,
+    ...set.groups.map(({ name }) => brokerUnitOf(set, name)),
+  ]
+  return `shopt -s nullglob
+[ -d /run/systemd/system ] || fail 'this host does not run systemd'
+show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
+echo
+if program=$(command -v dledger); then echo "program $(readlink "$program" || echo "$program")"; echo "version $(dledger --version)"; fi
+for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
+for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*; do show file "$path" "$path"; done
+for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done
+path=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}
+if [ -f $path ]; then echo "first-user $(sha256sum <$path)"; fi
+for path in ${PENDING_DIRECTORY}/*; do echo "pending \${path##*/}"; done
+data=${set.dataDirectory}
+if [ -d $data ] && ! [ -d \${data}${GROUPS_SUFFIX} ] && [ $(stat -c %d $data/) != $(stat -c %d \${data%/*}/) ]; then echo lacks groups-disk; fi
+units='${units.join(' ')}'
+for path in /etc/dledger/member-*.yaml; do units="$units ${BROKER_UNIT}@$(basename "\${path#*-}" .yaml)"; done
+for unit in $units; do
+  state=$(systemctl show --property SubState --value "$unit")
+  case $state in running | start-post | reload* | active | waiting) echo "active $unit" ;; esac
+  echo "$(systemctl is-enabled "$unit" 2>/dev/null) $unit"
+done
+${skipsData ? '' : set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
+${floatingAddressScript(set, host)}
+echo end facts`
+}
+
+function parseFacts(set: Deployment, host: string, output: string): HostFacts {
+  const lines = output.split('\n').map((line) => line.split(' '))
+  const entries = (kind: string): [string, string][] =>
+    lines
+      .filter(([first]) => first === kind)
+      .map(([, name = '', text = '']) => [name, Buffer.from(text, 'base64').toString()])
+  const names = (kind: string): string[] => entries(kind).map(([name]) => name)
+  // Missing output must not pass for an empty host.
+  if (!names('end').includes('facts'))
+    throw new BrokerError(
+      'INCOMPLETE',
+      `${host}: the command of --ssh must pass on standard input and output`,
+    )
+  return {
+    program: names('program')[0] ?? '',
+    version: names('version')[0] ?? '',
+    files: new Map(entries('file')),
+    firstUserHash: names('first-user')[0],
+    identities: new Map(
+      entries('identity').map(([group, text]) => [group, parseIdentity(host, group, text)]),
+    ),
+    lacksGroupsDisk: names('lacks').includes('groups-disk'),
+    failoverFaults: floatingAddressFaults(set, host, output),
+    active: new Set(names('active')),
+    enabled: new Set(names('enabled')),
+    masked: new Set(names('masked')),
+    pending: new Set(names('pending')),
+  }
+}
+
+function parseIdentity(host: string, group: string, text: string): MemberIdentity {
+  try {
+    return identitySchema.parse(JSON.parse(text))
+  } catch (cause) {
+    throw new BrokerError(
+      'DATA_DAMAGED',
+      `${host}: ${IDENTITY_PATH} of ${group} is damaged. To replace the member, stop it and empty its data directory.`,
+      { cause },
+    )
+  }
+}

@@ -1,0 +1,103 @@
+/** Compares one host with its desired files, program and units. */
+import { isDeepStrictEqual } from 'node:util'
+import {
+  BROKER_UNIT,
+  brokerUnitOf,
+  type Deployment,
+  isShared,
+  memberConfigPathOf,
+  NAMESRV_CONFIG_PATH,
+  NAMESRV_UNIT,
+  TARGET_UNIT,
+} from '../deployment/deployment.ts'
+import { configurationFiles } from '../deployment/host-files.ts'
+import type { HostFacts } from './observe.ts'
+import { installedConfig, refuse } from './plan-group.ts'
+import type { Desired, Update } from './steps.ts'
+
+/** The update after which the members of `groups` run with the desired files. It may be empty. */
+export function planHost(
+  set: Deployment,
+  host: string,
+  facts: HostFacts,
+  program: string,
+  groups: readonly string[],
+): Update {
+  const files = configurationFiles(set, host)
+    .map((file) => ({ ...file, before: facts.files.get(file.path) }))
+    .filter(({ text, before }) => text !== before)
+  const significant = files.filter(({ text, before }) => !isEquivalent(text, before)).map(({ path }) => path)
+  const servers = [
+    ...(set.nameServers === undefined ? [{ unit: NAMESRV_UNIT, config: NAMESRV_CONFIG_PATH }] : []),
+    ...groups.map((name) => ({ unit: brokerUnitOf(set, name), config: memberConfigPathOf(set, name) })),
+  ]
+  const restarts = servers
+    .filter(
+      ({ unit, config }) =>
+        program !== facts.program ||
+        !facts.active.has(unit) ||
+        facts.pending.has(unit) ||
+        significant.includes(config) ||
+        significant.includes(`/etc/systemd/system/${unit.replace(/@.*/, '@')}.service`),
+    )
+    .map(({ unit }) => unit)
+  // The target starts every group, so it waits until all are founded.
+  const target = isShared(set) && groups.length === set.groups.length ? [TARGET_UNIT] : []
+  return {
+    type: 'update',
+    host,
+    set,
+    files,
+    program: program === facts.program ? undefined : program,
+    restarts,
+    enables: [...servers.map(({ unit }) => unit), ...target].filter((unit) => !facts.enabled.has(unit)),
+    interrupts: set.groups.flatMap(({ name, memberIds }) => {
+      const [unit, id] = [brokerUnitOf(set, name), memberIds?.[set.hosts.indexOf(host)]]
+      return id !== undefined && restarts.includes(unit) && facts.active.has(unit) ? { group: name, id } : []
+    }),
+  }
+}
+
+/** The facts of the host once `update` has run. */
+export function afterUpdate(facts: HostFacts, { files, program, restarts, enables }: Update): HostFacts {
+  return {
+    ...facts,
+    program: program ?? facts.program,
+    files: new Map([...facts.files, ...files.map(({ path, text }) => [path, text] as const)]),
+    active: new Set([...facts.active, ...restarts]),
+    enabled: new Set([...facts.enabled, ...enables]),
+    pending: new Set([...facts.pending].filter((unit) => !restarts.includes(unit))),
+  }
+}
+
+/** Refuses a downgrade, and a host with a member that the file does not describe. */
+export function checkHost(
+  { release, allowsDowngrade }: Desired,
+  set: Deployment,
+  host: string,
+  facts: HostFacts,
+): void {
+  const numbers = (version: string): string => version.replace(/[-+].*/, '')
+  if (
+    numbers(facts.version).localeCompare(numbers(release.version), 'en', { numeric: true }) > 0 &&
+    !allowsDowngrade
+  )
+    refuse(
+      `${host} has version ${facts.version}, which is newer than ${release.version}. Upgrade this machine, or add --allow-downgrade.`,
+    )
+  const units = set.groups.map(({ name }) => brokerUnitOf(set, name))
+  const stranger = [...facts.active, ...facts.enabled].find(
+    (unit) => unit.startsWith(BROKER_UNIT) && !units.includes(unit),
+  )
+  if (stranger !== undefined)
+    refuse(
+      `${host} runs ${stranger}, which is not in the file. A group keeps its name and layout. To remove one, use "dledger-cli cluster drain" and "cluster remove", and then "systemctl disable --now ${stranger}".`,
+    )
+}
+
+/** A running member takes the membership from its log, so `members` and `join` need no restart. */
+function isEquivalent(text: string, before: string | undefined): boolean {
+  const [wanted, found] = [installedConfig(text), installedConfig(before)]
+  const ignored = { members: [], join: '' }
+  return wanted !== undefined && isDeepStrictEqual({ ...wanted, ...ignored }, { ...found, ...ignored })
+}

@@ -1,0 +1,74 @@
+/** Describes the steps of a plan. No text holds a secret. */
+import { posix } from 'node:path'
+import { unreachable } from '../../base/assert.ts'
+import { dataDirectoryOf } from '../deployment/deployment.ts'
+import { FOUNDED_FILE } from './founded-record.ts'
+import type { Step, Update } from './steps.ts'
+
+export function stepText(step: Step): string {
+  switch (step.type) {
+    case 'upload':
+      return `${step.host}: upload version ${step.version}`
+    case 'update':
+      return `${step.host}: ${updateText(step)}`
+    case 'found':
+      return `${step.host}: found ${step.group} in ${dataDirectoryOf(step.set, step.group)}`
+    case 'record':
+      return `record ${step.group} as ${step.state} in ${FOUNDED_FILE}`
+    case 'admit':
+      return `${step.host}: ${step.oldId === 0 ? 'add' : `replace member ${step.oldId} with`} the new member ${step.id} of ${step.group}${step.standbySite === undefined ? '' : `, as a standby at ${step.standbySite}`}`
+    case 'place':
+      return `${step.host}: record that member ${step.id} of ${step.group} is at ${step.site}`
+    case 'dismiss':
+      return `${step.host}: remove the standby ${step.id} from ${step.group}`
+    case 'retire':
+      return `${step.host}: disable the former member ${step.id} of ${step.group}, if the host answers`
+    case 'join':
+      return `join ${step.groups.join(', ')} to the cluster, and extend all topics`
+    case 'backup':
+      return `${step.host}: ${step.isEnabled ? 'enable' : 'disable'} the backup timer`
+    case 'removeCaKey':
+      return `${step.host}: delete the CA key`
+    default:
+      return unreachable(step)
+  }
+}
+
+/** The lines that a step removes from and adds to installed files, which include any edits by hand. */
+export function changedLines(step: Step): string[] {
+  if (step.type !== 'update') return []
+  return step.files.flatMap(({ path, text, before }) => {
+    if (before === undefined) return []
+    const name = posix.basename(path)
+    return [
+      ...linesOnlyIn(before, text).map((line) => `${name}: - ${line}`),
+      ...linesOnlyIn(text, before).map((line) => `${name}: + ${line}`),
+    ]
+  })
+}
+
+function updateText({ files, program, restarts, enables, interrupts }: Update): string {
+  const clause = (verb: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`${verb} ${names.join(', ')}`]
+  return [
+    ...(program === undefined ? [] : ['switch to the uploaded version']),
+    ...clause(
+      'write',
+      files.map(({ path }) => posix.basename(path)),
+    ),
+    ...clause(interrupts.length === 0 ? 'start' : 'restart', restarts),
+    ...clause(
+      'enable',
+      enables.filter((unit) => !restarts.includes(unit)),
+    ),
+  ].join('; ')
+}
+
+function linesOnlyIn(text: string, other: string): string[] {
+  const unmatched = other.split('\n')
+  return text.split('\n').filter((line) => {
+    const at = unmatched.indexOf(line)
+    if (at >= 0) unmatched.splice(at, 1)
+    return at < 0 && line !== ''
+  })
+}

@@ -1,0 +1,77 @@
+/** Keeps the directory of a deployment current, for the tools that read the addresses and the hosts' files there. */
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { parseDocument } from 'yaml'
+import {
+  allHostsOf,
+  type Deployment,
+  directoryOf,
+  endpointsOf,
+  type HostFile,
+  INSTALL_SCRIPT,
+  SECRET_FILES,
+} from '../deployment/deployment.ts'
+import { configurationFiles, secretPath } from '../deployment/host-files.ts'
+import { installScript } from '../deployment/install-script.ts'
+
+/** No host name can equal it, because host names are in lower case. */
+const RETIRED_DIRECTORY = 'RETIRED'
+
+/** `secrets`: by host, those that were just issued. */
+export function refreshDirectory(
+  directory: string,
+  sets: readonly Deployment[],
+  secrets: ReadonlyMap<string, readonly HostFile[]>,
+): void {
+  for (const set of sets) {
+    for (const host of set.hosts)
+      refreshHost(join(directory, directoryOf(host)), set, host, secrets.get(host) ?? [])
+  }
+  const current = sets.flatMap(allHostsOf).map(directoryOf)
+  for (const name of readdirSync(directory)) {
+    if (current.includes(name) || !existsSync(join(directory, name, INSTALL_SCRIPT))) continue
+    mkdirSync(join(directory, RETIRED_DIRECTORY), { recursive: true, mode: 0o700 })
+    renameSync(join(directory, name), join(directory, RETIRED_DIRECTORY, `${name}-${Date.now()}`))
+  }
+  const [first] = sets
+  const path = join(directory, SECRET_FILES.profile)
+  if (first === undefined || !existsSync(path)) return
+  const profile = parseDocument(readFileSync(path, 'utf8'))
+  profile.set('endpoints', endpointsOf(first, first.groups[0]))
+  replaceFile(path, profile.toString(), 0o600)
+}
+
+/** Atomic and durable. A file that has the text already is not touched. */
+export function replaceFile(path: string, text: string, mode: number): void {
+  if (existsSync(path) && readFileSync(path, 'utf8') === text) return
+  writeFileSync(`${path}.new`, text, { mode, flush: true })
+  renameSync(`${path}.new`, path)
+  const parent = openSync(dirname(path), 'r')
+  try {
+    fsyncSync(parent)
+  } finally {
+    closeSync(parent)
+  }
+}
+
+function refreshHost(directory: string, set: Deployment, host: string, secrets: readonly HostFile[]): void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 })
+  const files = configurationFiles(set, host)
+  for (const { path, text, access } of [...files, ...secrets])
+    replaceFile(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
+  const kept = readdirSync(directory)
+    .filter((name) => /\.(?:crt|key)$/.test(name) || name === SECRET_FILES.firstUser)
+    .filter((name) => name !== SECRET_FILES.caKey || set.security === 'renewing')
+    .map((name) => ({ path: secretPath(name), access: name.endsWith('.crt') ? 'public' : 'secret' }) as const)
+  replaceFile(join(directory, INSTALL_SCRIPT), installScript(set, host, [...files, ...kept]), 0o755)
+}

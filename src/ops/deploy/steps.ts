@@ -1,0 +1,110 @@
+/** The inputs and the steps of a deployment plan. */
+import type { MemberList } from '../../rpc/generated/members-types.ts'
+import type { Deployment, HostFile } from '../deployment/deployment.ts'
+import type { Site } from '../deployment/site.ts'
+import type { HostFacts } from './observe.ts'
+
+/** `joining`: founded, but not yet in the cluster. Only such a group is joined, so a removed group never returns. */
+export type FoundedState = 'joining' | 'founded'
+
+export interface Desired {
+  readonly site: Site
+  /** `program` is the path of `dledger` in the installed release. */
+  readonly release: { readonly version: string; readonly program: string }
+  /** By host, the certificates and keys that must be written. */
+  readonly secrets: ReadonlyMap<string, readonly HostFile[]>
+  readonly allowsDowntime: boolean
+  readonly allowsDowngrade: boolean
+}
+
+export interface Facts {
+  readonly hosts: ReadonlyMap<string, HostFacts>
+  /** Every group that a member knows of. */
+  readonly groups: ReadonlyMap<string, GroupState>
+  /** The record in the deployment's directory. */
+  readonly founded: ReadonlyMap<string, FoundedState>
+}
+
+export interface GroupState {
+  /** As the leader reports it. `undefined` without a leader. */
+  readonly list: MemberList | undefined
+  /** The client addresses of the members that answer. */
+  readonly answering: readonly string[]
+  /** Why the group is not healthy. */
+  readonly reasons: readonly string[]
+}
+
+export interface Member {
+  readonly group: string
+  readonly id: number
+}
+
+/** The change of one host, which has at most one member of each group. */
+export interface Update {
+  readonly type: 'update'
+  readonly host: string
+  readonly set: Deployment
+  readonly files: readonly (HostFile & { readonly before: string | undefined })[]
+  /** The `dledger` to link into the PATH. */
+  readonly program: string | undefined
+  /** Units to stop before the change and to start after it. */
+  readonly restarts: readonly string[]
+  readonly enables: readonly string[]
+  /** The running members among `restarts`. Their groups must be able to spare them. */
+  readonly interrupts: readonly Member[]
+}
+
+export interface Admission extends Member {
+  readonly type: 'admit'
+  readonly host: string
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
+  /** The member to replace; 0 if the group grows. */
+  readonly oldId: number
+  readonly set: Deployment
+  /** `undefined`: the member becomes a voter. */
+  readonly standbySite: string | undefined
+}
+
+/** Records the site of a member. */
+export interface Placement extends Member {
+  readonly type: 'place'
+  readonly host: string
+  readonly site: string
+}
+
+/** Removes a standby from its group. */
+export interface Dismissal extends Member {
+  readonly type: 'dismiss'
+  readonly host: string
+}
+
+export interface Retirement extends Member {
+  readonly type: 'retire'
+  readonly host: string
+  readonly set: Deployment
+  readonly clusterId: string
+}
+
+/** A step that is one script on one host. */
+export type HostStep =
+  | Update
+  | Retirement
+  | {
+      readonly type: 'found'
+      readonly host: string
+      readonly set: Deployment
+      readonly group: string
+      readonly clusterId: string
+    }
+  | { readonly type: 'backup'; readonly host: string; readonly isEnabled: boolean }
+  | { readonly type: 'removeCaKey'; readonly host: string }
+
+export type Step =
+  | HostStep
+  | Admission
+  | Placement
+  | Dismissal
+  | { readonly type: 'upload'; readonly host: string; readonly version: string }
+  | { readonly type: 'record'; readonly group: string; readonly state: FoundedState }
+  | { readonly type: 'join'; readonly groups: readonly string[] }

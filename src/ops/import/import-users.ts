@@ -1,0 +1,85 @@
+/** Imports the accounts of `plain_acl.yml` as users with policies. It never replaces the secret or the type of a user. */
+import { isDeepStrictEqual } from 'node:util'
+import { type AccountUser, parsePlainAccount } from '../../admin/rocketmq/plain-account.ts'
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import type { AclEntry } from '../../rpc/generated/access-types.ts'
+import { callAccess, changeAccess } from '../../cli/clients/access-client.ts'
+import type { CommonOptions } from '../../cli/options/cli-options.ts'
+import type { ImportStep } from './import-plan.ts'
+import type { Metadata } from './metadata-file.ts'
+
+/** Refusals of one account. Any other error ends the import. */
+const ENTRY_ERRORS: readonly ErrorCode[] = [
+  'BAD_REQUEST',
+  'ILLEGAL_OPERATION',
+  'LIMIT_REACHED',
+  'USER_EXISTS',
+]
+
+/** Yields each result. Super users come first, because a cluster's first user must be one. */
+export async function* importUsers(
+  options: CommonOptions,
+  files: readonly Metadata[],
+  dryRun: boolean,
+): AsyncGenerator<ImportStep> {
+  const users = new Map<string, AccountUser>()
+  const conflicts = new Set<string>()
+  for (const { source, accounts } of files) {
+    for (const [index, account] of accounts.entries()) {
+      try {
+        const user = parsePlainAccount(account)
+        if (!isDeepStrictEqual(users.get(user.name) ?? user, user)) conflicts.add(user.name)
+        users.set(user.name, user)
+      } catch (error) {
+        yield failure(`${index + 1} of ${source}`, error)
+      }
+    }
+  }
+  if (users.size === 0) return
+  const existing = new Set((await callAccess(options, 'ListUsers', {})).users.map(({ name }) => name))
+  for (const user of [...users.values()].sort(
+    (one, other) => Number(other.type === 'Super') - Number(one.type === 'Super'),
+  )) {
+    try {
+      if (conflicts.has(user.name)) throw new BrokerError('BAD_REQUEST', 'two accounts define it differently')
+      yield await importUser(options, user, existing.has(user.name), dryRun)
+    } catch (error) {
+      yield failure(user.name, error)
+    }
+  }
+}
+
+async function importUser(
+  options: CommonOptions,
+  user: AccountUser,
+  exists: boolean,
+  dryRun: boolean,
+): Promise<ImportStep> {
+  const { name, type, secretKey, entries, unsupported: notes } = user
+  if (secretKey === undefined) throw new BrokerError('BAD_REQUEST', 'the account has no secretKey')
+  const held = exists ? (await callAccess(options, 'GetUser', { name })).entries : []
+  const lacking = entries.filter((entry) => !held.some((one) => textOf(one) === textOf(entry)))
+  if (!dryRun) {
+    // It succeeds for an existing user only if the secret and the type are the same.
+    await changeAccess(options, 'CreateUser', { name, type, secretKey })
+    if (entries.length > 0) await changeAccess(options, 'SetPolicy', { user: name, entries })
+  }
+  const action = !exists ? 'create' : lacking.length > 0 ? 'update' : 'unchanged'
+  return {
+    kind: 'user',
+    name,
+    action,
+    detail: `${type}, policy entries: ${entries.length}`,
+    notes,
+    calls: [],
+  }
+}
+
+function textOf({ resource, decision, actions, sourceIps }: AclEntry): string {
+  return JSON.stringify([resource, decision, actions.toSorted(), sourceIps])
+}
+
+function failure(name: string, error: unknown): ImportStep {
+  if (!(error instanceof BrokerError) || !ENTRY_ERRORS.includes(error.code)) throw error
+  return { kind: 'user', name, action: 'fail', detail: error.message, notes: [], calls: [] }
+}

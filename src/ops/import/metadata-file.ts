@@ -1,0 +1,131 @@
+/** Reads the files that `mqadmin exportMetadata` writes, a broker's own configuration files, and `plain_acl.yml`. */
+import { existsSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { parse as parseYaml, YAMLError } from 'yaml'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { nearest } from '../../base/text/suggest.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
+import { openInput, readAll } from '../../cli/input/byte-input.ts'
+
+const FILE_BYTES_MAX = 64 * 1024 * 1024
+const FILE_NAMES = [
+  'metadata.json',
+  'topic.json',
+  'topics.json',
+  'subscriptionGroup.json',
+  'consumerOffset.json',
+  'plain_acl.yml',
+]
+const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
+const PERMISSION_LISTS = ['topicPerms', 'groupPerms']
+/** Keys that only describe the file, or hold statistics. */
+const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion', 'pullOffsetTable']
+
+/** The entries are not validated yet, so that an invalid one fails alone. */
+export interface Metadata {
+  readonly source: string
+  /** An export of a cluster adds up the queue counts of its brokers; an export of one broker has that broker's. */
+  readonly hasTotals: boolean
+  readonly topics: ReadonlyMap<string, unknown>
+  readonly groups: ReadonlyMap<string, unknown>
+  /** Each `topic@group` that has offsets. */
+  readonly readers: readonly string[]
+  readonly accounts: readonly unknown[]
+  /** Other sections that are not empty, such as `forbiddenTable`. */
+  readonly otherSections: readonly string[]
+}
+
+/** Reads files, directories, and standard input for `-`. Throws `BrokerError`. */
+export async function readMetadata(paths: readonly string[]): Promise<Metadata[]> {
+  const files: Metadata[] = []
+  for (const path of new Set(paths.flatMap(filesAt))) {
+    const input = openInput(path)
+    files.push(parseMetadata(input.name, await readAll(input, FILE_BYTES_MAX)))
+  }
+  return files
+}
+
+/** Accepts UTF-8, and UTF-16 with a byte order mark. Throws BAD_REQUEST, which never quotes the file. */
+export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
+  const invalid = (cause: string): BrokerError =>
+    new BrokerError('BAD_REQUEST', `${source} cannot be imported: ${cause}`)
+  const text = decodeSavedText(bytes)
+  if (text.trim() === '') throw invalid('it is empty')
+  const sections =
+    entriesOf(/^\s*[{[]/.test(text) ? jsonOf(text, invalid) : yamlOf(text, invalid)) ??
+    new Map<string, unknown>()
+  if (!SECTIONS.some((key) => sections.has(key))) throw invalid(`it has neither ${SECTIONS.join(' nor ')}`)
+  const table = (key: string): ReadonlyMap<string, unknown> => {
+    const entries = entriesOf(sections.get(key) ?? {})
+    if (entries === undefined) throw invalid(`${key} is not an object`)
+    return entries
+  }
+  const readers = [...table('offsetTable').keys()]
+  if (!readers.every((key) => /^[^@]+@[^@]+$/.test(key)))
+    throw invalid('the keys of offsetTable are not TOPIC@GROUP')
+  const accounts = sections.get('accounts') ?? []
+  if (!Array.isArray(accounts)) throw invalid('accounts is not a list')
+  if ([sections, ...accounts.map(entriesOf)].some(hasStrayPermissions))
+    throw invalid(
+      'topicPerms or groupPerms is outside an account with an accessKey; check the indentation and the dashes',
+    )
+  const isEmpty = (value: unknown): boolean =>
+    value === null || (typeof value === 'object' && Object.keys(value).length === 0)
+  return {
+    source,
+    hasTotals: !sections.has('dataVersion'),
+    topics: table('topicConfigTable'),
+    groups: table('subscriptionGroupTable'),
+    readers,
+    accounts,
+    otherSections: [...sections]
+      .filter(([key, value]) => !SECTIONS.includes(key) && !DESCRIPTIONS.includes(key) && !isEmpty(value))
+      .map(([key]) => key),
+  }
+}
+
+/** The account that such a list was meant for would be imported without its denials. */
+function hasStrayPermissions(mapping: ReadonlyMap<string, unknown> | undefined): boolean {
+  if (mapping === undefined || mapping.has('accessKey')) return false
+  return [...mapping.keys()].some((key) => PERMISSION_LISTS.includes(nearest(key, PERMISSION_LISTS) ?? key))
+}
+
+/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
+function jsonOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    try {
+      return decodeFastjson(Buffer.from(text))
+    } catch (error) {
+      throw invalid(messageOf(error).replace('the body is', 'it is'))
+    }
+  }
+}
+
+/** Every scalar stays text, so that a secret of digits keeps its form. */
+function yamlOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  try {
+    return parseYaml(text, (_, value) => (value === '' ? null : value), {
+      schema: 'failsafe',
+      merge: true,
+      logLevel: 'error',
+    })
+  } catch (error) {
+    const line = error instanceof YAMLError ? error.linePos?.[0].line : undefined
+    throw invalid(`it is not valid JSON or YAML${line === undefined ? '' : ` (line ${line})`}`)
+  }
+}
+
+function filesAt(path: string): string[] {
+  if (path === '-' || !existsSync(path) || !statSync(path).isDirectory()) return [path]
+  const found = FILE_NAMES.map((name) => join(path, name)).filter((file) => existsSync(file))
+  if (found.length > 0) return found
+  throw new BrokerError('BAD_REQUEST', `the directory ${path} has none of ${FILE_NAMES.join(', ')}`)
+}
+
+function entriesOf(value: unknown): Map<string, unknown> | undefined {
+  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isObject ? new Map(Object.entries(value)) : undefined
+}

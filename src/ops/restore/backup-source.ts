@@ -1,0 +1,82 @@
+/** Reads a backup directory on this machine or on a host, by running `dledger-cli snapshot` where the directory is. */
+import { dirname, join, resolve } from 'node:path'
+import type { Writable } from 'node:stream'
+import { z } from 'zod'
+import type { PointChoice } from '../../backup/backup-reader.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import { storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
+import { hostOption } from '../../cli/init/init-options.ts'
+import { PROGRAM_PATH } from '../program-path.ts'
+import { type Hosts, sshHosts } from '../hosts/hosts.ts'
+
+/** The limit for a script that reads or moves all data of a group. */
+export const COPY_MS_MAX = 24 * 3_600_000
+
+const MANIFEST = z.object({ savedAtMs: z.int(), segmentBytes: z.int() })
+const BACKUP = z.object({ id: z.string(), savedAtMs: z.int().default(0), restoredBytes: z.int().default(0) })
+const LIST = z.object({ groups: z.tuple([z.object({ backups: z.array(BACKUP) })]) })
+
+/** Rule: a point names a backup or a time, so that later backups do not change what it means. */
+export const POINT = MANIFEST.extend({ group: z.string(), backup: z.string().optional(), bytes: z.int() })
+export type Point = z.output<typeof POINT>
+
+export interface BackupSource {
+  /** Rejects unless the directory has the chosen point with intact checksums. */
+  find(group: string, choice: PointChoice): Promise<Point>
+  /** Restores the point into a temporary directory and applies its log. */
+  verify(point: Point): Promise<unknown>
+  export(point: Point, output: Writable): Promise<unknown>
+}
+
+export interface BackupLocation {
+  /** `undefined`: this machine. */
+  readonly host: string | undefined
+  readonly path: string
+}
+
+/** Parses `[HOST:]DIRECTORY` as scp does: a colon before the first slash ends the name of a host. */
+export function locationOption(text: string): BackupLocation {
+  if (text.startsWith('s3://')) return { host: undefined, path: text }
+  const [, address, name, path] = /^(?:\[(.+?)\]|([^/:]+)):(.+)$/.exec(text) ?? []
+  const host = address ?? name
+  if (host === undefined || path === undefined) return { host: undefined, path: resolve(text) }
+  return { host: hostOption(host), path }
+}
+
+/** The paths in `options` are on the machine that reads the backups. */
+export function backupSource(
+  { host, path }: BackupLocation,
+  options: StoreOptions & { readonly scratch: string },
+  hosts: Hosts,
+): BackupSource {
+  const isLocal = host === undefined
+  const shell = isLocal ? sshHosts('HOST={host}') : hosts
+  const cli = isLocal ? [process.execPath, join(dirname(PROGRAM_PATH), 'dledger-cli.cjs')] : ['dledger-cli']
+  const pathFlag = (flag: string, file: string | undefined): string[] =>
+    file === undefined ? [] : [flag, isLocal ? resolve(file) : file]
+  const { s3Config, backupKeyFile } = storeFilesOf(options, isLocal ? process.env : {})
+  const place = [path, ...pathFlag('--s3-config', s3Config), ...pathFlag('--backup-key-file', backupKeyFile)]
+  const snapshot = (verb: string, flags: readonly string[], output?: Writable): Promise<string> =>
+    shell.run(host ?? 'localhost', [...cli, 'snapshot', verb, ...place, ...flags].map(shellWord).join(' '), {
+      timeoutMs: COPY_MS_MAX,
+      ...(output && { output }),
+    })
+  return {
+    async find(group, { time, backup: chosen }) {
+      const list = await snapshot('list', ['--broker-group', group, '--json'])
+      const [{ backups }] = LIST.parse(JSON.parse(list)).groups
+      const backup = time === undefined ? (chosen ?? backups.at(-1)?.id) : undefined
+      const flags = flagsOf({ group, backup, savedAtMs: time ?? 0 })
+      const manifest = MANIFEST.parse(JSON.parse(await snapshot('inspect', [...flags, '--json'])))
+      const covering = backups.find(({ savedAtMs }) => savedAtMs >= manifest.savedAtMs)
+      return { ...manifest, group, backup, bytes: covering?.restoredBytes ?? 0 }
+    },
+    verify: (point) => snapshot('verify', [...flagsOf(point), ...pathFlag('--scratch', options.scratch)]),
+    export: (point, output) => snapshot('export', ['-', ...flagsOf(point)], output),
+  }
+}
+
+function flagsOf({ group, backup, savedAtMs }: Pick<Point, 'group' | 'backup' | 'savedAtMs'>): string[] {
+  const choice = backup === undefined ? ['--time', new Date(savedAtMs).toISOString()] : ['--backup', backup]
+  return ['--broker-group', group, ...choice]
+}

@@ -1,0 +1,103 @@
+/** What `site failover` and `site return` need of a cluster's members, however they are run. */
+import type { Writable } from 'node:stream'
+import { z } from 'zod'
+import { messageOf } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
+import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
+import { pollUntil } from '../clients/status-wait.ts'
+
+export interface SiteMember {
+  readonly group: string
+  readonly host: string
+  readonly site: string
+  /** Does nothing if the member is stopped. */
+  stop(): Promise<void>
+  /** Does nothing if the member runs. */
+  start(): Promise<void>
+  /** Runs `dledger-cli WORDS -c FILE` at the member. Resolves with the standard output, or pipes that to `output` and ends it. */
+  run(
+    words: readonly string[],
+    streams?: { readonly input?: string; readonly output?: Writable },
+  ): Promise<string>
+}
+
+export interface SiteMembers {
+  readonly members: readonly SiteMember[]
+  /** By group, the site of the leader, if one answers. */
+  readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
+  readonly report: (line: string) => void
+  readonly clock: Pick<Clock, 'mono' | 'timer'>
+}
+
+export interface AbsentMember {
+  readonly host: string
+  readonly reason: string
+}
+
+const SURVEY = MEMBER_SURVEY.extend({ lastEntryTimeMs: z.number().optional() })
+export type Surveyed = z.output<typeof SURVEY> & { readonly member: SiteMember }
+
+const HISTORY = FAILOVER_HISTORY.extend({ clusterId: z.string() })
+
+interface Histories {
+  readonly current: readonly { readonly member: SiteMember; readonly clusterId: string }[]
+  /** The members whose cluster is superseded. */
+  readonly old: readonly SiteMember[]
+  /** Those that led to the current cluster. */
+  readonly failovers: readonly Failover[]
+  readonly absent: readonly AbsentMember[]
+}
+
+/** Repeats `leaderSites` while a group has no leader, because an election or one late answer does not prove its loss. */
+export function awaitLeaderSites(
+  { members, leaderSites, clock }: SiteMembers,
+  waitMsMax: number,
+): Promise<ReadonlyMap<string, string>> {
+  return pollUntil(leaderSites, (sites) => members.every(({ group }) => sites.has(group)), waitMsMax, clock)
+}
+
+/** Sorts the members of one group by their clusters, and stops none. */
+export async function readHistories(members: readonly SiteMember[]): Promise<Histories> {
+  const { results, absent } = await onPresent(members, async (member) => ({
+    ...HISTORY.parse(JSON.parse(await member.run(['site', 'step', 'history']))),
+    member,
+  }))
+  const old = results.filter((one) => results.some(({ clusterId }) => supersedes(clusterId, one.clusterId)))
+  const current = results.filter((one) => !old.includes(one))
+  const failovers = current.map((one) => one.failovers).toSorted((a, b) => b.length - a.length)[0] ?? []
+  return { current, old: old.map(({ member }) => member), failovers, absent }
+}
+
+export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
+  await member.stop()
+  return { ...SURVEY.parse(JSON.parse(await member.run(['site', 'step', 'survey']))), member }
+}
+
+export async function follow(member: SiteMember, failovers: readonly Failover[]): Promise<void> {
+  await member.run(['site', 'step', 'follow', '-', '--accept-data-loss'], { input: historyText(failovers) })
+}
+
+export function historyText(failovers: readonly Failover[]): string {
+  return JSON.stringify({ version: 1, failovers })
+}
+
+/** Runs `action` on all members at once. A member on which it fails is absent. */
+export async function onPresent<Result>(
+  members: readonly SiteMember[],
+  action: (member: SiteMember) => Promise<Result>,
+): Promise<{ readonly results: Result[]; readonly absent: AbsentMember[] }> {
+  const settled = await Promise.allSettled(members.map(action))
+  return {
+    results: settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])),
+    absent: members.flatMap(({ host }, at) =>
+      settled[at]?.status === 'rejected' ? { host, reason: messageOf(settled[at].reason) } : [],
+    ),
+  }
+}
+
+export function groupsOf(members: readonly SiteMember[]): [string, SiteMember[]][] {
+  const names = new Set(members.map(({ group }) => group))
+  return [...names].map((name) => [name, members.filter(({ group }) => group === name)])
+}

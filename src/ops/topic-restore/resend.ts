@@ -1,0 +1,129 @@
+/** `produce --resend`: appends the messages in a file of `site return` that their topics lack. */
+import { tmpdir } from 'node:os'
+import { type Origin, parseExportedLine } from '../../backup/exported-message.ts'
+import type { SavedMessage } from '../../backup/saved-topic.ts'
+import { utf8, utf8Text } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import type { Kv } from '../../base/ports.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { listBackupGroups } from '../clients/snapshot-client.ts'
+import { withScratch } from '../backup/verify-backup.ts'
+import { AdminClient } from '../clients/admin-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
+import { openInput, readLines } from '../../cli/input/byte-input.ts'
+import { type CommonOptions, endpointsOf } from '../../cli/options/cli-options.ts'
+import { countText } from '../format.ts'
+import { progressFor } from '../../cli/output/progress.ts'
+import { note, say } from '../../cli/output/terminal.ts'
+import { copyMissing } from './copy-missing.ts'
+import { leaderOf } from './restore-topic.ts'
+import { resuming } from './resuming.ts'
+import { describe, queuesOf } from './target-topic.ts'
+
+const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
+
+interface ResendOptions extends CommonOptions {
+  readonly create?: true
+}
+
+/** The lines of one topic in one broker group. Their keys in the scratch store start with `id`. */
+interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
+  readonly id: number
+}
+
+export function resend(path: string, topic: string | undefined, options: ResendOptions): Promise<void> {
+  return withScratch(tmpdir(), async (scratch) => {
+    const { parts, undecided } = await sortByTopic(path, topic, scratch)
+    if (topic !== undefined && parts.length + undecided === 0)
+      throw new BrokerError('BAD_REQUEST', `${path} has no message of topic "${topic}"`)
+    const { sent, present, expired } = await sendParts(parts, scratch, options)
+    if (undecided > 0)
+      note(
+        `warning: left out ${countText(undecided, 'open transaction')}. Set "undecided" to false in the lines that their producers committed.`,
+      )
+    say(
+      options.json === true
+        ? JSON.stringify({ sent, present, expired, undecided })
+        : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired.`,
+    )
+  })
+}
+
+/** Checks the whole file before anything is sent. */
+async function sortByTopic(
+  path: string,
+  selected: string | undefined,
+  scratch: Kv,
+): Promise<{ readonly parts: readonly Part[]; readonly undecided: number }> {
+  const parts = new Map<string, Part>()
+  const input = openInput(path)
+  let [number, undecided] = [0, 0]
+  for await (const lines of readLines(input, LINE_BYTES_MAX, 'text')) {
+    for (const value of lines) {
+      number++
+      if (value.length === 0) continue
+      const line = parseExportedLine(value.toString(), `line ${number} of ${input.name}`)
+      const { group, topic, creation } = line
+      if (topic !== (selected ?? topic)) continue
+      if (line.undecided) {
+        undecided++
+        continue
+      }
+      const part = parts.get(`${group}/${topic}`) ?? { group, topic, creation, id: parts.size }
+      parts.set(`${group}/${topic}`, part)
+      await scratch.batch([{ key: lineKey(part, number), value }])
+    }
+  }
+  return { parts: [...parts.values()], undecided }
+}
+
+async function sendParts(
+  parts: readonly Part[],
+  scratch: Kv,
+  options: ResendOptions,
+): Promise<Record<'sent' | 'present' | 'expired', number>> {
+  const { addresses } = endpointsOf(options)
+  const hasGroups = (await listBackupGroups(addresses)).length > 1
+  using admin = new AdminClient(addresses)
+  using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
+  using progress = progressFor(options)
+  const total = { sent: 0, present: 0, expired: 0 }
+  for (const part of parts) {
+    const { group, topic: name } = part
+    const place = { name, brokerGroups: hasGroups ? [group] : [] }
+    const { destination, ...creation } = part.creation
+    if (options.create === true && (await describe(admin, place)) === undefined)
+      await admin.call('CreateTopic', { ...place, ...creation, ...(destination > 0 && { destination }) })
+    const topic = await describe(admin, place)
+    if (topic === undefined)
+      throw new BrokerError(
+        'BAD_REQUEST',
+        `broker group ${group} has no topic "${name}": repeat the command with --create, or without the lines of that topic`,
+      )
+    const { restored, present, expired } = await resuming((onStored) =>
+      copyMissing(messagesOf(part, scratch), {
+        name,
+        leader: leaderOf(storage, place.brokerGroups, onStored),
+        target: queuesOf(topic),
+        scratch,
+        savedAtMs: Date.now(),
+        dryRun: false,
+        onProgress: (text) => progress.update(`Topic ${name}: ${text}`),
+      }),
+    )
+    total.sent += restored
+    total.present += present
+    total.expired += expired
+  }
+  return total
+}
+
+async function* messagesOf(part: Part, scratch: Kv): AsyncGenerator<SavedMessage> {
+  for await (const rows of scratch.scan(lineKey(part, 0), lineKey(part, Number.MAX_SAFE_INTEGER)))
+    for (const [, line] of rows) yield parseExportedLine(utf8Text(line), 'a line of the temporary copy')
+}
+
+function lineKey({ id }: Part, number: number): Uint8Array {
+  return utf8(`${id}/${String(number).padStart(16, '0')}`)
+}

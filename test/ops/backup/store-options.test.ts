@@ -1,0 +1,54 @@
+/** How commands name a bucket. Opening one sends no request. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { openStore } from '../../../src/ops/backup/store-options.ts'
+import { locationOption } from '../../../src/ops/restore/backup-source.ts'
+
+const ENV = { AWS_ENDPOINT_URL: 'https://s3.invalid', AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
+
+test.each(Object.keys(ENV))('%s has no default', async (name) => {
+  await expect(openStore('s3://b', {}, { ...ENV, [name]: undefined })).rejects.toThrow(name)
+})
+
+test.each(['s3://', 'gs://b', 's3://a:b@c', 's3://b//p', 's3://b/../p'])('%s is refused', async (url) => {
+  await expect(openStore(url, {}, ENV)).rejects.toThrow('must be s3://BUCKET')
+})
+
+test('an empty or wrong key file never means no encryption', async () => {
+  await expect(openStore('d', { backupKeyFile: '' }, {})).rejects.toThrow('could not be read')
+  await expect(openStore('d', {}, { DLEDGER_BACKUP_KEY_FILE: import.meta.filename })).rejects.toThrow(
+    '64 hexadecimal',
+  )
+})
+
+test('a key file may be saved as UTF-16', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-key-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const backupKeyFile = join(directory, 'backup.key')
+  writeFileSync(backupKeyFile, `\uFEFF${'ab'.repeat(32)}\r\n`, 'utf16le')
+  await expect(openStore(directory, { backupKeyFile }, {})).resolves.toMatchObject({ path: directory })
+})
+
+test('a URL names no host, and may end with a slash', async () => {
+  expect((await openStore('s3://b/p/', {}, ENV)).child('g').path).toBe('s3://b/p/g')
+  expect(['s3://b', 'vm1:s3://b', 'vm1://b'].map(locationOption)).toEqual([
+    { host: undefined, path: 's3://b' },
+    { host: 'vm1', path: 's3://b' },
+    { host: 'vm1', path: '//b' },
+  ])
+})
+
+test.for([
+  ['b', { addressing: 'virtual', endpoint: 'http://127.0.0.1:1' }, 'addressing: path'],
+  ['b', { addressing: 'virtual', endpoint: 'http://[::1]' }, 'addressing: path'],
+  ['B', { addressing: 'virtual' }, 'addressing: path'],
+  ['b', { ca: 's3.yaml' }, 'no certificate'],
+] as const)('bucket %s with %j is refused', async ([bucket, settings, text]) => {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-s3-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const s3Config = join(directory, 's3.yaml')
+  writeFileSync(s3Config, JSON.stringify(settings))
+  await expect(openStore(`s3://${bucket}/p`, { s3Config }, ENV)).rejects.toThrow(text)
+})

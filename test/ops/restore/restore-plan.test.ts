@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest'
+import { planRestore, planText } from '../../../src/ops/restore/restore-plan.ts'
+import { parseSite } from '../../../src/ops/deployment/site.ts'
+
+const GIB = 2 ** 30
+const FILE = `{ version: 1, cluster: c, security: open, settings: { log: { segmentBytes: 64MiB } },
+  hostSets: [{ hosts: [a], groups: [{ name: g0 }, { name: g1 }] }] }`
+const [set] = parseSite(FILE, 'file').sets
+
+/** Each of the two groups has a backup of 10 GiB. */
+function plans(freeGib: number, usedGib: number, segmentBytes = GIB / 16, copies = []) {
+  const room = { freeBytes: freeGib * GIB, asideFreeBytes: freeGib * GIB, usedBytes: usedGib * GIB, copies }
+  const surveys = set.groups.map((group) => {
+    const point = { group: group.name, savedAtMs: 1, segmentBytes, bytes: 10 * GIB }
+    return { set, group, point, clusterId: 'new', rooms: new Map([['a', room]]) }
+  })
+  return planRestore(surveys)
+}
+
+function fates(...sizes: Parameters<typeof plans>): unknown[] {
+  return plans(...sizes).map(({ oldData }) => oldData['a'])
+}
+
+test('the old data is kept only if all backups of the host fit beside it, with their reserves', () => {
+  expect(fates(30, 10)).toEqual(['kept', 'kept'])
+  expect(fates(21, 10)).toEqual(['deleted', 'deleted'])
+})
+
+test('a backup that a member could not take is refused', () => {
+  expect(() => fates(5, 5)).toThrow('a has room for')
+  expect(() => fates(30, 10, GIB)).toThrow(`log.segmentBytes: ${GIB}`)
+})
+
+test('the copies of earlier restores are named, and expired ones make room for the present data', () => {
+  const text = (freeGib: number, isExpired: boolean): string =>
+    planText(set, plans(freeGib, 5, undefined, [{ name: 'before-x', bytes: 5 * GIB, isExpired }])[0])
+  expect(text(21, true)).toMatch(/keeps its present data.*\n.*DELETES \S+g0.before-x/)
+  expect(text(21, false)).toMatch(/DELETES its present data.*\n.*keeps \S+g0.before-x/)
+  expect(() => text(5, false)).toThrow('g1/before-x')
+})
