@@ -9,16 +9,19 @@ import { timesReporter } from './test/support/times-reporter.ts'
 const ISOLATED = [
   'store/{level-kv,real-clock,thread-pool}',
   'observe/*',
-  'console/core/poller',
+  'console/browser/core/poller',
   'jepsen-like/fault-context',
 ].map(testFile)
 
 /** Unit tests that take too long for `npm test`. */
 const SLOW = [
   // Most tests in these directories run a whole simulated broker, sign certificates or start programs.
-  '{admin,amqp,ci,http,ledger-service,mqtt,remoting}/**/*',
+  '{admin,backup,ci,cluster,health}/**/*',
+  'console/server/**/*',
+  'frontends/{admin,amqp,classic,ledger,mqtt}/**/*',
   'broker/{*,!(machine)/**/*}',
-  'cli/{cert,completion,deploy}/*',
+  'cli/{completion,deploy}/*',
+  'ops/deploy/*',
   'dledger/{membership,peers,relay,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',
   // Each of these files takes a second or more.
@@ -27,13 +30,14 @@ const SLOW = [
   'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/pop,dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant,settle},lite/{lite,lite-idle},mqtt/{apply-mqtt,limits}}',
   'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/floor,timer/timer-sums}',
-  'cli/{command-table,deploy/restore/restore-command,init/init-command,output/text-table}',
+  'cli/{command-table,init/init-command,output/text-table}',
   'client/{access-failure,spool/spool-store}',
   'dledger/{server,log/{log-recovery,page-loader}}',
   'jepsen-like/scripts',
   'member/{old-folder,own-certificate}',
   'namesrv/security',
-  'proxy/{access/confinement,send/cut-message}',
+  'frontends/grpc/{access/confinement,send/cut-message}',
+  'ops/deployment/cert-files',
   'raft/slow-disks',
   'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',

@@ -23,13 +23,15 @@ import { filesBelow, has, textOf } from './support/tree.ts'
 
 const FOUNDATIONS = ['base', 'config', 'store', 'observe', 'rpc']
 const BROKER = ['broker', 'broker/machine']
-/** What every front end with an entry point may import. */
-const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', 'admin', 'core']
+/** The protocol-independent services of a member. */
+const SERVICES = ['admin', 'health', 'cluster']
+/** What every front end may import. */
+const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', ...SERVICES, 'core']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
-const FRONT_ENDS = ['proxy', 'rest', 'remoting', 'mqtt', 'amqp', 'ledger-service', 'admin/grpc', 'http']
-/** It listens before a member opens and while the member reopens, so it cannot be built on the member's core. */
-const PROCESS_FRONT_END = 'http'
+const FRONT_ENDS = ['grpc', 'http', 'classic', 'mqtt', 'amqp', 'ledger', 'admin'].map(
+  (name) => `frontends/${name}`,
+)
 
 /** What each layer may import beside itself. Imports go down only, so a layer names only layers listed before it. */
 const LAYERS: Layers = {
@@ -52,17 +54,21 @@ const LAYERS: Layers = {
   load: ['base', 'config', 'rpc'],
 
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
-  admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing'],
-  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', 'admin'],
+  backup: ['base', 'store', 'rpc', 'dledger', ...BROKER],
+  admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'routing'],
+  health: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
+  cluster: ['base', 'config', 'rpc', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
+  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', ...SERVICES],
 
-  proxy: [...CORE, 'config', 'observe'],
-  rest: [...CORE, 'observe'],
-  remoting: [...CORE, ...FOUNDATIONS, 'raft', 'dledger', 'namesrv'],
-  mqtt: [...CORE, 'config', 'observe'],
-  amqp: [...CORE, 'config', 'observe'],
-  'ledger-service': [...CORE, 'dledger'],
-  'admin/grpc': [...CORE, 'config', 'dledger'],
-  http: ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin'],
+  'frontends/grpc': [...CORE, 'config', 'observe'],
+  'frontends/http': [...CORE, 'observe'],
+  'frontends/classic': [...CORE, ...FOUNDATIONS, 'raft', 'dledger', 'namesrv'],
+  'frontends/mqtt': [...CORE, 'config', 'observe'],
+  'frontends/amqp': [...CORE, 'config', 'observe'],
+  'frontends/ledger': [...CORE, 'dledger'],
+  'frontends/admin': [...CORE, 'config', 'dledger', 'backup'],
+  // The console listens before a member opens and while the member reopens, so it cannot be built on the member's core.
+  'console/server': ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin', 'health'],
 
   member: [
     ...FOUNDATIONS,
@@ -72,9 +78,23 @@ const LAYERS: Layers = {
     ...BROKER,
     'namesrv',
     'routing',
-    'admin',
+    ...SERVICES,
     'core',
     ...FRONT_ENDS,
+    'console/server',
+  ],
+  // `migrate` is a client of the classic protocol, and uses its codec.
+  ops: [
+    ...FOUNDATIONS,
+    'raft',
+    'dledger',
+    ...BROKER,
+    'namesrv',
+    'client',
+    'load',
+    'backup',
+    ...SERVICES,
+    'frontends/classic',
   ],
   cli: [
     ...FOUNDATIONS,
@@ -85,19 +105,27 @@ const LAYERS: Layers = {
     'namesrv',
     'client',
     'load',
-    'admin',
-    'remoting',
+    'backup',
+    ...SERVICES,
+    'frontends/classic',
     'member',
+    'ops',
   ],
 
   // It runs in a browser. Of every layer but `base` it imports types only.
-  console: ['base', 'rpc', 'broker/machine', 'admin', 'http'],
+  'console/browser': ['base', 'rpc', 'broker/machine', 'health', 'console/server'],
 }
 
-/** What administration may use of `rpc`: the plain types of dledger.v1, and the limits that it reports. */
+/** What the services may use of `rpc`: the plain types of dledger.v1, and the limits that they report. */
 const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
-/** The one exception: the storage format of a message is `apache.rocketmq.v2.Message`. */
+/** The storage format of a message is `apache.rocketmq.v2.Message`. */
 const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
+/** The listener of the metrics and probes uses the TLS settings of the client port. */
+const HEALTH_LISTENER = 'health/endpoint/'
+
+/** The ways to a terminal or a command line. `ops` has the port `Operator` instead. */
+const TERMINAL =
+  /\bprocess\.(?:std(?:in|out|err)|exitCode|exit)\b|\bconsole\.(?:log|error|warn)\(|from '(?:commander|cli-table3|node:readline|node:tty)/
 
 /** Folders whose files reach nothing outside, and the exceptions: the checksum uses `node:zlib`, and the others use promises. */
 const PURE_FOLDERS = ['base', 'raft', 'broker/machine']
@@ -115,7 +143,7 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'con
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
-  ['console/', 'test/browser uses the pages in Chromium'],
+  ['console/browser/', 'test/browser uses the pages in Chromium'],
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
@@ -202,22 +230,22 @@ describe('the import graph', () => {
   })
 
   test('a member imports only the entry point of a front end, and only for its list', () => {
-    const frontEnds = FRONT_ENDS.filter((layer) => layer !== PROCESS_FRONT_END)
     const imports = [...graph]
       .filter(([file]) => file.startsWith('member/'))
       .flatMap(([file, targets]) =>
         [...targets]
-          .filter((target) => frontEnds.includes(layerOf(target, LAYERS) ?? ''))
+          .filter((target) => FRONT_ENDS.includes(layerOf(target, LAYERS) ?? ''))
           .map((target) => `${file} imports ${target}`),
       )
     expect(imports.sort()).toEqual(
-      frontEnds.map((layer) => `member/member.ts imports ${layer}/front-end.ts`).sort(),
+      FRONT_ENDS.map((layer) => `member/member.ts imports ${layer}/front-end.ts`).sort(),
     )
   })
 
-  test('administration outside admin/grpc uses no client protocol', () => {
+  test('the services use no client protocol', () => {
     const faults = [...graph]
-      .filter(([file]) => layerOf(file, LAYERS) === 'admin' && file !== STORED_MESSAGE_DECODER)
+      .filter(([file]) => SERVICES.includes(layerOf(file, LAYERS) ?? ''))
+      .filter(([file]) => file !== STORED_MESSAGE_DECODER && !file.startsWith(HEALTH_LISTENER))
       .flatMap(([file, targets]) =>
         [...targets]
           .filter((target) => target.startsWith('rpc/') && !PROTOCOL_FREE_RPC.test(target))
@@ -228,8 +256,10 @@ describe('the import graph', () => {
 
   test('the console imports only types from the server, and code from base', () => {
     const faults = faultsOf((file, text) =>
-      importsOf(file.startsWith('console/') ? text.replace(/^import type [^']*'[^']*'/gm, '') : '')
-        .filter((name) => name.startsWith('.') && !/^(?:console|base)\//.test(resolveFrom(file, name)))
+      importsOf(file.startsWith('console/browser/') ? text.replace(/^import type [^']*'[^']*'/gm, '') : '')
+        .filter(
+          (name) => name.startsWith('.') && !/^(?:console\/browser|base)\//.test(resolveFrom(file, name)),
+        )
         .map((name) => `${file} imports code from ${name}`),
     )
     expect(faults).toEqual([])
@@ -257,6 +287,12 @@ describe('the import graph', () => {
 describe('files', () => {
   test('pure files reach nothing outside', () => {
     expect(faultsOf((file, text) => (isPure(file) ? purityFaults(file, text) : []))).toEqual([])
+  })
+
+  test('ops uses no terminal', () => {
+    expect(faultsOf((file, text) => (file.startsWith('ops/') && TERMINAL.test(text) ? [file] : []))).toEqual(
+      [],
+    )
   })
 
   test('each opens with a comment and exports by name', () => {

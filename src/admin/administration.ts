@@ -12,7 +12,7 @@ import { ClientAdmin, type ClientSource } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
 import { SettingsAdmin } from './settings/settings-admin.ts'
-import type { MemberFacts } from '../health/status/describe-member.ts'
+import type { MembershipFacts } from './peer-states.ts'
 import { StorageOperations } from './storage-operations.ts'
 import { TransactionOperations } from './transaction-operations.ts'
 
@@ -27,7 +27,7 @@ export interface AdministrationOptions {
   readonly changes: MemberChanges
   readonly calls: Calls
   readonly clientSources: () => readonly ClientSource[]
-  readonly facts: () => MemberFacts
+  readonly facts: () => MembershipFacts
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>
   readonly clock: Clock

@@ -10,7 +10,7 @@ import type { MemberList, SwitchSiteRequest } from '../rpc/generated/members-typ
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import { leaderCall, leaderRead } from './admin-call.ts'
-import { type MemberFacts, peerStates } from '../health/status/describe-member.ts'
+import { type MembershipFacts, peerStates } from './peer-states.ts'
 import type { MemberChanges, MemberUpdate, NewMember } from './member-changes.ts'
 import type { SwitchedSite } from './site-switch.ts'
 
@@ -25,7 +25,7 @@ const SWITCH = leaderCall('members/switch', json<SwitchSiteRequest>(), json<Swit
 export interface MemberAdminOptions {
   readonly changes: MemberChanges
   readonly calls: Calls
-  readonly facts: () => MemberFacts
+  readonly facts: () => MembershipFacts
 }
 
 export class MemberAdmin {
@@ -51,7 +51,7 @@ export class MemberAdmin {
     return ownTransfer === undefined ? list : { ...list, ownTransfer }
   }
 
-  async #groupList(facts: MemberFacts): Promise<Draft<MemberList>> {
+  async #groupList(facts: MembershipFacts): Promise<Draft<MemberList>> {
     if (facts.broker.log.role.leader === 0) return memberList(facts)
     try {
       return await this.#options.calls.toLeader(LIST, undefined)
@@ -109,7 +109,7 @@ export class MemberAdmin {
 }
 
 /** The group as this member knows it. */
-function memberList(facts: MemberFacts): Draft<MemberList> {
+function memberList(facts: MembershipFacts): Draft<MemberList> {
   const { members, broker, storage, config } = facts
   const { status } = broker.log
   const peers = new Map(peerStates(facts).map((peer) => [peer.id, peer]))

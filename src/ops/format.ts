@@ -47,3 +47,10 @@ export function listText(items: readonly string[]): string {
   if (items.length < 2) return items.join('')
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1) ?? ''}`
 }
+
+/** `12.0 MB of 48.0 MB (25%)`, or `12.0 MB` when the total is unknown. */
+export function bytesProgressText(doneBytes: number, totalBytes?: number): string {
+  if (totalBytes === undefined || totalBytes <= 0) return bytesText(doneBytes)
+  const percent = Math.min(100, Math.floor((100 * doneBytes) / totalBytes))
+  return `${bytesText(doneBytes)} of ${bytesText(totalBytes)} (${percent}%)`
+}

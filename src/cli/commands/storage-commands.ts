@@ -23,7 +23,8 @@ import {
   withCommonOptions,
 } from '../options/cli-options.ts'
 import { bytesText } from '../../ops/format.ts'
-import { bytesProgressText, progressFor } from '../output/progress.ts'
+import { bytesProgressText } from '../../ops/format.ts'
+import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 

@@ -1,17 +1,9 @@
 /** Progress of a long operation on standard error. An operation that ends within the first interval prints nothing. */
-import { bytesText } from '../../ops/format.ts'
+import type { Progress } from '../../ops/operator.ts'
 import { eraseTransient, type OutputStream, writeText, writeTransient } from './terminal.ts'
 
 const TERMINAL_INTERVAL_MS = 250
 const LOG_INTERVAL_MS = 2_000
-
-/** A progress display. Its opener ends it, directly or with `using`. */
-export interface Progress extends Disposable {
-  /** Sets the current state, such as `Saving: 12 MB`. It is displayed at a limited rate, so call it freely. */
-  update(text: string): void
-  /** Removes the display. */
-  end(): void
-}
 
 /** A terminal shows one line that is rewritten; a pipe or file gets a changed line every two seconds at most. */
 export function startProgress(
@@ -39,11 +31,4 @@ export function startProgress(
 export function progressFor(options: { readonly json?: true }): Progress {
   const isHidden = options.json === true && !process.stderr.isTTY
   return startProgress(isHidden ? { write: () => true } : process.stderr)
-}
-
-/** `12.0 MB of 48.0 MB (25%)`, or `12.0 MB` when the total is unknown. */
-export function bytesProgressText(doneBytes: number, totalBytes?: number): string {
-  if (totalBytes === undefined || totalBytes <= 0) return bytesText(doneBytes)
-  const percent = Math.min(100, Math.floor((100 * doneBytes) / totalBytes))
-  return `${bytesText(doneBytes)} of ${bytesText(totalBytes)} (${percent}%)`
 }

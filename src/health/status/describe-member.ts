@@ -1,15 +1,14 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../../base/brand.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
-import type { AuthMode, BrokerConfig, PeerTlsMode, TlsMode } from '../../config/config.ts'
+import type { AuthMode, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk } from '../../base/ports.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/index.ts'
 import { unaskedTopics } from '../../broker/transaction/transaction-checker.ts'
 import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
-import { type KnownMembers, isStandby } from '../../dledger/membership/known-members.ts'
-import type { PeerTransport } from '../../dledger/peers/index.ts'
+import { isStandby } from '../../dledger/membership/known-members.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
@@ -18,10 +17,10 @@ import type {
   MemberAddress,
   MemberStatus,
   NameServerFailure,
-  PeerStatus,
   RetentionStatus,
 } from '../../rpc/generated/admin-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
+import { type MembershipFacts, peerStates } from '../../admin/peer-states.ts'
 import { lastBackupMs } from '../../admin/last-backup.ts'
 import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
 import { fallbackNotes } from './peer-notes.ts'
@@ -47,17 +46,15 @@ export interface ClassicFacts {
   readonly holdsAddress?: boolean | undefined
 }
 
-export interface MemberFacts {
+export interface MemberFacts extends MembershipFacts {
   /** Absent unless the member listens for classic clients. */
   readonly classic?: ClassicFacts | undefined
-  readonly config: BrokerConfig
   readonly storage: {
     readonly disk: Disk
     readonly identity: IdentityStore
     readonly log: LogStore
     readonly rebuilds: Rebuilds
   }
-  readonly broker: Broker
   readonly clock: Clock
   readonly startedMono: number
   readonly scrub: ScrubState
@@ -65,14 +62,8 @@ export interface MemberFacts {
   /** Messages that the message index lacks yet. A function, because it visits every queue and only a scrape needs it. */
   readonly indexBehind: () => number
   readonly jobs: readonly JobHealth[]
-  readonly members: KnownMembers
-  /** How far a standby is behind; `undefined` if that is unknown here. */
-  readonly behindMs: (standby: NodeId) => number | undefined
   readonly links: LinkState
   readonly overload: Overload
-  readonly connected: (peer: NodeId) => boolean
-  /** Why a peer is refused or refuses this member; empty if neither. */
-  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
   /** A memory limit that is too small, or that has refused sends, in sentences. */
   readonly memoryProblems: readonly string[]
   /** Why a leader refuses all sends for lack of memory. */
@@ -90,7 +81,6 @@ export interface MemberFacts {
     readonly clientTlsMode: TlsMode
     readonly authMode: AuthMode
   }
-  readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
   /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly string[]
   readonly firstUser: 'stored' | 'pending' | ''
@@ -197,29 +187,6 @@ export function memberAddresses({ members }: MemberFacts): MemberAddress[] {
     ...(site ? { site } : {}),
     ...(isStandby({ role, goal }) && { standby: true }),
   }))
-}
-
-/** The other members as this one sees them. */
-export function peerStates(facts: MemberFacts): PeerStatus[] {
-  const progress = new Map(facts.broker.log.status.peers.map((peer) => [peer.peer, peer]))
-  return facts.members.members
-    .filter((member) => member.id !== facts.config.id)
-    .map(({ id }) => {
-      const known = progress.get(id)
-      const behindMs = facts.behindMs(id)
-      const tlsError = facts.peerTls.tlsFailure(id)
-      return {
-        id,
-        connected: facts.connected(id),
-        refusal: facts.refusalOf(id, facts.connected(id)),
-        usesTls: facts.peerTls.usesTls(id),
-        ...(behindMs === undefined ? {} : { behindMs }),
-        ...(tlsError === '' ? {} : { tlsError }),
-        ...(known === undefined
-          ? {}
-          : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),
-      }
-    })
 }
 
 function problemsOf(facts: MemberFacts): string[] {

@@ -5,7 +5,8 @@ import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
 import type { Family, Sample } from '../../observe/prometheus.ts'
 import { backupWarnings, lastBackupMs } from '../../admin/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
-import { type MemberFacts, memberAddresses, peerStates } from './describe-member.ts'
+import { peerStates } from '../../admin/peer-states.ts'
+import type { MemberFacts } from './describe-member.ts'
 import { standbySites } from './standby-verdict.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }

@@ -13,7 +13,8 @@ import { renameDurably } from '../../store/durable-files.ts'
 import { processUser } from '../../store/file-owners.ts'
 import { EXIT, UsageError } from '../exit-codes.ts'
 import { giveFilesAtEnd, memberUser } from '../member/member-user.ts'
-import { bytesProgressText, progressFor } from '../../cli/output/progress.ts'
+import { bytesProgressText } from '../format.ts'
+import { progressFor } from '../../cli/output/progress.ts'
 import { isStoreUrl, openStore, type StoreOptions } from './store-options.ts'
 
 /** In place of a file: standard input or standard output. */

@@ -1,6 +1,7 @@
 /** What reaches a terminal, and what reaches a pipe. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { bytesProgressText, startProgress } from '../../../src/cli/output/progress.ts'
+import { bytesProgressText } from '../../../src/ops/format.ts'
+import { startProgress } from '../../../src/cli/output/progress.ts'
 import {
   bold,
   CLEAR_SCREEN,

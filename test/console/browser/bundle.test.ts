@@ -15,7 +15,7 @@ test('the page links its hashed assets by relative URLs, and every bundled libra
 
   const links = [...read('index.html').matchAll(/(?:href|src)="([^"]*)"/g)].map(([, link = '']) => link)
   expect(new Set(links)).toEqual(
-    new Set(readdirSync(join(out, 'console/assets')).map((name) => `assets/${name}`)),
+    new Set(readdirSync(join(out, 'console/browser/assets')).map((name) => `assets/${name}`)),
   )
   for (const link of links) expect(link).toMatch(/-[0-9a-f]{12}\.(?:js|css|svg)$/)
 

@@ -300,7 +300,7 @@ describe('advice', () => {
 
   test('every runbook section that advice names exists', () => {
     const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
-    const source = ['findings', 'verdict'].map((name) => read(`src/admin/status/status-${name}.ts`)).join()
+    const source = ['findings', 'verdict'].map((name) => read(`src/health/status/status-${name}.ts`)).join()
     const named = [...source.matchAll(/runbook\('(.+?)'\)/g)].map(([, anchor]) => anchor)
     const headings = [...read('docs/operating/runbook.md').matchAll(/^#+ (.+)$/gm)]
     expect(named).not.toEqual([])

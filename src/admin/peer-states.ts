@@ -1,0 +1,44 @@
+/** What a member knows about the other members of its group, for `member list` and `status`. */
+import type { NodeId } from '../base/brand.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { BrokerConfig } from '../config/config.ts'
+import type { IdentityStore } from '../dledger/membership/identity-store.ts'
+import type { KnownMembers } from '../dledger/membership/known-members.ts'
+import type { PeerTransport } from '../dledger/peers/index.ts'
+import type { PeerStatus } from '../rpc/generated/admin-types.ts'
+
+export interface MembershipFacts {
+  readonly storage: { readonly identity: IdentityStore }
+  readonly config: BrokerConfig
+  readonly broker: Broker
+  readonly members: KnownMembers
+  /** How far a standby is behind; `undefined` if that is unknown here. */
+  readonly behindMs: (standby: NodeId) => number | undefined
+  readonly connected: (peer: NodeId) => boolean
+  /** Why a peer is refused or refuses this member; empty if neither. */
+  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
+  readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
+}
+
+/** The other members as this one sees them. */
+export function peerStates(facts: MembershipFacts): PeerStatus[] {
+  const progress = new Map(facts.broker.log.status.peers.map((peer) => [peer.peer, peer]))
+  return facts.members.members
+    .filter((member) => member.id !== facts.config.id)
+    .map(({ id }) => {
+      const known = progress.get(id)
+      const behindMs = facts.behindMs(id)
+      const tlsError = facts.peerTls.tlsFailure(id)
+      return {
+        id,
+        connected: facts.connected(id),
+        refusal: facts.refusalOf(id, facts.connected(id)),
+        usesTls: facts.peerTls.usesTls(id),
+        ...(behindMs === undefined ? {} : { behindMs }),
+        ...(tlsError === '' ? {} : { tlsError }),
+        ...(known === undefined
+          ? {}
+          : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),
+      }
+    })
+}
