@@ -6,7 +6,7 @@ import type { Family, Sample } from '../../observe/prometheus.ts'
 import { backupWarnings, lastBackupMs } from '../../admin/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import { peerStates } from '../../admin/peer-states.ts'
-import type { MemberFacts } from './describe-member.ts'
+import { type MemberFacts, memberAddresses } from './describe-member.ts'
 import { standbySites } from './standby-verdict.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }
