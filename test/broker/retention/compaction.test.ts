@@ -19,7 +19,7 @@ import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import { Queries } from '../../../src/broker/query/queries.ts'
 import { LiveData } from '../../../src/broker/retention/live-data.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { EntryReader } from '../../../src/frontends/ledger/entry-reader.ts'
+import { EntryReader } from '../../../src/broker/ledger/entry-reader.ts'
 import { restoreBackupOf } from '../../support/derived-data.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
 import {

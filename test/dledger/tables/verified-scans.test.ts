@@ -7,7 +7,7 @@ import { encodeCommand, readTimer, TIMER_ROWS_END, timerRowKey } from '../../../
 import { TABLE_PAGE, TABLE_TIMER, TABLE_TOPIC } from '../../../src/broker/machine/rows/tables.ts'
 import { ALL_ROWS_END, ALL_ROWS_START, type Row } from '../../../src/dledger/snapshot/row-pages.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
-import { EntryReader } from '../../../src/frontends/ledger/entry-reader.ts'
+import { EntryReader } from '../../../src/broker/ledger/entry-reader.ts'
 import {
   encodeAppend,
   encodeAppendBody,

@@ -2,7 +2,7 @@
 import { assert } from '../../../src/base/assert.ts'
 import { utf8, utf8Text } from '../../../src/base/bytes.ts'
 import type { Prng } from '../../../src/base/prng.ts'
-import { EntryReader } from '../../../src/frontends/ledger/entry-reader.ts'
+import { EntryReader } from '../../../src/broker/ledger/entry-reader.ts'
 import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
 import { LEDGER, LEDGER_ENTRIES_MAX } from './catalog.ts'
 import type { Cluster } from './cluster.ts'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { BLOCK_BYTES } from '../../../src/base/limits.ts'
-import { EntryMover } from '../../../src/frontends/ledger/entry-mover.ts'
-import { EntryReader, type ReadableLog } from '../../../src/frontends/ledger/entry-reader.ts'
+import { EntryMover } from '../../../src/broker/ledger/entry-mover.ts'
+import { EntryReader, type ReadableLog } from '../../../src/broker/ledger/entry-reader.ts'
 import {
   encodeAppend,
   encodeAppendBody,

@@ -6,12 +6,12 @@ import type { LogPosition } from '../../base/brand.ts'
 import { getUint64, setUint64, viewOf } from '../../base/bytes.ts'
 import { LEDGER_POINTER_BYTES, MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { Extent, PinMover } from '../../broker/retention/pin-movers.ts'
+import type { Extent, PinMover } from '../retention/pin-movers.ts'
 import { EntryReader } from './entry-reader.ts'
-import { encodeMove, type PageToMove } from '../../broker/machine/ledger/move-codec.ts'
-import { pointerAt } from '../../broker/machine/ledger/index.ts'
-import type { LedgerPageLocation, LedgersView } from '../../broker/machine/ledger/view.ts'
-import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import { encodeMove, type PageToMove } from '../machine/ledger/move-codec.ts'
+import { pointerAt } from '../machine/ledger/index.ts'
+import type { LedgerPageLocation, LedgersView } from '../machine/ledger/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
 
 const NEVER = new AbortController().signal
 

@@ -1,10 +1,10 @@
 /** Reads ledger entries by index: pointers from a page, and bodies from the log or its cache. */
 import { ledgerIndex, type LedgerIndex, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { pointerAt, pointersIn } from '../../broker/machine/ledger/index.ts'
-import type { LedgerId } from '../../broker/machine/ledger/commands.ts'
-import type { LedgerPageView, LedgersView } from '../../broker/machine/ledger/view.ts'
-import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import { pointerAt, pointersIn } from '../machine/ledger/index.ts'
+import type { LedgerId } from '../machine/ledger/commands.ts'
+import type { LedgerPageView, LedgersView } from '../machine/ledger/view.ts'
+import type { ReplicatedLog } from '../replicated-log.ts'
 
 /** An entry with a copy of its bytes. */
 export interface StoredEntry {
