@@ -14,7 +14,8 @@ import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
 import { groupOrigin } from '../broker/access/group-origin.ts'
-import { Broker, type BrokerEvents } from '../broker/broker.ts'
+import { Broker } from '../broker/broker.ts'
+import type { BrokerEvents, BrokerHost } from '../broker/broker-options.ts'
 import { catalogOf } from '../broker/catalog/auto-creation.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { sentCount } from '../broker/machine/index.ts'
@@ -177,6 +178,13 @@ export async function assemble(
     snapshotReceived: () => events.snapshotReceived(),
     failed: events.failed,
   }
+  const host: BrokerHost = {
+    mayUseTopic: ({ user, peerAddress }, action, topic) =>
+      memberAccess.mayUseTopic(user, peerAddress, action, topic),
+    isBarred: (user, topic) => memberAccess.control.isBarred(user, topic),
+    exitedMembers: () => groups.exitedMembers(),
+    groupPeers: () => groups.consumerGroups,
+  }
   const broker: Broker = new Broker(
     brokerOptions({
       config,
@@ -192,6 +200,7 @@ export async function assemble(
       },
       memory: memoryLimit.group,
       relay: frontEnds,
+      host,
     }),
     brokerEvents,
   )
@@ -240,9 +249,6 @@ export async function assemble(
     clock,
     logger: logger.child({ part: 'access' }),
   })
-  broker.amqpMay = ({ user, peerAddress }, action, topic) =>
-    memberAccess.mayUseTopic(user, peerAddress, action, topic)
-  broker.isBarred = (user, topic) => memberAccess.control.isBarred(user, topic)
 
   const connections = new ConnectionMonitor(broker.log, clock)
   const groups = new MemberBrokerGroups({

@@ -47,6 +47,7 @@ export class MemberBrokerGroups {
   readonly routes: TopicRouteCache
   readonly callHost: CallHost
   readonly forwarded: ForwardedCalls
+  readonly consumerGroups: ConsumerGroupCopies
   readonly #options: BrokerGroupsOptions
   readonly #stop = new AbortController()
   #refreshing: Promise<void> = Promise.resolve()
@@ -86,12 +87,7 @@ export class MemberBrokerGroups {
       clock: options.clock,
     })
     this.links.calls.serve(WITHDRAW_CALL, (request) => withdrawCopy(broker.machine, broker.log, request))
-    broker.names.peers = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
-    broker.exitedMembers = () =>
-      [...new Set([group, ...broker.brokerGroups.groups.keys()])].flatMap((name) => {
-        const report = name === group ? this.#report() : this.links.leaderReport(name)
-        return report?.exited.map((exited) => holderName(name, exited)) ?? []
-      })
+    this.consumerGroups = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
     broker.brokerGroups.onChange(() => this.links.followDirectory())
   }
 
@@ -116,6 +112,15 @@ export class MemberBrokerGroups {
     this.routes.close()
     this.links.close()
     return this.#refreshing
+  }
+
+  /** The holder names of the members of all groups whose process is known to have exited. */
+  exitedMembers(): string[] {
+    const { broker, config } = this.#options
+    return [...new Set([config.group, ...broker.brokerGroups.groups.keys()])].flatMap((name) => {
+      const report = name === config.group ? this.#report() : this.links.leaderReport(name)
+      return report?.exited.map((exited) => holderName(name, exited)) ?? []
+    })
   }
 
   #report(): GroupReport {

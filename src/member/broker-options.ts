@@ -4,7 +4,7 @@ import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import { readCredentialsFile } from '../config/credentials-file.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import type { BrokerOptions } from '../broker/broker.ts'
+import type { BrokerOptions } from '../broker/broker-options.ts'
 import { Raft } from '../raft/index.ts'
 import { examineRows } from '../broker/load-machine.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
@@ -28,13 +28,14 @@ export interface BrokerParts {
   readonly logger: Logger
   /** Asks a producer for the outcome of a transaction. */
   readonly relay: BrokerOptions['relay']
+  readonly host: BrokerOptions['host']
   readonly admit: NonNullable<BrokerOptions['admit']>
   readonly memory: NonNullable<BrokerOptions['memory']>
 }
 
 export function brokerOptions(parts: BrokerParts): BrokerOptions {
-  const { config, ownId, storage, link, raft, clock, logger, relay, admit, memory } = parts
-  const { log, meta, machine, kv, disk } = storage
+  const { config, ownId, storage, link, raft, clock, logger, relay, host, admit, memory } = parts
+  const { log, meta, machine, ledgers, kv, disk } = storage
   const firstUserFile = config.auth?.firstUserFile
   const peers = (): NodeId[] => link.members.members.map(({ id }) => nodeId(id)).filter((id) => id !== ownId)
   // Standbys compare clocks among themselves, so they have agreed on the time when a switch makes them voters.
@@ -50,6 +51,8 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     meta,
     kv,
     machine,
+    ledgers,
+    host,
     link: link.transport,
     disk,
     clock,

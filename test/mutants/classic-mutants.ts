@@ -153,7 +153,7 @@ export const CLASSIC_MUTANTS = [
   ...mutantsOf('broker/machine/classic/subscriptions.ts', null, [
     ['marks stale offsets below their format level', 'if (state.level < INTEGRITY_LEVEL) return', ''],
   ]),
-  ...mutantsOf('broker/broker.ts', null, [
+  ...mutantsOf('broker/wiring/log.ts', null, [
     [
       'takes sends before a restored group has rejoined',
       '(sentCount(command) > 0 ?',

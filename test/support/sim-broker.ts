@@ -8,7 +8,8 @@ import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import { CatalogAdmin } from '../../src/broker/catalog/catalog-admin.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
-import { Broker, type BrokerOptions } from '../../src/broker/broker.ts'
+import { Broker } from '../../src/broker/broker.ts'
+import type { BrokerOptions } from '../../src/broker/broker-options.ts'
 import type { PeerClocks } from '../../src/broker/clock/clock-monitor.ts'
 import type { CheckRelay } from '../../src/broker/transaction/transaction-checker.ts'
 import type { ReceivedMessage, ReceiveRequest, SendRequest } from '../../src/broker/leader-port.ts'
@@ -23,10 +24,10 @@ import { ALL_MESSAGES, tagHash } from '../../src/broker/filter/tag-filter.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { LogStore } from '../../src/dledger/log/log-store.ts'
 import { MetaStore } from '../../src/dledger/log/files/meta-store.ts'
-import { EntryMover } from '../../src/broker/ledger/entry-mover.ts'
 import type { LedgerMachine } from '../../src/broker/machine/ledger/index.ts'
 import { examineRows, loadMachine } from '../../src/broker/load-machine.ts'
 import { Raft } from '../../src/raft/index.ts'
+import { loneHost, type TestHost } from './lone-host.ts'
 import { ManualClock, QuietLogger, settle } from './manual-clock.ts'
 import { SimDisk } from './sim-disk.ts'
 import { SimKv } from './sim-kv.ts'
@@ -79,6 +80,8 @@ export class SimBroker {
   readonly kv = new SimKv()
   readonly broker: Broker
   readonly ledgers!: LedgerMachine
+  /** A test replaces the answers that it needs. */
+  readonly host!: TestHost
   readonly log!: LogStore
   readonly logger!: QuietLogger
   /** Hears which ledgers changed. */
@@ -153,6 +156,7 @@ export class SimBroker {
       },
     })
     const nothing = (): void => undefined
+    const host = loneHost()
     const broker = new Broker(
       {
         id: nodeId(1),
@@ -162,6 +166,8 @@ export class SimBroker {
         meta,
         kv,
         machine,
+        ledgers,
+        host,
         link: { sendRaft: () => false, flush: nothing },
         disk,
         clock,
@@ -195,9 +201,8 @@ export class SimBroker {
         failed,
       },
     )
-    broker.retention.moveLedgersBy(new EntryMover({ view: ledgers, log: broker.log, clock }))
     self = new SimBroker(() => broker)
-    Object.assign(self, { clock, disk, kv, ledgers, log, logger })
+    Object.assign(self, { clock, disk, kv, ledgers, host, log, logger })
     await broker.start()
     await self.run(500)
     return self

@@ -24,15 +24,19 @@ import type { GroupSettings } from '../settings/group-settings.ts'
 export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
   /** Creates an unknown group at its first contact. */
   readonly settings: Pick<GroupSettings, 'isOn'>
+  readonly peers: () => ConsumerGroupPeers | undefined
 }
 
 export class NameResolver {
-  /** Set by the member's wiring once the links to other broker groups exist. */
-  peers: ConsumerGroupPeers | undefined
   readonly #options: NameResolverOptions
 
   constructor(options: NameResolverOptions) {
     this.#options = options
+  }
+
+  /** The other broker groups of the cluster. */
+  get peers(): ConsumerGroupPeers | undefined {
+    return this.#options.peers()
   }
 
   /** A read barrier: afterwards, a name missing from the view did not exist at the call. Throws NOT_LEADER. */

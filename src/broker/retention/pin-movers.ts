@@ -18,18 +18,14 @@ export interface PinMover {
   extentsBelow(target: LogPosition): Iterable<Extent> | AsyncIterable<Extent>
 }
 
-/** `ledgers` returns the mover of the ledger service, which is constructed after the broker. */
-export function pinMovers(
-  options: HeldMoverOptions,
-  ledgers: () => PinMover | null,
-): Readonly<Record<PinName, PinMover>> {
+export function pinMovers(options: HeldMoverOptions, ledgers: PinMover): Readonly<Record<PinName, PinMover>> {
   const { view, log, reader } = options
   return {
     ledgers: {
       moveAbove: async (target) => {
-        if (view.lowestPinned('ledgers') < target) await ledgers()?.moveAbove(target)
+        if (view.lowestPinned('ledgers') < target) await ledgers.moveAbove(target)
       },
-      extentsBelow: (target) => ledgers()?.extentsBelow(target) ?? [],
+      extentsBelow: (target) => ledgers.extentsBelow(target),
     },
     timers: {
       moveAbove: (target) => new TimerMover(view, log, reader).move(target),

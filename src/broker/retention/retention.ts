@@ -43,6 +43,7 @@ export interface RetentionOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'logger'> {
   readonly config: RetentionConfig
   readonly retained: RetainedLog
+  readonly ledgers: PinMover
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   readonly expiryTime: () => Millis
   /** Called after the floor has risen, to resume work that waited for it. */
@@ -67,7 +68,6 @@ export class Retention extends LeaderJob {
   readonly keptBytes: KeptBytes
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
-  #ledgers: PinMover | null = null
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isHeldByLedgers = false
@@ -94,7 +94,7 @@ export class Retention extends LeaderJob {
       ...options,
       kept,
       exclusively,
-      movers: pinMovers(options, () => this.#ledgers),
+      movers: pinMovers(options, options.ledgers),
     })
     this.compaction = new Compaction({ ...options, raiser: this.#raiser })
   }
@@ -116,11 +116,6 @@ export class Retention extends LeaderJob {
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore
       if (messages > 0) logger.warn({ messages }, 'MQTT sessions lost messages to retention')
     }
-  }
-
-  /** Without a mover, the floor stays below the oldest ledger entry. */
-  moveLedgersBy(mover: PinMover): void {
-    this.#ledgers = mover
   }
 
   override start(): void {
@@ -149,7 +144,6 @@ export class Retention extends LeaderJob {
   async forecast(config: RetentionConfig, now: Millis): Promise<Forecast> {
     const { view, log, retained, reader, logger } = this.#options
     const other = new Retention({ ...this.#options, config, expiryTime: () => now })
-    other.#ledgers = this.#ledgers
     await other.keptBytes.measure()
     const floor = view.floors.position
     const position = (await other.#ownTarget(floor)) as LogPosition
@@ -307,7 +301,7 @@ export class Retention extends LeaderJob {
   async #ownTarget(floor: LogPosition): Promise<number> {
     const { config, retained: kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
-    const canMove = this.#ledgers !== null && view.level >= PART_MOVES_LEVEL
+    const canMove = view.level >= PART_MOVES_LEVEL
     const needed = canMove ? end : Math.min(end, view.lowestPinned('ledgers'))
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))

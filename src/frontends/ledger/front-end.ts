@@ -6,7 +6,6 @@ import type { FrontEnd } from '../../core/front-end.ts'
 import { membersHandlers } from '../../core/members-handlers.ts'
 import { AppendQuotas } from './append-quotas.ts'
 import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
-import { EntryMover } from '../../broker/ledger/entry-mover.ts'
 import { ledgerCluster } from './forwarding.ts'
 import { LedgerLeader } from './ledger-leader.ts'
 import { LEDGER_SERVICE } from './methods.ts'
@@ -28,7 +27,6 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     room: broker.room,
     repeats: broker.repeats,
   })
-  broker.retention.moveLedgersBy(new EntryMover(shared))
   const quotas = new AppendQuotas(core.quotas, access)
   const service = new LedgerService({
     ...shared,

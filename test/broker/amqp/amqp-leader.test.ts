@@ -43,7 +43,7 @@ function delayedBy({ sim }: AmqpWorld, ms: number, body = 'later'): object {
 test('a missing topic is created as MIXED with one queue, if the setting and the user allow it', async () => {
   const world = await AmqpWorld.start()
   const { broker } = world.sim
-  broker.amqpMay = ({ user }, _, topic = '') => topic.startsWith(user)
+  world.sim.host.mayUseTopic = ({ user }, _, topic = '') => topic.startsWith(user)
   const [connection, confined] = [await world.open(), await world.open({ user: 'ann' })]
   expect(
     await world.outcomes(
@@ -108,10 +108,9 @@ test('a refused request names its cause, and does not affect the others', async 
 
 test('a topic with queues in another broker group refuses consumers, and is not created again', async () => {
   const world = await AmqpWorld.start()
-  const { broker } = world.sim
   const connection = await world.open()
   await world.send(connection, ['a'])
-  broker.names.peers = {
+  const peers = {
     isJoined: true,
     copiesOf: async () => ({ copies: [], isComplete: true }),
     withdraw: async () => false,
@@ -120,6 +119,7 @@ test('a topic with queues in another broker group refuses consumers, and is not 
       return ['b']
     },
   }
+  world.sim.host.groupPeers = () => peers
   const requests = [
     attachOf(connection),
     sendOf(connection, 'b'),
@@ -320,7 +320,7 @@ test('sends to temporaries are bounded in each retention period, except replies 
     retention: { hours: 0.001, bytes: 1_000_000, awayBytes: 0 },
     segmentBytes: 1 << 17,
   })
-  world.sim.broker.amqpMay = ({ user }, action, topic) =>
+  world.sim.host.mayUseTopic = ({ user }, action, topic) =>
     action === 'Create' || (user === action && topic !== 'other')
   const [nobody, requester, responder] = [
     await world.open({ user: 'nobody' }),

@@ -27,7 +27,7 @@ async function reasonsIn(world: AmqpWorld, address: string): Promise<unknown[]> 
 
 test('DLQ gives each user only the dead letters that the user may read, and never its own', async () => {
   const world = await AmqpWorld.start()
-  world.sim.broker.amqpMay = ({ user }, _, topic) => topic === 'DLQ' || topic === `%DLQ%JMS_QUEUE_${user}`
+  world.sim.host.mayUseTopic = ({ user }, _, topic) => topic === 'DLQ' || topic === `%DLQ%JMS_QUEUE_${user}`
   await reject(world, 'ann')
   const ann = await world.attach({ address: 'DLQ' }, await world.open({ user: 'ann' }))
   await reject(world, 'bob')
@@ -84,7 +84,7 @@ test('a consumer of DLQ needs neither automatic creation nor Create', async () =
   const world = await AmqpWorld.start()
   await reject(world, 'q')
   await world.setAutoCreate(false)
-  world.sim.broker.amqpMay = (_, action) => action === 'Sub'
+  world.sim.host.mayUseTopic = (_, action) => action === 'Sub'
   const link = await world.attach({ address: 'DLQ' }, await world.open({ user: 'ann' }))
   expect((await world.drain(link)).bodies).toEqual(['q'])
 })

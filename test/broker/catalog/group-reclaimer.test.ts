@@ -36,13 +36,14 @@ test('a crowded catalog is relieved within seconds, oldest group first and only 
 test("another broker group takes a consumer group's copy for automatic only if the original is", async () => {
   const [first, second] = [await withGroups(2), await withGroups(0)]
   await first.finish(first.admin.updateGroup({ ...first.admin.describeGroup('g1').summary, name: 'g1' }))
-  second.broker.names.peers = {
+  const peers = {
     isJoined: true,
     copiesOf: async (name) => {
       const copy = localCopy(first.broker.machine, name, '', first.broker.now())
       return { copies: copy === undefined ? [] : [copy], isComplete: true }
     },
   }
+  second.host.groupPeers = () => peers
   expect((await second.finish(second.broker.names.contact('g0', null))).automatic).toBeDefined()
   expect((await second.finish(second.broker.names.contact('g1', null))).automatic).toBeUndefined()
 })

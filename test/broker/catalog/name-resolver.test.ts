@@ -47,6 +47,7 @@ function names(log: ReplicatedLog): NameResolver {
     log,
     reader: new MessageReader(view, log),
     settings: { isOn: () => false },
+    peers: () => undefined,
   })
 }
 

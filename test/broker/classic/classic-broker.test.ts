@@ -362,7 +362,8 @@ describe('send-back', () => {
   test('in a cluster, a retry is stored only where its topic is, and a dead letter anywhere', async () => {
     const world = await World.start()
     const copiesOf = () => Promise.resolve({ copies: [], isComplete: true })
-    world.sim.broker.names.peers = { isJoined: true, copiesOf }
+    const peers = { isJoined: true, copiesOf }
+    world.sim.host.groupPeers = () => peers
     const retry = { group: 'g', stored: storedFor({}), maxReconsumeTimes: 2, delayMs: 0 }
     const send = (reconsumeTimes: number): Promise<string> =>
       world.sim

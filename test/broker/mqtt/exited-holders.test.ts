@@ -7,7 +7,7 @@ test('the wills of a member that has exited are published before its lease expir
   const world = await MqttWorld.start()
   const { feed } = await world.subscribe(await world.connect('watcher'), 'state')
   await world.connect('device', { will: publicationOf('state', 'offline') })
-  world.sim.broker.exitedMembers = () => ['g/1']
+  world.sim.host.exitedMembers = () => ['g/1']
   await world.sim.run(400, 50)
   expect([world.mqtt.byConnection.size, (await world.page(feed)).end]).toEqual([0, 1])
   await world.sim.run(HOLDER_LEASE_MS + 1_000, 100)
@@ -18,7 +18,7 @@ test('an exit ends the AMQP connections that its member has then, and no others'
   const world = await AmqpWorld.start()
   const { broker } = world.sim
   const openAfter = async (...exited: string[]) => {
-    broker.exitedMembers = () => exited
+    world.sim.host.exitedMembers = () => exited
     await world.sim.run(400, 50)
     return [...broker.machine.amqp.byContainerId.keys()]
   }

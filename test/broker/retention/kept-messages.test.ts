@@ -163,7 +163,7 @@ test('MQTT publishes fill the budget, which then refuses only those to the keepi
 test('a durable wildcard keeps only the topics that its user may read', async () => {
   const world = await AmqpWorld.start(OPTIONS)
   const { broker } = world.sim
-  broker.isBarred = (user, topic) => user === 'ann' && topic === 'secret'
+  world.sim.host.isBarred = (user, topic) => user === 'ann' && topic === 'secret'
   await world.attach({ ...DURABLE, address: '#' }, await world.open({ user: 'ann' }))
   for (const address of ['open', 'secret'])
     await world.send((await world.attach({ address, mode: 'topic' })).connection, ['m'], address)
@@ -176,7 +176,7 @@ test.each(['nothing', 'RocketMQ', 'MQTT', 'a wildcard', 'a barred wildcard'])(
   async (reader) => {
     const world = await AmqpWorld.start(OPTIONS)
     const { sim } = world
-    sim.broker.isBarred = () => reader === 'a barred wildcard'
+    sim.host.isBarred = () => reader === 'a barred wildcard'
     const application_properties = reader === 'MQTT' ? { originMqttTopic: 't/a' } : {}
     await world.send(await world.open(), [{ body: 'm', application_properties }], 't')
     if (reader === 'RocketMQ') {

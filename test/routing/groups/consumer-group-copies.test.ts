@@ -28,7 +28,8 @@ async function linked(
     } as unknown as GroupLinks
     const routes = { cached: () => undefined } as unknown as TopicRoutes
     const { broker } = sim
-    broker.names.peers = new ConsumerGroupCopies(links, routes, broker.machine, () => broker.now())
+    const peers = new ConsumerGroupCopies(links, routes, broker.machine, () => broker.now())
+    sim.host.groupPeers = () => peers
     await sim.finish(sim.admin.createTopic('t', 1, 1))
   }
   return { ...sims, down }

@@ -148,7 +148,7 @@ export class HolderNetwork implements Network {
   #reportExit(member: ServiceMember): void {
     for (const { service } of this.#cluster.members)
       if (service !== null)
-        service.broker.exitedMembers = () => (member.service === null ? [`simulated/${member.id}`] : [])
+        service.core.host.exitedMembers = () => (member.service === null ? [`simulated/${member.id}`] : [])
   }
 
   #hostOf(member: ServiceMember, service: Service): Host {

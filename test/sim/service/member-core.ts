@@ -11,7 +11,8 @@ import type { NodeId } from '../../../src/base/brand.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import type { Clock } from '../../../src/base/ports.ts'
-import type { Broker, BrokerOptions } from '../../../src/broker/broker.ts'
+import type { Broker } from '../../../src/broker/broker.ts'
+import type { BrokerHost, BrokerOptions } from '../../../src/broker/broker-options.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { QuotaExchange } from '../../../src/core/quotas/quota-exchange.ts'
@@ -23,6 +24,7 @@ import { proxyFrontEnd } from '../../../src/frontends/grpc/front-end.ts'
 import { Calls } from '../../../src/routing/calls/calls.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
 import type { Method } from '../../../src/rpc/service.ts'
+import { loneHost, type TestHost } from '../../support/lone-host.ts'
 import type { PeerPort } from './call-network.ts'
 import type { MemberEnvironment, ServiceMember } from './member.ts'
 import { RAFT_TIMES } from './settings.ts'
@@ -30,6 +32,7 @@ import { stub } from './status.ts'
 
 export interface MemberCore {
   readonly broker: Broker
+  readonly host: TestHost
   readonly memory: MemberMemory
   readonly methods: readonly Method[]
   readonly rules: AccessRules
@@ -43,7 +46,7 @@ export interface MemberCore {
 }
 
 export interface CoreOptions extends Pick<BrokerOptions, 'machine' | 'clock' | 'logger'> {
-  readonly openBroker: (memory: MemberMemory['group']) => Broker
+  readonly openBroker: (memory: MemberMemory['group'], host: BrokerHost) => Broker
 }
 
 export function assembleCore(
@@ -81,7 +84,12 @@ export function assembleCore(
     peers: () => ids.filter((id) => id !== ownId),
     capacityRose: () => broker.receivers.pumpAll(),
   })
-  const broker = options.openBroker(memory.group)
+  const host: TestHost = {
+    ...loneHost(),
+    exitedMembers: () => groups.exitedMembers(),
+    groupPeers: () => (isJoined ? groups.consumerGroups : undefined),
+  }
+  const broker = options.openBroker(memory.group, host)
   const cluster = new GroupCluster(ownId, broker.log, calls)
   const parts = { ...base, broker, cluster, access: openAccess(broker, clock) }
   const catalog = new CatalogAdmin(machine, broker.log, broker.settings.retention)
@@ -100,7 +108,6 @@ export function assembleCore(
   calls.attach(groups.callHost)
   // In other seeds, the explorer records broker groups that do not exist.
   const isJoined = world.settings.faults.has('secondGroup')
-  if (!isJoined) broker.names.peers = undefined
   const quotas = new Quotas({
     ...parts,
     view: machine,
@@ -129,6 +136,7 @@ export function assembleCore(
   )
   return {
     broker,
+    host,
     memory,
     methods: grpc?.methods ?? [],
     rules: grpc?.rules ?? new Map(),

@@ -10,11 +10,11 @@ import type { Logger } from '../../../src/base/ports.ts'
 import type { Prng } from '../../../src/base/prng.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { Broker } from '../../../src/broker/broker.ts'
+import type { BrokerHost } from '../../../src/broker/broker-options.ts'
 import { NEWEST_LEVEL, sentCount } from '../../../src/broker/machine/index.ts'
 import type { LogRepair } from '../../../src/dledger/log/log-store.ts'
 import type { SnapshotOptions } from '../../../src/dledger/snapshot/snapshot-transfer.ts'
 import { TablesDamaged } from '../../../src/dledger/tables/tables-damaged.ts'
-import { EntryMover } from '../../../src/broker/ledger/entry-mover.ts'
 import { Sweeper } from '../../../src/frontends/ledger/sweeper.ts'
 import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
 import type { LedgersView } from '../../../src/broker/machine/ledger/view.ts'
@@ -286,13 +286,12 @@ export class ServiceMember {
       machine: opened.machine,
       clock: process.clock,
       logger: this.#logger,
-      openBroker: (memory) => this.#openBroker(process, opened, snapshots, memory),
+      openBroker: (memory, host) => this.#openBroker(process, opened, snapshots, memory, host),
     })
     const { broker } = core
     process.core = core
     process.membership?.attach(broker, process.clock)
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
-    broker.retention.moveLedgersBy(new EntryMover(shared))
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
     const { checkpoint } = broker.log.retained
     const jobs = [
@@ -336,6 +335,7 @@ export class ServiceMember {
     opened: OpenedDirectory,
     snapshots: SnapshotOptions,
     memory: MemberCore['memory']['group'],
+    host: BrokerHost,
   ): Broker {
     const { settings, links, calls } = this.#world
     const { membership } = process
@@ -355,6 +355,7 @@ export class ServiceMember {
         ...opened,
         id: this.id,
         raft,
+        host,
         ...(membership && { clusterId: this.clusterId, foundedAt: membership.identity.foundedAt }),
         link: {
           sendRaft: (to, chunks, mayOvertake = false, sent = nothing) => {

@@ -69,7 +69,7 @@ test.each([topic, durable])(
   async (sourceOf) => {
     const amqp = await SimEndpoint.start()
     amqp.addHolder({ authenticate: admitting({ ...AMQP_ALLOW_ALL, user: 'ann' }) })
-    amqp.sim.broker.amqpMay = (_, action, name) => action !== 'Sub' || name !== topicOfAddress('a.secret')
+    amqp.sim.host.mayUseTopic = (_, action, name) => action !== 'Sub' || name !== topicOfAddress('a.secret')
     const session = await amqp.session()
     await amqp.fill('a.old', ['before'])
     await session.receiver('a.queue')

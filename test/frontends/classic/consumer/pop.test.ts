@@ -143,7 +143,8 @@ test('an assignment covers the readable queues of all broker groups, in the stor
   expect([await assignment(group, 'a'), await assignment(group, 'b')]).toEqual([['PULL a/0'], []])
   expect(await assignment(group, 'a', { topic: RETRY })).toEqual(['PULL a/0'])
   expect(await assignment(group, 'a', { topic: 'missing' })).toBeUndefined()
-  group.sim.broker.names.peers = { isJoined: true, copiesOf: async () => ({ copies: [], isComplete: true }) }
+  const peers = { isJoined: true, copiesOf: async () => ({ copies: [], isComplete: true }) }
+  group.sim.host.groupPeers = () => peers
   const shard = { queueCount: 2, messageType: 0, permission: 4 }
   const shards = ['a', 'c', 'closed'].map((name, at) => ({
     ...shard,

@@ -196,7 +196,8 @@ test('a broker group that is added later starts a group at the time of its start
   await sim.run(1_000, 100)
   await sim.finish(sim.admin.createGroup(groupRequest('late', 'latest', 0, 3)))
   const copies = [copy()].filter((one) => one !== undefined)
-  sim.broker.names.peers = { isJoined: true, copiesOf: () => Promise.resolve({ copies, isComplete: true }) }
+  const peers = { isJoined: true, copiesOf: () => Promise.resolve({ copies, isComplete: true }) }
+  sim.host.groupPeers = () => peers
   const reply = await added.ask({ ...GET_OFFSET, fields: { ...QUEUE, consumerGroup: 'late' } })
   expect(reply.fields['offset']).toBe('3')
 })

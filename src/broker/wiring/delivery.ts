@@ -1,0 +1,29 @@
+/** Builds the parts of a broker that hand messages to waiting consumers, and that act when a deadline or timer is due. */
+import { GroupProtocols } from '../classic/group-protocols.ts'
+import { ClientLiveness } from '../consume/client-liveness.ts'
+import { DeadlineDriver } from '../consume/deadline-driver.ts'
+import { Receivers } from '../consume/receivers.ts'
+import { TimerDriver } from '../timer/timer-driver.ts'
+import { TimerMetrics } from '../timer/timer-metrics.ts'
+import type { Foundation } from './foundation.ts'
+
+export interface Delivery {
+  readonly liveness: ClientLiveness
+  readonly protocols: GroupProtocols
+  readonly receivers: Receivers
+  readonly deadlines: DeadlineDriver
+  readonly timers: TimerDriver
+  readonly timerMetrics: TimerMetrics
+}
+
+export function wireDelivery(parts: Foundation): Delivery {
+  const { context, jobs, matcher, traffic, time, groupSpace: space } = parts
+  const liveness = new ClientLiveness()
+  const protocols = new GroupProtocols(context)
+  const receivers = new Receivers({ ...context, matcher, protocols, traffic, clock: parts.clientClock })
+  const pump = (): void => receivers.pumpAll()
+  const deadlines = jobs.add('leader', new DeadlineDriver({ ...context, liveness, space, pump }))
+  const timerMetrics = new TimerMetrics()
+  const timers = jobs.add('leader', new TimerDriver({ ...context, space, metrics: timerMetrics, time }))
+  return { liveness, protocols, receivers, deadlines, timers, timerMetrics }
+}

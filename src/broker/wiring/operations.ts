@@ -1,0 +1,87 @@
+/** Builds the operations that every protocol shares, and the leader's jobs that maintain their state. */
+import { UserMaintenance } from '../access/user-maintenance.ts'
+import { Activation } from '../activation.ts'
+import { BulkDriver } from '../bulk-driver.ts'
+import { NameResolver } from '../catalog/name-resolver.ts'
+import { RecentResets } from '../classic/recent-resets.ts'
+import { Arrivals } from '../consume/arrivals.ts'
+import { DeadLetters } from '../consume/dead-letter-operations.ts'
+import { QueueReads } from '../consume/offset-operations.ts'
+import { OffsetReset } from '../consume/offset-reset.ts'
+import { Forwarder } from '../forward/forwarder.ts'
+import { LiteCleanup } from '../lite/lite-cleanup.ts'
+import { LiteOperations } from '../lite/lite-operations.ts'
+import { Operations } from '../operations.ts'
+import { MessageRecall } from '../timer/recall.ts'
+import { TransactionChecker } from '../transaction/transaction-checker.ts'
+import { TransactionMover } from '../transaction/transaction-mover.ts'
+import type { Delivery } from './delivery.ts'
+import type { Foundation } from './foundation.ts'
+import type { RetentionParts } from './retention.ts'
+
+export interface OperationParts {
+  readonly activation: Activation
+  readonly names: NameResolver
+  readonly arrivals: Arrivals
+  readonly resets: RecentResets
+  readonly queueReads: QueueReads
+  readonly deadLetters: DeadLetters
+  readonly offsetReset: OffsetReset
+  readonly lite: LiteOperations
+  readonly delays: MessageRecall
+  readonly operations: Operations
+}
+
+type Earlier = Foundation & Delivery & RetentionParts
+
+export function wireOperations(parts: Earlier): OperationParts {
+  const { options, context, settings, matcher, traffic, protocols, receivers, time } = parts
+  const activation = addMaintenance(parts)
+  const names = new NameResolver({ ...context, settings, peers: () => options.host.groupPeers() })
+  const arrivals = new Arrivals(context.clock)
+  const resets = new RecentResets(context.clock)
+  const queueReads = new QueueReads({ ...context, matcher, names, arrivals, traffic, protocols })
+  const deadLetters = new DeadLetters({ ...context, names })
+  const offsetReset = new OffsetReset({ ...context, names, resets, arrivals })
+  const lite = new LiteOperations({ ...context, names, receivers })
+  const delays = new MessageRecall({ ...context, metrics: parts.timerMetrics, time })
+  const operations = new Operations({
+    ...context,
+    directory: parts.brokerGroups,
+    names,
+    hasPredecessor: options.foundedAt !== undefined,
+    mover: new TransactionMover(context.view, context.log, context.reader),
+    lite,
+    receivers,
+    liveness: parts.liveness,
+    space: parts.groupSpace,
+    delays,
+    room: parts.room,
+    protocols,
+  })
+  return {
+    activation,
+    names,
+    arrivals,
+    resets,
+    queueReads,
+    deadLetters,
+    offsetReset,
+    lite,
+    delays,
+    operations,
+  }
+}
+
+/** Returns the only one of these jobs that other parts consult. */
+function addMaintenance(parts: Earlier): Activation {
+  const { options, context, jobs, settings, liveness, room, grace, groupSpace: space } = parts
+  const { relay, firstUser = () => undefined } = options
+  jobs.add('leader', new TransactionChecker({ ...context, settings, relay, space }))
+  jobs.add('leader', new LiteCleanup({ ...context, liveness, space, expiryTime: () => grace.expiryTime() }))
+  jobs.add('leader', new Forwarder({ ...context, space, room }))
+  jobs.add('leader', new BulkDriver(context))
+  const activation = jobs.add('leader', new Activation({ ...context, levels: options.peerLevels }))
+  jobs.add('leader', new UserMaintenance({ ...context, firstUser }))
+  return activation
+}
