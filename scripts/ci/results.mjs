@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { lock } from './lock.mjs'
+import { RECORD_FILE } from './record.mjs'
 
 /**
  * @typedef {import('./parts.mjs').Part} Part
@@ -48,6 +50,16 @@ export class Results {
   }
 
   /**
+   * Two runs of one part would overwrite each other's output.
+   * @param {Part} part
+   * @returns {(() => void) | undefined} Releases the part. Undefined if another run has claimed the part.
+   */
+  claim({ name }) {
+    mkdirSync(this.#directory, { recursive: true })
+    return lock(join(this.#directory, `${name}.lock`), 'nonblock')
+  }
+
+  /**
    * Discards the previous result of a part, and returns its empty directory.
    * @param {Part} part
    */
@@ -72,14 +84,14 @@ export class Results {
 }
 
 /**
- * Hashes the names, modes and contents of all files that Git does not ignore, committed or not.
+ * Hashes the names, modes and contents of all files that Git does not ignore, committed or not, except the record.
  * @param {string} root
  */
 export function treeHash(root) {
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
   const names = execFileSync('git', args, { cwd: root, encoding: 'utf8' }).split('\0')
   const hash = createHash('sha256')
-  for (const name of names.sort()) {
+  for (const name of names.filter((one) => one !== RECORD_FILE).sort()) {
     const stats = statSync(join(root, name), { throwIfNoEntry: false })
     if (stats?.isFile())
       hash.update(`${name}\0${stats.mode}\0${stats.size}\0`).update(readFileSync(join(root, name)))

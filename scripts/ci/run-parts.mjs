@@ -23,20 +23,30 @@ const TIMEOUT_CODE = 124
  * @param {Part[]} parts
  * @param {Results} results
  * @param {AbortSignal} signal
- * @returns {Promise<Map<string, Result>>} The results by name. An interrupted part has none.
+ * @param {(name: string, result: Result) => void} onStored Called unless the files changed while the part ran.
+ * @returns {Promise<Map<string, Result>>} The results by name. An interrupted or skipped part has none.
  */
-export async function runParts(parts, results, signal) {
+export async function runParts(parts, results, signal, onStored) {
   const finished = new Map()
   const runAfter = async (earlier, part) => {
     await Promise.all(earlier.map(({ done }) => done))
     if (signal.aborted) return
-    const result = await runPart(part, results.root, results.begin(part), signal)
-    if (signal.aborted) return
-    finished.set(part.name, result)
-    const remark = results.store(result) ? '' : '; files have changed, so --resume will repeat it'
-    console.log(
-      `=== ${part.name} ${result.failed === 0 ? 'passed' : 'FAILED'} in ${result.seconds} s${remark}`,
-    )
+    const release = results.claim(part)
+    if (release === undefined)
+      return console.log(`=== ${part.name} is skipped, because another run is running it`)
+    try {
+      const result = await runPart(part, results.root, results.begin(part), signal)
+      if (signal.aborted) return
+      finished.set(part.name, result)
+      const isStored = results.store(result)
+      const remark = isStored ? '' : '; files have changed, so the result is not kept'
+      console.log(
+        `=== ${part.name} ${result.failed === 0 ? 'passed' : 'FAILED'} in ${result.seconds} s${remark}`,
+      )
+      if (isStored) onStored(part.name, result)
+    } finally {
+      release()
+    }
   }
   const planned = []
   for (const part of parts) {

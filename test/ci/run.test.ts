@@ -1,44 +1,9 @@
 /** `.ci/run` in a small repository whose parts are shell commands. */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { eventually } from '../../harness/wait.ts'
-
-const ROOT = join(import.meta.dirname, '..', '..')
-const PASS = 'echo 2 passed, 0 failed'
-
-function repository(parts: Record<string, string | object>) {
-  const root = mkdtempSync(join(tmpdir(), 'dledger-ci-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
-  const write = (name: string, content: string) => writeFileSync(join(root, name), content)
-  for (const name of ['.ci/run', 'scripts/ci', '.gitignore'])
-    cpSync(join(ROOT, name), join(root, name), { recursive: true })
-  const list = Object.entries(parts).map(([name, part]) => ({
-    name,
-    secondsMax: 100,
-    ...(typeof part === 'string' ? { command: part } : part),
-  }))
-  write('scripts/ci/parts.mjs', `export const partsOf = () => ${JSON.stringify(list)}`)
-  write('scripts/setup.mjs', `export const ROOT = '${root}', setUp = () => console.log('set up')`)
-  execFileSync('git', ['init', '--quiet'], { cwd: root })
-  const start = (...args: string[]) => {
-    const child = spawn('.ci/run', args, { cwd: root })
-    const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]).then(
-      ([output, errors, [code]]) => ({
-        output,
-        errors,
-        code,
-        ran: output.match(/(?<=^=== )\w+(?=:)/gm) ?? [],
-      }),
-    )
-    return { child, ended }
-  }
-  return { root, write, start, run: (...args: string[]) => start(...args).ended }
-}
+import { PASS, repository } from './repository.ts'
 
 test('every part runs after a failure, and the report ends with the slowest files, the parts and the failures', async () => {
   const keepLog = 'mkdir $KEPT_LOGS; touch $KEPT_LOGS/member.log'
