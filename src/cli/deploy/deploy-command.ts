@@ -7,16 +7,22 @@ import { RealClock } from '../../store/real-clock.ts'
 import { configureConnections, memberSecurity } from '../../ops/clients/connections.ts'
 import { HOST_PLACEHOLDER } from '../../ops/drill/drill-hosts.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { type HostFile, SECRET_FILES } from '../../ops/deployment/deployment.ts'
+import { type HostFile, SECRET_FILES } from '../../ops/deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
-import { hostsOf, parseSite, type Site, siteNamesOf, withoutSite } from '../../ops/deployment/site.ts'
+import {
+  hostsOf,
+  parseDeployment,
+  type Deployment,
+  siteNamesOf,
+  withoutSite,
+} from '../../ops/deployment/deployment.ts'
 import { isConfirmed } from '../input/confirmation.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { resolveSecurity } from '../options/security-options.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { serverCommand } from '../../ops/program-path.ts'
-import { adoptedText, generatedDeployment } from '../../ops/deploy/adopt.ts'
+import { adoptedText, generatedHostSet } from '../../ops/deploy/adopt.ts'
 import { neededSecrets } from '../../ops/deploy/certificates.ts'
 import { execute } from '../../ops/deploy/execute.ts'
 import { readFounded, recordFounded } from '../../ops/deploy/founded-record.ts'
@@ -29,8 +35,12 @@ import { factsOf, refuse } from '../../ops/deploy/plan-group.ts'
 import { changedLines, stepText } from '../../ops/deploy/plan-text.ts'
 import { archiveRelease, ownRelease, type Release } from '../../ops/deploy/release.ts'
 import { refuseUnfinishedRestore } from '../../ops/restore/restore-journal.ts'
-import { observeGroups, openSiteCluster, type SiteCluster } from '../../ops/deploy/site-cluster.ts'
-import { refreshDirectory, replaceFile } from '../../ops/deploy/site-directory.ts'
+import {
+  observeGroups,
+  openDeployedCluster,
+  type DeployedCluster,
+} from '../../ops/deploy/deployed-cluster.ts'
+import { refreshDirectory, replaceFile } from '../../ops/deploy/deployment-directory.ts'
 import type { Desired } from '../../ops/deploy/steps.ts'
 
 const WAIT_SECONDS = 900
@@ -54,10 +64,10 @@ interface DeployFlags {
 interface Run {
   readonly directory: string
   readonly flags: DeployFlags
-  readonly site: Site
+  readonly deployment: Deployment
   readonly release: Release
   readonly hosts: Hosts
-  readonly cluster: SiteCluster
+  readonly cluster: DeployedCluster
 }
 
 type Prepared = Plan & Pick<Desired, 'secrets'>
@@ -114,10 +124,12 @@ async function deploy(directory: string, flags: DeployFlags): Promise<void> {
   const release = flags.package === undefined ? ownRelease() : archiveRelease(flags.package)
   const path = join(directory, DEPLOYMENT_FILE)
   await refuseUnfinishedRestore(directory)
-  const site = withoutSite(await openSite(directory, ssh, dryRun), flags.withoutSite)
-  using locked = dryRun ? undefined : await lockHosts(ssh, hostsOf(site), absenceHint(site, flags))
-  using cluster = openSiteCluster(site)
-  const run: Run = { directory, flags, site, release, hosts: locked ?? ssh, cluster }
+  const deployment = withoutSite(await openDeployment(directory, ssh, dryRun), flags.withoutSite)
+  using locked = dryRun
+    ? undefined
+    : await lockHosts(ssh, hostsOf(deployment), absenceHint(deployment, flags))
+  using cluster = openDeployedCluster(deployment)
+  const run: Run = { directory, flags, deployment, release, hosts: locked ?? ssh, cluster }
 
   const first = await planAndApply(run, ssh)
   const rest = first.isPartial && !dryRun ? (await planAndApply(run, ssh)).steps : []
@@ -153,34 +165,34 @@ async function planAndApply(run: Run, ssh: Hosts): Promise<Plan> {
 }
 
 /** A line to follow the failure to reach a host. */
-export function absenceHint(site: Site, flags: Pick<DeployFlags, 'withoutSite'>): string {
-  return siteNamesOf(site).length > 1 && flags.withoutSite === undefined
+export function absenceHint(deployment: Deployment, flags: Pick<DeployFlags, 'withoutSite'>): string {
+  return siteNamesOf(deployment).length > 1 && flags.withoutSite === undefined
     ? '\nIf a site is unreachable, add --without-site with its name.'
     : ''
 }
 
 /** Reads or adopts the deployment, and gives its credentials to all connections. */
-export async function openSite(directory: string, ssh: Hosts, dryRun: boolean): Promise<Site> {
+export async function openDeployment(directory: string, ssh: Hosts, dryRun: boolean): Promise<Deployment> {
   const path = join(directory, DEPLOYMENT_FILE)
-  const site = parseSite(
+  const deployment = parseDeployment(
     existsSync(path) ? readFileSync(path, 'utf8') : await adopt(directory, ssh, dryRun),
     path,
   )
-  if (site.sets[0].security !== 'open')
+  if (deployment.sets[0].security !== 'open')
     configureConnections(await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {}))
-  return site
+  return deployment
 }
 
 /** Whether `deploy` has steps to run. Rejects if it cannot plan. */
 export async function hasSteps(run: Omit<Run, 'flags' | 'cluster'>): Promise<boolean> {
-  using cluster = openSiteCluster(run.site)
+  using cluster = openDeployedCluster(run.deployment)
   const { steps } = await prepare({ ...run, cluster, flags: { wait: 0, allowDowntime: true } })
   return steps.length > 0
 }
 
 /** The file is written even if a host is lost, so that the operator can replace that host in it. */
 async function adopt(directory: string, hosts: Hosts, dryRun: boolean): Promise<string> {
-  const generated = generatedDeployment(directory)
+  const generated = generatedHostSet(directory)
   const answers = await Promise.allSettled(
     generated.hosts.map((host) => observeHosts([{ ...generated, hosts: [host] }], hosts)),
   )
@@ -200,9 +212,9 @@ async function adopt(directory: string, hosts: Hosts, dryRun: boolean): Promise<
   return text
 }
 
-async function prepare({ directory, flags, site, release, hosts, cluster }: Run): Promise<Prepared> {
+async function prepare({ directory, flags, deployment, release, hosts, cluster }: Run): Promise<Prepared> {
   const facts = {
-    hosts: await observeHosts(site.sets, hosts),
+    hosts: await observeHosts(deployment.sets, hosts),
     groups: await observeGroups(cluster),
     founded: readFounded(directory),
   }
@@ -210,7 +222,7 @@ async function prepare({ directory, flags, site, release, hosts, cluster }: Run)
     for (const reason of reasons) note(`warning: ${group}: ${reason}`)
   const options = {
     directory,
-    tlsNames: site.tlsNames,
+    tlsNames: deployment.tlsNames,
     administrator: memberSecurity().credentials,
     replacesFirstUser:
       facts.groups.size > 0 || [...facts.hosts.values()].every(({ identities }) => identities.size === 0),
@@ -218,12 +230,12 @@ async function prepare({ directory, flags, site, release, hosts, cluster }: Run)
     nowMs: Date.now(),
   }
   const secrets = new Map<string, HostFile[]>()
-  for (const set of site.sets) {
+  for (const set of deployment.sets) {
     for (const host of set.hosts)
       secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), options))
   }
   const desired = {
-    site,
+    deployment,
     release,
     secrets,
     allowsDowntime: flags.allowDowntime === true,

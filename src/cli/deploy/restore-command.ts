@@ -16,9 +16,9 @@ import {
   dataDirectoryOf,
   endpointsOf,
   SECRETS_DIRECTORY,
-} from '../../ops/deployment/deployment.ts'
+} from '../../ops/deployment/host-set.ts'
 import { newClusterId } from '../../ops/deployment/groups.ts'
-import { hostsOf, type Site, siteNamesOf, withoutSite } from '../../ops/deployment/site.ts'
+import { hostsOf, type Deployment, siteNamesOf, withoutSite } from '../../ops/deployment/deployment.ts'
 import { isConfirmed } from '../input/confirmation.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { resolveSecurity } from '../options/security-options.ts'
@@ -27,7 +27,7 @@ import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { serverCommand } from '../../ops/program-path.ts'
 import { obstacleTo, pollUntil } from '../../ops/clients/status-wait.ts'
-import { absenceHint, hasSteps, openSite } from './deploy-command.ts'
+import { absenceHint, hasSteps, openDeployment } from './deploy-command.ts'
 import { recordFounded } from '../../ops/deploy/founded-record.ts'
 import { lockHosts } from '../../ops/hosts/host-locks.ts'
 import { scriptOf } from '../../ops/deploy/host-scripts.ts'
@@ -35,8 +35,8 @@ import { type Hosts, onAll, sshHosts } from '../../ops/hosts/hosts.ts'
 import { refuse } from '../../ops/deploy/plan-group.ts'
 import { stepText } from '../../ops/deploy/plan-text.ts'
 import { archiveRelease, ownRelease, type Release } from '../../ops/deploy/release.ts'
-import { checkCredentials, openSiteCluster } from '../../ops/deploy/site-cluster.ts'
-import { refreshDirectory } from '../../ops/deploy/site-directory.ts'
+import { checkCredentials, openDeployedCluster } from '../../ops/deploy/deployed-cluster.ts'
+import { refreshDirectory } from '../../ops/deploy/deployment-directory.ts'
 import { type BackupLocation, backupSource, locationOption } from '../../ops/restore/backup-source.ts'
 import { parseRoom, roomScript } from '../../ops/restore/data-scripts.ts'
 import {
@@ -74,7 +74,7 @@ interface RestoreFlags extends PointChoice, StoreOptions {
 interface Run extends RestorePorts {
   readonly directory: string
   readonly flags: RestoreFlags
-  readonly site: Site
+  readonly deployment: Deployment
   readonly release: Release
   /** The hosts of the restored groups and of the backups. */
   readonly involved: readonly string[]
@@ -123,18 +123,18 @@ export function addRestoreCommand(program: Command): void {
 async function restore(directory: string, flags: RestoreFlags): Promise<void> {
   const { dryRun = false, json = false, from, groupProfile: profile } = flags
   const ssh = sshHosts(flags.ssh)
-  const site = withoutSite(await openSite(directory, ssh, dryRun), flags.withoutSite)
-  const targets = targetsOf(site, flags)
-  const involved = hostsOf(site).filter(
+  const deployment = withoutSite(await openDeployment(directory, ssh, dryRun), flags.withoutSite)
+  const targets = targetsOf(deployment, flags)
+  const involved = hostsOf(deployment).filter(
     (host) =>
       host === from.host ||
       targets.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host)),
   )
-  using locked = dryRun ? undefined : await lockHosts(ssh, involved, absenceHint(site, flags))
+  using locked = dryRun ? undefined : await lockHosts(ssh, involved, absenceHint(deployment, flags))
   const run: Run = {
     directory,
     flags,
-    site,
+    deployment,
     involved,
     hosts: locked ?? ssh,
     source: backupSource(from, flags, ssh),
@@ -169,13 +169,13 @@ async function restore(directory: string, flags: RestoreFlags): Promise<void> {
     )
   if (needsDeploy === true)
     run.report(
-      `Next, run "${serverCommand()} deploy ${shellWord(directory)}${flags.withoutSite === undefined ? '' : ` --without-site ${flags.withoutSite}`}": a restore does not ${siteNamesOf(site).length > 1 ? 'add the standbys or ' : ''}update the other units and files of the hosts.`,
+      `Next, run "${serverCommand()} deploy ${shellWord(directory)}${flags.withoutSite === undefined ? '' : ` --without-site ${flags.withoutSite}`}": a restore does not ${siteNamesOf(deployment).length > 1 ? 'add the standbys or ' : ''}update the other units and files of the hosts.`,
     )
 }
 
 /** The file does not say which site is active, and the groups may be unable to, so the operator chooses. */
-function restoredSite(site: Site, flags: RestoreFlags): string | undefined {
-  const names = siteNamesOf(site).filter((name) => name !== flags.withoutSite)
+function restoredSite(deployment: Deployment, flags: RestoreFlags): string | undefined {
+  const names = siteNamesOf(deployment).filter((name) => name !== flags.withoutSite)
   if (flags.site === undefined ? names.length < 2 : names.includes(flags.site)) return flags.site ?? names[0]
   throw new UsageError(
     names.length === 0
@@ -184,10 +184,10 @@ function restoredSite(site: Site, flags: RestoreFlags): string | undefined {
   )
 }
 
-function targetsOf(site: Site, flags: RestoreFlags): Target[] {
+function targetsOf(deployment: Deployment, flags: RestoreFlags): Target[] {
   const { brokerGroup, backup } = flags
-  const all = site.sets.flatMap((whole) => {
-    const set = atSite(whole, restoredSite(site, flags))
+  const all = deployment.sets.flatMap((whole) => {
+    const set = atSite(whole, restoredSite(deployment, flags))
     const standbyHosts = whole.hosts.filter((host) => !set.hosts.includes(host))
     return set.groups.map((group) => ({ set, group, standbyHosts }))
   })
@@ -306,12 +306,13 @@ async function replace(
   jobs: readonly Job[],
   installations: readonly Installation[],
 ): Promise<void> {
-  const { directory, site, hosts } = run
+  const { directory, deployment, hosts } = run
   const secrets = installations.map(
     ({ before: { host, files } }) =>
       [host, files.filter(({ path }) => path.startsWith(SECRETS_DIRECTORY))] as const,
   )
-  if (secrets.some(([, files]) => files.length > 0)) refreshDirectory(directory, site.sets, new Map(secrets))
+  if (secrets.some(([, files]) => files.length > 0))
+    refreshDirectory(directory, deployment.sets, new Map(secrets))
   for (const { group } of jobs) recordFounded(directory, group.name, 'founded')
   await restoreMembers(jobs, run)
   for (const { after } of installations)
@@ -320,7 +321,7 @@ async function replace(
   await onAll(run.involved, (host) =>
     hosts.run(
       host,
-      site.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))
+      deployment.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))
         ? scriptOf({ type: 'backup', host, isEnabled: true })
         : RESUME_BACKUPS,
     ),
@@ -328,11 +329,14 @@ async function replace(
 }
 
 /** Repeats the join until every group has a leader to take it, and then waits for the restored groups' health. */
-async function rejoin({ site, flags, otherSecurity, report }: Run, jobs: readonly Job[]): Promise<void> {
+async function rejoin(
+  { deployment, flags, otherSecurity, report }: Run,
+  jobs: readonly Job[],
+): Promise<void> {
   using progress = progressFor(flags)
-  using cluster = openSiteCluster(site)
-  const [{ joins }] = site.sets
-  const own = site.sets.flatMap((set) => set.groups.map((group) => endpointsOf(set, group)))
+  using cluster = openDeployedCluster(deployment)
+  const [{ joins }] = deployment.sets
+  const own = deployment.sets.flatMap((set) => set.groups.map((group) => endpointsOf(set, group)))
   const targets = joins === undefined ? own : [joins, ...own]
   let needsJoin = targets.length > 1
   report(needsJoin ? 'Rejoining the groups' : 'Waiting for the group')

@@ -1,24 +1,24 @@
 /** What the site must provide for `--classic-name` or `--classic-address`. No line is indented, because none is a command. */
 import { isIP } from 'node:net'
 import { failoverHost, nameServerOf, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { type Deployment, isShared, memberConfigPathOf } from '../../ops/deployment/deployment.ts'
+import { type HostSet, isShared, memberConfigPathOf } from '../../ops/deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
 
-export function classicFailoverSteps(deployment: Deployment): string[] {
-  const { groups, hosts, listen } = deployment
+export function classicFailoverSteps(set: HostSet): string[] {
+  const { groups, hosts, listen } = set
   const [{ failover }] = groups
   if (failover === undefined) return []
   const host = failoverHost(failover)
   const all = groups.flatMap((group) => (group.failover ? failoverHost(group.failover) : []))
-  const config = `${DEPLOYMENT_FILE} (without deploy, in ${memberConfigPathOf(deployment, '*')})`
+  const config = `${DEPLOYMENT_FILE} (without deploy, in ${memberConfigPathOf(set, '*')})`
   if (failover.name === undefined) {
     const announcer = isIP(host) === 6 ? 'ndptool (libndp-tools)' : 'arping (iputils-arping)'
     return [
-      `The members move ${all.join(', ')} between their hosts. Reserve ${isShared(deployment) ? 'them' : 'it'} in their network, and install ip (iproute2) and ${announcer} on each. Where addresses move only through the API of a cloud, set remoting.failover.hook under settings in ${config}.`,
+      `The members move ${all.join(', ')} between their hosts. Reserve ${isShared(set) ? 'them' : 'it'} in their network, and install ip (iproute2) and ${announcer} on each. Where addresses move only through the API of a cloud, set remoting.failover.hook under settings in ${config}.`,
     ]
   }
   const natNote = ` Behind NAT, set remoting.failover.dnsListen under hostSettings in ${config} to the host's private address.`
-  if (isShared(deployment)) {
+  if (isShared(set)) {
     return [
       `The members answer DNS queries for these names, each group on its own UDP and TCP port. A delegation cannot name a port, so have the site's resolvers forward each name to that port of all hosts.${listen === undefined ? '' : natNote}`,
       groups.map((group) => `${group.failover?.name}: port ${group.ports.dns}`).join('\n'),

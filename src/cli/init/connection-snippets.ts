@@ -1,18 +1,18 @@
 /** How each official gRPC client connects to a deployment. `test/interop/deployed` runs the clients with these settings. */
 import { isIP } from 'node:net'
-import { type Deployment, endpointOf, endpointsOf, SECRET_FILES } from '../../ops/deployment/deployment.ts'
+import { type HostSet, endpointOf, endpointsOf, SECRET_FILES } from '../../ops/deployment/host-set.ts'
 
 /** A heading and one line of code for each language. No line is indented, because none is a shell command. */
-export function connectionSnippets(deployment: Deployment): string {
-  const { hosts, groups, clientName, security } = deployment
+export function connectionSnippets(set: HostSet): string {
+  const { hosts, groups, clientName, security } = set
   const one = endpointOf(clientName ?? hosts[0] ?? '', groups[0].ports.client)
-  const list = clientName === undefined ? endpointsOf(deployment, groups[0]).join(';') : one
+  const list = clientName === undefined ? endpointsOf(set, groups[0]).join(';') : one
   // Go picks one of several host names for each call, so it stalls whichever member is down.
   const hasAddresses = hosts.every((host) => isIP(host) !== 0)
   const isSecure = security !== 'open'
   const secure = (text: string): string => (isSecure ? text : '')
   return [
-    advice(deployment, hasAddresses),
+    advice(set, hasAddresses),
     'Java:',
     `ClientConfiguration.newBuilder().setEndpoints("${list}").enableSsl(${isSecure})${secure('.setCredentialProvider(new StaticSessionCredentialsProvider(accessKey, secretKey))')}.build();`,
     'Go:',
@@ -26,7 +26,7 @@ export function connectionSnippets(deployment: Deployment): string {
   ].join('\n')
 }
 
-function advice({ hosts, clientName, security }: Deployment, hasAddresses: boolean): string {
+function advice({ hosts, clientName, security }: HostSet, hasAddresses: boolean): string {
   if (clientName !== undefined)
     return `Give ${clientName} a DNS address record for each of ${hosts.join(', ')}. gRPC clients then connect as follows.`
   if (hosts.length === 1) return 'gRPC clients connect as follows.'

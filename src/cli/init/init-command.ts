@@ -15,12 +15,12 @@ import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand, serverCommand } from '../../ops/program-path.ts'
 import {
-  type Deployment,
+  type HostSet,
   endpointOf,
   type Group,
   isShared,
   SECRET_FILES,
-} from '../../ops/deployment/deployment.ts'
+} from '../../ops/deployment/host-set.ts'
 import { DEPLOYMENT_FILE, deploymentText, fileOf } from '../../ops/deployment/deployment-file.ts'
 import { type ExistingCluster, readExistingCluster } from '../../ops/deployment/existing-cluster.ts'
 import {
@@ -47,15 +47,10 @@ import {
   siteOption,
   tlsNamesOption,
 } from './init-options.ts'
-import {
-  deploymentFiles,
-  secretFiles,
-  STEPS_FILE,
-  writeFiles,
-} from '../../ops/deployment/output-directory.ts'
+import { hostSetFiles, secretFiles, STEPS_FILE, writeFiles } from '../../ops/deployment/output-directory.ts'
 import { remainingSteps } from './remaining-steps.ts'
 import { Secrets } from '../../ops/deployment/secrets.ts'
-import { parseSite } from '../../ops/deployment/site.ts'
+import { parseDeployment } from '../../ops/deployment/deployment.ts'
 
 const SITE_DEFAULT = 'site-a'
 const STANDBY_SITE_DEFAULT = 'site-b'
@@ -264,36 +259,36 @@ async function init(given: InitOptions): Promise<void> {
   const options = existing === undefined ? given : inherit(given, existing)
   if (options.out === '') throw new UsageError('--out is empty: give a directory')
   if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
-  const deployment = { ...deploymentOf(options), joins: existing?.groups[0].endpoints }
-  checkPorts(deployment.groups, options.nameServers === undefined ? options.namesrvPort : undefined)
-  checkClassicHosts(deployment, options)
-  if (existing !== undefined) checkApart(deployment, existing, options)
+  const set = { ...hostSetOf(options), joins: existing?.groups[0].endpoints }
+  checkPorts(set.groups, options.nameServers === undefined ? options.namesrvPort : undefined)
+  checkClassicHosts(set, options)
+  if (existing !== undefined) checkApart(set, existing, options)
   const secrets = options.insecure
     ? undefined
-    : await Secrets.create(deployment, {
+    : await Secrets.create(set, {
         caDirectory: options.caDir,
         isRsa: options.rsa,
         tlsNames: options.tlsNames ?? [],
         administrator: existing?.administrator,
       })
   if (secrets !== undefined && options.secretsOnly) {
-    const files = await secretFiles(deployment, secrets)
+    const files = await secretFiles(set, secrets)
     writeFiles(options.out, files)
     say(
       `Wrote ${files.map(({ name }) => name).join(', ')} to ${options.out}. Keep them private and backed up.`,
     )
     return
   }
-  const steps = remainingSteps(deployment, options.out, cliCommand(), serverCommand())
-  const text = deploymentText(fileOf(deployment, options.tlsNames ?? [], options.clusterId !== undefined))
+  const steps = remainingSteps(set, options.out, cliCommand(), serverCommand())
+  const text = deploymentText(fileOf(set, options.tlsNames ?? [], options.clusterId !== undefined))
   // The hosts' files come from the text, so that `deploy` finds nothing to change in them.
-  const [described] = parseSite(text, DEPLOYMENT_FILE).sets
+  const [described] = parseDeployment(text, DEPLOYMENT_FILE).sets
   writeFiles(options.out, [
-    ...(await deploymentFiles(described, secrets, steps)),
+    ...(await hostSetFiles(described, secrets, steps)),
     { name: DEPLOYMENT_FILE, text, access: 'public' },
   ])
   say(
-    `Wrote the files of ${deployment.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
+    `Wrote the files of ${set.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
   )
   if (secrets !== undefined && options.nameServers !== undefined && options.caDir === undefined) {
     note(
@@ -319,13 +314,13 @@ function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
 }
 
 /** Throws `UsageError` if a new group would take something from an existing one. */
-function checkApart(deployment: Deployment, existing: ExistingCluster, options: InitOptions): void {
-  const { hosts, groups } = deployment
+function checkApart(set: HostSet, existing: ExistingCluster, options: InitOptions): void {
+  const { hosts, groups } = set
   const addresses = hosts.flatMap((host) =>
     groups.flatMap(({ ports }) => [endpointOf(host, ports.client), endpointOf(host, ports.peer)]),
   )
   // Groups that share hosts divide all their memory and disk space.
-  const needsWholeHosts = isShared(deployment) || existing.groups.length > 1
+  const needsWholeHosts = isShared(set) || existing.groups.length > 1
   for (const other of existing.groups) {
     if (groups.some(({ name }) => name === other.name)) {
       throw new UsageError(
@@ -355,7 +350,7 @@ function checkApart(deployment: Deployment, existing: ExistingCluster, options: 
   }
 }
 
-function checkClassicHosts({ hosts, groups, listen = '::' }: Deployment, options: InitOptions): void {
+function checkClassicHosts({ hosts, groups, listen = '::' }: HostSet, options: InitOptions): void {
   const given = options.classicName ?? options.classicAddress
   if (given === undefined) return
   const flag = classicFlagOf(options)
@@ -390,7 +385,7 @@ function amqpPortOf({ amqp, amqpPort, insecure }: InitOptions): number | undefin
   return amqpPort ?? (amqp && (insecure ? AMQP_DEFAULTS.port : AMQP_DEFAULTS.tlsPort))
 }
 
-function deploymentOf(options: InitOptions): Deployment {
+function hostSetOf(options: InitOptions): HostSet {
   const { hosts, cluster, listen, nameServers, namesrvPort } = options
   const ports = {
     client: options.port,
@@ -429,7 +424,7 @@ function deploymentOf(options: InitOptions): Deployment {
   }
 }
 
-function sitesOf({ hosts, site, standbyHosts, standbySite }: InitOptions): Deployment['sites'] {
+function sitesOf({ hosts, site, standbyHosts, standbySite }: InitOptions): HostSet['sites'] {
   if (standbyHosts === undefined) {
     if ((site ?? standbySite) !== undefined)
       throw new UsageError('--site and --standby-site need --standby-hosts')

@@ -9,7 +9,7 @@ import {
   BACKUP_UNIT,
   BROKER_UNIT,
   bracketed,
-  type Deployment,
+  type HostSet,
   directoryOf,
   endpointOf,
   endpointsOf,
@@ -22,20 +22,20 @@ import {
   SECRET_FILES,
   SERVICE_USER,
   TARGET_UNIT,
-} from '../../ops/deployment/deployment.ts'
+} from '../../ops/deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
 
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
-export function remainingSteps(deployment: Deployment, out: string, cli: string, server: string): string {
-  const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = deployment
-  const { hosts } = deployment
+export function remainingSteps(set: HostSet, out: string, cli: string, server: string): string {
+  const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = set
+  const { hosts } = set
   const founders = first?.hosts ?? hosts
   let stepCount = 0
   const step = (title: string, commands: readonly string[]): string =>
     [`${++stepCount}. ${title}`, ...commands.map((command) => `    ${command}`)].join('\n')
   const endpoints = shellWord(founders.map((host) => endpointOf(host, groups[0].ports.client)).join(','))
   const access = security === 'open' ? '' : ` --profile ${localPath(join(out, SECRET_FILES.profile))}`
-  const oneOfEach = groups.flatMap((group) => endpointsOf(deployment, group).slice(0, 1))
+  const oneOfEach = groups.flatMap((group) => endpointsOf(set, group).slice(0, 1))
   const staging = `dledger-${groups[0].clusterId}`
   const opened = [
     ...groups.flatMap(({ ports }) => [ports.client, ports.peer]),
@@ -48,32 +48,32 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
   const found = ({ name, clusterId }: Group): string[] =>
     onEach(
       founders,
-      `-u ${SERVICE_USER} dledger-cli member init -c ${memberConfigPathOf(deployment, name)} --cluster-id ${clusterId}`,
+      `-u ${SERVICE_USER} dledger-cli member init -c ${memberConfigPathOf(set, name)} --cluster-id ${clusterId}`,
     )
-  const noun = isShared(deployment) ? 'groups' : 'group'
-  const awaited = isShared(deployment)
+  const noun = isShared(set) ? 'groups' : 'group'
+  const awaited = isShared(set)
     ? `${joins === undefined ? 'joined --timeout 3m' : 'healthy'} -e ${shellWord(oneOfEach.join(','))}${access}`
     : `healthy${access || ` -e ${endpoints}`}`
   return [
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
-    `Classic clients connect to a name server, and then to ${isShared(deployment) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
-    ...streamNotes(deployment, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
-    ...deployment.groups
+    `Classic clients connect to a name server, and then to ${isShared(set) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
+    ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
+    ...set.groups
       .flatMap(({ ports }) => ports.mqttPlaintext ?? [])
       .map(
         (port) =>
           `TCP port ${port} takes MQTT passwords and messages unencrypted. Open it only to the network of the devices.`,
       ),
-    ...streamNotes(deployment, 'amqp', { open: 'TCP', secure: 'TLS' }),
+    ...streamNotes(set, 'amqp', { open: 'TCP', secure: 'TLS' }),
     ...groups
       .flatMap(({ ports }) => ports.amqpPlaintext ?? [])
       .map(
         (port) =>
           `TCP port ${port} takes AMQP passwords and messages unencrypted. Open it only to a trusted network.`,
       ),
-    ...classicFailoverSteps(deployment),
+    ...classicFailoverSteps(set),
     step('Copy and install the files:', [
       ...hosts.map(copy),
       ...onEach(hosts, `sh ${staging}/${INSTALL_SCRIPT}`),
@@ -84,7 +84,7 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
     ),
     step(
       'Start the servers, now and at every boot:',
-      founders.map((host) => startOn(deployment, host)),
+      founders.map((host) => startOn(set, host)),
     ),
     step(`Wait for the ${noun}:`, [`${cli} status --wait ${awaited}`]),
     ...(joins === undefined
@@ -99,16 +99,11 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
           ),
         ]),
     ...(first && standby
-      ? [
-          step(
-            `Add the standby site ${standby.name}:`,
-            standbyCommands(deployment, first, standby, cli, access),
-          ),
-        ]
+      ? [step(`Add the standby site ${standby.name}:`, standbyCommands(set, first, standby, cli, access))]
       : []),
-    ...(joins === undefined ? [connectionSnippets(deployment)] : []),
-    ...(isShared(deployment) ? addressNotes(deployment) : []),
-    consoleNote(deployment),
+    ...(joins === undefined ? [connectionSnippets(set)] : []),
+    ...(isShared(set) ? addressNotes(set) : []),
+    consoleNote(set),
     ...(joins === undefined
       ? [
           `For a backup every 15 minutes, mount a disk at ${BACKUP_DIRECTORY} on one host${standby ? ' of each site, list them' : ', name that host'} as backupHost in ${DEPLOYMENT_FILE}, and deploy.`,
@@ -127,21 +122,21 @@ export function remainingSteps(deployment: Deployment, out: string, cli: string,
   ].join('\n\n')
 }
 
-type HostSite = NonNullable<Deployment['sites']>[number]
+type HostSite = NonNullable<HostSet['sites']>[number]
 
 /** The generated files name no cluster id, because `deploy` may found the groups under other ones. */
 function standbyCommands(
-  deployment: Deployment,
+  set: HostSet,
   active: HostSite,
   standby: HostSite,
   cli: string,
   access: string,
 ): string[] {
-  const { groups, hosts } = deployment
+  const { groups, hosts } = set
   const idOf = (host: string): number => hosts.indexOf(host) + 1
   const addressOf = (host: string, port: number): string => shellWord(endpointOf(host, port))
   const setJoin = ({ name, clusterId }: Group): string =>
-    `"sed -i -e '1i ${stringify({ join: clusterId }).trim().replaceAll('"', '\\"')}' -e '/^join:/d' ${memberConfigPathOf(deployment, name)}"`
+    `"sed -i -e '1i ${stringify({ join: clusterId }).trim().replaceAll('"', '\\"')}' -e '/^join:/d' ${memberConfigPathOf(set, name)}"`
   const admissions = ({ ports }: Group): string[] => {
     const voters = shellWord(active.hosts.map((host) => endpointOf(host, ports.client)).join(','))
     return [
@@ -155,26 +150,25 @@ function standbyCommands(
   return [
     ...standby.hosts.flatMap((host) => [
       ...groups.map((group) => sudoOn(host, setJoin(group))),
-      startOn(deployment, host),
+      startOn(set, host),
     ]),
     ...groups.flatMap(admissions),
   ]
 }
 
-function startOn(deployment: Deployment, host: string): string {
-  return sudoOn(host, `systemctl enable --now ${unitsOf(deployment, deployment.hosts.indexOf(host))}`)
+function startOn(set: HostSet, host: string): string {
+  return sudoOn(host, `systemctl enable --now ${unitsOf(set, set.hosts.indexOf(host))}`)
 }
 
 /** The units to enable on the host at `index`. Only the first one joins the groups. */
-function unitsOf(deployment: Deployment, index: number): string {
-  const { nameServers, joins } = deployment
-  if (isShared(deployment))
-    return index === 0 && joins === undefined ? `${TARGET_UNIT} ${JOIN_UNIT}` : TARGET_UNIT
+function unitsOf(set: HostSet, index: number): string {
+  const { nameServers, joins } = set
+  if (isShared(set)) return index === 0 && joins === undefined ? `${TARGET_UNIT} ${JOIN_UNIT}` : TARGET_UNIT
   return nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
 }
 
 function streamNotes(
-  { groups, security }: Deployment,
+  { groups, security }: HostSet,
   protocol: 'mqtt' | 'amqp',
   { open, secure }: { readonly open: string; readonly secure: string },
 ): string[] {
@@ -186,7 +180,7 @@ function streamNotes(
   ]
 }
 
-function addressNotes({ hosts, groups }: Deployment): string[] {
+function addressNotes({ hosts, groups }: HostSet): string[] {
   const targets = groups.flatMap(({ ports }) => hosts.map((host) => endpointOf(host, ports.metrics)))
   return [
     `Spread gRPC clients over the ports of all groups: ${groups.map(({ ports }) => ports.client).join(', ')}`,
@@ -198,7 +192,7 @@ function sudoOn(host: string, command: string): string {
   return `ssh -t ${host} sudo ${command}`
 }
 
-function consoleNote({ hosts: [host = ''], groups: [{ ports }], security, listen }: Deployment): string {
+function consoleNote({ hosts: [host = ''], groups: [{ ports }], security, listen }: HostSet): string {
   if (security !== 'open') {
     return `The web console is at https://${endpointOf(host, ports.metrics)}, and on every other host. Let your browser trust ${SECRET_FILES.ca}, and sign in with the keys in ${SECRET_FILES.profile}.`
   }

@@ -15,7 +15,7 @@ import {
   secureContextOf,
 } from '../../rpc/client-security.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { SECRET_FILES } from '../../ops/deployment/deployment.ts'
+import { SECRET_FILES } from '../../ops/deployment/host-set.ts'
 import { allConfigsIn } from '../../ops/deployment/member-config-file.ts'
 
 export interface SecurityFlags {

@@ -10,14 +10,14 @@ import { LOOPBACK_HOSTS } from '../../rpc/tls/authority.ts'
 import { hostOf } from '../drill/drill-hosts.ts'
 import { UsageError } from '../exit-codes.ts'
 import {
-  type Deployment,
+  type HostSet,
   type Group,
   MEMBER_CONFIG_PATH,
   memberConfigPathOf,
   memberStemOf,
   NAMESRV_CONFIG_PATH,
   type Settings,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import {
   DEPLOYMENT_FILE,
   deploymentText,
@@ -31,13 +31,13 @@ import { hostOption } from '../../cli/init/init-options.ts'
 import { memberConfigsIn } from '../deployment/member-config-file.ts'
 import { furtherNames } from '../deployment/secrets.ts'
 import { isSection, settingsBetween } from '../deployment/settings.ts'
-import { parseSite } from '../deployment/site.ts'
+import { parseDeployment } from '../deployment/deployment.ts'
 import { certificatesIn } from './certificates.ts'
 import { BACKUP_TIMER_UNIT, type HostFacts } from './observe.ts'
 import { refuse } from './plan-group.ts'
 
-/** The deployment as `init` generated it. Throws `UsageError` if `directory` is no output of `init`. */
-export function generatedDeployment(directory: string): Deployment {
+/** The host set as `init` generated it. Throws `UsageError` if `directory` is no output of `init`. */
+export function generatedHostSet(directory: string): HostSet {
   const paths = memberConfigsIn(directory)
   if (paths.length === 0)
     throw new UsageError(
@@ -45,7 +45,7 @@ export function generatedDeployment(directory: string): Deployment {
     )
   const configs = paths.map((path) => parseBrokerConfig(readFileSync(path, 'utf8'), path))
   const hosts = configs[0]?.members.map(({ client }) => hostOf(client)) ?? []
-  return deploymentOf(
+  return hostSetOf(
     hosts,
     configs,
     paths.some((path) => basename(path) === basename(MEMBER_CONFIG_PATH)),
@@ -54,7 +54,7 @@ export function generatedDeployment(directory: string): Deployment {
 }
 
 /** The text of the file. `facts` has the hosts that answer. Edits by hand become settings. */
-export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, HostFacts>): string {
+export function adoptedText(generated: HostSet, facts: ReadonlyMap<string, HostFacts>): string {
   const installed = (path: string): [string, string][] =>
     [...facts].flatMap(([host, { files }]): [string, string][] =>
       files.has(path) ? [[host, files.get(path) ?? '']] : [],
@@ -71,7 +71,7 @@ export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, Ho
   const nameServers = installed(NAMESRV_CONFIG_PATH)
   const namesrvPort =
     nameServers[0] && portOf(parseNamesrvConfig(nameServers[0][1], NAMESRV_CONFIG_PATH).listen)
-  const found = deploymentOf(generated.hosts, configs, generated.singleGroup !== undefined, namesrvPort)
+  const found = hostSetOf(generated.hosts, configs, generated.singleGroup !== undefined, namesrvPort)
   const implied = [...found.hosts, ...LOOPBACK_HOSTS, ...furtherNames(found, found.groups, [])]
   const names = installed(secretPath(`${memberStemOf(found, found.groups[0].name)}.crt`)).flatMap(([, pem]) =>
     namesIn(pem),
@@ -88,7 +88,7 @@ export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, Ho
     backupHost: others.length === 0 ? backupHost : null,
   }
 
-  const [set] = parseSite(deploymentText(file), DEPLOYMENT_FILE).sets
+  const [set] = parseDeployment(deploymentText(file), DEPLOYMENT_FILE).sets
   const withEdits = (entry: GroupEntry, at: number): GroupEntry => {
     const group = set.groups[at] ?? broken('each entry is a group')
     const edits = installed(memberConfigPathOf(set, group.name)).map(
@@ -128,12 +128,12 @@ export function adoptedText(generated: Deployment, facts: ReadonlyMap<string, Ho
 }
 
 /** `namesrvPort`: if the hosts run name servers. */
-function deploymentOf(
+function hostSetOf(
   hosts: readonly string[],
   [first = broken('a deployment has a group'), ...others]: readonly BrokerConfig[],
   isSingle: boolean,
   namesrvPort: number | undefined,
-): Deployment {
+): HostSet {
   const { cluster, group, dataFolder, nameServers, tls } = first
   const listen = splitEndpoint(first.listen.peer)?.host
   return {

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { altNameOf } from '../../rpc/tls/authority.ts'
-import { type Deployment, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/deployment.ts'
+import { type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/host-set.ts'
 import { hostFiles, secretPath } from '../deployment/host-files.ts'
 import { firstUserText, furtherNames, Secrets } from '../deployment/secrets.ts'
 import type { HostFacts } from './observe.ts'
@@ -25,7 +25,7 @@ export interface CertificateOptions {
 
 /** The files to write, in order. The CA key is needed only if something must be issued. */
 export async function neededSecrets(
-  set: Deployment,
+  set: HostSet,
   host: string,
   facts: HostFacts,
   options: CertificateOptions,

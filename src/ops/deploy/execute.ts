@@ -13,12 +13,12 @@ import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
-import { brokerUnitOf, type Deployment, siteOf } from '../deployment/deployment.ts'
+import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 import type { Plan } from './plan.ts'
 import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
-import { checkCredentials, type SiteCluster } from './site-cluster.ts'
+import { checkCredentials, type DeployedCluster } from './deployed-cluster.ts'
 import type {
   Admission,
   Dismissal,
@@ -36,7 +36,7 @@ const IDLE_WAIT_MS_MAX = 10_000
 const SITES_UNSUPPORTED = 'sites need format level 15, which the group has not activated'
 
 export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'waiting'> {
-  readonly cluster: SiteCluster
+  readonly cluster: DeployedCluster
   /** The limit on each wait. */
   readonly waitMs: number
   readonly allowsDowntime: boolean
@@ -179,7 +179,7 @@ function obstacleToSpread(
   verdict: GroupVerdict,
   id: number | undefined,
   outdated: readonly Member[],
-  set: Deployment,
+  set: HostSet,
 ): Obstacle {
   const { group, members, reasons } = verdict
   const problemsOf = (member: MemberFacts): string[] =>
@@ -263,7 +263,7 @@ function switched(): BrokerError {
 /** The health of a group leaves out its standbys, so the members that `sets` keep are checked separately. */
 function silentMember(
   { group, members }: GroupVerdict,
-  sets: readonly Deployment[],
+  sets: readonly HostSet[],
   matters: (member: MemberFacts) => boolean = () => true,
 ): Obstacle {
   const kept = sets.flatMap(({ groups }) => groups).find(({ name }) => name === group)?.memberIds ?? []

@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { failoverHost } from '../../config/config.ts'
 import { isInNetwork } from '../../frontends/classic/failover/address-movers.ts'
-import type { Deployment } from '../deployment/deployment.ts'
+import type { HostSet } from '../deployment/host-set.ts'
 import { memberConfig } from '../deployment/host-files.ts'
 
 const PACKAGES: Readonly<Record<string, string>> = {
@@ -24,7 +24,7 @@ const configSchema = z.object({ remoting: z.object({ failover: floatingSchema })
 type Floating = z.output<typeof floatingSchema>
 
 /** Prints lines of `missing PROGRAM` and `interface NAME STATE ADDRESS/PREFIX...`. */
-export function floatingAddressScript(set: Deployment, host: string): string {
+export function floatingAddressScript(set: HostSet, host: string): string {
   const programs = [...new Set(floatingOf(set, host).flatMap(programsOf))]
   if (programs.length === 0) return ''
   return `for name in ${programs.map(shellWord).join(' ')}; do [ -x "$(type -P "$name")" ] || echo "missing $name"; done
@@ -32,7 +32,7 @@ if type -P ip >/dev/null; then ip -brief address | while read -r line; do echo "
 }
 
 /** The faults in the output of `floatingAddressScript`, each with its remedy. */
-export function floatingAddressFaults(set: Deployment, host: string, output: string): string[] {
+export function floatingAddressFaults(set: HostSet, host: string, output: string): string[] {
   const missing = output.match(/(?<=^missing ).*/gm) ?? []
   if (missing.length > 0)
     return missing.map(
@@ -57,7 +57,7 @@ export function floatingAddressFaults(set: Deployment, host: string, output: str
 }
 
 /** Settings can add or override the address, so the members' configurations decide. */
-function floatingOf(set: Deployment, host: string): Floating[] {
+function floatingOf(set: HostSet, host: string): Floating[] {
   return set.groups.flatMap(
     (group) => configSchema.safeParse(parse(memberConfig(set, group, host))).data?.remoting.failover ?? [],
   )

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
-import { replaceFile } from './site-directory.ts'
+import { replaceFile } from './deployment-directory.ts'
 import type { FoundedState } from './steps.ts'
 
 export const FOUNDED_FILE = 'founded.json'

@@ -10,7 +10,7 @@ import {
   SECRET_FILES,
   SERVICE_USER,
   TARGET_UNIT,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { secretPath } from '../deployment/host-files.ts'
 import { CREATE_USER, INSTALL_OPTIONS, ownerCheck } from '../deployment/install-script.ts'
 import { BACKUP_TIMER_UNIT, PENDING_DIRECTORY } from './observe.ts'

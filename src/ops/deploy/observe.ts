@@ -7,13 +7,13 @@ import {
   BROKER_UNIT,
   brokerUnitOf,
   dataDirectoryOf,
-  type Deployment,
+  type HostSet,
   GROUPS_SUFFIX,
   NAMESRV_UNIT,
   SECRET_FILES,
   SECRETS_DIRECTORY,
   TARGET_UNIT,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
 import { type Hosts, onAll } from '../hosts/hosts.ts'
 
@@ -57,11 +57,11 @@ export interface HostFacts {
 
 /** The facts by host. Rejects unless every host answers. */
 export async function observeHosts(
-  sets: readonly Deployment[],
+  sets: readonly HostSet[],
   hosts: Hosts,
   { skipsData = false }: { readonly skipsData?: boolean } = {},
 ): Promise<Map<string, HostFacts>> {
-  const observe = (set: Deployment): Promise<[string, HostFacts][]> =>
+  const observe = (set: HostSet): Promise<[string, HostFacts][]> =>
     onAll(set.hosts, async (host) => [
       host,
       parseFacts(set, host, await hosts.run(host, factsScript(set, host, skipsData))),
@@ -70,7 +70,7 @@ export async function observeHosts(
 }
 
 /** Prints lines of `KIND NAME BASE64`. */
-function factsScript(set: Deployment, host: string, skipsData: boolean): string {
+function factsScript(set: HostSet, host: string, skipsData: boolean): string {
   const units = [
     BROKER_UNIT,
     NAMESRV_UNIT,
@@ -103,7 +103,7 @@ ${floatingAddressScript(set, host)}
 echo end facts`
 }
 
-function parseFacts(set: Deployment, host: string, output: string): HostFacts {
+function parseFacts(set: HostSet, host: string, output: string): HostFacts {
   const lines = output.split('\n').map((line) => line.split(' '))
   const entries = (kind: string): [string, string][] =>
     lines

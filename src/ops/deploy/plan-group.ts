@@ -10,13 +10,13 @@ import {
   atSite,
   brokerUnitOf,
   dataDirectoryOf,
-  type Deployment,
+  type HostSet,
   endpointOf,
   type Group,
   GROUPS_SUFFIX,
   memberConfigPathOf,
   siteOf,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
 import type { HostFacts } from './observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
@@ -44,7 +44,7 @@ const installedSchema = z.looseObject({
 })
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
-export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPlan {
+export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const { name } = group
   const fault = siteFault(set, name, facts)
   if (fault !== undefined) refuse(fault)
@@ -89,7 +89,7 @@ export function planGroup(set: Deployment, group: Group, facts: Facts): GroupPla
   }
 }
 
-function planFounding(set: Deployment, group: Group, facts: Facts): GroupPlan {
+function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const { name } = group
   const site = foundingSite(set, name, facts)
   const founders = atSite(set, site).hosts
@@ -107,7 +107,7 @@ function planFounding(set: Deployment, group: Group, facts: Facts): GroupPlan {
   return { group: planned, isNew: true, standbyHosts, admissions, retirements: [], siteChanges }
 }
 
-function hostsOutside(set: Deployment, site: string | undefined): string[] {
+function hostsOutside(set: HostSet, site: string | undefined): string[] {
   return set.hosts.filter((host) => siteOf(set, host) !== site)
 }
 
@@ -133,7 +133,7 @@ export function installedConfig(text: string = ''): z.output<typeof installedSch
 }
 
 /** Any one of these signs forbids a founding. */
-function hasRun(set: Deployment, group: string, facts: Facts): boolean {
+function hasRun(set: HostSet, group: string, facts: Facts): boolean {
   const unit = brokerUnitOf(set, group)
   const ranOn = ({ identities, enabled, active }: HostFacts): boolean => {
     const identity = identities.get(group)
@@ -150,7 +150,7 @@ function hasRun(set: Deployment, group: string, facts: Facts): boolean {
 }
 
 /** Refuses a host whose member is not the one that the file describes. */
-export function checkMember(set: Deployment, { name, ports }: Group, host: string, facts: HostFacts): void {
+export function checkMember(set: HostSet, { name, ports }: Group, host: string, facts: HostFacts): void {
   const [data, unit] = [dataDirectoryOf(set, name), brokerUnitOf(set, name)]
   const identity = facts.identities.get(name)
   if (facts.masked.has(unit))
@@ -186,7 +186,7 @@ export function checkMember(set: Deployment, { name, ports }: Group, host: strin
 }
 
 function admissionOn(
-  set: Deployment,
+  set: HostSet,
   { name, ports, memberIds }: Group,
   host: string,
   standbyHosts: readonly string[],
@@ -206,7 +206,7 @@ function admissionOn(
 
 /** The members that no host in the file holds. Those at a site that is left out are not judged. */
 function strangersOf(
-  set: Deployment,
+  set: HostSet,
   { memberIds = [] }: Group,
   { members }: MemberList,
 ): MemberList['members'] {
@@ -220,7 +220,7 @@ function strangersOf(
 
 /** A host is disabled first, because only the member list shows the need for that. */
 function dismissalsOf(
-  set: Deployment,
+  set: HostSet,
   group: Group,
   admissions: readonly Admission[],
   list: MemberList,
@@ -238,7 +238,7 @@ function dismissalsOf(
 }
 
 function admissionsOf(
-  set: Deployment,
+  set: HostSet,
   group: Group,
   standbyHosts: readonly string[],
   list: MemberList,
@@ -286,11 +286,7 @@ function admissionsOf(
 }
 
 /** The remaining hosts list a replaced host until they are updated, so its retirement survives an interruption. */
-function retirementsOf(
-  set: Deployment,
-  { name, clusterId, memberIds = [] }: Group,
-  facts: Facts,
-): Retirement[] {
+function retirementsOf(set: HostSet, { name, clusterId, memberIds = [] }: Group, facts: Facts): Retirement[] {
   const list = facts.groups.get(name)?.list
   const listed = set.hosts.flatMap(
     (host) => installedConfig(factsOf(facts, host).files.get(memberConfigPathOf(set, name)))?.members ?? [],

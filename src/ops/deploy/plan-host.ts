@@ -3,13 +3,13 @@ import { isDeepStrictEqual } from 'node:util'
 import {
   BROKER_UNIT,
   brokerUnitOf,
-  type Deployment,
+  type HostSet,
   isShared,
   memberConfigPathOf,
   NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
   TARGET_UNIT,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { configurationFiles } from '../deployment/host-files.ts'
 import type { HostFacts } from './observe.ts'
 import { installedConfig, refuse } from './plan-group.ts'
@@ -17,7 +17,7 @@ import type { Desired, Update } from './steps.ts'
 
 /** The update after which the members of `groups` run with the desired files. It may be empty. */
 export function planHost(
-  set: Deployment,
+  set: HostSet,
   host: string,
   facts: HostFacts,
   program: string,
@@ -73,7 +73,7 @@ export function afterUpdate(facts: HostFacts, { files, program, restarts, enable
 /** Refuses a downgrade, and a host with a member that the file does not describe. */
 export function checkHost(
   { release, allowsDowngrade }: Desired,
-  set: Deployment,
+  set: HostSet,
   host: string,
   facts: HostFacts,
 ): void {

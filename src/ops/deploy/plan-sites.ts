@@ -2,11 +2,11 @@
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { hostOf } from '../drill/drill-hosts.ts'
-import { atSite, type Deployment, type Group, siteOf } from '../deployment/deployment.ts'
+import { atSite, type HostSet, type Group, siteOf } from '../deployment/host-set.ts'
 import type { Admission, Facts, Step } from './steps.ts'
 
 /** The sites that have voters, by their names in the file. */
-export function votingSites(set: Deployment, { members }: MemberList): string[] {
+export function votingSites(set: HostSet, { members }: MemberList): string[] {
   const names = members
     .filter(({ role }) => role === 'voter')
     .map(({ clientEndpoint, site }) => siteOf(set, hostOf(clientEndpoint)) ?? site)
@@ -14,7 +14,7 @@ export function votingSites(set: Deployment, { members }: MemberList): string[] 
 }
 
 /** Where a new group is founded: where its founding has begun, else at the active site, else at the first one. */
-export function foundingSite(set: Deployment, group: string, facts: Facts): string | undefined {
+export function foundingSite(set: HostSet, group: string, facts: Facts): string | undefined {
   const founder = set.hosts.find((host) => facts.hosts.get(host)?.identities.has(group))
   if (founder !== undefined) return siteOf(set, founder)
   const [active] = [...facts.groups.values()].flatMap(({ list }) => (list ? votingSites(set, list) : []))
@@ -22,7 +22,7 @@ export function foundingSite(set: Deployment, group: string, facts: Facts): stri
 }
 
 /** Why the sites in the file do not fit the group, with the remedy. */
-export function siteFault(set: Deployment, group: string, facts: Facts): string | undefined {
+export function siteFault(set: HostSet, group: string, facts: Facts): string | undefined {
   const list = facts.groups.get(group)?.list
   const idOn = (host: string): string => facts.hosts.get(host)?.identities.get(group)?.clusterId ?? ''
   const ids = [list?.clusterId ?? '', ...set.hosts.map(idOn)]
@@ -46,7 +46,7 @@ export function siteFault(set: Deployment, group: string, facts: Facts): string 
 
 /** Gives the members the sites of their hosts. */
 export function placements(
-  set: Deployment,
+  set: HostSet,
   { name, memberIds = [] }: Group,
   admissions: readonly Admission[],
   list: MemberList | undefined,
@@ -66,7 +66,7 @@ export function placements(
  * Narrows a set to its only site with all data, while a group that has run has no leader. The other site's empty hosts
  * need ids, which only a leader can give.
  */
-export function startableHosts(set: Deployment, facts: Facts): Deployment {
+export function startableHosts(set: HostSet, facts: Facts): HostSet {
   const leaderless = set.groups.filter(({ name }) => facts.founded.has(name) && !facts.groups.get(name)?.list)
   const hasData = (host: string): boolean =>
     leaderless.every(({ name }) => facts.hosts.get(host)?.identities.has(name))
@@ -75,6 +75,6 @@ export function startableHosts(set: Deployment, facts: Facts): Deployment {
   return sites.find(({ hosts }) => hosts.length > 0 && hosts.every(hasData)) ?? set
 }
 
-function siteNames({ sites = [] }: Deployment): string[] {
+function siteNames({ sites = [] }: HostSet): string[] {
   return sites.map(({ name }) => name)
 }

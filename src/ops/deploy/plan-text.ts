@@ -1,7 +1,7 @@
 /** Describes the steps of a plan. No text holds a secret. */
 import { posix } from 'node:path'
 import { unreachable } from '../../base/assert.ts'
-import { dataDirectoryOf } from '../deployment/deployment.ts'
+import { dataDirectoryOf } from '../deployment/host-set.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
 import type { Step, Update } from './steps.ts'
 

@@ -5,13 +5,13 @@
 import { broken } from '../../base/assert.ts'
 import {
   brokerUnitOf,
-  type Deployment,
+  type HostSet,
   endpointOf,
   type Group,
   memberConfigPathOf,
   neighborsOf,
   SECRET_FILES,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { secretPath } from '../deployment/host-files.ts'
 import { BACKUP_TIMER_UNIT } from './observe.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
@@ -22,13 +22,13 @@ import type { Admission, Desired, Facts, Step, Update } from './steps.ts'
 export interface Plan {
   readonly steps: readonly Step[]
   /** The host sets with the ids that their groups and members have after the steps. */
-  readonly sets: readonly Deployment[]
+  readonly sets: readonly HostSet[]
   /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
   readonly isPartial: boolean
 }
 
 interface SetPlan {
-  readonly set: Deployment
+  readonly set: HostSet
   readonly groups: readonly GroupPlan[]
 }
 
@@ -38,7 +38,7 @@ export function plan(desired: Desired, facts: Facts): Plan {
     failoverFaults.map((fault) => `${host}: ${fault}`),
   )
   if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
-  const plans = desired.site.sets.map((whole): SetPlan => {
+  const plans = desired.deployment.sets.map((whole): SetPlan => {
     const set = startableHosts(whole, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
@@ -53,7 +53,7 @@ export function plan(desired: Desired, facts: Facts): Plan {
   const sets = plans.map(({ set }) => set)
   const groups = plans.flatMap((one) => one.groups)
   const existing = namesOf(groups.filter(({ isNew }) => !isNew))
-  const isGuest = desired.site.sets[0].joins !== undefined
+  const isGuest = desired.deployment.sets[0].joins !== undefined
   const needsJoin = isGuest || groups.length > 1
   const joining = namesOf(
     groups.filter(({ isNew, group }) => needsJoin && (isNew || facts.founded.get(group.name) === 'joining')),
@@ -92,7 +92,7 @@ class PlanBuilder {
   }
 
   /** What stops no server comes first. Servers reload their certificates by themselves. */
-  prepare(set: Deployment): void {
+  prepare(set: HostSet): void {
     const { release, secrets } = this.#desired
     for (const host of set.hosts) {
       if (factsOf(this.#facts, host).program !== release.program)
@@ -168,8 +168,8 @@ class PlanBuilder {
     for (const host of set.hosts) this.#add(this.#updateOf(set, host, groups))
   }
 
-  finish({ hosts, security }: Deployment): void {
-    const { backupHosts } = this.#desired.site
+  finish({ hosts, security }: HostSet): void {
+    const { backupHosts } = this.#desired.deployment
     for (const host of hosts) {
       const { enabled, active, files } = factsOf(this.#facts, host)
       const isEnabled = backupHosts.includes(host)
@@ -188,7 +188,7 @@ class PlanBuilder {
     return admissions.filter((admission) => !this.steps.includes(admission))
   }
 
-  #updateOf(set: Deployment, host: string, groups: readonly GroupPlan[]): Update {
+  #updateOf(set: HostSet, host: string, groups: readonly GroupPlan[]): Update {
     const joining = this.#groups
       .filter(({ group }) => set.groups.includes(group))
       .map((one) => withJoinKeys(one.group, this.#awaited(one)))
@@ -232,13 +232,13 @@ function withJoinKeys(group: Group, admissions: readonly Admission[]): Group {
 }
 
 function withGroups(
-  set: Deployment,
+  set: HostSet,
   [first = broken('a host set has a group'), ...others]: readonly Group[],
-): Deployment {
+): HostSet {
   return { ...set, groups: [first, ...others] }
 }
 
-function emptyUpdate(set: Deployment, host: string): Update {
+function emptyUpdate(set: HostSet, host: string): Update {
   return {
     type: 'update',
     host,

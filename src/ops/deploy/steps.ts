@@ -1,14 +1,14 @@
 /** The inputs and the steps of a deployment plan. */
 import type { MemberList } from '../../rpc/generated/members-types.ts'
-import type { Deployment, HostFile } from '../deployment/deployment.ts'
-import type { Site } from '../deployment/site.ts'
+import type { HostSet, HostFile } from '../deployment/host-set.ts'
+import type { Deployment } from '../deployment/deployment.ts'
 import type { HostFacts } from './observe.ts'
 
 /** `joining`: founded, but not yet in the cluster. Only such a group is joined, so a removed group never returns. */
 export type FoundedState = 'joining' | 'founded'
 
 export interface Desired {
-  readonly site: Site
+  readonly deployment: Deployment
   /** `program` is the path of `dledger` in the installed release. */
   readonly release: { readonly version: string; readonly program: string }
   /** By host, the certificates and keys that must be written. */
@@ -43,7 +43,7 @@ export interface Member {
 export interface Update {
   readonly type: 'update'
   readonly host: string
-  readonly set: Deployment
+  readonly set: HostSet
   readonly files: readonly (HostFile & { readonly before: string | undefined })[]
   /** The `dledger` to link into the PATH. */
   readonly program: string | undefined
@@ -61,7 +61,7 @@ export interface Admission extends Member {
   readonly clientEndpoint: string
   /** The member to replace; 0 if the group grows. */
   readonly oldId: number
-  readonly set: Deployment
+  readonly set: HostSet
   /** `undefined`: the member becomes a voter. */
   readonly standbySite: string | undefined
 }
@@ -82,7 +82,7 @@ export interface Dismissal extends Member {
 export interface Retirement extends Member {
   readonly type: 'retire'
   readonly host: string
-  readonly set: Deployment
+  readonly set: HostSet
   readonly clusterId: string
 }
 
@@ -93,7 +93,7 @@ export type HostStep =
   | {
       readonly type: 'found'
       readonly host: string
-      readonly set: Deployment
+      readonly set: HostSet
       readonly group: string
       readonly clusterId: string
     }

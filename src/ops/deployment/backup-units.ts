@@ -2,7 +2,7 @@
 import {
   allHostsOf,
   BROKER_UNIT,
-  type Deployment,
+  type HostSet,
   endpointOf,
   isShared,
   neighborsOf,
@@ -10,7 +10,7 @@ import {
   SECRETS_DIRECTORY,
   SERVICE_USER,
   TARGET_UNIT,
-} from './deployment.ts'
+} from './host-set.ts'
 import { SANDBOX } from './systemd-units.ts'
 
 export const BACKUP_DIRECTORY = '/var/lib/dledger-backups'
@@ -29,16 +29,16 @@ WantedBy=timers.target
 `
 
 /** Its settings are variables, which `systemctl edit` can override one by one. */
-export function backupUnit(deployment: Deployment, host: string): string {
-  const nearestFirst = [...new Set([...neighborsOf(deployment, host), ...allHostsOf(deployment)])]
-  const endpoints = deployment.groups.flatMap(({ ports }) =>
+export function backupUnit(set: HostSet, host: string): string {
+  const nearestFirst = [...new Set([...neighborsOf(set, host), ...allHostsOf(set)])]
+  const endpoints = set.groups.flatMap(({ ports }) =>
     nearestFirst.map((one) => endpointOf(one, ports.client)),
   )
   return [
     '[Unit]',
     'Description=dledger incremental backup of the cluster',
     'Wants=network-online.target',
-    `After=network-online.target nss-lookup.target ${isShared(deployment) ? TARGET_UNIT : `${BROKER_UNIT}.service`}`,
+    `After=network-online.target nss-lookup.target ${isShared(set) ? TARGET_UNIT : `${BROKER_UNIT}.service`}`,
     `RequiresMountsFor=${BACKUP_DIRECTORY}`,
     '',
     '[Service]',
@@ -46,7 +46,7 @@ export function backupUnit(deployment: Deployment, host: string): string {
     `User=${SERVICE_USER}`,
     `Group=${SERVICE_USER}`,
     `Environment=DLEDGER_ENDPOINTS=${endpoints.join(',')}`,
-    ...accessLines(deployment),
+    ...accessLines(set),
     'Environment=KEEP=7d',
     `Environment=TARGET=${BACKUP_DIRECTORY}`,
     `ExecStartPre=-+sh -c '${PREPARE}'`,
@@ -62,7 +62,7 @@ export function backupUnit(deployment: Deployment, host: string): string {
 }
 
 /** The lines with which a unit runs `dledger-cli` as the first user. */
-export function accessLines({ security }: Deployment): string[] {
+export function accessLines({ security }: HostSet): string[] {
   if (security === 'open') return []
   return [
     `Environment=DLEDGER_PROFILE=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}`,

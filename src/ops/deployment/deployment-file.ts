@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
-import type { Deployment } from './deployment.ts'
+import type { HostSet } from './host-set.ts'
 import { GROUPS_MAX, PORT_MAX, PORT_MIN } from './groups.ts'
 import {
   clientNameOption,
@@ -100,18 +100,13 @@ const COMMENTS: Readonly<Record<string, string>> = {
 }
 
 /** The file for one set of hosts. Cluster ids are kept only if the operator has chosen them. */
-export function fileOf(
-  deployment: Deployment,
-  tlsNames: readonly string[],
-  keepsClusterIds: boolean,
-): DeploymentFile {
-  const { cluster, security, nameServers, namesrvPort, joins, hosts, dataDirectory, listen } = deployment
-  const sites =
-    deployment.sites && Object.fromEntries(deployment.sites.map((site) => [site.name, [...site.hosts]]))
-  const groups = deployment.groups.map(
+export function fileOf(set: HostSet, tlsNames: readonly string[], keepsClusterIds: boolean): DeploymentFile {
+  const { cluster, security, nameServers, namesrvPort, joins, hosts, dataDirectory, listen } = set
+  const sites = set.sites && Object.fromEntries(set.sites.map((site) => [site.name, [...site.hosts]]))
+  const groups = set.groups.map(
     (group): GroupEntry => ({
       name: group.name,
-      layout: group.name === deployment.singleGroup ? 'single' : undefined,
+      layout: group.name === set.singleGroup ? 'single' : undefined,
       foundingClusterId: keepsClusterIds ? group.clusterId : undefined,
       ports: group.ports,
       classicName: group.failover?.name,
@@ -122,7 +117,7 @@ export function fileOf(
     version: 1,
     cluster,
     security,
-    clientName: deployment.clientName,
+    clientName: set.clientName,
     tlsNames: [...tlsNames],
     nameServers: nameServers && [...nameServers],
     namesrvPort,

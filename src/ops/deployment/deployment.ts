@@ -1,183 +1,204 @@
-/** What `dledger init` deploys, and the paths and names that its files agree on. */
-import type { FailoverConfig } from '../../config/config.ts'
+/** Turns the text of `deployment.yaml` into validated host sets. */
+import { parse } from 'yaml'
+import { broken } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import {
+  AMQP_DEFAULTS,
+  CONFIG_DEFAULTS,
+  failoverHost,
+  MQTT_DEFAULTS,
+  REMOTING_DEFAULTS,
+} from '../../config/config.ts'
+import { configErrorText } from '../../config/config-errors.ts'
+import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
+import { UsageError } from '../exit-codes.ts'
+import { atSite, type HostSet, endpointOf, type Group, type Ports, siteOf } from './host-set.ts'
+import {
+  type DeploymentFile,
+  deploymentSchema,
+  type GroupEntry,
+  type HostSetEntry,
+} from './deployment-file.ts'
+import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
+import { memberConfig, namesrvConfig } from './host-files.ts'
+import { siteOption } from '../../cli/init/init-options.ts'
 
-/** One or several broker groups on the same hosts, validated. */
+/** The desired state of a cluster. Rule: a host is in one set, and only the first set can run name servers. */
 export interface Deployment {
-  /** Host names and IP addresses; IPv6 addresses have no brackets. */
-  readonly hosts: readonly string[]
-  /**
-   * All sites, even if `atSite` has narrowed `hosts` to one. A cluster is founded at the first. Rule: only the running
-   * groups know which site is active, so no file changes with a switch.
-   */
-  readonly sites?: readonly SiteHosts[] | undefined
-  readonly cluster: string
-  /** The DNS name by which gRPC clients reach all hosts. Every certificate has it. */
-  readonly clientName?: string | undefined
-  readonly groups: readonly [Group, ...Group[]]
-  /** The group that was founded alone on the hosts. Its files, unit and data directory never carry its name. */
-  readonly singleGroup?: string | undefined
-  readonly nameServerSettings?: Settings | undefined
-  /** The bind address of every listener. `undefined`: the host's own name. */
-  readonly listen: string | undefined
-  /** With several groups, the parent of the members' directories. */
-  readonly dataDirectory: string
-  /** Existing name servers as `host:port`. `undefined`: each host runs one, on `namesrvPort`. */
-  readonly nameServers: readonly string[] | undefined
-  readonly namesrvPort: number
-  /** The client addresses of a group in the cluster that these groups are to join. */
-  readonly joins?: readonly string[] | undefined
-  /** `open`: no TLS or access control. `renewing`: the hosts have the CA key and renew their certificates. */
-  readonly security: 'open' | 'renewing' | 'offlineCa'
+  readonly sets: readonly [HostSet, ...HostSet[]]
+  readonly tlsNames: readonly string[]
+  /** One at each site. Empty: the timers stay as they are. */
+  readonly backupHosts: readonly string[]
 }
 
-export interface SiteHosts {
-  readonly name: string
-  readonly hosts: readonly string[]
+/** Throws `BrokerError` CONFIG_INVALID, also if a server would refuse its configuration. `path` is for messages. */
+export function parseDeployment(text: string, path: string): Deployment {
+  try {
+    const { data: file, error } = deploymentSchema.safeParse(parse(text))
+    if (file === undefined)
+      throw new Error(
+        error.issues
+          .flatMap((issue) =>
+            issue.code === 'unrecognized_keys'
+              ? configErrorText(issue, undefined, deploymentSchema)
+              : `${issue.path.join('.') || 'top level'}: ${issue.message}`,
+          )
+          .join('\n'),
+      )
+    const [first = broken('a file has a host set'), ...others] = file.hostSets.map((set) =>
+      hostSetOf(file, set),
+    )
+    const nameServers = first.nameServers ?? first.hosts.map((host) => endpointOf(host, file.namesrvPort))
+    const deployment: Deployment = {
+      sets: [first, ...others.map((set) => ({ ...set, nameServers }))],
+      tlsNames: file.tlsNames,
+      backupHosts: [file.backupHost ?? []].flat(),
+    }
+    checkDeployment(deployment)
+    return deployment
+  } catch (cause) {
+    throw new BrokerError('CONFIG_INVALID', `${path}: ${messageOf(cause)}`, { cause })
+  }
 }
 
-/** A broker group, which has one member on each host. */
-export interface Group {
-  readonly name: string
-  /** Appears only in the printed steps. Rule: no generated file can found the group. */
-  readonly clusterId: string
-  readonly ports: Ports
-  /** How broker id 0 outlives a member, for classic clients. Rule: all groups use the same kind. */
-  readonly failover?: Pick<FailoverConfig, 'name' | 'address'> | undefined
-  /** The id of the member on each host, in the order of `hosts`. Default: 1, 2 and so on, as at the founding. */
-  readonly memberIds?: readonly number[] | undefined
-  /** By host, the settings that override the generated configuration, in rising precedence. */
-  readonly settings?: Readonly<Record<string, readonly Settings[]>> | undefined
+export function hostsOf({ sets }: Deployment): string[] {
+  return sets.flatMap(({ hosts }) => hosts)
 }
 
-/** Keys of a server's configuration. `null` removes a generated key. */
-export type Settings = Readonly<Record<string, unknown>>
-
-/** The ports of a group, which are the same on every host. */
-export interface Ports {
-  readonly client: number
-  readonly peer: number
-  readonly metrics: number
-  /** Equal to `client` if that port serves both protocols. */
-  readonly remoting: number
-  /** For the name of a group that shares its hosts, and so cannot have port 53. */
-  readonly dns?: number | undefined
-  /** `undefined`: the members do not serve MQTT. */
-  readonly mqtt?: number | undefined
-  readonly mqttPlaintext?: number | undefined
-  /** `undefined`: the members do not serve AMQP. */
-  readonly amqp?: number | undefined
-  readonly amqpPlaintext?: number | undefined
+/** The sites of a deployment, which are the same in every host set. */
+export function siteNamesOf({ sets: [{ sites = [] }] }: Deployment): string[] {
+  return sites.map(({ name }) => name)
 }
 
-/** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */
-export type FileAccess = 'public' | 'private' | 'secret'
-
-/** A file in the output directory. Only its owner can read one that is private or secret. */
-export interface GeneratedFile<Access = FileAccess> {
-  /** Relative to the output directory. */
-  readonly name: string
-  readonly text: string
-  readonly access: Access
+/** Leaves out the hosts of one of two sites. Throws `UsageError`. */
+export function withoutSite(deployment: Deployment, absent: string | undefined): Deployment {
+  if (absent === undefined) return deployment
+  const names = siteNamesOf(deployment)
+  if (names.length < 2) throw new UsageError('--without-site needs a deployment with two sites')
+  if (!names.includes(absent))
+    throw new UsageError(`the deployment has no site ${absent}, only ${names.join(' and ')}`)
+  const present = names.find((name) => name !== absent)
+  const [first, ...others] = deployment.sets
+  return { ...deployment, sets: [atSite(first, present), ...others.map((set) => atSite(set, present))] }
 }
 
-/** A file that is installed on a host. */
-export interface HostFile {
-  /** The absolute path on the host. Rule: its base name is unique among the host's files. */
-  readonly path: string
-  readonly text: string
-  readonly access: FileAccess
+function hostSetOf(file: DeploymentFile, entry: HostSetEntry): HostSet {
+  const sites =
+    entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name: siteOption(name), hosts }))
+  const hosts = entry.hosts ?? sites?.flatMap((site) => site.hosts) ?? []
+  if (hosts.length === 0 || (entry.hosts && sites))
+    throw new Error('a host set needs either "hosts" or "sites"')
+  const set = { ...entry, hosts }
+  const [first = broken('a host set has a group'), ...others] = set.groups.map((group) =>
+    groupOf(file, set, group),
+  )
+  const [single, second] = set.groups.filter(({ layout }) => layout === 'single')
+  if (second !== undefined)
+    throw new Error(`only one group of a host set can have "layout": remove it from ${second.name}`)
+  if (set.hosts.length > 1 && set.hosts.includes(file.clientName ?? ''))
+    throw new Error(`the client name ${file.clientName} is one of the hosts: give a name for all of them`)
+  return {
+    hosts,
+    sites,
+    cluster: file.cluster,
+    clientName: file.clientName ?? undefined,
+    groups: [first, ...others],
+    singleGroup: single?.name,
+    listen: set.listen,
+    dataDirectory: set.data,
+    nameServers: file.nameServers,
+    namesrvPort: file.namesrvPort,
+    nameServerSettings: file.nameServerSettings ?? undefined,
+    joins: file.joins,
+    security: file.security,
+  }
 }
 
-/** The system user, and its group, that runs the servers. */
-export const SERVICE_USER = 'dledger'
-/** Of a member that has its host to itself. */
-export const MEMBER_CONFIG_PATH = '/etc/dledger/member.yaml'
-export const NAMESRV_CONFIG_PATH = '/etc/dledger/namesrv.yaml'
-export const SECRETS_DIRECTORY = '/etc/dledger/secrets'
-export const SECRET_FILES = {
-  ca: 'ca.crt',
-  caKey: 'ca.key',
-  firstUser: 'first-user.yaml',
-  profile: 'admin.yaml',
-} as const
-export const BROKER_UNIT = 'dledger-broker'
-export const NAMESRV_UNIT = 'dledger-namesrv'
-export const BACKUP_UNIT = 'dledger-backup'
-export const JOIN_UNIT = 'dledger-join'
-export const TARGET_UNIT = 'dledger.target'
-export const INSTALL_SCRIPT = 'install.sh'
-/** Stands for the group in a template unit. */
-export const INSTANCE = '%i'
-
-/** Whether the hosts are laid out for several groups, with a template unit and a target. */
-export function isShared({ groups, singleGroup }: Deployment): boolean {
-  return groups.some(({ name }) => name !== singleGroup)
+function groupOf(file: DeploymentFile, set: HostSetEntry & { hosts: string[] }, group: GroupEntry): Group {
+  const { name, classicName, classicAddress, hostSettings = {} } = group
+  const stranger = Object.keys(hostSettings).find((host) => !set.hosts.includes(host))
+  if (stranger !== undefined)
+    throw new Error(`hostSettings of ${name} names ${stranger}, which is not one of its hosts`)
+  if (classicName !== undefined && classicAddress !== undefined)
+    throw new Error(`${name} has both classicName and classicAddress: keep one`)
+  // Without this key, a timer whose backups have never succeeded is not reported.
+  const implied = file.backupHost ? { backup: { ageHoursMax: 1 } } : {}
+  return {
+    name,
+    clusterId: group.foundingClusterId ?? newClusterId(name),
+    ports: portsOf(file, set, group),
+    failover: classicName ? { name: classicName } : classicAddress ? { address: classicAddress } : undefined,
+    settings: Object.fromEntries(
+      set.hosts.map((host) => [
+        host,
+        [implied, file.settings ?? {}, group.settings ?? {}, hostSettings[host] ?? {}],
+      ]),
+    ),
+  }
 }
 
-/** The base name of a member's configuration, certificate and key. */
-export function memberStemOf(deployment: Deployment, group: string): string {
-  return isNamed(deployment, group) ? `member-${group}` : 'member'
+/** An omitted port follows from that of the set's first group, and from the group's position. */
+function portsOf(
+  { mqtt, amqp, security }: DeploymentFile,
+  { groups }: HostSetEntry,
+  group: GroupEntry,
+): Ports {
+  const port = (key: keyof Ports, standard: number): number =>
+    group.ports?.[key] ?? (groups[0]?.ports?.[key] ?? standard) + PORT_STEP * groups.indexOf(group)
+  const kind = security === 'open' ? 'port' : 'tlsPort'
+  const sharesDns = group.classicName !== undefined && group.layout !== 'single' && groups.length > 1
+  return {
+    client: port('client', CONFIG_DEFAULTS.clientPort),
+    peer: port('peer', CONFIG_DEFAULTS.peerPort),
+    metrics: port('metrics', METRICS_PORT),
+    remoting: port('remoting', REMOTING_DEFAULTS.port),
+    dns: sharesDns ? port('dns', SHARED_DNS_PORT) : group.ports?.dns,
+    ...(mqtt && { mqtt: port('mqtt', MQTT_DEFAULTS[kind]), mqttPlaintext: group.ports?.mqttPlaintext }),
+    ...(amqp && { amqp: port('amqp', AMQP_DEFAULTS[kind]), amqpPlaintext: group.ports?.amqpPlaintext }),
+  }
 }
 
-export function memberConfigPathOf(deployment: Deployment, group: string): string {
-  return `/etc/dledger/${memberStemOf(deployment, group)}.yaml`
+function checkDeployment(deployment: Deployment): void {
+  const hosts = hostsOf(deployment)
+  const groups = deployment.sets.flatMap((set) => set.groups)
+  const addresses = [...hosts, ...groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))]
+  for (const names of [addresses, groups.map(({ name }) => name), groups.map(({ clusterId }) => clusterId)]) {
+    const repeated = names.find((name, at) => names.indexOf(name) !== at)
+    if (repeated !== undefined) throw new Error(`${repeated} is listed twice`)
+  }
+  const names = siteNamesOf(deployment)
+  if (names.length > 2)
+    throw new Error(
+      'give at most two sites, an active one and its standby. List voters at three sites under "hosts".',
+    )
+  if (deployment.sets.some(({ sites = [] }) => sites.map(({ name }) => name).join() !== names.join()))
+    throw new Error('every host set must have the same sites, in the same order')
+  checkBackupHosts(deployment)
+  for (const set of deployment.sets) checkHostSet(set)
 }
 
-/** Names the directory of further groups, which is beside the data directory of a single group. */
-export const GROUPS_SUFFIX = '-groups'
-
-/** Rule: no data directory contains another, so that emptying one never harms a second group. */
-export function dataDirectoryOf(deployment: Deployment, group: string): string {
-  const { dataDirectory, singleGroup } = deployment
-  if (!isNamed(deployment, group)) return dataDirectory
-  return `${dataDirectory}${singleGroup === undefined ? '' : GROUPS_SUFFIX}/${group}`
+function checkBackupHosts(deployment: Deployment): void {
+  const covered = deployment.backupHosts.map((host) => {
+    const set = deployment.sets.find(({ hosts }) => hosts.includes(host))
+    if (set === undefined) throw new Error(`backupHost ${host} is not one of the hosts`)
+    return siteOf(set, host)
+  })
+  const bare = siteNamesOf(deployment).find((name) => !covered.includes(name))
+  if (covered.length > 0 && bare !== undefined)
+    throw new Error(
+      `backups would end with a failover to ${bare}: make backupHost a list with one host of each site`,
+    )
 }
 
-/** An empty `group` gives the name of the template. */
-export function brokerUnitOf(deployment: Deployment, group: string): string {
-  return isNamed(deployment, group) ? `${BROKER_UNIT}@${group}` : BROKER_UNIT
-}
-
-function isNamed(deployment: Deployment, group: string): boolean {
-  return isShared(deployment) && group !== deployment.singleGroup
-}
-
-/** `undefined` if the deployment names no sites. */
-export function siteOf({ sites }: Deployment, host: string): string | undefined {
-  return sites?.find(({ hosts }) => hosts.includes(host))?.name
-}
-
-/** Narrows the hosts on which a command works to those of one site. The groups must have no `memberIds` yet. */
-export function atSite(deployment: Deployment, site: string | undefined): Deployment {
-  return { ...deployment, hosts: deployment.hosts.filter((host) => siteOf(deployment, host) === site) }
-}
-
-/** Includes the hosts that `atSite` has left out. */
-export function allHostsOf({ hosts, sites }: Deployment): readonly string[] {
-  return sites?.flatMap((site) => site.hosts) ?? hosts
-}
-
-/** The hosts at the site of `host`, including `host`. */
-export function neighborsOf(deployment: Deployment, host: string): readonly string[] {
-  return atSite(deployment, siteOf(deployment, host)).hosts
-}
-
-/** The client addresses of a group, at all sites. */
-export function endpointsOf(deployment: Deployment, { ports }: Group): string[] {
-  return allHostsOf(deployment).map((host) => endpointOf(host, ports.client))
-}
-
-/** `host:port`, with brackets around an IPv6 address. */
-export function endpointOf(host: string, port: number): string {
-  return `${bracketed(host)}:${port}`
-}
-
-/** The host as it is written before a colon. */
-export function bracketed(host: string): string {
-  return host.includes(':') ? `[${host}]` : host
-}
-
-/** The name of the host's output directory. It has no colon, which scp would take for the end of a host name. */
-export function directoryOf(host: string): string {
-  return host.replaceAll(':', '_')
+function checkHostSet(set: HostSet): void {
+  checkPorts(set.groups, set.nameServers === undefined ? set.namesrvPort : undefined, 'keys')
+  if (new Set(set.groups.map(({ failover = {} }) => Object.keys(failover).join())).size > 1)
+    throw new Error(
+      `the groups on ${set.hosts.join(', ')} must all have a classicName, all a classicAddress, or neither`,
+    )
+  for (const host of set.hosts) {
+    parseNamesrvConfig(namesrvConfig(set, host), 'nameServerSettings')
+    for (const group of set.groups)
+      parseBrokerConfig(memberConfig(set, group, host), `settings of ${group.name} on ${host}`)
+  }
 }

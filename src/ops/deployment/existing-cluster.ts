@@ -5,7 +5,7 @@ import { loadBrokerConfig } from '../../config/config-file.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
 import { resolveSecurity } from '../../cli/options/security-options.ts'
-import { SECRET_FILES } from './deployment.ts'
+import { SECRET_FILES } from './host-set.ts'
 import { allConfigsIn, memberConfigsIn } from './member-config-file.ts'
 
 export interface ExistingCluster {

@@ -2,12 +2,12 @@
 import { accessLines } from './backup-units.ts'
 import {
   brokerUnitOf,
-  type Deployment,
+  type HostSet,
   endpointOf,
   NAMESRV_UNIT,
   SERVICE_USER,
   TARGET_UNIT,
-} from './deployment.ts'
+} from './host-set.ts'
 import { SANDBOX } from './systemd-units.ts'
 
 /** Below /var/lib. systemd creates it for the service user. */
@@ -15,10 +15,10 @@ const STATE_DIRECTORY = 'dledger-join'
 const DONE_PATH = `/var/lib/${STATE_DIRECTORY}/done`
 const RETRY_SECONDS = 3
 
-export function targetUnit(deployment: Deployment): string {
+export function targetUnit(set: HostSet): string {
   const servers = [
-    ...(deployment.nameServers === undefined ? [NAMESRV_UNIT] : []),
-    ...deployment.groups.map(({ name }) => brokerUnitOf(deployment, name)),
+    ...(set.nameServers === undefined ? [NAMESRV_UNIT] : []),
+    ...set.groups.map(({ name }) => brokerUnitOf(set, name)),
   ]
   return [
     '[Unit]',
@@ -35,8 +35,8 @@ export function targetUnit(deployment: Deployment): string {
  * Repeats `cluster join` until it succeeds, which needs every host, so one host suffices to run it. Rule: it never runs
  * after that. A later join would bring back a restored group without the operator, or fail forever on a removed one.
  */
-export function joinUnit(deployment: Deployment, host: string): string {
-  const endpoints = deployment.groups.map(({ ports }) => endpointOf(host, ports.client))
+export function joinUnit(set: HostSet, host: string): string {
+  const endpoints = set.groups.map(({ ports }) => endpointOf(host, ports.client))
   const script = `until dledger-cli cluster join; do sleep ${RETRY_SECONDS}; done; touch ${DONE_PATH}; dledger-cli topic extend --all`
   return [
     '[Unit]',
@@ -51,7 +51,7 @@ export function joinUnit(deployment: Deployment, host: string): string {
     `User=${SERVICE_USER}`,
     `Group=${SERVICE_USER}`,
     `Environment=DLEDGER_ENDPOINTS=${endpoints.join(',')}`,
-    ...accessLines(deployment),
+    ...accessLines(set),
     '# It waits for the other hosts, and then spreads the topics that were created meanwhile.',
     `ExecStart=sh -c '${script}'`,
     `StateDirectory=${STATE_DIRECTORY}`,

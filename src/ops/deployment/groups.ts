@@ -1,8 +1,8 @@
-/** The names, ports and preferred leaders of the broker groups that share the hosts of a deployment. */
+/** The names, ports and preferred leaders of the broker groups that share a host set. */
 import { randomBytes } from 'node:crypto'
 import { REMOTING_DEFAULTS } from '../../config/config.ts'
 import { UsageError } from '../exit-codes.ts'
-import type { Group, Ports } from './deployment.ts'
+import type { Group, Ports } from './host-set.ts'
 
 export const GROUPS_MAX = 16
 /** Every port of a group is this much above that of the group before it. */

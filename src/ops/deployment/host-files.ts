@@ -7,7 +7,7 @@ import {
   BACKUP_UNIT,
   BROKER_UNIT,
   dataDirectoryOf,
-  type Deployment,
+  type HostSet,
   endpointOf,
   type GeneratedFile,
   type Group,
@@ -23,58 +23,56 @@ import {
   SECRET_FILES,
   SECRETS_DIRECTORY,
   TARGET_UNIT,
-} from './deployment.ts'
+} from './host-set.ts'
 import { joinUnit, targetUnit } from './group-units.ts'
 import { preferredHosts } from './groups.ts'
 import type { Secrets } from './secrets.ts'
 import { withSettings } from './settings.ts'
 import { brokerUnit, namesrvUnit } from './systemd-units.ts'
 
-/** The configurations, systemd units and secrets of `host`, which is one of `deployment.hosts`. */
+/** The configurations, systemd units and secrets of `host`, which is one of `set.hosts`. */
 export async function hostFiles(
-  deployment: Deployment,
+  set: HostSet,
   host: string,
   secrets: Secrets | undefined,
 ): Promise<HostFile[]> {
   return [
-    ...configurationFiles(deployment, host),
+    ...configurationFiles(set, host),
     ...installed(await secrets?.memberFiles([host])),
-    ...(deployment.nameServers === undefined ? installed(await secrets?.nameServerFiles(host)) : []),
+    ...(set.nameServers === undefined ? installed(await secrets?.nameServerFiles(host)) : []),
   ]
 }
 
 /** The configurations and systemd units of `host`. Pure. */
-export function configurationFiles(deployment: Deployment, host: string): HostFile[] {
-  const { singleGroup } = deployment
+export function configurationFiles(set: HostSet, host: string): HostFile[] {
+  const { singleGroup } = set
   const broker: HostFile[] = [
-    ...deployment.groups.map(
+    ...set.groups.map(
       (group): HostFile => ({
-        path: memberConfigPathOf(deployment, group.name),
-        text: memberConfig(deployment, group, host),
+        path: memberConfigPathOf(set, group.name),
+        text: memberConfig(set, group, host),
         access: 'private',
       }),
     ),
-    ...(singleGroup === undefined
-      ? []
-      : [unitFile(`${BROKER_UNIT}.service`, brokerUnit(deployment, singleGroup))]),
-    ...(isShared(deployment)
+    ...(singleGroup === undefined ? [] : [unitFile(`${BROKER_UNIT}.service`, brokerUnit(set, singleGroup))]),
+    ...(isShared(set)
       ? [
-          unitFile(`${BROKER_UNIT}@.service`, brokerUnit(deployment, INSTANCE)),
-          unitFile(TARGET_UNIT, targetUnit(deployment)),
+          unitFile(`${BROKER_UNIT}@.service`, brokerUnit(set, INSTANCE)),
+          unitFile(TARGET_UNIT, targetUnit(set)),
         ]
       : []),
     // The operator decides when the groups enter a running cluster.
-    ...(isShared(deployment) && deployment.joins === undefined
-      ? [unitFile(`${JOIN_UNIT}.service`, joinUnit(deployment, host))]
+    ...(isShared(set) && set.joins === undefined
+      ? [unitFile(`${JOIN_UNIT}.service`, joinUnit(set, host))]
       : []),
-    unitFile(`${BACKUP_UNIT}.service`, backupUnit(deployment, host)),
+    unitFile(`${BACKUP_UNIT}.service`, backupUnit(set, host)),
     unitFile(`${BACKUP_UNIT}.timer`, BACKUP_TIMER),
   ]
-  if (deployment.nameServers !== undefined) return broker
+  if (set.nameServers !== undefined) return broker
   return [
     ...broker,
-    { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(deployment, host), access: 'private' },
-    unitFile(`${NAMESRV_UNIT}.service`, namesrvUnit(deployment)),
+    { path: NAMESRV_CONFIG_PATH, text: namesrvConfig(set, host), access: 'private' },
+    unitFile(`${NAMESRV_UNIT}.service`, namesrvUnit(set)),
   ]
 }
 
@@ -86,7 +84,7 @@ export function secretPath(name: string): string {
   return `${SECRETS_DIRECTORY}/${name}`
 }
 
-function tlsPaths({ security }: Deployment, server: string): Record<string, string> {
+function tlsPaths({ security }: HostSet, server: string): Record<string, string> {
   return {
     cert: secretPath(`${server}.crt`),
     key: secretPath(`${server}.key`),
@@ -95,10 +93,10 @@ function tlsPaths({ security }: Deployment, server: string): Record<string, stri
   }
 }
 
-function memberSecurity(deployment: Deployment, { name }: Group): Record<string, unknown> {
-  if (deployment.security === 'open') return {}
+function memberSecurity(set: HostSet, { name }: Group): Record<string, unknown> {
+  if (set.security === 'open') return {}
   return {
-    tls: { mode: 'required', ...tlsPaths(deployment, memberStemOf(deployment, name)) },
+    tls: { mode: 'required', ...tlsPaths(set, memberStemOf(set, name)) },
     peerTls: { mode: 'required' },
     auth: { mode: 'enforce', firstUserFile: secretPath(SECRET_FILES.firstUser) },
     namespaces: { isolate: true },
@@ -106,11 +104,7 @@ function memberSecurity(deployment: Deployment, { name }: Group): Record<string,
 }
 
 /** The keys of a member that shares its host. Priorities name addresses, so that they outlast a replacement. */
-function sharingKeys(
-  { groups }: Deployment,
-  group: Group,
-  hosts: readonly string[],
-): Record<string, unknown> {
+function sharingKeys({ groups }: HostSet, group: Group, hosts: readonly string[]): Record<string, unknown> {
   const preferred = preferredHosts(
     hosts,
     groups.findIndex(({ name }) => name === group.name),
@@ -122,8 +116,8 @@ function sharingKeys(
   }
 }
 
-export function memberConfig(deployment: Deployment, group: Group, host: string): string {
-  const { hosts, listen } = deployment
+export function memberConfig(set: HostSet, group: Group, host: string): string {
+  const { hosts, listen } = set
   const { name, ports, failover } = group
   // Only a wildcard listener gets the connections to an address that arrives later.
   const wildcard = [failover?.address, host].some((one) => one?.includes(':')) ? '::' : '0.0.0.0'
@@ -141,12 +135,12 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
   })
   const idAt = (index: number): number => group.memberIds?.[index] ?? index + 1
   // `members` names the voters of a founding or a restore, so it lists only one site.
-  const neighbors = neighborsOf(deployment, host)
+  const neighbors = neighborsOf(set, host)
   const generated = {
-    cluster: deployment.cluster,
+    cluster: set.cluster,
     group: name,
     id: idAt(hosts.indexOf(host)),
-    data: dataDirectoryOf(deployment, name),
+    data: dataDirectoryOf(set, name),
     members: neighbors
       .map((one) => ({ id: idAt(hosts.indexOf(one)), ...addresses(one) }))
       .sort((a, b) => a.id - b.id),
@@ -155,8 +149,7 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
       ...(isOnePort && failover?.address !== undefined ? { client: remotingListen } : {}),
       metrics: endpointOf(listen ?? host, ports.metrics),
     },
-    nameServers:
-      deployment.nameServers ?? allHostsOf(deployment).map((one) => endpointOf(one, deployment.namesrvPort)),
+    nameServers: set.nameServers ?? allHostsOf(set).map((one) => endpointOf(one, set.namesrvPort)),
     routes: { listMembers: true },
     remoting: {
       listen: remotingListen,
@@ -179,24 +172,24 @@ export function memberConfig(deployment: Deployment, group: Group, host: string)
         }),
       },
     }),
-    ...(isShared(deployment) && sharingKeys(deployment, group, neighbors)),
-    ...memberSecurity(deployment, group),
+    ...(isShared(set) && sharingKeys(set, group, neighbors)),
+    ...memberSecurity(set, group),
   }
   const document = new Document((group.settings?.[host] ?? []).reduce(withSettings, generated))
-  document.commentBefore = ` List all settings: dledger broker -c ${memberConfigPathOf(deployment, name)} --print-config
+  document.commentBefore = ` List all settings: dledger broker -c ${memberConfigPathOf(set, name)} --print-config
  Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
   const members = document.get('members')
   for (const member of isSeq(members) ? members.items.filter(isMap) : []) member.flow = true
   return document.toString({ lineWidth: 0 })
 }
 
-export function namesrvConfig(deployment: Deployment, host: string): string {
-  const { listen, namesrvPort, security } = deployment
+export function namesrvConfig(set: HostSet, host: string): string {
+  const { listen, namesrvPort, security } = set
   const generated = {
     listen: endpointOf(listen ?? host, namesrvPort),
-    ...(security === 'open' ? {} : { tls: tlsPaths(deployment, 'namesrv'), peerTls: { mode: 'required' } }),
+    ...(security === 'open' ? {} : { tls: tlsPaths(set, 'namesrv'), peerTls: { mode: 'required' } }),
   }
-  return new Document(withSettings(generated, deployment.nameServerSettings ?? {})).toString()
+  return new Document(withSettings(generated, set.nameServerSettings ?? {})).toString()
 }
 
 function unitFile(name: string, text: string): HostFile {

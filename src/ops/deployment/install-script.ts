@@ -1,12 +1,6 @@
 /** The script that installs a host's files. It checks everything before it changes anything, and can be repeated. */
 import { posix } from 'node:path'
-import {
-  dataDirectoryOf,
-  type Deployment,
-  type HostFile,
-  MEMBER_CONFIG_PATH,
-  SERVICE_USER,
-} from './deployment.ts'
+import { dataDirectoryOf, type HostSet, type HostFile, MEMBER_CONFIG_PATH, SERVICE_USER } from './host-set.ts'
 
 /** Needs the shell variable `data`. */
 export const CREATE_USER = `id ${SERVICE_USER} >/dev/null 2>&1 || useradd --system --no-log-init --user-group --no-create-home --home-dir $data --shell /usr/sbin/nologin ${SERVICE_USER}`
@@ -18,17 +12,11 @@ export const INSTALL_OPTIONS = {
 const SINGLE_MEMBER_CHECK = `[ ! -e ${MEMBER_CONFIG_PATH} ] || fail "${MEMBER_CONFIG_PATH} exists: this host belongs to a group that does not share it"`
 
 /** The text of a POSIX shell script that runs from the directory that holds `files` under their base names. */
-export function installScript(
-  deployment: Deployment,
-  host: string,
-  files: readonly Omit<HostFile, 'text'>[],
-): string {
-  const { dataDirectory, groups } = deployment
-  const dataPaths = groups.map(
-    ({ name }) => `$data${dataDirectoryOf(deployment, name).slice(dataDirectory.length)}`,
-  )
+export function installScript(set: HostSet, host: string, files: readonly Omit<HostFile, 'text'>[]): string {
+  const { dataDirectory, groups } = set
+  const dataPaths = groups.map(({ name }) => `$data${dataDirectoryOf(set, name).slice(dataDirectory.length)}`)
   const checks = [
-    ...(deployment.singleGroup === undefined ? [SINGLE_MEMBER_CHECK] : []),
+    ...(set.singleGroup === undefined ? [SINGLE_MEMBER_CHECK] : []),
     ...dataPaths.map(ownerCheck),
   ]
   const paths = files.map(({ path }) => path)

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { type Deployment, directoryOf, type GeneratedFile, INSTALL_SCRIPT } from './deployment.ts'
+import { type HostSet, directoryOf, type GeneratedFile, INSTALL_SCRIPT } from './host-set.ts'
 import { hostFiles } from './host-files.ts'
 import { installScript } from './install-script.ts'
 import type { Secrets } from './secrets.ts'
@@ -15,16 +15,16 @@ type OutputFile = GeneratedFile<keyof typeof MODES>
 const MODES = { public: 0o644, script: 0o755, private: 0o600, secret: 0o600 } as const
 
 /** One directory for each host, the administrator's files and `steps`. Without `secrets`, the group is open. */
-export async function deploymentFiles(
-  deployment: Deployment,
+export async function hostSetFiles(
+  set: HostSet,
   secrets: Secrets | undefined,
   steps: string,
 ): Promise<OutputFile[]> {
   const ofHost = async (host: string): Promise<OutputFile[]> => {
-    const files = await hostFiles(deployment, host, secrets)
+    const files = await hostFiles(set, host, secrets)
     const script = {
       path: INSTALL_SCRIPT,
-      text: installScript(deployment, host, files),
+      text: installScript(set, host, files),
       access: 'script',
     } as const
     return [...files, script].map(({ path, ...file }) => ({
@@ -33,14 +33,14 @@ export async function deploymentFiles(
     }))
   }
   return [
-    ...(await Promise.all(deployment.hosts.map(ofHost))).flat(),
+    ...(await Promise.all(set.hosts.map(ofHost))).flat(),
     ...(secrets?.administratorFiles() ?? []),
     { name: STEPS_FILE, text: `${steps}\n`, access: 'public' },
   ]
 }
 
 /** The files of `--secrets-only`: no subdirectory, as a Kubernetes Secret needs, and one certificate for all members. */
-export async function secretFiles({ hosts }: Deployment, secrets: Secrets): Promise<OutputFile[]> {
+export async function secretFiles({ hosts }: HostSet, secrets: Secrets): Promise<OutputFile[]> {
   const files = [...secrets.administratorFiles(), ...(await secrets.memberFiles(hosts))]
   return [...new Map(files.map((file) => [file.name, file])).values()]
 }

@@ -8,13 +8,13 @@ import { AUTHORITY_DAYS, createAuthority, issueCertificate } from '../../rpc/tls
 import type { CertificatePair } from '../../rpc/tls/certificate-maker.ts'
 import { parseAuthority, parseCertificates, readPemFile } from '../../rpc/tls/pem-files.ts'
 import {
-  type Deployment,
+  type HostSet,
   endpointsOf,
   type GeneratedFile,
   type Group,
   memberStemOf,
   SECRET_FILES,
-} from './deployment.ts'
+} from './host-set.ts'
 
 const FIRST_USER = 'admin'
 const SECRET_BYTES = 32
@@ -31,7 +31,7 @@ export interface SecretOptions {
 }
 
 export class Secrets {
-  readonly #deployment: Deployment
+  readonly #set: HostSet
   readonly #tlsNames: readonly string[]
   readonly #authority: CertificatePair
   /** The CAs to trust, which include `#authority`. */
@@ -39,12 +39,12 @@ export class Secrets {
   readonly #user: Credentials
 
   private constructor(
-    deployment: Deployment,
+    set: HostSet,
     { tlsNames, administrator }: SecretOptions,
     authority: CertificatePair,
     bundle: string,
   ) {
-    this.#deployment = deployment
+    this.#set = set
     this.#tlsNames = tlsNames
     this.#authority = authority
     this.#bundle = bundle
@@ -55,13 +55,13 @@ export class Secrets {
   }
 
   /** Throws `BrokerError` CONFIG_INVALID if the existing CA cannot be used. */
-  static async create(deployment: Deployment, options: SecretOptions): Promise<Secrets> {
+  static async create(set: HostSet, options: SecretOptions): Promise<Secrets> {
     const { caDirectory } = options
     if (caDirectory === undefined) {
-      const authority = await createAuthority(deployment.cluster, Date.now(), AUTHORITY_DAYS, {
+      const authority = await createAuthority(set.cluster, Date.now(), AUTHORITY_DAYS, {
         isRsa: options.isRsa,
       })
-      return new Secrets(deployment, options, authority, authority.cert)
+      return new Secrets(set, options, authority, authority.cert)
     }
     const ca = await readPemFile('the CA of --ca-dir', join(caDirectory, SECRET_FILES.ca))
     const key = await readPemFile('the CA key of --ca-dir', join(caDirectory, SECRET_FILES.caKey))
@@ -70,12 +70,12 @@ export class Secrets {
     const bundle = parseCertificates(ca)
       .map((certificate) => certificate.toString())
       .join('')
-    return new Secrets(deployment, options, authority, bundle)
+    return new Secrets(set, options, authority, bundle)
   }
 
   /** What the administrator keeps: the CA, and a profile in which commands for one group reach the first. */
   administratorFiles(): GeneratedFile[] {
-    const endpoints = endpointsOf(this.#deployment, this.#deployment.groups[0])
+    const endpoints = endpointsOf(this.#set, this.#set.groups[0])
     const profile = stringify({ ...this.#user, endpoints, tls: true, ca: SECRET_FILES.ca })
     return [
       this.#caFile(),
@@ -86,13 +86,13 @@ export class Secrets {
 
   /** What the members that are reached at `hosts` need. A certificate is valid for one group. */
   async memberFiles(hosts: readonly string[]): Promise<GeneratedFile[]> {
-    const { cluster, groups, security } = this.#deployment
+    const { cluster, groups, security } = this.#set
     const pairs: GeneratedFile[] = []
     for (const group of groups) {
-      const names = [...hosts, ...furtherNames(this.#deployment, [group], this.#tlsNames)]
+      const names = [...hosts, ...furtherNames(this.#set, [group], this.#tlsNames)]
       const subject = { type: 'member', cluster, group: group.name, hosts: names } as const
       const pair = await issueCertificate(this.#authority, subject, Date.now())
-      pairs.push(...pairFiles(memberStemOf(this.#deployment, group.name), pair))
+      pairs.push(...pairFiles(memberStemOf(this.#set, group.name), pair))
     }
     return [
       this.#caFile(),
@@ -106,8 +106,8 @@ export class Secrets {
   async nameServerFiles(host: string): Promise<GeneratedFile[]> {
     const subject = {
       type: 'namesrv',
-      cluster: this.#deployment.cluster,
-      hosts: [host, ...furtherNames(this.#deployment, this.#deployment.groups, this.#tlsNames)],
+      cluster: this.#set.cluster,
+      hosts: [host, ...furtherNames(this.#set, this.#set.groups, this.#tlsNames)],
     } as const
     return pairFiles('namesrv', await issueCertificate(this.#authority, subject, Date.now()))
   }
@@ -127,12 +127,12 @@ export function firstUserText({ accessKey, secretKey }: Credentials): string {
 
 /** The names beside its host's in the certificate of a server for `groups`. */
 export function furtherNames(
-  deployment: Deployment,
+  set: HostSet,
   groups: readonly Group[],
   tlsNames: readonly string[],
 ): Set<string> {
   const classicHosts = groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : []))
-  const { clientName } = deployment
+  const { clientName } = set
   return new Set([...(clientName === undefined ? [] : [clientName]), ...tlsNames, ...classicHosts])
 }
 

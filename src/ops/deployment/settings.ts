@@ -1,6 +1,6 @@
 /** Merges and compares configurations, in the manner of a JSON merge patch (RFC 7386). */
 import { isDeepStrictEqual } from 'node:util'
-import type { Settings } from './deployment.ts'
+import type { Settings } from './host-set.ts'
 
 /** Sections are merged, `null` removes a key, and any other value replaces the one in `base`. */
 export function withSettings(base: Settings, settings: Settings): Settings {

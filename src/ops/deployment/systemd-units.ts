@@ -4,14 +4,14 @@ import { ALLOCATOR_ENVIRONMENT } from '../../config/allocator.ts'
 import { RESULT_VARIABLE } from '../../observe/result-file.ts'
 import {
   dataDirectoryOf,
-  type Deployment,
+  type HostSet,
   INSTANCE,
   isShared,
   memberConfigPathOf,
   NAMESRV_CONFIG_PATH,
   SERVICE_USER,
   TARGET_UNIT,
-} from './deployment.ts'
+} from './host-set.ts'
 
 export const SANDBOX = `# V8 compiles at run time, so it uses @pkey and cannot run with MemoryDenyWriteExecute.
 # AF_NETLINK lists the host's addresses.
@@ -67,29 +67,28 @@ interface Server {
 }
 
 /** The unit of a member, or with `INSTANCE` the template for several groups. It never initializes the data directory. */
-export function brokerUnit(deployment: Deployment, group: string): string {
-  const { groups } = deployment
+export function brokerUnit(set: HostSet, group: string): string {
+  const { groups } = set
   const { failover, ports } =
-    groups.find(({ name }) => (group === INSTANCE ? name !== deployment.singleGroup : name === group)) ??
-    groups[0]
-  const data = dataDirectoryOf(deployment, group)
+    groups.find(({ name }) => (group === INSTANCE ? name !== set.singleGroup : name === group)) ?? groups[0]
+  const data = dataDirectoryOf(set, group)
   const memory = [
     "# Its share of the host's memory, from which the member sizes its caches and budgets.",
     `MemoryMax=${Math.floor(MEMBERS_MEMORY_PERCENT / groups.length)}%`,
   ]
   const nameGrants = failover?.name !== undefined && ports.dns === undefined ? NAME_GRANTS : []
-  return unitText(deployment, {
+  return unitText(set, {
     description: `dledger member of broker group ${group}`,
-    command: `broker -c ${memberConfigPathOf(deployment, group)}`,
+    command: `broker -c ${memberConfigPathOf(set, group)}`,
     unitLines: [`RequiresMountsFor=${data}`],
-    serviceLines: [`ReadWritePaths=${data}`, ...(isShared(deployment) ? memory : [])],
+    serviceLines: [`ReadWritePaths=${data}`, ...(isShared(set) ? memory : [])],
     grants: failover?.address === undefined ? nameGrants : ADDRESS_GRANTS,
   })
 }
 
 /** The unit of a name server. */
-export function namesrvUnit(deployment: Deployment): string {
-  return unitText(deployment, {
+export function namesrvUnit(set: HostSet): string {
+  return unitText(set, {
     description: 'dledger name server',
     command: `namesrv -c ${NAMESRV_CONFIG_PATH}`,
     unitLines: [],
@@ -106,7 +105,7 @@ function awaitResult(onTimeout: string): string {
 }
 
 function unitText(
-  deployment: Deployment,
+  set: HostSet,
   { description, command, unitLines, serviceLines, grants = [] }: Server,
 ): string {
   return [
@@ -115,7 +114,7 @@ function unitText(
     'Wants=network-online.target',
     'After=network-online.target nss-lookup.target time-sync.target',
     'StartLimitIntervalSec=0',
-    ...(isShared(deployment) ? [`PartOf=${TARGET_UNIT}`] : []),
+    ...(isShared(set) ? [`PartOf=${TARGET_UNIT}`] : []),
     ...unitLines,
     '',
     '[Service]',

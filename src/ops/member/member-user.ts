@@ -8,7 +8,7 @@ import {
   unusableFiles,
   type User,
 } from '../../store/file-owners.ts'
-import { BROKER_UNIT, INSTANCE } from '../deployment/deployment.ts'
+import { BROKER_UNIT, INSTANCE } from '../deployment/host-set.ts'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 

@@ -1,7 +1,7 @@
 /** What a restore does to the hosts around their data: it installs what a new host lacks, and pauses the backups. */
 import { memberSecurity } from '../clients/connections.ts'
-import { BACKUP_UNIT, NAMESRV_UNIT } from '../deployment/deployment.ts'
-import type { Site } from '../deployment/site.ts'
+import { BACKUP_UNIT, NAMESRV_UNIT } from '../deployment/host-set.ts'
+import type { Deployment } from '../deployment/deployment.ts'
 import { neededSecrets } from '../deploy/certificates.ts'
 import { BACKUP_TIMER_UNIT, observeHosts } from '../deploy/observe.ts'
 import type { Hosts } from '../hosts/hosts.ts'
@@ -23,7 +23,11 @@ export interface Installation {
 
 /** One for each host of `targets`. Throws ILLEGAL_OPERATION if a host belongs to another deployment. */
 export async function planInstallations(
-  { directory, site, hosts }: { readonly directory: string; readonly site: Site; readonly hosts: Hosts },
+  {
+    directory,
+    deployment,
+    hosts,
+  }: { readonly directory: string; readonly deployment: Deployment; readonly hosts: Hosts },
   targets: readonly Target[],
   program: string,
 ): Promise<Installation[]> {
@@ -32,7 +36,7 @@ export async function planInstallations(
   const observed = { hosts: await observeHosts(sets, hosts, { skipsData: true }) }
   const options = {
     directory,
-    tlsNames: site.tlsNames,
+    tlsNames: deployment.tlsNames,
     administrator: memberSecurity().credentials,
     replacesFirstUser: false,
     renewsAll: false,

@@ -1,7 +1,7 @@
 /** Decides what a restore does with each group and with the present data on each host. */
 import { z } from 'zod'
 import { parseBrokerConfig } from '../../config/config-file.ts'
-import { allHostsOf, dataDirectoryOf, type Deployment, type Group } from '../deployment/deployment.ts'
+import { allHostsOf, dataDirectoryOf, type HostSet, type Group } from '../deployment/host-set.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { memberConfig } from '../deployment/host-files.ts'
 import { bytesText } from '../format.ts'
@@ -22,7 +22,7 @@ export type GroupPlan = z.output<typeof GROUP_PLAN>
 
 export interface Target {
   /** With the hosts of one site, which get the backup. */
-  readonly set: Deployment
+  readonly set: HostSet
   readonly group: Group
   /** The hosts of the other site. They are emptied, and `deploy` adds them as standbys again. */
   readonly standbyHosts: readonly string[]
@@ -75,7 +75,7 @@ export function planRestore(surveys: readonly Survey[]): GroupPlan[] {
 }
 
 export function planText(
-  set: Deployment,
+  set: HostSet,
   { group, savedAtMs, bytes, clusterId, oldData, copies }: GroupPlan,
 ): string {
   const fates = {
@@ -96,6 +96,6 @@ export function planText(
   ].join('\n')
 }
 
-function copyText(set: Deployment, group: string, { name, bytes }: Copy): string {
+function copyText(set: HostSet, group: string, { name, bytes }: Copy): string {
   return `${dataDirectoryOf(set, group)}/${name} (${bytesText(bytes)}, from an earlier restore)`
 }

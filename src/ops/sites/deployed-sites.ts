@@ -4,12 +4,12 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { joinGroups } from '../../cluster/growth/join.ts'
-import { openSite } from '../../cli/deploy/deploy-command.ts'
+import { openDeployment } from '../../cli/deploy/deploy-command.ts'
 import { lockHosts } from '../hosts/host-locks.ts'
 import { type Hosts, sshHosts } from '../hosts/hosts.ts'
-import { checkCredentials, openSiteCluster } from '../deploy/site-cluster.ts'
+import { checkCredentials, openDeployedCluster } from '../deploy/deployed-cluster.ts'
 import { UsageError } from '../exit-codes.ts'
-import { brokerUnitOf, endpointOf, memberConfigPathOf, siteOf } from '../deployment/deployment.ts'
+import { brokerUnitOf, endpointOf, memberConfigPathOf, siteOf } from '../deployment/host-set.ts'
 import { progressFor } from '../../cli/output/progress.ts'
 import { note, say } from '../../cli/output/terminal.ts'
 import { cliCommand } from '../program-path.ts'
@@ -90,8 +90,8 @@ async function rejoin(
 /** Contacts no host outside `onlySite` over ssh. */
 async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?: string): Promise<Deployed> {
   const ssh = sshHosts(flags.ssh)
-  const deployment = await openSite(directory, ssh, true)
-  const places = deployment.sets.flatMap((set) =>
+  const set = await openDeployment(directory, ssh, true)
+  const places = set.sets.flatMap((set) =>
     set.groups.flatMap(({ name: group, ports }) =>
       set.hosts.map((host) => ({
         set,
@@ -114,8 +114,8 @@ async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?
     )
   }
   const hosts = await lockReachable(ssh, [...new Set(chosen.map(({ host }) => host))])
-  const cluster = openSiteCluster(deployment)
-  const [{ joins }] = deployment.sets
+  const cluster = openDeployedCluster(set)
+  const [{ joins }] = set.sets
   return {
     members: chosen.map(({ set, group, host, site }) => ({
       group,

@@ -14,19 +14,19 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { afterAll, expect, test, vi } from 'vitest'
-import { adoptedText, generatedDeployment } from '../../../src/ops/deploy/adopt.ts'
+import { adoptedText, generatedHostSet } from '../../../src/ops/deploy/adopt.ts'
 import { neededSecrets } from '../../../src/ops/deploy/certificates.ts'
 import { addDeployCommand } from '../../../src/cli/deploy/deploy-command.ts'
 import { scriptOf } from '../../../src/ops/deploy/host-scripts.ts'
 import { sshHosts } from '../../../src/ops/hosts/hosts.ts'
 import { observeHosts } from '../../../src/ops/deploy/observe.ts'
 import { installedConfig } from '../../../src/ops/deploy/plan-group.ts'
-import { refreshDirectory } from '../../../src/ops/deploy/site-directory.ts'
+import { refreshDirectory } from '../../../src/ops/deploy/deployment-directory.ts'
 import { configurationFiles, memberConfig } from '../../../src/ops/deployment/host-files.ts'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
-import { parseSite } from '../../../src/ops/deployment/site.ts'
+import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
-import { SiteModel, siteOf } from '../../ops/deploy/site-model.ts'
+import { DeploymentModel, deploymentOf } from '../../ops/deploy/deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const root = mkdtempSync(join(tmpdir(), 'dledger-deploy-'))
@@ -44,8 +44,8 @@ async function run(...args: string[]): Promise<void> {
 async function init(flags: string) {
   const directory = mkdtempSync(join(root, 'conf'))
   await run('init', '--out', directory, ...flags.split(' '))
-  const [set] = parseSite(readFileSync(join(directory, 'deployment.yaml'), 'utf8'), 'file').sets
-  const model = new SiteModel()
+  const [set] = parseDeployment(readFileSync(join(directory, 'deployment.yaml'), 'utf8'), 'file').sets
+  const model = new DeploymentModel()
   for (const host of set.hosts) {
     const script = readFileSync(join(directory, host, 'install.sh'), 'utf8')
     for (const [, name, path] of script.matchAll(/^install -m .* (\S+) (\S+)$/gm))
@@ -55,7 +55,7 @@ async function init(flags: string) {
 }
 
 test('a file of version 1 keeps its meaning', () => {
-  const { sets } = parseSite(readFileSync('test/formats/deployment-1.yaml', 'utf8'), 'file')
+  const { sets } = parseDeployment(readFileSync('test/formats/deployment-1.yaml', 'utf8'), 'file')
   const configs = sets.flatMap((set) =>
     configurationFiles(set, set.hosts[0]).flatMap(({ text }) => installedConfig(text) ?? []),
   )
@@ -76,7 +76,7 @@ test.each([
   ['{name: "a b"}', '', 'groups.1.name'],
   ['{name: g1, ports: {peer: 8081}}', '', 'the client port of g0 and the peer port of g1'],
 ])('the file is refused with %s%s', (groups, keys, message) => {
-  expect(() => siteOf('a, b, c', groups, keys)).toThrow(message)
+  expect(() => deploymentOf('a, b, c', groups, keys)).toThrow(message)
 })
 
 test.each([
@@ -90,14 +90,14 @@ test.each([
       if (path.includes('member'))
         files.set(path, `${text}retention:\n  hours: 5\n${host === 'b' ? 'logLevel: debug\n' : ''}`)
   }
-  const [set] = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file').sets
+  const [set] = parseDeployment(adoptedText(generatedHostSet(directory), hosts), 'file').sets
   for (const [host, { files }] of hosts)
     expect(new Map(configurationFiles(set, host).map(({ path, text }) => [path, text]))).toEqual(files)
 })
 
-test('a new site lists its members in routes and expects its backups, and adoption turns on neither', async () => {
+test('a new deployment lists its members in routes and expects its backups, and adoption turns on neither', async () => {
   const configOf = ({ sets: [set] }) => installedConfig(configurationFiles(set, 'a')[0].text)
-  expect(configOf(siteOf('a', '', 'backupHost: a,'))).toMatchObject({
+  expect(configOf(deploymentOf('a', '', 'backupHost: a,'))).toMatchObject({
     routes: { listMembers: true },
     backup: { ageHoursMax: 1 },
   })
@@ -106,7 +106,7 @@ test('a new site lists its members in routes and expects its backups, and adopti
   const old = files.get('/etc/dledger/member.yaml').replace(/^routes:\n.*\n/m, '')
   files.set('/etc/dledger/member.yaml', old)
   enabled.add('dledger-backup.timer')
-  const adopted = parseSite(adoptedText(generatedDeployment(directory), hosts), 'file')
+  const adopted = parseDeployment(adoptedText(generatedHostSet(directory), hosts), 'file')
   expect([...adopted.backupHosts, configOf(adopted)]).toEqual(['a', installedConfig(old)])
 })
 
@@ -167,7 +167,7 @@ test('a data directory on another file system needs the directory of further gro
   // The other lines of the script need systemd.
   const run = (host, script) => shell.run(host, script.match(/^data=.*\n.*|^echo end.*/gm).join('\n'))
   const lacksDisk = async (dataDirectory: string) =>
-    (await observeHosts([{ ...siteOf('a').sets[0], dataDirectory }], { run })).get('a').lacksGroupsDisk
+    (await observeHosts([{ ...deploymentOf('a').sets[0], dataDirectory }], { run })).get('a').lacksGroupsDisk
   const data = join(root, 'data')
   expect([await lacksDisk(root), await lacksDisk(data)]).toEqual([false, false])
   symlinkSync('/proc', data)
@@ -187,7 +187,11 @@ test.each([
   ['address: 10.0.1.9/24, hook: /bin/sh', '', undefined],
   ['address: 10.0.1.9/24, hook: /no/such hook', '', '/no/such hook is missing'],
 ])('the plan checks the floating %s on a host with "%s"', async (failover, programs, fault) => {
-  const site = siteOf('a', '', `settings: {remoting: {listen: "[::]:10911", failover: {${failover}}}},`)
+  const deployment = deploymentOf(
+    'a',
+    '',
+    `settings: {remoting: {listen: "[::]:10911", failover: {${failover}}}},`,
+  )
   const bin = mkdtempSync(join(root, 'bin'))
   for (const name of programs.match(/\w+/g) ?? [])
     writeFileSync(join(bin, name), '#!/bin/sh\necho "eth0@if3   UP   10.0.0.1/24 metric 100 fd00::1/64 "', {
@@ -199,17 +203,17 @@ test.each([
       host,
       [`PATH=${bin}`, ...script.match(/.*type -P.*|^echo end.*/gm)].join('\n'),
     )
-  const model = new SiteModel()
-  model.hosts.set('a', (await observeHosts(site.sets, { run })).get('a'))
-  if (fault === undefined) await model.plan(site)
-  else await expect(model.plan(site)).rejects.toThrow(fault)
+  const model = new DeploymentModel()
+  model.hosts.set('a', (await observeHosts(deployment.sets, { run })).get('a'))
+  if (fault === undefined) await model.plan(deployment)
+  else await expect(model.plan(deployment)).rejects.toThrow(fault)
 })
 
 test('a script gets its input, and ends at the first failure', async () => {
   const hosts = sshHosts('env NAME={host}')
   expect(await hosts.run('a', 'echo $NAME; cat', { input: 'data' })).toBe('a\ndata')
   await expect(hosts.run('a', 'echo why >&2; false | cat; true')).rejects.toThrow('a: why')
-  const { steps } = await new SiteModel().plan(siteOf('a', '{name: g1}'))
+  const { steps } = await new DeploymentModel().plan(deploymentOf('a', '{name: g1}'))
   execFileSync('bash', ['-n'], {
     input: steps
       .filter((step) => 'set' in step)
@@ -219,7 +223,7 @@ test('a script gets its input, and ends at the first failure', async () => {
 })
 
 test('a group with the member ids of a restore keeps its preferred leaders', () => {
-  const [set] = siteOf('a, b, c', '{name: g1}').sets
+  const [set] = deploymentOf('a, b, c', '{name: g1}').sets
   for (const group of set.groups)
     expect(memberConfig(set, { ...group, memberIds: [1, 2, 3] }, 'a')).toBe(memberConfig(set, group, 'a'))
 })

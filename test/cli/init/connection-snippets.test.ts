@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { connectionSnippets } from '../../../src/cli/init/connection-snippets.ts'
-import { parseSite } from '../../../src/ops/deployment/site.ts'
+import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 
 function snippets(hosts: string, keys: object = {}): string {
   const hostSets = [{ hosts: hosts.split(','), groups: [{ name: 'g' }] }]
   const file = { version: 1, cluster: 'c', security: 'renewing', hostSets, ...keys }
-  return connectionSnippets(parseSite(JSON.stringify(file), 'file').sets[0])
+  return connectionSnippets(parseDeployment(JSON.stringify(file), 'file').sets[0])
 }
 
 const endpointsIn = (text: string) => text.match(/[^"']+:8081/g)

@@ -1,20 +1,20 @@
 /** The planner and the executor with a standby site, on a model of the hosts. */
 import { readFileSync } from 'node:fs'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { parseSite, withoutSite } from '../../../src/ops/deployment/site.ts'
-import { SiteModel, siteOf } from './site-model.ts'
+import { parseDeployment, withoutSite } from '../../../src/ops/deployment/deployment.ts'
+import { DeploymentModel, deploymentOf } from './deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 /** With 1, a run is interrupted after every action. */
 const STRIDE = Number(process.env['DEPLOY_STRIDE'] ?? 29)
 const SITES = 'east: [a, b, c], west: [x, y, z]'
-const BOTH = siteOf(SITES)
-const founded = new SiteModel()
+const BOTH = deploymentOf(SITES)
+const founded = new DeploymentModel()
 
 beforeAll(() => founded.deploy(BOTH))
 
 /** The hosts of a group, with its voters in upper case. */
-function rolesOf(model: SiteModel, group = 'g0'): string {
+function rolesOf(model: DeploymentModel, group = 'g0'): string {
   const { members } = model.groups.get(group)
   return members
     .map(({ host, role }) => (role === 'voter' ? host.toUpperCase() : host))
@@ -22,35 +22,45 @@ function rolesOf(model: SiteModel, group = 'g0'): string {
     .join('')
 }
 
-function switched(): SiteModel {
+function switched(): DeploymentModel {
   const model = founded.copy()
   model.switchTo('west')
   return model
 }
 
-async function earlierRelease(): Promise<SiteModel> {
-  const model = new SiteModel()
-  await model.deploy(siteOf('a, b, c'), '0.2.0')
+async function earlierRelease(): Promise<DeploymentModel> {
+  const model = new DeploymentModel()
+  await model.deploy(deploymentOf('a, b, c'), '0.2.0')
   return model
 }
 
-function emptiedDisks(): SiteModel {
+function emptiedDisks(): DeploymentModel {
   const model = switched()
   for (const host of ['a', 'y']) model.hosts.delete(host)
   return model
 }
 
 test.each([
-  ['a founding', () => new SiteModel(), BOTH, 'ABCxyz'],
-  ['an upgrade that adds a site, listed first', earlierRelease, siteOf('west: [x], east: [a, b, c]'), 'ABCx'],
-  ['a new group after a switch', switched, siteOf(SITES, '{name: g1}'), 'XYZabc'],
-  ['the replacement of a host at each site', switched, siteOf('east: [d, b, c], west: [w, y, z]'), 'WYZbcd'],
+  ['a founding', () => new DeploymentModel(), BOTH, 'ABCxyz'],
+  [
+    'an upgrade that adds a site, listed first',
+    earlierRelease,
+    deploymentOf('west: [x], east: [a, b, c]'),
+    'ABCx',
+  ],
+  ['a new group after a switch', switched, deploymentOf(SITES, '{name: g1}'), 'XYZabc'],
+  [
+    'the replacement of a host at each site',
+    switched,
+    deploymentOf('east: [d, b, c], west: [w, y, z]'),
+    'WYZbcd',
+  ],
   ['the replacement of a disk at each site', emptiedDisks, BOTH, 'XYZabc'],
-  ['the removal of the standby site', switched, siteOf('x, y, z'), 'XYZ'],
-  ['a move of the standby site', switched, siteOf('north: [n], west: [x, y, z]'), 'XYZn'],
+  ['the removal of the standby site', switched, deploymentOf('x, y, z'), 'XYZ'],
+  ['a move of the standby site', switched, deploymentOf('north: [n], west: [x, y, z]'), 'XYZn'],
 ])('%s can be interrupted and repeated', async (_, create, to, roles) => {
   const start = await create()
-  const cuts: SiteModel[] = []
+  const cuts: DeploymentModel[] = []
   let actions = 0
   start.beforeAction = () => ++actions % STRIDE === 0 && cuts.push(start.copy())
   await start.deploy(to)
@@ -65,24 +75,26 @@ test.each([
 })
 
 test('a file of version 1 with sites keeps its meaning', () => {
-  expect(parseSite(readFileSync('test/formats/deployment-1-sites.yaml', 'utf8'), 'file')).toMatchObject({
-    backupHosts: ['a', 'x'],
-    sets: [{ hosts: ['a', 'b', 'c', 'x'], sites: [{ name: 'east' }, { name: 'west', hosts: ['x'] }] }],
-  })
+  expect(parseDeployment(readFileSync('test/formats/deployment-1-sites.yaml', 'utf8'), 'file')).toMatchObject(
+    {
+      backupHosts: ['a', 'x'],
+      sets: [{ hosts: ['a', 'b', 'c', 'x'], sites: [{ name: 'east' }, { name: 'west', hosts: ['x'] }] }],
+    },
+  )
 })
 
 test('a switch leaves nothing to change, and the active site cannot be removed or divided', async () => {
   const model = switched()
   expect((await model.plan(BOTH)).steps).toEqual([])
   for (const hosts of ['a, b, c', 'east: [a, b, c]'])
-    await expect(model.plan(siteOf(hosts))).rejects.toThrow('lacks the active site')
-  await expect(model.plan(siteOf('east: [a, b, x], west: [c, y, z]'))).rejects.toThrow('voters at both')
+    await expect(model.plan(deploymentOf(hosts))).rejects.toThrow('lacks the active site')
+  await expect(model.plan(deploymentOf('east: [a, b, x], west: [c, y, z]'))).rejects.toThrow('voters at both')
 })
 
 test('a site that becomes active during its removal keeps running', async () => {
   const model = founded.copy()
   model.beforeAction = () => model.switchTo('west')
-  await expect(model.deploy(siteOf('a, b, c'))).rejects.toThrow('the active site has changed')
+  await expect(model.deploy(deploymentOf('a, b, c'))).rejects.toThrow('the active site has changed')
   expect(model.host('x').active).toContain('dledger-broker')
 })
 
@@ -106,7 +118,7 @@ test('after a failover, the old site is left alone, and a member that was absent
 
 test('a change that breaks a standby reaches no second member', async () => {
   const model = switched()
-  const broken = siteOf(SITES, '', 'settings: {logLevel: debug},')
+  const broken = deploymentOf(SITES, '', 'settings: {logLevel: debug},')
   await expect(model.deploy(broken)).rejects.toThrow('did not recover from the restart of a')
   await expect(model.deploy(broken)).rejects.toThrow('b was not restarted')
   await model.deploy(BOTH)
@@ -118,13 +130,13 @@ test.each([
   ['east: [a], west: [b], north: [c]', '', 'at most two sites'],
   ['2: [a], 1: [b]', '', 'not a site name'],
 ])('the sites %s %s are refused', (hosts, keys, reason) => {
-  expect(() => siteOf(hosts, '', keys)).toThrow(reason)
+  expect(() => deploymentOf(hosts, '', keys)).toThrow(reason)
 })
 
 test("the manual's five voters on three sites are founded", async () => {
   const page = readFileSync(new URL('../../../docs/operating/second-site.md', import.meta.url), 'utf8')
   const example = /```yaml\n([^`]*priorities[^`]*)/.exec(page)?.[1]
-  const model = new SiteModel()
-  await model.deploy(parseSite(`version: 1\ncluster: c\nsecurity: open\n${example}`, 'page'))
+  const model = new DeploymentModel()
+  await model.deploy(parseDeployment(`version: 1\ncluster: c\nsecurity: open\n${example}`, 'page'))
   expect(rolesOf(model, 'broker-0')).toBe('EAST1EAST2NORTH1WEST1WEST2')
 })

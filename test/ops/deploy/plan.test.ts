@@ -3,35 +3,40 @@
  * one with `logLevel: warn` reports a problem.
  */
 import { expect, test, vi } from 'vitest'
-import { SiteModel, siteOf } from './site-model.ts'
+import { DeploymentModel, deploymentOf } from './deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 /** With 1, a run is interrupted after every action. */
 const STRIDE = Number(process.env['DEPLOY_STRIDE'] ?? 11)
-const ONE = siteOf('a, b, c')
-const TWO = siteOf('a, b, c', '{name: g1}')
+const ONE = deploymentOf('a, b, c')
+const TWO = deploymentOf('a, b, c', '{name: g1}')
 
-async function deployed(site = ONE): Promise<SiteModel> {
-  const model = new SiteModel()
-  await model.deploy(site)
+async function deployed(deployment = ONE): Promise<DeploymentModel> {
+  const model = new DeploymentModel()
+  await model.deploy(deployment)
   return model
 }
 
-function emptyDisk(model: SiteModel, host: string): void {
+function emptyDisk(model: DeploymentModel, host: string): void {
   model.host(host).identities.delete('g0')
   model.host(host).active.delete('dledger-broker')
 }
 
 test.each([
   ['a founding', undefined, ONE, () => {}],
-  ['an upgrade with MQTT and a second group', ONE, siteOf('a, b, c', '{name: g1}', 'mqtt: true,'), () => {}],
-  ['the replacement of a lost host', ONE, siteOf('d, b, c'), (model) => model.hosts.delete('a')],
-  ['the replacement of a running host', ONE, siteOf('a, b, d'), () => {}],
+  [
+    'an upgrade with MQTT and a second group',
+    ONE,
+    deploymentOf('a, b, c', '{name: g1}', 'mqtt: true,'),
+    () => {},
+  ],
+  ['the replacement of a lost host', ONE, deploymentOf('d, b, c'), (model) => model.hosts.delete('a')],
+  ['the replacement of a running host', ONE, deploymentOf('a, b, d'), () => {}],
   ["the replacement of one group's disk", TWO, TWO, (model) => emptyDisk(model, 'b')],
 ])('%s can be interrupted and repeated', async (_, from, to, damage) => {
-  const start = from ? await deployed(from) : new SiteModel()
+  const start = from ? await deployed(from) : new DeploymentModel()
   damage(start)
-  const cuts: SiteModel[] = []
+  const cuts: DeploymentModel[] = []
   start.beforeAction = () => cuts.push(start.copy())
   await start.deploy(to, '2.0.0')
   expect(start.faults).toEqual([])
@@ -56,7 +61,7 @@ test.each([
 
 test('a change that breaks a member reaches no second one, and undoing it repairs that member', async () => {
   const model = await deployed()
-  const broken = siteOf('a, b, c', '', 'settings: {logLevel: debug},')
+  const broken = deploymentOf('a, b, c', '', 'settings: {logLevel: debug},')
   await expect(model.deploy(broken)).rejects.toThrow('did not recover from the restart of b')
   await expect(model.deploy(broken)).rejects.toThrow('c was not restarted')
   await model.deploy(ONE)
@@ -65,7 +70,7 @@ test('a change that breaks a member reaches no second one, and undoing it repair
 
 test('a change that degrades a member spreads only on request, and its remedy reaches all', async () => {
   const model = await deployed()
-  const degrading = siteOf('a, b, c', '', 'settings: {logLevel: warn},')
+  const degrading = deploymentOf('a, b, c', '', 'settings: {logLevel: warn},')
   await expect(model.deploy(degrading)).rejects.toThrow('did not recover from the restart of b')
   await expect(model.deploy(degrading)).rejects.toThrow(/c was not restarted.*--allow-degraded/)
   await model.copy().deploy(ONE, '2.0.0')
@@ -105,7 +110,7 @@ test('a member is not stopped until the others have caught up', async () => {
 
 test('lost data never leads to a second founding', async () => {
   const model = await deployed()
-  await expect(model.plan(siteOf('x, y, z'))).resolves.not.toMatchObject({
+  await expect(model.plan(deploymentOf('x, y, z'))).resolves.not.toMatchObject({
     steps: expect.arrayContaining([expect.objectContaining({ type: 'found' })]),
   })
   const bare = model.copy()
@@ -123,7 +128,7 @@ test('a group grows to five hosts, and a stopped cluster starts', async () => {
   const model = await deployed()
   for (const host of model.hosts.values()) host.active.clear()
   await model.deploy(ONE)
-  await model.deploy(siteOf('a, b, c, d, e'))
+  await model.deploy(deploymentOf('a, b, c, d, e'))
   expect(model.groups.get('g0').members.map(({ id }) => id)).toEqual([1, 2, 3, 4, 5])
   await expect(model.plan(ONE)).rejects.toThrow('member remove 4')
 })
@@ -132,11 +137,11 @@ test('a downgrade, a dropped group, a changed address and a renamed machine are 
   const model = await deployed(TWO)
   await expect(model.plan(TWO, '0.10.0')).rejects.toThrow('--allow-downgrade')
   await expect(model.plan(ONE)).rejects.toThrow('a runs dledger-broker@g1')
-  await expect(model.plan(siteOf('a, b, c', '{name: g1, ports: {peer: 2000}}'))).rejects.toThrow(
+  await expect(model.plan(deploymentOf('a, b, c', '{name: g1, ports: {peer: 2000}}'))).rejects.toThrow(
     'peer address',
   )
   model.hosts.set('alias', model.host('c'))
-  await expect(model.plan(siteOf('a, b, alias', '{name: g1}'))).rejects.toThrow('client address')
+  await expect(model.plan(deploymentOf('a, b, alias', '{name: g1}'))).rejects.toThrow('client address')
 })
 
 test('refused credentials end a run at once, during the steps and before them', async () => {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import { planRestore, planText } from '../../../src/ops/restore/restore-plan.ts'
-import { parseSite } from '../../../src/ops/deployment/site.ts'
+import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 
 const GIB = 2 ** 30
 const FILE = `{ version: 1, cluster: c, security: open, settings: { log: { segmentBytes: 64MiB } },
   hostSets: [{ hosts: [a], groups: [{ name: g0 }, { name: g1 }] }] }`
-const [set] = parseSite(FILE, 'file').sets
+const [set] = parseDeployment(FILE, 'file').sets
 
 /** Each of the two groups has a backup of 10 GiB. */
 function plans(freeGib: number, usedGib: number, segmentBytes = GIB / 16, copies = []) {

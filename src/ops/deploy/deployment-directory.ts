@@ -14,13 +14,13 @@ import { basename, dirname, join } from 'node:path'
 import { parseDocument } from 'yaml'
 import {
   allHostsOf,
-  type Deployment,
+  type HostSet,
   directoryOf,
   endpointsOf,
   type HostFile,
   INSTALL_SCRIPT,
   SECRET_FILES,
-} from '../deployment/deployment.ts'
+} from '../deployment/host-set.ts'
 import { configurationFiles, secretPath } from '../deployment/host-files.ts'
 import { installScript } from '../deployment/install-script.ts'
 
@@ -30,7 +30,7 @@ const RETIRED_DIRECTORY = 'RETIRED'
 /** `secrets`: by host, those that were just issued. */
 export function refreshDirectory(
   directory: string,
-  sets: readonly Deployment[],
+  sets: readonly HostSet[],
   secrets: ReadonlyMap<string, readonly HostFile[]>,
 ): void {
   for (const set of sets) {
@@ -64,7 +64,7 @@ export function replaceFile(path: string, text: string, mode: number): void {
   }
 }
 
-function refreshHost(directory: string, set: Deployment, host: string, secrets: readonly HostFile[]): void {
+function refreshHost(directory: string, set: HostSet, host: string, secrets: readonly HostFile[]): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const files = configurationFiles(set, host)
   for (const { path, text, access } of [...files, ...secrets])

@@ -3,23 +3,23 @@ import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { execute } from '../../../src/ops/deploy/execute.ts'
 import { plan } from '../../../src/ops/deploy/plan.ts'
 import { installedConfig } from '../../../src/ops/deploy/plan-group.ts'
-import { observeGroups } from '../../../src/ops/deploy/site-cluster.ts'
-import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/deployment.ts'
-import { hostsOf, parseSite, type Site } from '../../../src/ops/deployment/site.ts'
+import { observeGroups } from '../../../src/ops/deploy/deployed-cluster.ts'
+import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
+import { hostsOf, parseDeployment, type Deployment } from '../../../src/ops/deployment/deployment.ts'
 import { state } from '../../cli/made-up.ts'
 
 /** A started member answers, and an admitted one votes, only after this time. */
 const DELAY_MS = 400
 
 /** `hosts` is a list, as in `a, b, c`, or names sites, as in `east: [a], west: [b]`. */
-export function siteOf(hosts: string, groups = '', keys = ''): Site {
-  return parseSite(
+export function deploymentOf(hosts: string, groups = '', keys = ''): Deployment {
+  return parseDeployment(
     `{version: 1, cluster: c, security: open, ${keys} hostSets: [{${hosts.includes('[') ? `sites: {${hosts}}` : `hosts: [${hosts}]`}, groups: [{name: g0, layout: single}, ${groups}]}]}`,
     'file',
   )
 }
 
-export class SiteModel {
+export class DeploymentModel {
   readonly hosts = new Map()
   readonly groups = new Map()
   readonly founded = new Map()
@@ -33,9 +33,9 @@ export class SiteModel {
   allowsDegraded = false
   #nowMs = 0
 
-  copy(): SiteModel {
+  copy(): DeploymentModel {
     const { hosts, groups, founded, joined } = this
-    const copy = Object.assign(new SiteModel(), structuredClone({ hosts, groups, founded, joined }))
+    const copy = Object.assign(new DeploymentModel(), structuredClone({ hosts, groups, founded, joined }))
     copy.#nowMs = this.#nowMs
     return copy
   }
@@ -57,10 +57,10 @@ export class SiteModel {
     return this.hosts.get(name)
   }
 
-  async plan(site: Site, version = '1.0.0') {
-    const hosts = new Map(hostsOf(site).map((name) => [name, this.host(name)]))
+  async plan(deployment: Deployment, version = '1.0.0') {
+    const hosts = new Map(hostsOf(deployment).map((name) => [name, this.host(name)]))
     const desired = {
-      site,
+      deployment,
       release: { version, program: version },
       secrets: new Map(),
       allowsDowntime: false,
@@ -69,12 +69,12 @@ export class SiteModel {
     return plan(desired, { hosts, groups: await observeGroups(this), founded: this.founded })
   }
 
-  async deploy(site: Site, version?: string): Promise<void> {
+  async deploy(deployment: Deployment, version?: string): Promise<void> {
     const timer = (ms: number, fire: () => void): void => {
       this.#nowMs += ms
       fire()
     }
-    const planned = await this.plan(site, version)
+    const planned = await this.plan(deployment, version)
     await execute(planned, {
       cluster: this,
       clock: { mono: () => this.#nowMs, timer },
@@ -87,7 +87,7 @@ export class SiteModel {
       report() {},
       waiting() {},
     })
-    if (planned.isPartial) await this.deploy(site, version)
+    if (planned.isPartial) await this.deploy(deployment, version)
   }
 
   async check() {

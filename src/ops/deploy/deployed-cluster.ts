@@ -1,4 +1,4 @@
-/** The calls that `deploy` makes to the running members of a site. */
+/** The calls that `deploy` makes to the running members of a deployment. */
 import { judgeCluster } from '../../health/status/cluster-verdict.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { gather } from '../../health/status/status-gather.ts'
@@ -7,8 +7,8 @@ import type { MemberList, MembersCalls } from '../../rpc/generated/members-types
 import { openFailoverClient } from '../clients/connections.ts'
 import { callCluster } from '../clients/cluster-client.ts'
 import { joinGroups } from '../../cluster/growth/join.ts'
-import { endpointsOf, SECRET_FILES } from '../deployment/deployment.ts'
-import type { Site } from '../deployment/site.ts'
+import { endpointsOf, SECRET_FILES } from '../deployment/host-set.ts'
+import type { Deployment } from '../deployment/deployment.ts'
 import { cliCommand } from '../program-path.ts'
 import { openStatusClient } from '../clients/status-client.ts'
 import { refuse } from './plan-group.ts'
@@ -16,7 +16,7 @@ import type { Admission, GroupState, Placement } from './steps.ts'
 
 const CALL = { timeoutMs: 20_000 }
 
-export interface SiteCluster {
+export interface DeployedCluster {
   check(): Promise<readonly GroupVerdict[]>
   /** The membership according to the leader; `undefined` if no leader answers. */
   list(group: GroupVerdict): Promise<MemberList | undefined>
@@ -30,7 +30,7 @@ export interface SiteCluster {
 }
 
 /** Uses the credentials of `configureConnections`. */
-export function openSiteCluster({ sets }: Site): SiteCluster & Disposable {
+export function openDeployedCluster({ sets }: Deployment): DeployedCluster & Disposable {
   const ask = openStatusClient()
   const [{ joins }] = sets
   const targets = [
@@ -103,7 +103,7 @@ export function openSiteCluster({ sets }: Site): SiteCluster & Disposable {
 }
 
 /** The state of every group that a member knows of. */
-export async function observeGroups(cluster: SiteCluster): Promise<Map<string, GroupState>> {
+export async function observeGroups(cluster: DeployedCluster): Promise<Map<string, GroupState>> {
   const states = new Map<string, GroupState>()
   const verdicts = await cluster.check()
   checkCredentials(verdicts)
