@@ -71,7 +71,11 @@ export const BROKEN: readonly Broken[] = [
   {
     name: 'dedupe-off',
     bug: 'a message that is sent again is stored again',
-    mutants: changes(['broker/dedupe/deduplicator.ts', 'view.level >= SPEED_LEVEL', 'view.level < 0']),
+    mutants: changes([
+      'broker/dedupe/deduplicator.ts',
+      'view.level >= LEADER_DEDUPE_LEVEL',
+      'view.level < 0',
+    ]),
     workload: 'dedupe',
     nemesis: 'kill-leader',
     shows: /places or entries doubled/,

@@ -10,7 +10,7 @@ import { HOUR_MS } from '../base/units.ts'
 import { expectReply } from '../broker/catalog/name-resolver.ts'
 import { REQUEST_KEY_BYTES } from '../broker/machine/codec/command-encode.ts'
 import { encodeCommand } from '../broker/machine/index.ts'
-import { OPERATIONS_LEVEL } from '../broker/machine/levels.ts'
+import { LAST_BACKUP_LEVEL } from '../broker/machine/levels.ts'
 import type { MachineView } from '../broker/machine/machine-view.ts'
 import type { ReplicatedLog } from '../broker/replicated-log.ts'
 import type { GroupSettings } from '../broker/settings/group-settings.ts'
@@ -59,7 +59,7 @@ export function backupWarnings(
   const setHours = settings.value('backup.ageHoursMax')
   const remedy = '(backup.ageHoursMax): see docs/operating/runbook.md#backup-overdue'
   if (savedAtMs === undefined) {
-    const isExpected = setHours > 0 && machine.level >= OPERATIONS_LEVEL
+    const isExpected = setHours > 0 && machine.level >= LAST_BACKUP_LEVEL
     return isExpected ? [`no backup of the broker group is recorded, but one is expected ${remedy}`] : []
   }
   const hoursMax = setHours > 0 ? setHours : AGE_HOURS_MAX_DEFAULT
@@ -67,7 +67,7 @@ export function backupWarnings(
   return [`the last backup of the broker group is older than ${hoursMax} h ${remedy}`]
 }
 
-/** Registers the leader's handler. The returned function records a backup, or resolves to false below `OPERATIONS_LEVEL`. */
+/** Registers the leader's handler. The returned function records a backup, or resolves to false below `LAST_BACKUP_LEVEL`. */
 export function openBackupRecorder(options: LastBackupOptions): (savedAtMs: number) => Promise<boolean> {
   const { view, log, now, calls, logger } = options
   calls.serve(RECORD, async (savedAtMs) => {
@@ -83,7 +83,7 @@ export function openBackupRecorder(options: LastBackupOptions): (savedAtMs: numb
     logger.info({ savedAtMs: value }, 'backup recorded')
   })
   return async (savedAtMs) => {
-    if (view.level < OPERATIONS_LEVEL) return false
+    if (view.level < LAST_BACKUP_LEVEL) return false
     await calls.toLeader(RECORD, savedAtMs)
     return true
   }

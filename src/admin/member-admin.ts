@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { nodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { RESOURCES_LEVEL } from '../broker/machine/levels.ts'
+import { SITES_LEVEL } from '../broker/machine/levels.ts'
 import { isStandby } from '../dledger/membership/known-members.ts'
 import { sitesUnsupported } from '../dledger/membership/site-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
@@ -136,6 +136,6 @@ function memberList(facts: MembershipFacts): Draft<MemberList> {
     index: status.configuration.index,
     committed: status.configuration.index <= status.commitIndex,
     nextId: members.highestId + 1,
-    supportsSites: broker.machine.level >= RESOURCES_LEVEL,
+    supportsSites: broker.machine.level >= SITES_LEVEL,
   }
 }

@@ -6,7 +6,8 @@ import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { BrokerContext } from './context.ts'
 import { LeaderJob } from './leader-job.ts'
-import { encodeCommand, levelOf, NEWEST_LEVEL } from './machine/index.ts'
+import { encodeCommand, levelOf } from './machine/index.ts'
+import { NEWEST_LEVEL } from './machine/levels.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
 const CHECK_INTERVAL_MS = 1_000

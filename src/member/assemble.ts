@@ -19,7 +19,7 @@ import type { BrokerEvents, BrokerHost } from '../broker/broker-options.ts'
 import { catalogOf } from '../broker/catalog/auto-creation.ts'
 import { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
 import { sentCount } from '../broker/machine/index.ts'
-import { RESOURCES_LEVEL } from '../broker/machine/levels.ts'
+import { SITES_LEVEL } from '../broker/machine/levels.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { Core, MemberProcess } from '../core/core.ts'
 import { serveElection } from '../core/holder/election-calls.ts'
@@ -213,7 +213,7 @@ export async function assemble(
     meet: (candidate) => link.meet(candidate),
     probe: (id, peer) => link.probe(id, peer),
     folderOf: (id) => link.folderOf(id),
-    supportsSites: () => machine.level >= RESOURCES_LEVEL,
+    supportsSites: () => machine.level >= SITES_LEVEL,
     shortageOf: (id) => shortageOf(calls, id),
     silentTicks: config.raft.electionTicksMax,
     clock,

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../src/base/brand.ts'
 import type { PeerLevels } from '../../src/broker/activation.ts'
-import { encodeCommand, NEWEST_LEVEL } from '../../src/broker/machine/index.ts'
+import { encodeCommand } from '../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
 import { groupRequest, SimBroker } from '../support/sim-broker.ts'
 
 /** A group of whose other members the programs know these levels, or which are away. */

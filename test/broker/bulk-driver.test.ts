@@ -8,10 +8,10 @@ import {
   type EncodedCommand,
   encodeCommand,
   encodeEntry,
-  NEWEST_LEVEL,
   MACHINE_ROWS_END,
   MACHINE_ROWS_START,
 } from '../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
 import { TABLE_PAGE } from '../../src/broker/machine/rows/tables.ts'
 import { requestKey, SimBroker } from '../support/sim-broker.ts'
 import { fillQueue, stateOf } from './machine/support/aged.ts'

@@ -15,7 +15,7 @@ import { allRows, recover } from '../support/derived-data.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
-import { RESOURCES_LEVEL } from '../../src/broker/machine/levels.ts'
+import { MERGE_MOVED_LEVEL } from '../../src/broker/machine/levels.ts'
 import { fillQueue } from './machine/support/aged.ts'
 import { storedMessage } from './machine/support/messages.ts'
 import { Scene } from './machine/support/scene.ts'
@@ -276,7 +276,7 @@ test('a summary follows a page that takes a moved pointer, in version 4', async 
   const row = (await kv.get(scene.machine.pageKey(1, offset))) ?? new Uint8Array()
   scene.skipTo(1 << 20)
   scene.apply([
-    { type: 'activate', level: RESOURCES_LEVEL },
+    { type: 'activate', level: MERGE_MOVED_LEVEL },
     { type: 'moveUp', items: [{ queue: 1, offset, position: logPosition(1), stored: storedMessage(1) }] },
     { type: 'mergeMoved', pages: [{ queue: 1, page: 5, row }] },
   ])

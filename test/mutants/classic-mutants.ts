@@ -151,7 +151,7 @@ export const CLASSIC_MUTANTS = [
     ['moves a classic retry twice', ' || Math.max(stored.offset, queue.minOffset) !== source.offset', ''],
   ]),
   ...mutantsOf('broker/machine/classic/subscriptions.ts', null, [
-    ['marks stale offsets below their format level', 'if (state.level < INTEGRITY_LEVEL) return', ''],
+    ['marks stale offsets below their format level', 'if (state.level < STALE_OFFSETS_LEVEL) return', ''],
   ]),
   ...mutantsOf('broker/wiring/log.ts', null, [
     [

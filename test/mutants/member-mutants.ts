@@ -10,7 +10,11 @@ export const MEMBER_MUTANTS = [
     ['drops the quotes from the path of a directory that holds data', 'kept.includes(key) ? value : ', ''],
   ]),
   ...mutantsOf('broker/machine/cluster/apply-cluster.ts', null, [
-    ['stores a group name with @ that older members refuse', 'state.level < ECOSYSTEM_LEVEL &&', 'false &&'],
+    [
+      'stores a group name with @ that older members refuse',
+      'state.level < AT_SIGN_NAMES_LEVEL &&',
+      'false &&',
+    ],
   ]),
   ...mutantsOf('member/leader-priorities.ts', null, [
     ['gives a replacement no leader priority', ' ?? this.#configured.get(peer)', ''],

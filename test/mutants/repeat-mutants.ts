@@ -21,7 +21,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
   ...mutantsOf('frontends/grpc/send/cut-message.ts', 'directed', [
-    ['takes a gRPC message with other attributes for a repeat', 'level >= RESOURCES_LEVEL', 'false'],
+    ['takes a gRPC message with other attributes for a repeat', 'level >= MESSAGE_IDENTITY_LEVEL', 'false'],
   ]),
   ...mutantsOf('frontends/mqtt/session/session.ts', 'directed', [
     [
@@ -33,7 +33,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('frontends/mqtt/access/revoked-wills.ts', null, [
     [
       'discards a delayed will in a passing condition, a missing permission',
-      'broker.machine.level >= RESOURCES_LEVEL',
+      'broker.machine.level >= MQTT_DENIED_WILLS_LEVEL',
       '!isDenied',
     ],
   ]),

@@ -81,8 +81,8 @@ export const RETENTION_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/queue/unreadable-messages.ts', null, [
     [
       'degrades a rolling upgrade for an unreadable message',
-      'level >= INTEGRITY_LEVEL',
-      'level >= INTEGRITY_LEVEL - 1',
+      'level >= UNREADABLE_MESSAGES_LEVEL',
+      'level >= UNREADABLE_MESSAGES_LEVEL - 1',
     ],
   ]),
   ...mutantsOf('broker/machine/consume/dead-letters.ts', null, [

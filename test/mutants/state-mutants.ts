@@ -12,7 +12,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/codec/command-reader.ts', null, [
     [
       'decodes the text of old entries differently than their leader',
-      'level < INTEGRITY_LEVEL ?',
+      'level < STRICT_TEXT_LEVEL ?',
       'level < 0 ?',
     ],
   ]),

@@ -5,7 +5,7 @@ export const MQTT_LEVELS_MAX = 32
 export const MQTT_SESSIONS_MAX = 1 << 17
 export const MQTT_FILTERS_MAX = 1 << 17
 export const MQTT_SUBSCRIPTIONS_MAX = 1 << 20
-/** The shared subscriptions of a session. Below `RESOURCES_LEVEL`, its other subscriptions count too. */
+/** The shared subscriptions of a session. Below `MQTT_LARGE_SESSIONS_LEVEL`, its other subscriptions count too. */
 export const MQTT_SESSION_SUBSCRIPTIONS_MAX = 256
 /** The list of a session's subscriptions fits one reply between members. An item counts its filter and a fixed size. */
 export const MQTT_SESSION_LIST_BYTES_MAX = 8 * 1024 * 1024

@@ -7,7 +7,7 @@ import { topicsReadBy } from '../consume/group-lags.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
-/** The dead letters of a subscription that ended below `RESOURCES_LEVEL`. */
+/** The dead letters of a subscription that ended below `JMS_DEAD_LETTER_ORIGINS_LEVEL`. */
 const UNKNOWN: Origin = { isJms: true, topics: [undefined], owner: '' }
 
 export function groupOrigin(view: MachineView, name: string): Origin | undefined {

@@ -24,7 +24,7 @@ import {
 import type { Reply } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { AMQP_EXPLAIN_INSPECT_LEVEL } from '../machine/levels.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { ENDED_ROWS_TARGET, rowsOf } from './amqp-maintenance.ts'
 import type { Submitted } from './amqp-store.ts'
@@ -187,7 +187,7 @@ export class AmqpLeader {
     if (type === 'bar') conversion.planner.bar(request)
     if (
       type === 'bar' ||
-      ((type === 'explain' || type === 'inspect') && this.#options.view.level < RESOURCES_LEVEL)
+      ((type === 'explain' || type === 'inspect') && this.#options.view.level < AMQP_EXPLAIN_INSPECT_LEVEL)
     )
       return NOTHING
     if (type === 'take') return conversion.planner.plan(request).catch(refusalOf)

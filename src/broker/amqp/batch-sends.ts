@@ -13,7 +13,7 @@ import {
   type Transfer,
 } from '../machine/amqp/operations.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_PRIORITY } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { AMQP_SIZE_LIMITS_LEVEL, MESSAGE_IDENTITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 import { type ConvertedTransfer, storeTransfer } from '../message/amqp-transfer.ts'
@@ -112,7 +112,7 @@ export class BatchSends {
     { id, fields }: Connection,
   ): ConvertedTransfer {
     const { view, settings, storeTime } = this.#options
-    const connection = view.level >= RESOURCES_LEVEL ? id : 0
+    const connection = view.level >= MESSAGE_IDENTITY_LEVEL ? id : 0
     const converted = storeTransfer(bytes, {
       connection,
       topic,
@@ -121,7 +121,7 @@ export class BatchSends {
       fallbackId: this.#idPrefix + hex(this.#count++, 6),
       nowMs: storeTime(),
       host: fields.peerAddress,
-      propertiesBytesMax: view.level >= RESOURCES_LEVEL ? undefined : MESSAGE_PROPERTIES_BYTES_MAX,
+      propertiesBytesMax: view.level >= AMQP_SIZE_LIMITS_LEVEL ? undefined : MESSAGE_PROPERTIES_BYTES_MAX,
       delayMsMax: settings.value('messages.delayMsMax'),
     })
     const { stored, sectionsHash } = converted

@@ -26,7 +26,12 @@ import { DEAD_LETTER_PREFIX, isRetryTopic } from '../machine/catalog/topics.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import {
+  DELETE_UNUSED_TOPIC_LEVEL,
+  JMS_COMMON_DEAD_LETTERS_LEVEL,
+  JMS_DESTINATIONS_LEVEL,
+  JMS_SELECTOR_PREFIXES_LEVEL,
+} from '../machine/levels.ts'
 import { fullCatalogRefusal } from '../memory-budgets.ts'
 import { destinationKindOf, isForDevices } from '../message/amqp-sections.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
@@ -107,8 +112,11 @@ export class Destinations {
   checkSource(source: Source, connection: Connection): void {
     const { address, selector, mode, subscription } = source
     parseSelector(selector)
-    if (prefixesOf(selector).length > 0 && this.#options.view.level < RESOURCES_LEVEL)
-      throw new BrokerError('BAD_REQUEST', `a selector prefix needs format level ${RESOURCES_LEVEL}`)
+    if (prefixesOf(selector).length > 0 && this.#options.view.level < JMS_SELECTOR_PREFIXES_LEVEL)
+      throw new BrokerError(
+        'BAD_REQUEST',
+        `a selector prefix needs format level ${JMS_SELECTOR_PREFIXES_LEVEL}`,
+      )
     if (isTemporaryAddress(address)) return
     const group = subscription && subscriptionGroupName(subscription, connection.fields.containerId)
     if (this.#isWildcard(source)) return this.#requireRoomFor(group)
@@ -196,7 +204,7 @@ export class Destinations {
         return
       const topic = { name: checkNewTopic(name), messageType: TOPIC_TYPE_MIXED, queueCount: 1 }
       const destination = DESTINATION_KINDS[this.#kinds.get(name) ?? 'undecided']
-      const recorded = view.level >= RESOURCES_LEVEL &&
+      const recorded = view.level >= JMS_DESTINATIONS_LEVEL &&
         !name.startsWith(DEAD_LETTER_PREFIX) && { destination }
       const { reply } = await log.propose(encodeCommand({ type: 'createTopic', ...topic, ...recorded }))
       // A refusal does not matter if another request has created the topic meanwhile, even with other settings.
@@ -217,7 +225,7 @@ export class Destinations {
   async #confine(topic: TopicView, connections: readonly Connection[]): Promise<void> {
     const { view, names, may } = this.#options
     const holders = this.#elsewhere.get(topic.name)
-    if (holders === undefined || names.peers === undefined || view.level < RESOURCES_LEVEL) return
+    if (holders === undefined || names.peers === undefined || view.level < DELETE_UNUSED_TOPIC_LEVEL) return
     if (!connections.some(({ fields }) => fields.user === '' || may(fields, 'Delete', topic.name))) return
     if (await confineTopic(this.#options, names.peers, topic, holders)) this.#elsewhere.delete(topic.name)
   }
@@ -232,7 +240,7 @@ export class Destinations {
       )
     // ActiveMQ and Artemis always have their dead letter queue, so no application creates it.
     const isBuiltIn =
-      view.level >= RESOURCES_LEVEL &&
+      view.level >= JMS_COMMON_DEAD_LETTERS_LEVEL &&
       COMMON_DEAD_LETTER_QUEUES.includes(name) &&
       this.#kinds.get(name) === 'queue'
     if (isBuiltIn && !isDraining(view)) return undefined
@@ -246,7 +254,7 @@ export class Destinations {
       isConfined,
       isDraining: isDraining(view),
       isLookUp: true,
-      ...(view.level >= RESOURCES_LEVEL
+      ...(view.level >= JMS_DESTINATIONS_LEVEL
         ? { noun: `amqp ${this.#kinds.get(name) ?? 'queue'}` }
         : { createOptions }),
     })

@@ -19,7 +19,7 @@ const RESENDS_PER_CONNECTION_MAX = 4_096
 /** The annotation that the AMQP JMS mapping adds to every send. */
 const JMS_ANNOTATION = 'x-opt-jms-dest'
 
-/** The values that `storeTransfer` has mixed by XOR into identity A and B of the stored header. Both are 0 below `RESOURCES_LEVEL`. */
+/** The values that `storeTransfer` has mixed by XOR into identity A and B of the stored header. Both are 0 below `MESSAGE_IDENTITY_LEVEL`. */
 export interface IdentityParts {
   readonly connection: number
   readonly sectionsHash: number

@@ -22,7 +22,7 @@ import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
 import { requireTopicLevel } from './level-checks.ts'
-import { ECOSYSTEM_LEVEL, LITE_LEVEL, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
+import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
@@ -30,7 +30,12 @@ import { expectReply, requireTopic } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import {
+  JMS_DESTINATIONS_LEVEL,
+  KEPT_MESSAGES_LEVEL,
+  LITE_LEVEL,
+  TAGGED_ATTRIBUTES_LEVEL,
+} from '../machine/levels.ts'
 
 /** A request to create a group. `start` is default, earliest, latest or time, which needs `startTimeMs`. */
 export interface GroupRequest extends PolicyUpdate {
@@ -153,11 +158,11 @@ export class CatalogAdmin {
    */
   async updateTopic(update: TopicUpdate): Promise<LogIndex> {
     const { name, queueCount = 0, messageType = 0, permission = 0, retentionMs, liteExpirationMs } = update
-    if (this.#view.level < RESOURCES_LEVEL && (retentionMs ?? 0) > this.#retention.hours * HOUR_MS) {
-      const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer below format level ${RESOURCES_LEVEL}: upgrade every member first`
+    if (this.#view.level < KEPT_MESSAGES_LEVEL && (retentionMs ?? 0) > this.#retention.hours * HOUR_MS) {
+      const text = `the log keeps messages for ${this.#retention.hours} hours (retention.hours), and no topic keeps them longer below format level ${KEPT_MESSAGES_LEVEL}: upgrade every member first`
       throw new BrokerError('BAD_REQUEST', text)
     }
-    const unknown = this.#view.level < RESOURCES_LEVEL && {
+    const unknown = this.#view.level < JMS_DESTINATIONS_LEVEL && {
       destination: null,
       keepUnconsumed: null,
       jmsPriority: null,
@@ -170,7 +175,7 @@ export class CatalogAdmin {
     if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
     requireTopicLevel(this.#view, update)
     const command = {
-      ...(this.#view.level >= ECOSYSTEM_LEVEL && tagged),
+      ...(this.#view.level >= TAGGED_ATTRIBUTES_LEVEL && tagged),
       type: 'updateTopic',
       name,
       queueCount: queueCount === 0 ? null : queueCount,

@@ -7,7 +7,7 @@ import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
-import { ECOSYSTEM_LEVEL, RESOURCES_LEVEL } from '../machine/levels.ts'
+import { JMS_DESTINATIONS_LEVEL, TAGGED_ATTRIBUTES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 /** Throws NOT_IMPLEMENTED. */
@@ -16,13 +16,13 @@ export function requireTopicLevel(
   request: Partial<TopicSettings> & { readonly name: string },
 ): void {
   const { destination, keepUnconsumed, jmsPriority } = request
-  if (view.level < RESOURCES_LEVEL)
+  if (view.level < JMS_DESTINATIONS_LEVEL)
     refuse(
       view,
       Object.keys(changes(TOPIC_RULES, {}, { destination, keepUnconsumed, jmsPriority })),
-      RESOURCES_LEVEL,
+      JMS_DESTINATIONS_LEVEL,
     )
-  if (view.level >= ECOSYSTEM_LEVEL) return
+  if (view.level >= TAGGED_ATTRIBUTES_LEVEL) return
   const { name, queueCount = 0, messageType = 0 } = request
   refuse(view, [
     ...Object.keys(taggedIn(TOPIC_RULES, changes(TOPIC_RULES, {}, request))),
@@ -35,11 +35,11 @@ export function requireTopicLevel(
 
 /** Throws NOT_IMPLEMENTED. */
 export function requireGroupLevel(view: MachineView, request: Given<typeof GROUP_TAGGED_OPTIONS>): void {
-  if (view.level >= ECOSYSTEM_LEVEL) return
+  if (view.level >= TAGGED_ATTRIBUTES_LEVEL) return
   refuse(view, Object.keys(changes(GROUP_TAGGED_OPTIONS, {}, settingsIn(GROUP_TAGGED_OPTIONS, request))))
 }
 
-function refuse({ level }: MachineView, settings: readonly string[], needed = ECOSYSTEM_LEVEL): void {
+function refuse({ level }: MachineView, settings: readonly string[], needed = TAGGED_ATTRIBUTES_LEVEL): void {
   if (settings.length === 0) return
   const message = `${settings.join(', ')}: this needs format level ${needed}, and the group is at level ${level}: upgrade every member first`
   throw new BrokerError('NOT_IMPLEMENTED', message)

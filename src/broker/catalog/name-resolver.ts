@@ -15,7 +15,7 @@ import {
 import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import type { Command, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { CLUSTER_LEVEL } from '../machine/levels.ts'
+import { GROUP_START_TIMES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
@@ -99,7 +99,9 @@ export class NameResolver {
         isOldest ? { ...start, policy: { from: 'earliest' } } : start,
       ),
       ...(topic !== null &&
-        view.level >= CLUSTER_LEVEL && { startedAt: this.peers?.isJoined ? start.startedAt : millis(0) }),
+        view.level >= GROUP_START_TIMES_LEVEL && {
+          startedAt: this.peers?.isJoined ? start.startedAt : millis(0),
+        }),
     })
     expectReply(reply, 'group')
     const group = view.group(name)

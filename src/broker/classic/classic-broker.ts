@@ -4,10 +4,9 @@ import type { QueueName } from '../consume/offset-operations.ts'
 import { requireReadable } from '../catalog/topic-rules.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest } from '../leader-port.ts'
-import { CLASSIC_LEVEL } from '../machine/index.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { QueueMapping } from '../machine/classic/classic-commands.ts'
-import { ECOSYSTEM_LEVEL } from '../machine/levels.ts'
+import { CLASSIC_LEVEL, POP_LEVEL } from '../machine/levels.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
@@ -166,7 +165,7 @@ export class ClassicBroker extends LeaderJob {
   async pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]> {
     this.#requireReady()
     const { view, names, protocols, operations, reader } = this.#context
-    if (view.level < ECOSYSTEM_LEVEL)
+    if (view.level < POP_LEVEL)
       throw new BrokerError('NOT_IMPLEMENTED', 'pop is not served until all members are upgraded')
     const topic = await names.topic(request.topic)
     requireReadable(topic)

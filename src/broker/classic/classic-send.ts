@@ -47,7 +47,7 @@ export async function sendClassic(
   const { messages, position = 0 } = await room.admit(topic.id, request, () =>
     sends.add(topic.id, queueId, request),
   )
-  // The timer of a repeated send points to the first copy. The window below `SPEED_LEVEL` holds no position.
+  // The timer of a repeated send points to the first copy. The window below `LEADER_DEDUPE_LEVEL` holds no position.
   const [first] = messages
   const original =
     first?.repeated === true && first.timer ? await delays.pendingTimer(first.timer) : undefined

@@ -1,6 +1,6 @@
 /** Queue locks of orderly consumers. The log records the holder and a lease for each lock. */
 import { ownedClientId } from '../../base/access/client-id.ts'
-import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import { OWNED_CLIENT_IDS_LEVEL } from '../machine/levels.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId } from '../../base/text/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
@@ -73,7 +73,7 @@ export class QueueLocks {
 
   /** The owned id, once no leader of an older version can take it for another client's. */
   #holderOf({ user, clientId }: LockRequest): string {
-    return this.#context.view.level >= INTEGRITY_LEVEL ? ownedClientId(user, clientId) : clientId
+    return this.#context.view.level >= OWNED_CLIENT_IDS_LEVEL ? ownedClientId(user, clientId) : clientId
   }
 
   /** A lock that was taken without a user passes to the first user who renews it. An owned id contains a slash. */

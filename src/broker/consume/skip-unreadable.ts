@@ -3,7 +3,7 @@ import { logPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { Delivery, Pointer, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import { UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
@@ -18,7 +18,7 @@ export async function dropUnreadableClaims(
   { view, log }: { readonly view: MachineView; readonly log: ReplicatedLog },
   claims: readonly Pick<Delivery, 'groupId' | 'queue' | 'offset'>[],
 ): Promise<boolean> {
-  if (claims.length === 0 || view.level < INTEGRITY_LEVEL) return false
+  if (claims.length === 0 || view.level < UNREADABLE_MESSAGES_LEVEL) return false
   await Promise.all(
     claims.map(({ groupId, queue, offset }) =>
       log.propose(encodeCommand({ type: 'deadLetter', groupId, queue, items: [{ offset, ...NO_POINTER }] })),

@@ -1,5 +1,5 @@
 /**
- * Keeps duplicate messages out of the log, from `SPEED_LEVEL` on (docs/decisions/sending.md). Every command passes
+ * Keeps duplicate messages out of the log, from `LEADER_DEDUPE_LEVEL` on (docs/decisions/sending.md). Every command passes
  * through it. A leader serves only after it has applied all earlier terms, so each message that is or may yet be stored
  * is in its window or among its own pending proposals.
  *
@@ -16,7 +16,7 @@ import type { Reply, SentMessage, TopicId } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { formerKeysOf, keysOf, sentCount, sentProtocol, withOnly } from '../machine/dedupe/send-command.ts'
 import { type Original, readSendPage, sendPageKey, type SendSlot } from '../machine/dedupe/send-page.ts'
-import { RESOURCES_LEVEL, SPEED_LEVEL } from '../machine/levels.ts'
+import { LEADER_DEDUPE_LEVEL, MESSAGE_IDENTITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { DroppedRepeats } from './dropped-repeats.ts'
@@ -60,7 +60,7 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
-  /** The `timeWithLeader` at which all messages from below `RESOURCES_LEVEL` have expired; `undefined` below that level. */
+  /** The `timeWithLeader` at which all messages from below `MESSAGE_IDENTITY_LEVEL` have expired; `undefined` below that level. */
   #formerKeysEndMs: number | undefined
   /** A send has waited for a change of the level, and has the keys of the level before. */
   #hasHeldSends = false
@@ -74,7 +74,7 @@ export class Deduplicator {
     return this.#reused.count
   }
 
-  /** Whether the window may hold keys from below `RESOURCES_LEVEL`, which cover only the id and the body. */
+  /** Whether the window may hold keys from below `MESSAGE_IDENTITY_LEVEL`, which cover only the id and the body. */
   get hasFormerKeys(): boolean {
     return this.#options.view.timeWithLeader < (this.#formerKeysEndMs ?? Number.POSITIVE_INFINITY)
   }
@@ -82,7 +82,7 @@ export class Deduplicator {
   /** Call it after entries were applied. A member that has just started must assume that the level has just risen. */
   followLevel(): void {
     const { view } = this.#options
-    if (this.#formerKeysEndMs !== undefined || view.level < RESOURCES_LEVEL) return
+    if (this.#formerKeysEndMs !== undefined || view.level < MESSAGE_IDENTITY_LEVEL) return
     const isUnused = view.dedupeWindow().ids === 0 && !this.#hasHeldSends
     this.#formerKeysEndMs = isUnused ? 0 : view.timeWithLeader + DEDUPE_MS
   }
@@ -94,10 +94,10 @@ export class Deduplicator {
     if (sentCount(command) === 0) return append(command)
     this.#hasHeldSends ||= this.#activation !== undefined
     if (this.#activation !== undefined) return this.#activation.then(() => this.propose(command, append))
-    const keys = view.level >= SPEED_LEVEL ? keysOf(command) : undefined
+    const keys = view.level >= LEADER_DEDUPE_LEVEL ? keysOf(command) : undefined
     if (keys === undefined) return append(command)
     const mayBeFormer =
-      this.hasFormerKeys && view.level >= RESOURCES_LEVEL && sentProtocol(command) === 'grpc'
+      this.hasFormerKeys && view.level >= MESSAGE_IDENTITY_LEVEL && sentProtocol(command) === 'grpc'
     const formerKeys = mayBeFormer ? formerKeysOf(command, keys) : NO_KEYS
     if (this.#turns.has(topicOf(keys)) || formerKeys.some(this.#isSuspect))
       return this.#proposeSlowly(command, keys, formerKeys, append)

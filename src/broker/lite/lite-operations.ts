@@ -18,7 +18,7 @@ import type {
 } from '../machine/commands.ts'
 import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from '../machine/index.ts'
 import type { LiteAction, LiteStart, SyncLite } from '../machine/lite/lite-commands.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { LITE_START_POSITIONS_LEVEL } from '../machine/levels.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
@@ -141,7 +141,7 @@ export class LiteOperations {
     queues: readonly QueueNumber[],
   ): Promise<Pick<SyncLite, 'newPositions'>> {
     const { view, names, reader } = this.#options
-    if (view.level < RESOURCES_LEVEL) return {}
+    if (view.level < LITE_START_POSITIONS_LEVEL) return {}
     // As in RocketMQ, a lite topic that still has its first message is no reason to start there.
     const policy: StartPolicy = group.start.from === 'default' ? { from: 'latest' } : group.start
     const newPositions: QueuePlace[] = []

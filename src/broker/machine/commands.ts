@@ -298,7 +298,7 @@ export interface Timer extends Pointer {
   readonly topicId: TopicId
   /** The queue that the producer chose; if absent, the queue is chosen round robin. */
   readonly queueId?: number
-  /** The message also goes to MQTT subscribers. From `RESOURCES_LEVEL` on. */
+  /** The message also goes to MQTT subscribers. From `MQTT_DEFERRED_SENDS_LEVEL` on. */
   readonly isForMqtt?: true
 }
 

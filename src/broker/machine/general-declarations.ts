@@ -14,12 +14,12 @@ import type { CommandTable } from './codec/declaration.ts'
 import { REQUEST } from './codec/fields.ts'
 import { traceNoteRepeats } from './dedupe/dedupe-trace.ts'
 import {
-  ECOSYSTEM_LEVEL,
   FIRST_LEVEL,
-  INTEGRITY_LEVEL,
+  LEASES_LEVEL,
+  NAME_VALUES_LEVEL,
   NEWEST_LEVEL,
-  OPERATIONS_LEVEL,
-  RESOURCES_LEVEL,
+  SETTINGS_LEVEL,
+  TRACED_REPEATS_LEVEL,
 } from './levels.ts'
 import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
@@ -57,7 +57,7 @@ export const GENERAL_COMMANDS = {
     kind: 131,
     versions: [
       {
-        level: RESOURCES_LEVEL,
+        level: TRACED_REPEATS_LEVEL,
         layout: struct({ originals: list(struct({ identityA: optional(NUMBER), identityB: NUMBER })) }),
       },
     ],
@@ -69,7 +69,7 @@ export const GENERAL_COMMANDS = {
   },
   setLeases: {
     kind: 94,
-    versions: [{ level: INTEGRITY_LEVEL, layout: struct({ ttlMs: U32, names: list32(TEXT) }) }],
+    versions: [{ level: LEASES_LEVEL, layout: struct({ ttlMs: U32, names: list32(TEXT) }) }],
     apply: (state, command) => {
       state.leases.set(command, state.timeWithLeader)
       return { type: 'done' }
@@ -82,7 +82,7 @@ export const GENERAL_COMMANDS = {
   changeSettings: {
     kind: 100,
     versions: [
-      { level: OPERATIONS_LEVEL, layout: struct({ request: REQUEST, changes: list32(SETTING_CHANGE) }) },
+      { level: SETTINGS_LEVEL, layout: struct({ request: REQUEST, changes: list32(SETTING_CHANGE) }) },
     ],
     apply: changeSettings,
     // An operator must be able to lower the retention, and to set a quota for the topic that fills the disks.
@@ -95,7 +95,7 @@ export const GENERAL_COMMANDS = {
     kind: 115,
     versions: [
       {
-        level: ECOSYSTEM_LEVEL,
+        level: NAME_VALUES_LEVEL,
         layout: struct({ request: REQUEST, namespace: TEXT, key: TEXT, value: nullable(TEXT, '') }),
       },
     ],

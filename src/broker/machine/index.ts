@@ -21,16 +21,6 @@ export {
 } from './catalog/group-policy.ts'
 export { accessCommandFault } from './access/apply-access.ts'
 export { clusterCommandFault } from './cluster/cluster-rules.ts'
-export {
-  ACCESS_LEVEL,
-  CLASSIC_LEVEL,
-  CLUSTER_LEVEL,
-  ECOSYSTEM_LEVEL,
-  LITE_LEVEL,
-  NEWEST_LEVEL,
-  OPERATIONS_LEVEL,
-  PART_MOVES_LEVEL,
-} from './levels.ts'
 export { laneKeyOf } from './fifo/lane.ts'
 export { BrokerMachine } from './machine.ts'
 export { MachineDigester } from './rows/machine-audit.ts'

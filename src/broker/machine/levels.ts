@@ -2,6 +2,8 @@
  * Format levels. An unknown command stops an older binary, so a command may enter the log only once every member
  * supports it. An `activate` command then raises the group to the level that introduced the command; the level never
  * decreases. Each command's declaration gives the levels of its versions (`command-table.ts`).
+ *
+ * Each feature has its own constant, and docs/reference/machine-formats.md lists the formats of each level.
  */
 
 /** Supported by every version. A new group starts at this level. */
@@ -9,8 +11,15 @@ export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
 export const NEWEST_LEVEL = 15
 
-/** Adds topics of type LITE, forwards, `expire`, and deliveries that do not count as an attempt. */
+/** Topics can be of type LITE, and a group can read its lite topics exclusively (`lite/`). */
 export const LITE_LEVEL = 2
+/** A forward passes the messages of one topic on to another (`forward/`). */
+export const FORWARDS_LEVEL = 2
+/** `expire` marks messages as consumed whose time to live expired before their delivery. */
+export const EXPIRE_LEVEL = 2
+/** `changeInvisible` can suspend a delivery, which then does not count as an attempt. */
+export const UNCOUNTED_DELIVERIES_LEVEL = 2
+
 /** Entries record the time without a leader (`entry-codec.ts`), and claims do not count that time. */
 export const PAUSES_LEVEL = 3
 /** The deduplication window holds four times as many message ids (`dedupe.ts`). */
@@ -21,16 +30,15 @@ export const LITE_IDLE_LEVEL = 3
 export const LITE_RETURN_LEVEL = 3
 /** Data that another machine in the log needs can be re-appended above the rising floor. */
 export const PART_MOVES_LEVEL = 3
+/** A trim keeps the parked messages of FIFO groups. */
+export const TRIM_KEEPS_PARKED_LEVEL = 3
+/** The limits on the parked and in-flight messages of a FIFO group count only what a claim adds (`ordered-claim.ts`). */
+export const FIFO_LIMITS_LEVEL = 3
 
-/**
- * A trim keeps the parked messages of FIFO groups. Only messages to be parked count against the limit on parked
- * messages, and when a lane is redelivered only its parked messages count against the in-flight limit. This adds no
- * command kind; commands applied below this level keep their old meaning.
- */
-export const ORDER_LEVEL = 3
-
-/** Adds group attributes and the expiration of lite topics. */
-export const ATTRIBUTES_LEVEL = 4
+/** A consumer group has a priority factor and a quota of lite topics (`group-policy.ts`). */
+export const GROUP_ATTRIBUTES_LEVEL = 4
+/** A topic sets the idle time after which its lite topics expire. */
+export const LITE_EXPIRATION_LEVEL = 4
 
 /** Large deletions and offset resets (`bulk-operation.ts`), floors, trims and ledger expiries are applied in steps. */
 export const BULK_LEVEL = 5
@@ -38,8 +46,12 @@ export const BULK_LEVEL = 5
 export const RECREATED_TOPICS_LEVEL = 5
 /** No 32-bit id is allocated past its limit, and the page numbers of parked messages stay below 2^53. */
 export const COUNTER_LIMITS_LEVEL = 5
-/** The log records the grace period after an outage (`grace.ts`) and counts retention losses (`losses.ts`). */
-export const RETENTION_LEVEL = 5
+/** The log records the grace period of retention after an outage (`grace.ts`). */
+export const RETENTION_GRACE_LEVEL = 5
+/** `apply` counts the messages that each consumer group loses to retention (`losses.ts`). */
+export const LOSS_COUNTERS_LEVEL = 5
+/** `release` can keep the attempts of deliveries that reached a client before it shut down. */
+export const COUNTED_RELEASE_LEVEL = 5
 /** Entries can set log time back (`time-set-back.ts`). */
 export const SET_BACK_LEVEL = 5
 
@@ -48,27 +60,166 @@ export const ACCESS_LEVEL = 6
 
 /** Adds the broker groups of a cluster and the placements of topics (`cluster/`). */
 export const CLUSTER_LEVEL = 7
+/** `contact` records when a consumer group started to read a topic. */
+export const GROUP_START_TIMES_LEVEL = 7
 
 /** Adds the state that clients of the Remoting protocol need (`classic/`). */
 export const CLASSIC_LEVEL = 8
+/** A send can choose its queue, also for a delayed or transactional message. */
+export const CHOSEN_QUEUE_LEVEL = 8
+/** `deferChecks` postpones the checks of open transactions. */
+export const DEFERRED_CHECKS_LEVEL = 8
 
-/** `apply` follows the rules for retention, deletion and age that docs/reference/machine-formats.md lists. */
-export const INTEGRITY_LEVEL = 9
+/** The log holds the leases of classic consumers and queue locks, so they survive a change of leader (`leases.ts`). */
+export const LEASES_LEVEL = 9
+/** Creating a topic marks the offsets of the classic groups that already subscribe to its name as stale. */
+export const STALE_OFFSETS_LEVEL = 9
+/** `leaveTopic` also removes the group's classic subscription. */
+export const CLASSIC_UNSUBSCRIBE_LEVEL = 9
+/** Automatically created consumer groups are marked, and deleted when they are abandoned (`automatic-groups.ts`). */
+export const ABANDONED_GROUPS_LEVEL = 9
+/** A claim whose bytes are below the floor ends as a loss, and the status reports an unreadable message as a problem. */
+export const UNREADABLE_MESSAGES_LEVEL = 9
+/**
+ * An entry that deletes a queue or a group also deletes the offsets, locks and loss counters that name it
+ * (`dangling.ts`).
+ */
+export const DANGLING_ROWS_LEVEL = 9
+/** Text in a command keeps a leading byte order mark, and invalid UTF-8 is refused (`command-reader.ts`). */
+export const STRICT_TEXT_LEVEL = 9
+/** After log time was set back, `fire` takes a retry whose remaining delay is shorter than the step. */
+export const POSTPONED_RETRIES_LEVEL = 9
+/** The refusal of a second topic to a lite group does not name the group's first topic. */
+export const LITE_REFUSAL_TEXT_LEVEL = 9
+/** The client id in a classic queue lock or request message includes the client's user. */
+export const OWNED_CLIENT_IDS_LEVEL = 9
 
-/** Adds settings and quotas (`settings/`). */
-export const OPERATIONS_LEVEL = 10
+/** The log holds settings and quotas (`settings/`). */
+export const SETTINGS_LEVEL = 10
+/** A policy can have the action `Backup`. */
+export const BACKUP_ACTION_LEVEL = 10
+/** The log records the time of the last backup. */
+export const LAST_BACKUP_LEVEL = 10
+/** An operator can purge a topic and compact the log (`compact`, `purge` and `purgeTimers`). */
+export const COMPACTION_LEVEL = 10
+/** `redriveSelected` redrives chosen dead letters. */
+export const SELECTED_REDRIVE_LEVEL = 10
+/** Every member considers disk space when it hands over the leadership (`group-disk-space.ts`). */
+export const DISK_AWARE_HANDOVER_LEVEL = 10
 
-/** Adds what the tools of classic RocketMQ need. docs/reference/machine-formats.md lists the changes. */
-export const ECOSYSTEM_LEVEL = 11
+/**
+ * Topics and groups have tagged attributes (`tagged-attributes.ts`), which include a topic's read count, write count
+ * and new type.
+ */
+export const TAGGED_ATTRIBUTES_LEVEL = 11
+/** A topic can have more than 64 queues, and a timer's queue id can take two bytes. */
+export const LARGE_TOPICS_LEVEL = 11
+/** A classic group has a consume mode for each topic, and its consumers can pop. */
+export const POP_LEVEL = 11
+/** `setQueueMapping` stores the logical queue ids of a static topic. */
+export const STATIC_TOPICS_LEVEL = 11
+/** A large classic batch takes several entries (`stageMessages` and `appendStaged`). */
+export const STAGED_BATCHES_LEVEL = 11
+/** `send` opens a transaction for a half message in a topic of any type. */
+export const ANY_TOPIC_TRANSACTIONS_LEVEL = 11
+/** The setting `sends.closed` closes a broker group for sends (`send-fence.ts`). */
+export const WRITE_PERMISSION_LEVEL = 11
+/** A closed broker group or topic still stores classic sends for `remoting.routeGraceMs`. */
+export const ROUTE_GRACE_LEVEL = 11
+/** `setNameValue` stores the key-value configuration of the name servers. */
+export const NAME_VALUES_LEVEL = 11
+/** The name of a broker group can contain `@`. */
+export const AT_SIGN_NAMES_LEVEL = 11
 
 /** The leader deduplicates sends before it proposes them, and `apply` stores every message (`duplicates.ts`). */
-export const SPEED_LEVEL = 12
+export const LEADER_DEDUPE_LEVEL = 12
 
-/** Adds MQTT (`mqtt/`) and light queues. */
+/** Adds MQTT (`mqtt/`). */
 export const MQTT_LEVEL = 13
+/** The queue numbers of topics skip the range of light queues. */
+export const LIGHT_QUEUES_LEVEL = 13
 
 /** Adds AMQP 1.0 (`amqp/`), and claims without a deadline. */
 export const AMQP_LEVEL = 14
 
-/** Adds the rules for finite resources and restarting clients that docs/reference/machine-formats.md lists. */
-export const RESOURCES_LEVEL = 15
+/** A broker group can have sites, standbys and up to 11 members. */
+export const SITES_LEVEL = 15
+/** The delivery number in a client's receipt is masked with the cluster id (`delivery-mask.ts`). */
+export const MASKED_RECEIPTS_LEVEL = 15
+/** `apply` refuses MQTT and AMQP rows, lite topics, their subscriptions and ledger pages beyond their owner's share. */
+export const OWNER_SHARES_LEVEL = 15
+/** `syncLite` carries the group's start in each lite topic that is new to it. */
+export const LITE_START_POSITIONS_LEVEL = 15
+/** An entry that sets log time back lowers the creation times of consumer groups to the new time. */
+export const CREATION_TIME_SET_BACK_LEVEL = 15
+/** A trim of a recreated topic counts as a loss of the groups that have no position in it yet. */
+export const RECREATED_TOPIC_LOSSES_LEVEL = 15
+/**
+ * The identity by which a send is deduplicated covers a gRPC message's attributes, and an AMQP message's connection
+ * and sections.
+ */
+export const MESSAGE_IDENTITY_LEVEL = 15
+/** `noteRepeats` records dropped repeats for traces. */
+export const TRACED_REPEATS_LEVEL = 15
+/** A member merges gRPC sends to different topics into one call to its group's leader. */
+export const MULTI_TOPIC_SENDS_LEVEL = 15
+/**
+ * Retention keeps the messages of a topic with a longer retention than the log's, and unconsumed ones where required
+ * (`keepers.ts`).
+ */
+export const KEPT_MESSAGES_LEVEL = 15
+/** `passFloor` raises the floor without dropping in-flight or parked messages. */
+export const PASS_FLOOR_LEVEL = 15
+/** `mergeMoved` merges moved pointers into their pages, so memory does not limit their number (`merge-moved.ts`). */
+export const MERGE_MOVED_LEVEL = 15
+/** A leader checks for disk space before it copies messages, so its followers may use their last reserve. */
+export const COPY_ROOM_CHECK_LEVEL = 15
+/** An MQTT publish or will can have the name `$SYS/broker/connection/NAME/state`. */
+export const MQTT_BRIDGE_STATE_LEVEL = 15
+/** An `Mqtt` resource of a policy can have `+`, blanks and non-ASCII text. */
+export const MQTT_RESOURCE_SYNTAX_LEVEL = 15
+/** An MQTT receipt holds the identity of its publish, and the operation `repeat` reports a dropped repeat. */
+export const MQTT_REPEATS_LEVEL = 15
+/** The operation `suspend` takes a member out of its share's assignments. */
+export const MQTT_SHARE_SUSPENSION_LEVEL = 15
+/** The step `denyWill` marks a will, which is discarded only if it is still denied when it is due. */
+export const MQTT_DENIED_WILLS_LEVEL = 15
+/** An MQTT session stores up to 1,024 unfinished deliveries instead of 256. */
+export const MQTT_UNFINISHED_LIMIT_LEVEL = 15
+/** Only shared subscriptions count toward the subscription limit of an MQTT session. */
+export const MQTT_LARGE_SESSIONS_LEVEL = 15
+/** A delayed or transactional send reaches MQTT subscribers when it fires or commits. */
+export const MQTT_DEFERRED_SENDS_LEVEL = 15
+/**
+ * `amqpBatch` has the operations `explain`, which stores the reason for a rejection, and `inspect`, which reads the
+ * catalog.
+ */
+export const AMQP_EXPLAIN_INSPECT_LEVEL = 15
+/** The address of an AMQP link or subscription can have wildcards. */
+export const AMQP_WILDCARDS_LEVEL = 15
+/** The AMQP outcome `fail` hides a message for its group's own back-off. */
+export const AMQP_BACKOFF_LEVEL = 15
+/** `apply` records lost AMQP connections, and the claims of a lost holder's connections use no attempt. */
+export const AMQP_LOST_CONNECTIONS_LEVEL = 15
+/** An AMQP `commit` has up to 10,000 messages, and a message up to 64 KiB of application properties. */
+export const AMQP_SIZE_LIMITS_LEVEL = 15
+/**
+ * A topic records its kind of JMS destination and has `keepUnconsumed` and `jmsPriority`, and
+ * `catalog/destinations.ts` refuses what would break it.
+ */
+export const JMS_DESTINATIONS_LEVEL = 15
+/** `deleteTopic` can delete a topic only if it is unused, which confines a JMS destination to the home group. */
+export const DELETE_UNUSED_TOPIC_LEVEL = 15
+/** The group of a JMS queue starts at the oldest message, whatever its start policy. */
+export const JMS_QUEUE_START_LEVEL = 15
+/** A stored selector can start with a prefix such as `hyphenated_props:`. */
+export const JMS_SELECTOR_PREFIXES_LEVEL = 15
+/** In a named queue of a topic, a selector belongs to its link and not to the subscription. */
+export const JMS_LINK_SELECTORS_LEVEL = 15
+/** The queues `DLQ` and `ActiveMQ.DLQ` receive the dead letters of the other JMS groups (`common-dead-letters.ts`). */
+export const JMS_COMMON_DEAD_LETTERS_LEVEL = 15
+/**
+ * The dead letter topic of an ended JMS subscription keeps the subscription's user and topics
+ * (`dead-letter-origins.ts`).
+ */
+export const JMS_DEAD_LETTER_ORIGINS_LEVEL = 15

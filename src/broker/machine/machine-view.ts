@@ -51,7 +51,7 @@ import { keyText, type MachineState } from './state.ts'
 import { estimateUse, estimateUseBy } from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
-import { RESOURCES_LEVEL } from './levels.ts'
+import { MERGE_MOVED_LEVEL } from './levels.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages } from './retention/needed-messages.ts'
@@ -270,7 +270,7 @@ export class MachineView {
   /** How many more moved rows fit the memory plan. Infinity from level 15, where they are merged into pages. */
   get movedRoom(): number {
     const { level, plan, movedRows } = this.state
-    return level >= RESOURCES_LEVEL ? Number.POSITIVE_INFINITY : Math.max(0, plan.movedRows - movedRows)
+    return level >= MERGE_MOVED_LEVEL ? Number.POSITIVE_INFINITY : Math.max(0, plan.movedRows - movedRows)
   }
 
   get mqtt(): MqttView {
@@ -810,7 +810,7 @@ export class MachineView {
     return this.state.sends.slotsInMemory(page)
   }
 
-  /** An equal message that was stored below `SPEED_LEVEL` and is in the window when `timeWithLeader` is `now`. */
+  /** An equal message that was stored below `LEADER_DEDUPE_LEVEL` and is in the window when `timeWithLeader` is `now`. */
   originalBeforeUpgrade(key: MessageKey, now: number): Original | undefined {
     const isLite = this.state.topics.byId.get(key.topicId)?.messageType === MESSAGE_TYPE_LITE
     const sent = this.state.dedupe.originalOf(key, isLite, now as Millis)

@@ -30,7 +30,7 @@ import { LeaseTable } from './lease/leases.ts'
 import { GraceRow, isExpirySuspended } from './retention/grace.ts'
 import { inFlightMaxOf } from './consume/group-limits.ts'
 import { Groups } from './catalog/groups.ts'
-import { FIRST_LEVEL, MQTT_LEVEL, RETENTION_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
+import { FIRST_LEVEL, LIGHT_QUEUES_LEVEL, RETENTION_GRACE_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
 import { LiteTopics } from './lite/lite-topics.ts'
 import type { LossRow } from './retention/losses.ts'
 import type { MachineObserver } from './observer.ts'
@@ -159,7 +159,8 @@ export class MachineState {
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   get expiryTime(): Millis {
     const isSuspended =
-      this.#level >= RETENTION_LEVEL && isExpirySuspended(this.grace, this.timeWithLeader, this.pausedMs)
+      this.#level >= RETENTION_GRACE_LEVEL &&
+      isExpirySuspended(this.grace, this.timeWithLeader, this.pausedMs)
     return isSuspended ? (0 as Millis) : this.now
   }
 
@@ -176,7 +177,8 @@ export class MachineState {
 
   /** The number of a new queue of a topic. */
   takeQueueNumber(): number {
-    if (this.#level >= MQTT_LEVEL && isLightQueueNumber(this.nextQueue)) this.nextQueue = LIGHT_QUEUES_END
+    if (this.#level >= LIGHT_QUEUES_LEVEL && isLightQueueNumber(this.nextQueue))
+      this.nextQueue = LIGHT_QUEUES_END
     return this.nextQueue++
   }
 

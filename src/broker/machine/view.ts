@@ -227,7 +227,7 @@ export interface TransactionView extends Pointer {
 }
 
 export interface DedupeWindow extends WindowExtent {
-  /** The messages below `SPEED_LEVEL` that had the id of an earlier one but a different body. */
+  /** The messages below `LEADER_DEDUPE_LEVEL` that had the id of an earlier one but a different body. */
   readonly conflicts: number
 }
 

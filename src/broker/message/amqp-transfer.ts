@@ -45,7 +45,7 @@ export interface TransferContext {
   readonly address: string
   /** Of the sending connection. */
   readonly containerId: string
-  /** The id of the sending connection. Absent or 0 below `RESOURCES_LEVEL`, where the identity covers only the message id. */
+  /** The id of the sending connection. Absent or 0 below `MESSAGE_IDENTITY_LEVEL`, where the identity covers only the message id. */
   readonly connection?: number | undefined
   /** The unique id of a message that has no JMS message id. */
   readonly fallbackId: string

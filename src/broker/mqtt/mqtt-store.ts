@@ -62,7 +62,7 @@ export interface StoredSession {
 
 export interface StoredReceipt {
   readonly packetId: number
-  /** `undefined` if the publish was stored below `RESOURCES_LEVEL`. */
+  /** `undefined` if the publish was stored below `MQTT_REPEATS_LEVEL`. */
   readonly fingerprint: number | undefined
 }
 

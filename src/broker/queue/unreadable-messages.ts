@@ -5,7 +5,7 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import { INTEGRITY_LEVEL } from '../machine/levels.ts'
+import { UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 const WORD_BITS = 32
@@ -50,7 +50,7 @@ export class UnreadableMessages {
 
   /** Never below level 9, because a rolling upgrade of a damaged group waits for a healthy verdict at each step. */
   get #isProblem(): boolean {
-    return this.#view.level >= INTEGRITY_LEVEL && this.#clock.mono() - this.#foundMono < PROBLEM_MS
+    return this.#view.level >= UNREADABLE_MESSAGES_LEVEL && this.#clock.mono() - this.#foundMono < PROBLEM_MS
   }
 
   /** It names no topic, because the caller may not be allowed to list it. */

@@ -8,7 +8,7 @@
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import { OPERATIONS_LEVEL } from '../machine/levels.ts'
+import { COMPACTION_LEVEL } from '../machine/levels.ts'
 import { trimFilters } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type CompactionLimit, planSegments, type SegmentCost } from './compaction-plan.ts'
@@ -134,8 +134,8 @@ export class Compaction {
   async #begin(): Promise<void> {
     const { view, log } = this.#options
     await readBarrier(log)
-    if (view.level >= OPERATIONS_LEVEL) return
-    const message = `compaction needs format level ${OPERATIONS_LEVEL}, and the group is at level ${view.level}: upgrade every member first`
+    if (view.level >= COMPACTION_LEVEL) return
+    const message = `compaction needs format level ${COMPACTION_LEVEL}, and the group is at level ${view.level}: upgrade every member first`
     throw new BrokerError('NOT_IMPLEMENTED', message)
   }
 

@@ -15,7 +15,7 @@ import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { KEPT_MESSAGES_LEVEL, PASS_FLOOR_LEVEL } from '../machine/levels.ts'
 import { type Pin, PIN_NAMES, PINS } from '../machine/retention/pins.ts'
 import type { PinName } from '../machine/view.ts'
 import type { SegmentCost } from './compaction-plan.ts'
@@ -139,7 +139,7 @@ export class FloorRaiser {
   /** The longest step up to `limit` that fits the room, or else the cheapest one. */
   async #plan(limit: number, roomBytes: number, expiry: Expiry | undefined): Promise<Step> {
     const { view, retained } = this.#options
-    const canPass = view.level >= RESOURCES_LEVEL
+    const canPass = view.level >= PASS_FLOOR_LEVEL
     const dropping =
       canPass && expiry === undefined ? undefined : await this.#planDropping(limit, roomBytes, expiry)
     if (dropping !== undefined && (dropping.bytes <= roomBytes || !canPass)) return dropping
@@ -230,7 +230,7 @@ export class FloorRaiser {
     await mover.moveUnexpired(this.live.late)
     await mover.moveNeeded(since, budget, this.#trimmer)
     // Whatever the trims have spared is moved, even if the reason for keeping it has ended since.
-    if (view.level >= RESOURCES_LEVEL) while ((await mover.moveAll(this.live.queued(() => end))) > 0);
+    if (view.level >= KEPT_MESSAGES_LEVEL) while ((await mover.moveAll(this.live.queued(() => end))) > 0);
     await mover.moveAll(kept.stranded())
     this.#logLeft(end, since)
     const missed = view.missedInAll

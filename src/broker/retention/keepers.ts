@@ -5,7 +5,7 @@ import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { WILDCARD_FEED } from '../machine/amqp/amqp-rows.ts'
 import { isDeadLetterTopic } from '../machine/catalog/topics.ts'
 import type { TopicId } from '../machine/commands.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
@@ -31,7 +31,7 @@ export function keepersByTopic(
   isBarred: IsBarred,
 ): ReadonlyMap<TopicId, Keepers> {
   const found = new Map<TopicId, Keepers>()
-  if (view.level < RESOURCES_LEVEL) return found
+  if (view.level < KEPT_MESSAGES_LEVEL) return found
   const topics = [...view.topics()]
   const isDurable = ({ id }: GroupView): boolean => view.amqp.byGroup.get(id)?.fields.keepsUnconsumed === true
   const mayWait = view.amqp.subscriptions.size > 0 || topics.some((topic) => topic.keepUnconsumed)

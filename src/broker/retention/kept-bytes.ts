@@ -6,7 +6,7 @@ import { DESTINATION_KINDS } from '../../base/attributes/topic.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { TopicId } from '../machine/commands.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
 import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
 import type { TopicView } from '../machine/view.ts'
 import { type Keepers, slowestGroup } from './keepers.ts'
@@ -57,7 +57,8 @@ export class KeptBytes {
   /** Whether sends to a topic need budget. Retries and dead letters need none, or a full budget would stop consumers. */
   isCharged({ id, name, destination, keepUnconsumed, retentionMs }: TopicView): boolean {
     const { view, config } = this.#options
-    const isLonger = retentionMs > 0 && retentionMs > config.hours * HOUR_MS && view.level >= RESOURCES_LEVEL
+    const isLonger =
+      retentionMs > 0 && retentionMs > config.hours * HOUR_MS && view.level >= KEPT_MESSAGES_LEVEL
     const isWaiting = keepUnconsumed && destination !== DESTINATION_KINDS.undecided
     return (isWaiting || isLonger || this.#byPayer.has(id)) && ownerGroupOf(name) === undefined
   }

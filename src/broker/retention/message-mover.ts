@@ -10,7 +10,7 @@ import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { MovedItem, Pointer, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { MERGE_MOVED_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type Budget, type Demand, shareBudget } from './move-budget.ts'
@@ -128,7 +128,7 @@ export class MessageMover {
         if (pointer !== undefined) {
           const isHeld = needs.places.length > 0
           // The count limits memory, and a pointer in a page takes none.
-          const count = isHeld || this.#view.level < RESOURCES_LEVEL ? 1 : 0
+          const count = isHeld || this.#view.level < MERGE_MOVED_LEVEL ? 1 : 0
           const fits = used.bytes + pointer.size <= share.bytes && used.count + count <= share.count
           if (!fits) return { used, isSatisfied: false }
           used.bytes += pointer.size

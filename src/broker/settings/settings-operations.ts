@@ -7,7 +7,7 @@ import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { RequestKey } from '../machine/primitives.ts'
 import { missingOwner } from '../machine/settings/change-settings.ts'
 import { readBarrier } from '../replicated-log.ts'
@@ -102,7 +102,7 @@ export class SettingsOperations {
     if (next.hours !== settings.retention.hours && longer.length > 0) {
       const names = longer.slice(0, TOPICS_SHOWN_MAX).map(({ name }) => name)
       const more = longer.length > names.length ? ` and ${longer.length - names.length} more` : ''
-      const effect = machine.level < RESOURCES_LEVEL ? 'also limits' : 'and retention.bytes do not limit'
+      const effect = machine.level < KEPT_MESSAGES_LEVEL ? 'also limits' : 'and retention.bytes do not limit'
       warnings.push(
         `retention.hours ${effect} topics that have a longer retention: ${names.join(', ')}${more}`,
       )

@@ -11,7 +11,7 @@ import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import type { Reply } from '../machine/commands.ts'
 import { isAddressedSend, sentTopicId } from '../machine/dedupe/send-command.ts'
 import { isMessageTraffic, isOfPart, sentCount } from '../machine/index.ts'
-import { RESOURCES_LEVEL } from '../machine/levels.ts'
+import { COPY_ROOM_CHECK_LEVEL } from '../machine/levels.ts'
 import { catalogRefusal } from '../memory-budgets.ts'
 import { checkpointSpareBytes, type DiskGuard } from '../retention/disk-guard.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
@@ -56,7 +56,7 @@ export function openLog(
     intercept: (command, append) => parts.deduplicator.propose(command, append),
     admitsAppend: (leader, bytes, backlogBytes) => {
       // A leader of an earlier version copies without a check for room, and would use up the last reserve.
-      const checksRoom = (options.peerLevels.levelOf(leader) ?? 0) >= RESOURCES_LEVEL
+      const checksRoom = (options.peerLevels.levelOf(leader) ?? 0) >= COPY_ROOM_CHECK_LEVEL
       return parts.diskGuard.admit(bytes, checksRoom ? backlogBytes : Number.POSITIVE_INFINITY)
     },
     isDiskScarce: () => parts.diskGuard.isScarce,

@@ -7,7 +7,7 @@ import { queueCountsOf, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
 import { isSamePlacement } from '../../base/cluster/placement.ts'
 import { isTypeChangeInCluster } from '../../broker/machine/catalog/topic-changes.ts'
-import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
+import { TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
 import type { ClusterChanges, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { mergeReaders } from './backlog.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
@@ -185,7 +185,7 @@ class CatchUp {
   /** Whether only deleting a topic and creating it again explains its change of type. */
   #isRecreated(before: number, after: number): boolean {
     const inventories = [...this.#survey.inventories.values()]
-    if (inventories.every(({ formatLevel }) => formatLevel < ECOSYSTEM_LEVEL)) return before !== after
+    if (inventories.every(({ formatLevel }) => formatLevel < TAGGED_ATTRIBUTES_LEVEL)) return before !== after
     return !isTypeChangeInCluster(before, after)
   }
 

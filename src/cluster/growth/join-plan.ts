@@ -1,6 +1,7 @@
 /** Decides from their inventories whether groups can join, and what the join does. It makes no calls. */
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { CLUSTER_LEVEL, messageTypeName } from '../../broker/machine/index.ts'
+import { messageTypeName } from '../../broker/machine/index.ts'
+import { CLUSTER_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
 import { homeStatesIn } from './home-state.ts'
 import { isOrdered, isOutdated, lists, ownOf } from './survey.ts'

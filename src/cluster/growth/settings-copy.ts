@@ -2,7 +2,7 @@
 import { checkScope, settingName } from '../../base/attributes/setting-values.ts'
 import type { SettingChange } from '../../base/attributes/settings.ts'
 import { SETTING_CHANGES_MAX } from '../../base/limits.ts'
-import { OPERATIONS_LEVEL } from '../../broker/machine/index.ts'
+import { SETTINGS_LEVEL } from '../../broker/machine/levels.ts'
 import type { ClusterChanges, GroupInventory, SettingInventory } from '../../rpc/generated/cluster-types.ts'
 import { batches, namesText } from './catalog-copy.ts'
 import { type ClusterAccess, namesOfTopics, ownOf } from './survey.ts'
@@ -52,8 +52,8 @@ export async function applySettings(
   if (changes.length === 0) return { changes: [], warnings: [] }
   const to = ownOf(target).name
   const text = (some: readonly SettingChange[]): string => namesText('setting', some.map(settingName))
-  if (target.formatLevel < OPERATIONS_LEVEL) {
-    const warning = `${to} cannot store ${text(changes)} below format level ${OPERATIONS_LEVEL}: run "cluster sync" after its upgrade`
+  if (target.formatLevel < SETTINGS_LEVEL) {
+    const warning = `${to} cannot store ${text(changes)} below format level ${SETTINGS_LEVEL}: run "cluster sync" after its upgrade`
     return { changes: [], warnings: [warning] }
   }
   const withheld: string[] = []

@@ -16,7 +16,7 @@ import type {
   UnaryMethod,
 } from '../../rpc/service.ts'
 import { readsLite } from '../../broker/catalog/topic-rules.ts'
-import { RESOURCES_LEVEL } from '../../broker/machine/levels.ts'
+import { MULTI_TOPIC_SENDS_LEVEL } from '../../broker/machine/levels.ts'
 import { Admission } from '../../routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../../routing/call-head.ts'
 import { CallerAccess } from './access/caller-access.ts'
@@ -417,7 +417,7 @@ export class Proxy {
       // The leader of another group checks access and quotas for one topic in each call.
       merger = new SendMerger(
         router,
-        () => router === this.#router && this.#options.context.view.level >= RESOURCES_LEVEL,
+        () => router === this.#router && this.#options.context.view.level >= MULTI_TOPIC_SENDS_LEVEL,
       )
       this.#mergers.set(router, merger)
     }

@@ -61,7 +61,7 @@ const SESSION = sessionCall(
   NUMBER,
   struct<StoredReceipt>({ packetId: NUMBER, fingerprint: optional(NUMBER) }),
 )
-/** The session call for members that do not support `RESOURCES_LEVEL`. Its reply has no level and no fingerprints. */
+/** The session call for members that do not support `MQTT_REPEATS_LEVEL`. Its reply has no level and no fingerprints. */
 const FORMER_SESSION = sessionCall(
   131,
   { write: () => undefined, read: () => MQTT_LEVEL },
@@ -78,7 +78,7 @@ const PAGE = struct<FeedPage>({
   messages: list(optional(struct<FeedMessage>({ ...PART_FIELDS, payload: BYTES, order: NUMBER }))),
 })
 const READ = call('read', 132, struct(READ_FIELDS), PAGE)
-/** Only members that support `RESOURCES_LEVEL` serve this call. */
+/** Only members that support format level 15 serve this call. */
 const SHORT_READ = call('read', 150, struct({ ...READ_FIELDS, countMax: NUMBER }), PAGE)
 const RETAINED = call(
   'retained',

@@ -3,7 +3,7 @@ import { nodeId, type NodeId } from '../../base/brand.ts'
 import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { BrokerMachine } from '../../broker/machine/index.ts'
-import { SPEED_LEVEL } from '../../broker/machine/levels.ts'
+import { LEADER_DEDUPE_LEVEL } from '../../broker/machine/levels.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
@@ -76,7 +76,7 @@ export class MemberMemory {
       ownId: nodeId(config.id),
       ask: (peer) => calls.toMember(MEMORY_CALL, peer, undefined),
       own: () => this.report(),
-      dedupeIds: () => (machine.level >= SPEED_LEVEL ? undefined : machine.dedupeWindow().ids),
+      dedupeIds: () => (machine.level >= LEADER_DEDUPE_LEVEL ? undefined : machine.dedupeWindow().ids),
       setPlan: (smallest) => {
         memory.plan = smallest
       },

@@ -1,7 +1,7 @@
 /**
  * Bounds the deduplication window by bounding the send rate, since the window itself is replicated and must not shrink.
  * It is a token bucket: the burst plus the refill over one window equals the number of ids that fit in memory. It applies
- * only below `SPEED_LEVEL`, because from then on a full window fits under every limit. Pure.
+ * only below `LEADER_DEDUPE_LEVEL`, because from then on a full window fits under every limit. Pure.
  */
 import { SEND_BURST_SHARE, sendRateOf } from '../../base/memory/memory-plan.ts'
 

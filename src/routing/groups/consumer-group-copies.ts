@@ -21,7 +21,7 @@ import {
   type Withdrawal,
 } from '../../broker/consume/cluster-start.ts'
 import { VERSIONED_GROUP } from '../../broker/machine/catalog/catalog-declarations.ts'
-import { ECOSYSTEM_LEVEL } from '../../broker/machine/levels.ts'
+import { TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
 import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
@@ -99,7 +99,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
 
   async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
     const { directory, ownGroup } = this.#links
-    const tagged = this.#view.level >= ECOSYSTEM_LEVEL ? TAGGED_ATTRIBUTES : 0
+    const tagged = this.#view.level >= TAGGED_ATTRIBUTES_LEVEL ? TAGGED_ATTRIBUTES : 0
     const request = { group, topic: topic ?? '', knownFlags: READS_TOPIC | AUTOMATIC | tagged }
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))

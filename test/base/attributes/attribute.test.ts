@@ -10,7 +10,7 @@ import {
 import { GROUP_ATTRIBUTES, groupSettingsIn } from '../../../src/base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { groupPolicy, policyUpdateOf } from '../../../src/broker/catalog/policy-update.ts'
-import { NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { MessageType, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { NEVER, World } from '../../cluster/growth/world.ts'

@@ -5,7 +5,7 @@ import { grants } from '../../../src/auth/policy.ts'
 import { subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { groupOrigin } from '../../../src/broker/access/group-origin.ts'
-import { RESOURCES_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { JMS_DEAD_LETTER_ORIGINS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { entryOf } from '../../auth/support/world.ts'
 import { AmqpScene, DURABLE, subscriptionOf } from '../machine/support/amqp-scene.ts'
 
@@ -71,7 +71,7 @@ test.each<[string, string, string[], Permission, boolean]>([
 
 test('dead letters keep their origin after their subscription, until their topic is deleted', () => {
   const scene = new Scene()
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: JMS_DEAD_LETTER_ORIGINS_LEVEL })
   scene.detach(scene.link, true)
   scene.close(scene.connection)
   scene.restart()

@@ -4,7 +4,7 @@ import { DEDUPE_MS } from '../../../src/base/limits.ts'
 import { IDLE_IDS_MAX } from '../../../src/broker/dedupe/window-expiry.ts'
 import type { Reply } from '../../../src/broker/machine/commands.ts'
 import { encodeCommand, encodeSend } from '../../../src/broker/machine/index.ts'
-import { SPEED_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { LEADER_DEDUPE_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { settle } from '../../support/manual-clock.ts'
 import { delayed, message, SimBroker } from '../../support/sim-broker.ts'
 import { stateOf } from '../machine/support/aged.ts'
@@ -15,7 +15,7 @@ import { SEND_PAGE_SLOTS } from '../../../src/broker/machine/dedupe/send-page.ts
 import { viewOf } from '../../../src/base/bytes.ts'
 import { SteppedLeader } from './support.ts'
 
-function leaderAt(level = SPEED_LEVEL, options: SceneOptions = {}): SteppedLeader {
+function leaderAt(level = LEADER_DEDUPE_LEVEL, options: SceneOptions = {}): SteppedLeader {
   const scene = new Scene(options)
   scene.one({ type: 'activate', level })
   return new SteppedLeader(scene)
@@ -97,10 +97,10 @@ test('a retry is stored if its pending original is refused', async () => {
 })
 
 test('sends on both sides of the activation are stored once, in order', async () => {
-  const leader = leaderAt(SPEED_LEVEL - 1)
+  const leader = leaderAt(LEADER_DEDUPE_LEVEL - 1)
   const replies = Promise.all([
     leader.propose(sendMany(1, 0, 2)),
-    leader.propose({ type: 'activate', level: SPEED_LEVEL }),
+    leader.propose({ type: 'activate', level: LEADER_DEDUPE_LEVEL }),
     leader.propose(sendMany(1, 1, 1)),
     leader.propose(sendMany(1, 2, 1)),
     leader.propose(sendMany(1, 3, 1)),
@@ -144,7 +144,9 @@ test('one id with many bodies takes the fast path, and is counted', async () => 
 })
 
 test('a full window forgets the same messages as below the level', async () => {
-  const leaders = [SPEED_LEVEL - 1, SPEED_LEVEL].map((level) => leaderAt(level, { dedupeIdsMax: 128 }))
+  const leaders = [LEADER_DEDUPE_LEVEL - 1, LEADER_DEDUPE_LEVEL].map((level) =>
+    leaderAt(level, { dedupeIdsMax: 128 }),
+  )
   for (const first of [0, 300, 600, 512, 384, 383, 0, 700, 1000, 900]) {
     const [before, since] = await Promise.all(
       leaders.map((leader) => leader.run(sendMany(1, first, first % 300 ? 1 : 300))),
@@ -176,7 +178,7 @@ test('a broker answers a retry from its tables, and frees the window when it is 
 })
 
 test('a repeated delayed message of a classic producer keeps its token across the activation', async () => {
-  let level = SPEED_LEVEL - 1
+  let level = LEADER_DEDUPE_LEVEL - 1
   const peerLevels = { peers: () => [nodeId(2)], levelOf: () => level }
   const sim = await SimBroker.start({ tickMs: 100, peerLevels })
   await sim.run(2_000, 100)
@@ -184,10 +186,13 @@ test('a repeated delayed message of a classic producer keeps its token across th
   await sim.finish(sim.admin.createTopic('t', 1, 1))
   const request = { ...delayed('t', 'later', sim.broker.now() + 3_600_000), queueId: 0 }
   const [first] = await sim.finish(classic.send(request))
-  expect(machine.level).toBe(SPEED_LEVEL - 1)
-  level = SPEED_LEVEL
+  expect(machine.level).toBe(LEADER_DEDUPE_LEVEL - 1)
+  level = LEADER_DEDUPE_LEVEL
   await sim.run(20_000, 100)
-  expect([machine.level, machine.timerInMemory(first?.timer?.id ?? -1)]).toEqual([SPEED_LEVEL, undefined])
+  expect([machine.level, machine.timerInMemory(first?.timer?.id ?? -1)]).toEqual([
+    LEADER_DEDUPE_LEVEL,
+    undefined,
+  ])
   expect(await sim.finish(classic.send(request))).toEqual([{ ...first, repeated: true }])
   await sim.finish(sim.broker.close())
 })

@@ -8,7 +8,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { DEDUPE_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { Command, Reply } from '../../../src/broker/machine/commands.ts'
-import { SPEED_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { LEADER_DEDUPE_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { stagedPointers } from '../../../src/broker/machine/queue/staged-pointers.ts'
 import { STORED_HEADER_BYTES } from '../../../src/broker/machine/queue/stored-message.ts'
 import { settle } from '../../support/manual-clock.ts'
@@ -40,16 +40,16 @@ class World {
     const { leader, reference } = this
     const activatedAt = this.#prng.below(STEPS / 3)
     for (let step = 0; step < STEPS; step++) {
-      const isLow = leader.harness.machine.level < SPEED_LEVEL
+      const isLow = leader.harness.machine.level < LEADER_DEDUPE_LEVEL
       if (isLow && step >= activatedAt && step % 5 === 0)
-        leader.propose({ type: 'activate', level: SPEED_LEVEL }).catch(() => undefined)
+        leader.propose({ type: 'activate', level: LEADER_DEDUPE_LEVEL }).catch(() => undefined)
       await this.#step(step)
       await settle()
     }
     await leader.finish()
     await Promise.all(this.#calls)
     const { machine } = leader.harness
-    expect(machine.level).toBe(SPEED_LEVEL)
+    expect(machine.level).toBe(LEADER_DEDUPE_LEVEL)
     expect(contentsOf(leader.harness)).toEqual(contentsOf(reference))
     expect(machine.faults()).toEqual([])
     expect(leader.harness.reload().digests().applied).toEqual(machine.digests().applied)
@@ -154,7 +154,7 @@ class World {
 function withTopics(): Harness {
   const harness = new Harness()
   harness.apply([
-    { type: 'activate', level: SPEED_LEVEL - 1 },
+    { type: 'activate', level: LEADER_DEDUPE_LEVEL - 1 },
     { type: 'createTopic', name: 'one', messageType: 1, queueCount: QUEUES },
     { type: 'createTopic', name: 'two', messageType: 1, queueCount: QUEUES },
   ])

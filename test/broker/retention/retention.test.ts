@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { logPosition, nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { encodeCommand, NEWEST_LEVEL } from '../../../src/broker/machine/index.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { MessageReader } from '../../../src/broker/queue/message-reader.ts'
 import {
   encodeAppend,

@@ -16,7 +16,8 @@ import {
   MESSAGE_TYPE_TRANSACTION,
   TOPIC_TYPE_MIXED,
 } from '../../../src/broker/machine/catalog/topics.ts'
-import { ECOSYSTEM_LEVEL, encodeCommand } from '../../../src/broker/machine/index.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import { WRITE_PERMISSION_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { encodeAppendBody } from '../../../src/broker/machine/ledger/append-codec.ts'
 import type { LedgerCommand } from '../../../src/broker/machine/ledger/commands.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
@@ -324,7 +325,7 @@ async function endDrain({ cluster }: Scratch, name: string): Promise<void> {
 
 /** As brief as a drain. The change is proposed without an `await` after the timer starts, so it precedes its reversal. */
 async function wipeWritePermission({ broker }: Service, scratch: Scratch): Promise<void> {
-  if (broker.machine.level < ECOSYSTEM_LEVEL) return
+  if (broker.machine.level < WRITE_PERMISSION_LEVEL) return
   await broker.writePermission.beforeClosingGroup()
   scratch.cluster.spawn(restoreWritePermission(scratch))
   const changes = [{ scope: 'group', name: '', key: SENDS_CLOSED_KEY, value: 1 }] as const

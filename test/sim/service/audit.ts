@@ -8,7 +8,7 @@ import type { Broker } from '../../../src/broker/broker.ts'
 import { loadMachine } from '../../../src/broker/load-machine.ts'
 import type { QueueNumber } from '../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../src/broker/machine/index.ts'
-import { INTEGRITY_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { UNREADABLE_MESSAGES_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
@@ -133,7 +133,7 @@ async function unreadableIn(
     return `offset ${offset} of ${machine.topicById(topicId)?.name}: ${reason}`
   }
   // The last lost offset expires last.
-  if (lastLost !== undefined && machine.level >= INTEGRITY_LEVEL)
+  if (lastLost !== undefined && machine.level >= UNREADABLE_MESSAGES_LEVEL)
     cluster.spawn(expectReport(cluster, machine, queue, lastLost))
   return undefined
 }

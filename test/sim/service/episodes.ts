@@ -1,7 +1,6 @@
 /** The faults of the service ring. Episodes run one at a time, with fault-free periods in which consumers can drain. */
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { OPERATIONS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { tailOf } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { RECREATED_TOPIC } from './catalog.ts'
 import type { Clients } from './clients.ts'
@@ -65,7 +64,7 @@ export async function runEpisodes(
   const episodes = [...faults].flatMap((fault) => EPISODES[fault] ?? [])
   const [unstarted, pending] = [[...conditions], [...conditions]]
   for (;;) {
-    if (releasedLevel >= OPERATIONS_LEVEL || cluster.nowMs >= upgradeMs)
+    if (releasedLevel >= 10 || cluster.nowMs >= upgradeMs)
       for (const condition of unstarted.splice(0)) await condition.start()
     await cluster.sleep(context.prng.below(25_000, 5000))
     const isOver = cluster.nowMs >= faultMs

@@ -12,8 +12,8 @@ import {
   encodeCommand,
   type EncodedCommand,
   encodeEntry,
-  NEWEST_LEVEL,
 } from '../../../src/broker/machine/index.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { Meta } from '../../../src/broker/machine/rows/meta.ts'
 import { SLOTS_PER_PAGE } from '../../../src/broker/machine/dedupe/slot-ring.ts'
 import { MachineState } from '../../../src/broker/machine/state.ts'

@@ -15,7 +15,7 @@ import { selectorText } from '../../../base/access/access-text.ts'
 import { unreachable } from '../../../base/assert.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { MQTT_RESOURCE_SYNTAX_LEVEL } from '../levels.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type {
   AccessCommand,
@@ -69,8 +69,8 @@ function levelFault(level: number, command: AccessCommand): string | undefined {
     command.type === 'setPolicy'
       ? command.entries.some(({ resource }) => isExtendedMqtt(resource))
       : command.type === 'deletePolicy' && command.resources.some(isExtendedMqtt)
-  if (!isExtended || level >= RESOURCES_LEVEL) return undefined
-  return `Mqtt resources with +, blanks or non-ASCII text need format level ${RESOURCES_LEVEL}`
+  if (!isExtended || level >= MQTT_RESOURCE_SYNTAX_LEVEL) return undefined
+  return `Mqtt resources with +, blanks or non-ASCII text need format level ${MQTT_RESOURCE_SYNTAX_LEVEL}`
 }
 
 function listFault<Item>(

@@ -6,7 +6,7 @@ import { DESTINATION_KINDS } from '../../../base/attributes/topic.ts'
 import { queueOffset } from '../../../base/brand.ts'
 import { contact } from '../catalog/catalog-commands.ts'
 import { MESSAGE_TYPE_LITE, type Topic } from '../catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { AMQP_EXPLAIN_INSPECT_LEVEL, AMQP_WILDCARDS_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
 import type { Link, Subscription } from './amqp-rows.ts'
@@ -14,7 +14,8 @@ import { DONE, type Inspect, type Result, type Source } from './operations.ts'
 
 export function inspect({ level, topics }: MachineState, { address, name }: Inspect): Result {
   const isForm = address !== name || hasWildcard(address)
-  if (level < RESOURCES_LEVEL || (isForm && topics.named(topicOfAddress(address)) !== undefined)) return DONE
+  if (level < AMQP_EXPLAIN_INSPECT_LEVEL || (isForm && topics.named(topicOfAddress(address)) !== undefined))
+    return DONE
   const topic = topics.named(topicOfAddress(name))
   const kind = (['queue', 'topic'] as const).find((one) => DESTINATION_KINDS[one] === topic?.destination)
   return { type: 'inspected', exists: topic !== undefined, kind }
@@ -22,7 +23,9 @@ export function inspect({ level, topics }: MachineState, { address, name }: Insp
 
 /** Whether a source reads all matching topics, provided that no topic has its literal name. */
 export function isWildcardSource(level: number, { address, mode }: Source): boolean {
-  return level >= RESOURCES_LEVEL && (mode === 'topic' || mode === 'subscription') && hasWildcard(address)
+  return (
+    level >= AMQP_WILDCARDS_LEVEL && (mode === 'topic' || mode === 'subscription') && hasWildcard(address)
+  )
 }
 
 /** The topics whose names match, by ascending id. */

@@ -1,7 +1,7 @@
 /** Declares the commands of AMQP. */
 import { struct } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
-import { AMQP_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { AMQP_EXPLAIN_INSPECT_LEVEL, AMQP_LEVEL } from '../levels.ts'
 import { BATCH, STEPS } from './amqp-codec.ts'
 import { traceAmqpBatch, traceAmqpMaintain } from './amqp-trace.ts'
 import { applyAmqp } from './apply-amqp.ts'
@@ -11,7 +11,7 @@ export const AMQP_COMMANDS = {
     kind: 129,
     versions: [
       { level: AMQP_LEVEL, layout: BATCH },
-      { level: RESOURCES_LEVEL, layout: BATCH },
+      { level: AMQP_EXPLAIN_INSPECT_LEVEL, layout: BATCH },
     ],
     versionOf: ({ operations }) =>
       operations.some(({ type }) => type === 'explain' || type === 'inspect') ? 2 : 1,

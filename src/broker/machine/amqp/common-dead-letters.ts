@@ -8,7 +8,7 @@ import {
   queueGroupName,
 } from '../../../base/amqp/names.ts'
 import { isRetryTopic, type Topic } from '../catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { JMS_COMMON_DEAD_LETTERS_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Link } from './amqp-rows.ts'
 import { readingGroup } from './jms-groups.ts'
@@ -22,7 +22,7 @@ export function collectExisting(state: MachineState, queue: Topic): void {
 
 /** Subscribes the existing common dead letter queues to a dead letter topic. */
 export function collect(state: MachineState, topic: Topic): void {
-  if (state.level < RESOURCES_LEVEL || !isCommonDeadLetterSource(topic.name)) return
+  if (state.level < JMS_COMMON_DEAD_LETTERS_LEVEL || !isCommonDeadLetterSource(topic.name)) return
   for (const name of COMMON_DEAD_LETTER_QUEUES.map(queueGroupName)) {
     const isMissing = state.groups.named(name)?.consumers.has(topic.queues[0] ?? 0) === false
     if (isMissing && state.amqp.reserves(name)) readingGroup(state, name, 'earliest', topic)
@@ -32,7 +32,7 @@ export function collect(state: MachineState, topic: Topic): void {
 /** Whether the link reads a common dead letter queue, and the other topic of its group has dead letters or redriven ones. */
 export function collects({ level, topics }: MachineState, link: Link['fields'], topicId: number): boolean {
   const nameOf = (id: number): string => topics.byId.get(id)?.name ?? ''
-  if (level < RESOURCES_LEVEL || link.subscription !== 0) return false
+  if (level < JMS_COMMON_DEAD_LETTERS_LEVEL || link.subscription !== 0) return false
   if (!COMMON_DEAD_LETTER_QUEUES.includes(nameOf(link.topicId))) return false
   return isCommonDeadLetterSource(nameOf(topicId)) || isRetryTopic(nameOf(topicId))
 }

@@ -2,7 +2,7 @@
 import { assert } from '../../../base/assert.ts'
 import { NAME_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { utf8 } from '../../../base/bytes.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { AMQP_LOST_CONNECTIONS_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { Connection, type Holder } from './amqp-rows.ts'
 import { endLink } from './links.ts'
@@ -41,6 +41,6 @@ export function endConnection(state: MachineState, connection: Connection, isLos
   for (const link of connection.links) endLink(state, link)
   for (const temporary of connection.temporaries) endTemporary(state, temporary)
   state.amqp.removeConnection(connection)
-  if (isLost && state.level >= RESOURCES_LEVEL)
+  if (isLost && state.level >= AMQP_LOST_CONNECTIONS_LEVEL)
     state.amqp.lost.record(state.amqp.takeId(), connection, state.timeWithLeader)
 }

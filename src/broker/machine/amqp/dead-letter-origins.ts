@@ -6,7 +6,7 @@ import { holdingsAmong, overShare, ownerText } from '../../../base/access/fair-s
 import { subscriptionGroupName, topicOfAddress } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { DEAD_LETTER_PREFIX } from '../catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { JMS_DEAD_LETTER_ORIGINS_LEVEL } from '../levels.ts'
 import { NumberedRow } from '../rows/numbered-row.ts'
 import type { MachineState } from '../state.ts'
 import { type Connection, DEAD_LETTER_ORIGINS, type Subscription } from './amqp-rows.ts'
@@ -18,7 +18,7 @@ const ORIGIN_TOPICS_MAX = 4
 /** Records the user and topic of a subscription that is being deleted, if the subscription has a dead letter topic. */
 export function keepOrigin({ amqp, level, rows, topics }: MachineState, { fields }: Subscription): void {
   const { source, containerId, user } = fields
-  if (level < RESOURCES_LEVEL || source.subscription === undefined) return
+  if (level < JMS_DEAD_LETTER_ORIGINS_LEVEL || source.subscription === undefined) return
   const deadLetters = topics.named(deadLetterName(source.subscription, containerId))
   if (deadLetters === undefined) return
   const origin =

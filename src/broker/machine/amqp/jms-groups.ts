@@ -8,7 +8,7 @@ import { contact, createGroup, groupLimitFault } from '../catalog/catalog-comman
 import { plainPolicy } from '../catalog/group-policy.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { GroupId, Refused as RefusedCommand } from '../commands.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { JMS_QUEUE_START_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { type Refused, refusedAs } from './operations.ts'
 
@@ -30,7 +30,7 @@ export function readingGroup(
     if (created.type === 'refused') return refusalOf(created)
   }
   const timeOffsets = topic?.queues.map(() => queueOffset(0)) ?? []
-  const bound = from === 'earliest' && state.level >= RESOURCES_LEVEL && { startedAt: millis(0) }
+  const bound = from === 'earliest' && state.level >= JMS_QUEUE_START_LEVEL && { startedAt: millis(0) }
   const topicId = topic?.id ?? null
   const reply = contact(state, { type: 'contact', group: name, topicId, timeOffsets, ...bound })
   if (reply.type === 'refused') return refusalOf(reply)

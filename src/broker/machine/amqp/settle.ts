@@ -7,7 +7,7 @@ import { backoffMs } from '../catalog/group-policy.ts'
 import { endClaim, moveTo, releaseClaim } from '../consume/claim-ownership.ts'
 import { type Claim, UNCOUNTED_MAX } from '../consume/consumer.ts'
 import { isHolderLost } from '../lease/holders.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { AMQP_BACKOFF_LEVEL, AMQP_EXPLAIN_INSPECT_LEVEL, AMQP_LOST_CONNECTIONS_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Connection, Temporary, TemporaryClaim } from './amqp-rows.ts'
 import { claimsOf, connectionOf } from './held-claims.ts'
@@ -42,7 +42,8 @@ export function settle(
 }
 
 export function explain(state: MachineState, connection: Connection, { receipt, reason }: Explain): void {
-  if (state.level < RESOURCES_LEVEL || heldOfGroup(state, connection, receipt) === undefined) return
+  if (state.level < AMQP_EXPLAIN_INSPECT_LEVEL || heldOfGroup(state, connection, receipt) === undefined)
+    return
   const { group, queue, offset } = receipt
   state.amqp.reasons.set(state.amqp.takeId(), { group, queue, offset, text: reason })
 }
@@ -61,7 +62,7 @@ export function holdsAll(state: MachineState, connection: Connection, receipts: 
  */
 export function releaseAll(state: MachineState, connection: Connection, isLost: boolean): void {
   const charged = new Set<number>()
-  const isExcused = state.level >= RESOURCES_LEVEL && isHolderLost(connection.holder)
+  const isExcused = state.level >= AMQP_LOST_CONNECTIONS_LEVEL && isHolderLost(connection.holder)
   for (const claim of [...claimsOf(state, connection)].sort(byDelivery)) {
     const { groupId } = claim.consumer
     if (!isLost) claim.attempt--
@@ -111,7 +112,7 @@ function settleOfTemporary(connection: Connection, temporary: Temporary, settlem
 function retry(state: MachineState, claim: Claim): void {
   releaseClaim(state, claim)
   const policy = state.groups.byId.get(claim.consumer.groupId)?.policy
-  if (state.level < RESOURCES_LEVEL || claim.exhausted || policy === undefined) return
+  if (state.level < AMQP_BACKOFF_LEVEL || claim.exhausted || policy === undefined) return
   const delayMs = backoffMs(policy.backoff, Math.max(0, claim.attempt - claim.uncounted - 1)) ?? 0
   if (delayMs > 0) moveTo(state, claim, millis(state.timeWithLeader + delayMs))
 }

@@ -5,7 +5,7 @@ import { subscriptionGroupName } from '../../../base/amqp/names.ts'
 import { TOPICS_MAX } from '../../../base/limits.ts'
 import { deleteGroup } from '../catalog/catalog-commands.ts'
 import type { Topic } from '../catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { JMS_LINK_SELECTORS_LEVEL, KEPT_MESSAGES_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { followTopic, matchingTopics } from './addresses.ts'
 import { type Connection, Subscription, SUBSCRIPTIONS } from './amqp-rows.ts'
@@ -29,7 +29,9 @@ export function subscribe(
 ): Subscription | Refused {
   // In the queue of a topic, a selector belongs to its link.
   const source =
-    state.level >= RESOURCES_LEVEL && isTopicQueue(key) ? { ...linkSource, selector: '' } : linkSource
+    state.level >= JMS_LINK_SELECTORS_LEVEL && isTopicQueue(key)
+      ? { ...linkSource, selector: '' }
+      : linkSource
   const known = findSubscription(state, connection, key)
   if (known === undefined)
     return (
@@ -121,7 +123,7 @@ function create(
     topicId: topic?.id ?? 0,
     groupId,
     createdAt: state.now,
-    keepsUnconsumed: key.isDurable && state.level >= RESOURCES_LEVEL,
+    keepsUnconsumed: key.isDurable && state.level >= KEPT_MESSAGES_LEVEL,
   })
   state.amqp.addSubscription(subscription)
   state.rows.touch(subscription)

@@ -8,7 +8,7 @@ import {
 import { viewOf } from '../../../base/bytes.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE, MESSAGE_TYPE_TRANSACTION } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { AMQP_SIZE_LIMITS_LEVEL } from '../levels.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'
 import { storeMessages } from '../queue/send.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
@@ -30,7 +30,8 @@ export function commit(
   { messages, settlements }: Pick<Commit<StoredTransfer>, 'messages' | 'settlements'>,
   origin: number,
 ): Result {
-  const sendsMax = state.level >= RESOURCES_LEVEL ? TRANSACTION_SENDS_MAX : FORMER_TRANSACTION_SENDS_MAX
+  const sendsMax =
+    state.level >= AMQP_SIZE_LIMITS_LEVEL ? TRANSACTION_SENDS_MAX : FORMER_TRANSACTION_SENDS_MAX
   if (messages.length > sendsMax || settlements.length > TRANSACTION_RECEIPTS_MAX) {
     const limits = `${sendsMax} sends and ${TRANSACTION_RECEIPTS_MAX} acknowledgements`
     return refusedAs('limit', `a transaction has at most ${limits}`)

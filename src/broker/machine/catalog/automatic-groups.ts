@@ -1,13 +1,13 @@
 /**
  * Consumer groups that a client's first contact created and that no operator has changed. Once such a group is empty
  * and idle, it is reclaimed with its retry and dead letter topics; a returning consumer creates an identical one.
- * Groups created below `INTEGRITY_LEVEL` are indistinguishable from an operator's, so they are never marked or
+ * Groups created below `ABANDONED_GROUPS_LEVEL` are indistinguishable from an operator's, so they are never marked or
  * reclaimed.
  */
 import type { Millis } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import type { Command, Reply } from '../commands.ts'
-import { INTEGRITY_LEVEL } from '../levels.ts'
+import { ABANDONED_GROUPS_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { AutomaticGroup } from './automatic-row.ts'
 import type { Group } from './groups.ts'
@@ -18,7 +18,7 @@ export const OWN_TOPIC_PREFIXES = [RETRY_PREFIX, DEAD_LETTER_PREFIX] as const
 
 /** Marks a group that a contact has just created, unless one of its own topics exists, which an operator may own. */
 export function markAutomatic(state: MachineState, group: Group): void {
-  if (state.level < INTEGRITY_LEVEL) return
+  if (state.level < ABANDONED_GROUPS_LEVEL) return
   if (OWN_TOPIC_PREFIXES.some((prefix) => state.topics.named(prefix + group.name) !== undefined)) return
   group.automatic = new AutomaticGroup(group.id, state.timeWithLeader)
   state.rows.touch(group.automatic)

@@ -31,7 +31,7 @@ import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
-import { COUNTER_LIMITS_LEVEL, LITE_RETURN_LEVEL, INTEGRITY_LEVEL } from '../levels.ts'
+import { COUNTER_LIMITS_LEVEL, LITE_REFUSAL_TEXT_LEVEL, LITE_RETURN_LEVEL } from '../levels.ts'
 import { endLitePositions } from '../lite/lite-cursors.ts'
 import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
@@ -227,7 +227,7 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
   if (first?.messageType === MESSAGE_TYPE_LITE) {
     return refused(
       'ILLEGAL_TOPIC',
-      `group ${group.name} reads the lite topics of ${state.level >= INTEGRITY_LEVEL ? 'another topic' : first.name} and no other topic`,
+      `group ${group.name} reads the lite topics of ${state.level >= LITE_REFUSAL_TEXT_LEVEL ? 'another topic' : first.name} and no other topic`,
     )
   }
   // A group that reads only retry topics may bind only if it is FIFO already, because binding cannot change how those are read.

@@ -16,13 +16,15 @@ import type { CommandTable } from '../codec/declaration.ts'
 import { MILLIS, OFFSET } from '../codec/fields.ts'
 import type { CreateGroup } from '../commands.ts'
 import {
-  ATTRIBUTES_LEVEL,
-  CLUSTER_LEVEL,
-  ECOSYSTEM_LEVEL,
+  ABANDONED_GROUPS_LEVEL,
+  DELETE_UNUSED_TOPIC_LEVEL,
   FIRST_LEVEL,
-  INTEGRITY_LEVEL,
+  GROUP_ATTRIBUTES_LEVEL,
+  GROUP_START_TIMES_LEVEL,
+  JMS_DESTINATIONS_LEVEL,
+  LITE_EXPIRATION_LEVEL,
   LITE_LEVEL,
-  RESOURCES_LEVEL,
+  TAGGED_ATTRIBUTES_LEVEL,
 } from '../levels.ts'
 import {
   PLAIN_POLICY,
@@ -50,8 +52,8 @@ export const CATALOG_COMMANDS = {
     kind: 1,
     versions: [
       { level: FIRST_LEVEL, layout: NEW_TOPIC },
-      { level: ATTRIBUTES_LEVEL, layout: merged(NEW_TOPIC, LITE_EXPIRATION) },
-      { level: RESOURCES_LEVEL, layout: merged(NEW_TOPIC, struct({ destination: U8 })) },
+      { level: LITE_EXPIRATION_LEVEL, layout: merged(NEW_TOPIC, LITE_EXPIRATION) },
+      { level: JMS_DESTINATIONS_LEVEL, layout: merged(NEW_TOPIC, struct({ destination: U8 })) },
     ],
     versionOf: ({ destination, liteExpirationMs }) => {
       if (destination !== undefined) return 3
@@ -67,9 +69,9 @@ export const CATALOG_COMMANDS = {
     kind: 20,
     versions: [
       { level: FIRST_LEVEL, layout: TOPIC_UPDATE },
-      { level: ATTRIBUTES_LEVEL, layout: merged(TOPIC_UPDATE, LITE_EXPIRATION) },
-      { level: ECOSYSTEM_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
-      { level: RESOURCES_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
+      { level: LITE_EXPIRATION_LEVEL, layout: merged(TOPIC_UPDATE, LITE_EXPIRATION) },
+      { level: TAGGED_ATTRIBUTES_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
+      { level: JMS_DESTINATIONS_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
     ],
     versionOf: topicUpdateVersionOf,
     apply: (state, command) => updateTopic(state, command),
@@ -82,7 +84,7 @@ export const CATALOG_COMMANDS = {
     kind: 2,
     versions: [
       { level: FIRST_LEVEL, layout: NAMED },
-      { level: RESOURCES_LEVEL, layout: struct({ name: TEXT, ifUnused: FLAG }) },
+      { level: DELETE_UNUSED_TOPIC_LEVEL, layout: struct({ name: TEXT, ifUnused: FLAG }) },
     ],
     versionOf: ({ ifUnused }) => (ifUnused === undefined ? 1 : 2),
     apply: deleteTopic,
@@ -97,8 +99,8 @@ export const CATALOG_COMMANDS = {
       { level: FIRST_LEVEL, layout: merged(NEW_GROUP, PLAIN_POLICY) },
       { level: FIRST_LEVEL, layout: merged(NEW_GROUP, policyLayout('none')) },
       { level: LITE_LEVEL, layout: merged(NEW_GROUP, policyLayout('none')) },
-      { level: ATTRIBUTES_LEVEL, layout: merged(NEW_GROUP, policyLayout('named')) },
-      { level: ECOSYSTEM_LEVEL, layout: merged(NEW_GROUP, policyLayout('tagged')) },
+      { level: GROUP_ATTRIBUTES_LEVEL, layout: merged(NEW_GROUP, policyLayout('named')) },
+      { level: TAGGED_ATTRIBUTES_LEVEL, layout: merged(NEW_GROUP, policyLayout('tagged')) },
     ],
     versionOf: (policy) => (isPlainPolicy(policy) ? 1 : 1 + policyVersionOf(policy)),
     apply: createGroup,
@@ -112,8 +114,8 @@ export const CATALOG_COMMANDS = {
     versions: [
       { level: FIRST_LEVEL, layout: merged(NAMED, policyLayout('none')) },
       { level: LITE_LEVEL, layout: merged(NAMED, policyLayout('none')) },
-      { level: ATTRIBUTES_LEVEL, layout: merged(NAMED, policyLayout('named')) },
-      { level: ECOSYSTEM_LEVEL, layout: merged(NAMED, policyLayout('tagged')) },
+      { level: GROUP_ATTRIBUTES_LEVEL, layout: merged(NAMED, policyLayout('named')) },
+      { level: TAGGED_ATTRIBUTES_LEVEL, layout: merged(NAMED, policyLayout('tagged')) },
     ],
     versionOf: policyVersionOf,
     apply: updateGroup,
@@ -135,7 +137,7 @@ export const CATALOG_COMMANDS = {
     kind: 5,
     versions: [
       { level: FIRST_LEVEL, layout: struct(CONTACT_FIELDS) },
-      { level: CLUSTER_LEVEL, layout: struct({ ...CONTACT_FIELDS, startedAt: MILLIS }) },
+      { level: GROUP_START_TIMES_LEVEL, layout: struct({ ...CONTACT_FIELDS, startedAt: MILLIS }) },
     ],
     versionOf: ({ startedAt }) => (startedAt === undefined ? 1 : 2),
     apply: contact,
@@ -155,7 +157,7 @@ export const CATALOG_COMMANDS = {
   },
   reclaimGroups: {
     kind: 90,
-    versions: [{ level: INTEGRITY_LEVEL, layout: struct({ idleMs: U64, groupIds: list32(U32) }) }],
+    versions: [{ level: ABANDONED_GROUPS_LEVEL, layout: struct({ idleMs: U64, groupIds: list32(U32) }) }],
     apply: reclaimGroups,
     diskSpace: 'uses',
     isBulk: false,

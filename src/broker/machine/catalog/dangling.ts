@@ -1,10 +1,10 @@
 /**
  * Removes references to deleted queues and groups that the deletion cannot find because there is no reverse index.
- * From `INTEGRITY_LEVEL` on they are removed at the end of the entry that deleted something, and of the entry that
+ * From `DANGLING_ROWS_LEVEL` on they are removed at the end of the entry that deleted something, and of the entry that
  * activated the level. The result does not depend on the order of maps, so restarted members agree with the others.
  */
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
-import { INTEGRITY_LEVEL } from '../levels.ts'
+import { DANGLING_ROWS_LEVEL } from '../levels.ts'
 import { ALL_GROUPS, pruneLosses } from '../retention/losses.ts'
 import type { MachineState } from '../state.ts'
 
@@ -12,7 +12,7 @@ import type { MachineState } from '../state.ts'
 export function removeDangling(state: MachineState): void {
   if (!state.mayDangle) return
   state.mayDangle = false
-  if (state.level < INTEGRITY_LEVEL) return
+  if (state.level < DANGLING_ROWS_LEVEL) return
   const { queues } = state.topics
   for (const group of state.groups.byId.values()) {
     for (const queue of group.pullOffsets.keys())
@@ -30,7 +30,7 @@ export function removeDangling(state: MachineState): void {
 
 /** Violated invariants, as sentences. Locks are exempt: one that is granted during a deletion ends with its lease. */
 export function danglingFaults({ level, topics, groups, losses }: MachineState): string[] {
-  if (level < INTEGRITY_LEVEL) return []
+  if (level < DANGLING_ROWS_LEVEL) return []
   const faults: string[] = []
   for (const { pullOffsets } of groups.byId.values()) {
     for (const queue of pullOffsets.keys()) {

@@ -9,7 +9,7 @@ import { readingGroup, readingRefusal } from '../amqp/jms-groups.ts'
 import type { Source } from '../amqp/operations.ts'
 import type { Command, CreateTopic, Refused, Reply, UpdateTopic } from '../commands.ts'
 import { isHomeGroup } from '../lease/home-group.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { JMS_DESTINATIONS_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import { createTopic, deleteGroup } from './catalog-commands.ts'
 import type { Group } from './groups.ts'
@@ -54,7 +54,8 @@ export function recordDestination(state: MachineState, topic: Topic, kind: numbe
 
 /** Records what an attached receiver shows of a topic's kind. A passing subscriber does not claim a RocketMQ topic. */
 export function noteReceiver(state: MachineState, topic: Topic, mode: Source['mode']): void {
-  if (state.level < RESOURCES_LEVEL || topic.destination === QUEUE || topic.destination === TOPIC) return
+  if (state.level < JMS_DESTINATIONS_LEVEL || topic.destination === QUEUE || topic.destination === TOPIC)
+    return
   if (topic.destination === NONE && mode === 'topic') return
   const wasQueue = topic.destination === NONE && queueGroupOf(state, topic) !== undefined
   const kind = wasQueue || mode === 'queue' || mode === 'browser' ? QUEUE : TOPIC
@@ -97,7 +98,7 @@ export function redriveRefusal(
   group: Group,
   items: readonly { readonly topicId: number }[],
 ): Refused | undefined {
-  if (state.level < RESOURCES_LEVEL || !state.amqp.reserves(group.name)) return undefined
+  if (state.level < JMS_DESTINATIONS_LEVEL || !state.amqp.reserves(group.name)) return undefined
   const isRead = (topic: Topic | undefined): boolean =>
     topic === undefined || group.topics.includes(topic.id) || queueGroupName(topic.name) === group.name
   const isCollector = COMMON_DEAD_LETTER_QUEUES.map(queueGroupName).includes(group.name)
@@ -113,7 +114,7 @@ export function destinationUpdateFault(
   update: UpdateTopic,
   becomesStatic: boolean,
 ): string | undefined {
-  if (state.level < RESOURCES_LEVEL) return undefined
+  if (state.level < JMS_DESTINATIONS_LEVEL) return undefined
   const { name } = topic
   const { destination = topic.destination, jmsPriority = topic.jmsPriority } = update
   const { messageType = topic.messageType, writeQueueCount = topic.writeQueueCount } = update

@@ -5,7 +5,7 @@ import { QUEUES_MAX, QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '..
 import type { QueueMapping } from '../classic/classic-commands.ts'
 import type { Refused, UpdateTopic } from '../commands.ts'
 import { forwardFault } from '../forward/forwards.ts'
-import { ECOSYSTEM_LEVEL } from '../levels.ts'
+import { LARGE_TOPICS_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { Group } from './groups.ts'
@@ -28,7 +28,7 @@ export function growthRefusal(
   after: number,
 ): Refused | undefined {
   if (after <= Math.max(before, QUEUES_PER_SMALL_TOPIC_MAX)) return undefined
-  const isSmall = messageType === MESSAGE_TYPE_LITE || state.level < ECOSYSTEM_LEVEL
+  const isSmall = messageType === MESSAGE_TYPE_LITE || state.level < LARGE_TOPICS_LEVEL
   const max = isSmall ? QUEUES_PER_SMALL_TOPIC_MAX : QUEUES_PER_TOPIC_MAX
   if (after > max) {
     return refused('BAD_REQUEST', `a topic of type ${messageTypeName(messageType)} has 1 to ${max} queues`)

@@ -4,7 +4,7 @@ import type { Group } from '../catalog/groups.ts'
 import type { Apply, CommandTable } from '../codec/declaration.ts'
 import { OFFSET, REQUEST } from '../codec/fields.ts'
 import type { Reply } from '../commands.ts'
-import { CLASSIC_LEVEL, ECOSYSTEM_LEVEL } from '../levels.ts'
+import { CLASSIC_LEVEL, POP_LEVEL, STATIC_TOPICS_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import { MEMBER, QUEUE_MAPPING, REQUEUE, SUBSCRIPTIONS } from './classic-codec.ts'
 import type { ClassicGroupCommand } from './classic-commands.ts'
@@ -89,7 +89,7 @@ export const CLASSIC_COMMANDS = {
     kind: 112,
     versions: [
       {
-        level: ECOSYSTEM_LEVEL,
+        level: POP_LEVEL,
         layout: struct({ groupId: U32, topicId: U32, isPop: FLAG, shareCount: U32 }),
       },
     ],
@@ -101,7 +101,7 @@ export const CLASSIC_COMMANDS = {
   },
   setPopped: {
     kind: 113,
-    versions: [{ level: ECOSYSTEM_LEVEL, layout: struct({ groupId: U32, topicId: U32, isPopped: FLAG }) }],
+    versions: [{ level: POP_LEVEL, layout: struct({ groupId: U32, topicId: U32, isPopped: FLAG }) }],
     apply: inGroup(setPopped),
     diskSpace: 'uses',
     isBulk: false,
@@ -110,7 +110,7 @@ export const CLASSIC_COMMANDS = {
   },
   setQueueMapping: {
     kind: 114,
-    versions: [{ level: ECOSYSTEM_LEVEL, layout: struct({ topicId: U32, mapping: QUEUE_MAPPING }) }],
+    versions: [{ level: STATIC_TOPICS_LEVEL, layout: struct({ topicId: U32, mapping: QUEUE_MAPPING }) }],
     apply: setQueueMapping,
     diskSpace: 'uses',
     isBulk: false,

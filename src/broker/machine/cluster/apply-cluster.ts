@@ -5,7 +5,7 @@ import { isSamePlacement } from '../../../base/cluster/placement.ts'
 import { MEMBERS_MAX, MEMBERS_WITHOUT_SITES_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
 import { beforeRecording } from '../lease/home-group.ts'
-import { ECOSYSTEM_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { AT_SIGN_NAMES_LEVEL, SITES_LEVEL } from '../levels.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type { ClusterCommand, SetBrokerGroup, SetPlacement, UpdateBrokerGroup } from './cluster-commands.ts'
 import { clusterCommandFault, groupNamesOf } from './cluster-rules.ts'
@@ -14,11 +14,11 @@ import { putPlacement, removePlacement } from './placements.ts'
 export function applyCluster(state: MachineState, command: ClusterCommand): Reply {
   const fault = clusterCommandFault(
     command,
-    state.level < RESOURCES_LEVEL ? MEMBERS_WITHOUT_SITES_MAX : MEMBERS_MAX,
+    state.level < SITES_LEVEL ? MEMBERS_WITHOUT_SITES_MAX : MEMBERS_MAX,
   )
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
-  if (state.level < ECOSYSTEM_LEVEL && groupNamesOf(command).some((name) => name.includes('@'))) {
-    const text = `a broker group name with "@" needs format level ${ECOSYSTEM_LEVEL}: upgrade all members of this group`
+  if (state.level < AT_SIGN_NAMES_LEVEL && groupNamesOf(command).some((name) => name.includes('@'))) {
+    const text = `a broker group name with "@" needs format level ${AT_SIGN_NAMES_LEVEL}: upgrade all members of this group`
     return refused('BAD_REQUEST', text)
   }
   switch (command.type) {

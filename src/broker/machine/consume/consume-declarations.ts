@@ -5,7 +5,13 @@ import { CLIENT, MILLIS, OFFSET, POINTER_FIELDS, QUEUE_PLACES, REQUEST } from '.
 import type { Claim, ClaimInOrder, Reply } from '../commands.ts'
 import { traceClaimInOrder } from '../fifo/fifo-trace.ts'
 import { claimInOrder } from '../fifo/ordered-claim.ts'
-import { BULK_LEVEL, FIRST_LEVEL, LITE_LEVEL, OPERATIONS_LEVEL } from '../levels.ts'
+import {
+  COUNTED_RELEASE_LEVEL,
+  EXPIRE_LEVEL,
+  FIRST_LEVEL,
+  SELECTED_REDRIVE_LEVEL,
+  UNCOUNTED_DELIVERIES_LEVEL,
+} from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import { ACK, CLAIM, CLAIM_IN_ORDER, RECEIPT, RECEIPTS } from './consume-codec.ts'
 import {
@@ -77,7 +83,7 @@ export const CONSUME_COMMANDS = {
     kind: 9,
     versions: [
       { level: FIRST_LEVEL, layout: struct(CHANGE_FIELDS) },
-      { level: LITE_LEVEL, layout: struct({ ...CHANGE_FIELDS, suspend: implied(true) }) },
+      { level: UNCOUNTED_DELIVERIES_LEVEL, layout: struct({ ...CHANGE_FIELDS, suspend: implied(true) }) },
     ],
     versionOf: ({ suspend }) => (suspend === true ? 2 : 1),
     apply: changeInvisible,
@@ -91,7 +97,7 @@ export const CONSUME_COMMANDS = {
     versions: [
       { level: FIRST_LEVEL, layout: struct({ deliveries: DELIVERIES }) },
       { level: FIRST_LEVEL, layout: struct({ deliveries: RECEIPTS }) },
-      { level: BULK_LEVEL, layout: struct({ deliveries: RECEIPTS, counts: implied(true) }) },
+      { level: COUNTED_RELEASE_LEVEL, layout: struct({ deliveries: RECEIPTS, counts: implied(true) }) },
     ],
     versionOf: ({ counts, deliveries }) => {
       if (counts === true) return 3
@@ -123,7 +129,7 @@ export const CONSUME_COMMANDS = {
   },
   expire: {
     kind: 45,
-    versions: [{ level: LITE_LEVEL, layout: struct({ receipts: RECEIPTS }) }],
+    versions: [{ level: EXPIRE_LEVEL, layout: struct({ receipts: RECEIPTS }) }],
     apply: expire,
     diskSpace: 'uses',
     isBulk: false,
@@ -170,7 +176,7 @@ export const CONSUME_COMMANDS = {
   redriveSelected: {
     kind: 105,
     versions: [
-      { level: OPERATIONS_LEVEL, layout: struct({ groupId: U32, queue: U32, items: SELECTED_ITEMS }) },
+      { level: SELECTED_REDRIVE_LEVEL, layout: struct({ groupId: U32, queue: U32, items: SELECTED_ITEMS }) },
     ],
     apply: redriveSelected,
     diskSpace: 'uses',

@@ -6,7 +6,7 @@ import type { Claim } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endClaim } from './claim-ownership.ts'
 import { deadLetterTopic } from '../catalog/topic-lifecycle.ts'
-import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { MERGE_MOVED_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../levels.ts'
 import { countLoss } from '../retention/losses.ts'
 import { heldDelivery, isOfNow } from './pop.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
@@ -66,9 +66,9 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
 
 /** A message whose bytes are below the floor can be neither delivered nor moved, so its claim would never end. */
 function endIfUnreadable(state: MachineState, held: Claim, position: number): boolean {
-  if (state.level < INTEGRITY_LEVEL || position >= state.floor) return false
+  if (state.level < UNREADABLE_MESSAGES_LEVEL || position >= state.floor) return false
   // The page may hold a newer position than the leader read. Only the placeholder, position 0, proves a loss.
-  if (state.level >= RESOURCES_LEVEL && position > 0 && !held.consumer.queue.moved.has(held.offset))
+  if (state.level >= MERGE_MOVED_LEVEL && position > 0 && !held.consumer.queue.moved.has(held.offset))
     return false
   if (!held.acked) countLoss(state, held.consumer.groupId, 'unacknowledged', 1)
   endClaim(state, held)

@@ -1,5 +1,5 @@
 /**
- * Hashes what a gRPC producer sets in a message besides its topic, id and body. From `RESOURCES_LEVEL` on, identity B of
+ * Hashes what a gRPC producer sets in a message besides its topic, id and body. From `MESSAGE_IDENTITY_LEVEL` on, identity B of
  * the stored header is combined with this hash by XOR.
  *
  * The official clients encode a message anew for each attempt. They set a new born time and queue id, C++ sets a new trace

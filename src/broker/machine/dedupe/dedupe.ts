@@ -1,5 +1,5 @@
 /**
- * The deduplication window below `SPEED_LEVEL`, in which `apply` looks up every message. From that level on it takes no
+ * The deduplication window below `LEADER_DEDUPE_LEVEL`, in which `apply` looks up every message. From that level on it takes no
  * more messages (`send-window.ts`), and its memory is freed when the last one has expired.
  *
  * Slot: u32 identity A, identity B, body length, body CRC, topic id, queue id, offset (2 words), stamp (2). For a

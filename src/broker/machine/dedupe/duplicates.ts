@@ -1,11 +1,11 @@
-/** Selects the deduplication window by format level: `Dedupe` below `SPEED_LEVEL`, and `SendWindow` from it on. */
+/** Selects the deduplication window by format level: `Dedupe` below `LEADER_DEDUPE_LEVEL`, and `SendWindow` from it on. */
 import type { SentMessage } from '../commands.ts'
-import { SPEED_LEVEL } from '../levels.ts'
+import { LEADER_DEDUPE_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { MessageKey } from './message-key.ts'
 
 /**
- * The result of the original if `apply` must treat the message as a duplicate. From `SPEED_LEVEL` on it never does,
+ * The result of the original if `apply` must treat the message as a duplicate. From `LEADER_DEDUPE_LEVEL` on it never does,
  * because the leader has proposed only new messages.
  */
 export function originalInApply(
@@ -13,7 +13,9 @@ export function originalInApply(
   key: MessageKey,
   isLite = false,
 ): SentMessage | undefined {
-  return state.level >= SPEED_LEVEL ? undefined : state.dedupe.originalOf(key, isLite, state.timeWithLeader)
+  return state.level >= LEADER_DEDUPE_LEVEL
+    ? undefined
+    : state.dedupe.originalOf(key, isLite, state.timeWithLeader)
 }
 
 export function isRepeatInApply(state: MachineState, key: MessageKey): boolean {
@@ -29,14 +31,14 @@ export function mayBeStored({ sends, dedupe, timeWithLeader }: MachineState, key
 
 /** Records a message that was stored at `position` with the result `sent`. */
 export function remember(state: MachineState, key: MessageKey, sent: SentMessage, position: number): void {
-  if (state.level >= SPEED_LEVEL) state.sends.add(key, sent, position, state.timeWithLeader)
+  if (state.level >= LEADER_DEDUPE_LEVEL) state.sends.add(key, sent, position, state.timeWithLeader)
   else state.dedupe.remember(key, sent, state.timeWithLeader)
 }
 
 /** Evicts expired messages. Called once for each entry. */
 export function expireMessages({ dedupe, sends, level, timeWithLeader }: MachineState): void {
   dedupe.expire(timeWithLeader)
-  if (level < SPEED_LEVEL) return
+  if (level < LEADER_DEDUPE_LEVEL) return
   dedupe.ring.releaseIfEmpty()
   sends.expire(timeWithLeader)
 }

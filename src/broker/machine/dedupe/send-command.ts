@@ -54,7 +54,7 @@ export function sentProtocol({ chunks: [head] }: EncodedCommand): 'grpc' | 'remo
   return head?.[0] === COMMAND_KINDS.send ? 'grpc' : 'remoting'
 }
 
-/** The `keys` of a `send` as they were below `RESOURCES_LEVEL`. None if a message is malformed. */
+/** The `keys` of a `send` as they were below `MESSAGE_IDENTITY_LEVEL`. None if a message is malformed. */
 export function formerKeysOf(command: EncodedCommand, keys: readonly MessageKey[]): MessageKey[] {
   const bytes = joined(command)
   let end = firstMessageAt(bytes)

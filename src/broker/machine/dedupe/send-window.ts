@@ -1,5 +1,5 @@
 /**
- * The deduplication window from `SPEED_LEVEL` on: the messages that were stored recently, in consecutive pages. `apply`
+ * The deduplication window from `LEADER_DEDUPE_LEVEL` on: the messages that were stored recently, in consecutive pages. `apply`
  * only appends to it; the leader looks keys up before it proposes (`broker/dedupe/deduplicator.ts`). A full page leaves
  * memory once it is drained, and only its fingerprints stay. The newest page is never deleted, so that no page number
  * is reused.

@@ -2,14 +2,17 @@
 import { choice, list32, struct, U32 } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { QUEUE_RANGES, STORED_MESSAGE } from '../codec/fields.ts'
-import { LITE_LEVEL } from '../levels.ts'
+import { FORWARDS_LEVEL } from '../levels.ts'
 import { forward, startForward, stopForward } from './forward.ts'
 
 export const FORWARD_COMMANDS = {
   startForward: {
     kind: 48,
     versions: [
-      { level: LITE_LEVEL, layout: struct({ from: U32, to: U32, start: choice(['earliest', 'latest']) }) },
+      {
+        level: FORWARDS_LEVEL,
+        layout: struct({ from: U32, to: U32, start: choice(['earliest', 'latest']) }),
+      },
     ],
     apply: startForward,
     diskSpace: 'uses',
@@ -21,7 +24,7 @@ export const FORWARD_COMMANDS = {
     kind: 49,
     versions: [
       {
-        level: LITE_LEVEL,
+        level: FORWARDS_LEVEL,
         layout: struct({ from: U32, to: U32, parts: QUEUE_RANGES, messages: list32(STORED_MESSAGE) }),
       },
     ],
@@ -33,7 +36,7 @@ export const FORWARD_COMMANDS = {
   },
   stopForward: {
     kind: 50,
-    versions: [{ level: LITE_LEVEL, layout: struct({ from: U32, to: U32 }) }],
+    versions: [{ level: FORWARDS_LEVEL, layout: struct({ from: U32, to: U32 }) }],
     apply: stopForward,
     diskSpace: 'uses',
     isBulk: false,

@@ -2,7 +2,7 @@
 import { fitsShare } from '../../../base/access/fair-share.ts'
 import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
 import { LEDGER_PAGES_MAX } from '../../../base/limits.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { OWNER_SHARES_LEVEL } from '../levels.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import type { Ledger } from './ledger.ts'
@@ -62,7 +62,7 @@ function refusalOf(state: LedgerState, ledger: Ledger, place: AppendPlace): Ledg
     return ledgerRefused('LIMIT_REACHED', 'the ledgers of this group hold as many entries as they may')
   }
   const demand = { capacity: LEDGER_PAGES_MAX, total: state.accounting.count, growth }
-  if (state.level >= RESOURCES_LEVEL && !fitsShare(demand, ledger.pageCount)) {
+  if (state.level >= OWNER_SHARES_LEVEL && !fitsShare(demand, ledger.pageCount)) {
     return ledgerRefused(
       'LIMIT_REACHED',
       `ledger "${ledger.name}" has used its share of the ${LEDGER_PAGES_MAX} pages of all ledgers`,

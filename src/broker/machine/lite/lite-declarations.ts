@@ -2,7 +2,7 @@
 import { choice, converted, list32, struct, TEXT, U32, U64 } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { CLIENT, MILLIS, QUEUE_PLACES, REQUEST } from '../codec/fields.ts'
-import { LITE_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { LITE_LEVEL, LITE_START_POSITIONS_LEVEL } from '../levels.ts'
 import { LITE_ACTIONS, type LiteStart } from './lite-commands.ts'
 import { dropLite, openLite, syncLite } from './lite.ts'
 
@@ -40,7 +40,7 @@ export const LITE_COMMANDS = {
     kind: 53,
     versions: [
       { level: LITE_LEVEL, layout: struct(SYNC_FIELDS) },
-      { level: RESOURCES_LEVEL, layout: struct({ ...SYNC_FIELDS, newPositions: QUEUE_PLACES }) },
+      { level: LITE_START_POSITIONS_LEVEL, layout: struct({ ...SYNC_FIELDS, newPositions: QUEUE_PLACES }) },
     ],
     versionOf: ({ newPositions }) => (newPositions === undefined ? 1 : 2),
     apply: syncLite,

@@ -11,7 +11,7 @@ import {
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { OWNER_SHARES_LEVEL } from '../levels.ts'
 import type { QueueNumber } from '../primitives.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
@@ -53,7 +53,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
   const all = state.lite.byQueue.size + missing.size
   const demand = { capacity: LITE_TOPICS_MAX, total: state.lite.byQueue.size, growth: missing.size }
   const isOverShare =
-    state.level >= RESOURCES_LEVEL && missing.size > 0 && !fitsShare(demand, state.lite.of(topicId).size)
+    state.level >= OWNER_SHARES_LEVEL && missing.size > 0 && !fitsShare(demand, state.lite.of(topicId).size)
   if (isOverShare || mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
     return refused('LITE_TOPIC_QUOTA', `topic ${topic.name} has too many lite topics`)
   }
@@ -170,7 +170,7 @@ function quotaFault(
   if (subscribed > LITE_SUBSCRIBED_MAX || lite.positions + newPositions > LITE_POSITIONS_MAX) {
     return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
   }
-  if (state.level < RESOURCES_LEVEL) return undefined
+  if (state.level < OWNER_SHARES_LEVEL) return undefined
   const pairs = { capacity: LITE_SUBSCRIBED_MAX, total: lite.subscribed, growth: queues.size - before }
   const positions = { capacity: LITE_POSITIONS_MAX, total: lite.positions, growth: newPositions }
   // The clients of the group are visited only near the limit.

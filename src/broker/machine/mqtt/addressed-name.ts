@@ -5,7 +5,7 @@
 import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { nameFault } from '../../../base/mqtt/names.ts'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { MQTT_DEFERRED_SENDS_LEVEL } from '../levels.ts'
 import { readStoredHeader } from '../queue/stored-message.ts'
 
 export const NAME_PROPERTY = 'originMqttTopic'
@@ -24,15 +24,18 @@ const VALUE = 2
 const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
- * The MQTT name in a message's properties; `undefined` if there is no valid name. Below `RESOURCES_LEVEL`, a delayed or
+ * The MQTT name in a message's properties; `undefined` if there is no valid name. Below `MQTT_DEFERRED_SENDS_LEVEL`, a delayed or
  * transactional message never has a name.
  */
-export function addressedName(stored: Uint8Array, level: number = RESOURCES_LEVEL): string | undefined {
+export function addressedName(
+  stored: Uint8Array,
+  level: number = MQTT_DEFERRED_SENDS_LEVEL,
+): string | undefined {
   const header = readStoredHeader(stored)
   if (header?.isAddressed !== true) return undefined
   const isDeferred =
     header.messageType === MESSAGE_TYPE_DELAY || header.messageType === MESSAGE_TYPE_TRANSACTION
-  if (isDeferred && level < RESOURCES_LEVEL) return undefined
+  if (isDeferred && level < MQTT_DEFERRED_SENDS_LEVEL) return undefined
   const properties = userPropertiesOf(stored)
   const name = properties.get(NAME_PROPERTY)
   const candidates = name === undefined ? dispatchedNames(properties.get(DISPATCH_PROPERTY) ?? '') : [name]

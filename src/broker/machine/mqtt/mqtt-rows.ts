@@ -123,7 +123,7 @@ export interface SessionFields {
   will: number
   /** When the last connection ended, on the `timeWithLeader` clock. */
   offlineSince: number
-  /** The client's QoS 2 publishes that await their PUBREL, by packet id. A receipt from below `RESOURCES_LEVEL` has no identity. */
+  /** The client's QoS 2 publishes that await their PUBREL, by packet id. A receipt from below `MQTT_REPEATS_LEVEL` has no identity. */
   readonly receipts: Map<number, PublishIdentity | undefined>
   /** The messages that the client has not acknowledged, by packet id, in the order in which they were sent. */
   readonly deliveries: Map<number, Delivery>
@@ -315,7 +315,7 @@ export class Subscription extends NumberedRow<SubscriptionFields> {
   }
 }
 
-/** A message in the log, and what is needed to publish it. Its owner is its publisher, from `RESOURCES_LEVEL` on. */
+/** A message in the log, and what is needed to publish it. Its owner is its publisher, from `OWNER_SHARES_LEVEL` on. */
 export interface HeldFields extends Owner {
   readonly isWill: boolean
   readonly name: string

@@ -92,7 +92,7 @@ export interface Release {
   readonly receipt: number
 }
 
-/** Reports a publish of QoS 2 that the holder has dropped as a repeat. It changes nothing. From `RESOURCES_LEVEL` on. */
+/** Reports a publish of QoS 2 that the holder has dropped as a repeat. It changes nothing. From `MQTT_REPEATS_LEVEL` on. */
 export interface Repeat {
   readonly type: 'repeat'
   readonly connection: number
@@ -100,7 +100,7 @@ export interface Repeat {
   readonly fingerprint: number
 }
 
-/** Stops or resumes the assignments of a share to one member, for this connection. From `RESOURCES_LEVEL` on. */
+/** Stops or resumes the assignments of a share to one member, for this connection. From `MQTT_SHARE_SUSPENSION_LEVEL` on. */
 export interface Suspend {
   readonly type: 'suspend'
   readonly connection: number
@@ -221,7 +221,7 @@ export type Step =
   | { readonly type: 'expireSession'; readonly session: number }
   /** The user may no longer publish this will. */
   | { readonly type: 'discardWill'; readonly session: number; readonly will: number }
-  /** Replaces `discardWill` from `RESOURCES_LEVEL` on: the will is discarded only if it is still denied when it is due. */
+  /** Replaces `discardWill` from `MQTT_DENIED_WILLS_LEVEL` on: the will is discarded only if it is still denied when it is due. */
   | { readonly type: 'denyWill'; readonly session: number; readonly will: number; readonly isDenied: boolean }
   | { readonly type: 'disconnect'; readonly connection: number }
   | { readonly type: 'deleteSession'; readonly session: number }

@@ -6,7 +6,7 @@ import { nameFault } from '../../../base/mqtt/names.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
 import { chargedOwner } from '../lease/owners.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { MQTT_BRIDGE_STATE_LEVEL, MQTT_REPEATS_LEVEL } from '../levels.ts'
 import { orderHashOf, readStoredHeader } from '../queue/stored-message.ts'
 import { NumberedRow } from '../rows/numbered-row.ts'
 import type { MachineState } from '../state.ts'
@@ -40,7 +40,7 @@ export function publish(
   if (exceedsRetainedLimit(state, message)) return refusedAs('retainedLimit')
   distribute(state, message)
   if (receipt === 0) return DONE
-  const header = state.level >= RESOURCES_LEVEL ? readStoredHeader(operation.message.stored) : undefined
+  const header = state.level >= MQTT_REPEATS_LEVEL ? readStoredHeader(operation.message.stored) : undefined
   receipts.set(receipt, header && { identityA: header.identityA, identityB: header.identityB })
   mqtt.countReceipts(session, 1)
   state.rows.touch(session)
@@ -64,7 +64,7 @@ export function describe(
   const { name, stored } = publication
   const header = readStoredHeader(stored)
   if (header === undefined || header.headerBytes + header.rawLength !== stored.byteLength) return undefined
-  if (nameFault(name, state.level >= RESOURCES_LEVEL) !== undefined) return undefined
+  if (nameFault(name, state.level >= MQTT_BRIDGE_STATE_LEVEL) !== undefined) return undefined
   const { user, clientId } = chargedOwner(state, publisher)
   return {
     isWill: false,

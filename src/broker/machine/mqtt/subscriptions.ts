@@ -20,7 +20,7 @@ import {
 } from '../../../base/mqtt/mqtt-limits.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
 import { chargedOwner } from '../lease/owners.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { MQTT_LARGE_SESSIONS_LEVEL, MQTT_UNFINISHED_LIMIT_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
 import type { MachineState } from '../state.ts'
@@ -123,7 +123,7 @@ export function progress(state: MachineState, session: Session, operation: Progr
 
 /** How many deliveries a session can store at a format level. */
 export function unfinishedMaxAt(level: number): number {
-  return level >= RESOURCES_LEVEL ? MQTT_UNFINISHED_MAX : MQTT_IN_FLIGHT_MAX
+  return level >= MQTT_UNFINISHED_LIMIT_LEVEL ? MQTT_UNFINISHED_MAX : MQTT_IN_FLIGHT_MAX
 }
 
 function exceedsInFlight({ fields }: Session, { finished, deliveries }: Progress, countMax: number): boolean {
@@ -191,7 +191,7 @@ function creationRefusal(state: MachineState, session: Session, text: string): R
 }
 
 function fitsSession({ level }: MachineState, session: Session, text: string): boolean {
-  if (level < RESOURCES_LEVEL) return session.subscriptions.size < MQTT_SESSION_SUBSCRIPTIONS_MAX
+  if (level < MQTT_LARGE_SESSIONS_LEVEL) return session.subscriptions.size < MQTT_SESSION_SUBSCRIPTIONS_MAX
   if (splitShare(text).share !== '' && session.members.length >= MQTT_SESSION_SUBSCRIPTIONS_MAX) return false
   return session.listBytes + listBytesOf(text) <= MQTT_SESSION_LIST_BYTES_MAX
 }

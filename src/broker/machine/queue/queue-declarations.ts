@@ -3,7 +3,7 @@ import type { LogPosition } from '../../../base/brand.ts'
 import { BYTES32, checked, fixedBytes, REST, struct, U32 } from '../../../base/encoding/layout.ts'
 import type { BodyLayout, CommandTable } from '../codec/declaration.ts'
 import type { Send } from '../commands.ts'
-import { CLASSIC_LEVEL, ECOSYSTEM_LEVEL, FIRST_LEVEL } from '../levels.ts'
+import { CHOSEN_QUEUE_LEVEL, FIRST_LEVEL, STAGED_BATCHES_LEVEL } from '../levels.ts'
 import { appendStaged } from './append-staged.ts'
 import { send } from './send.ts'
 import { STAGED_POINTER_BYTES } from './staged-codec.ts'
@@ -39,7 +39,10 @@ export const QUEUE_COMMANDS = {
   sendToQueue: {
     kind: 80,
     versions: [
-      { level: CLASSIC_LEVEL, layout: struct({ topicId: U32, count: U32, queueId: U32, messages: REST }) },
+      {
+        level: CHOSEN_QUEUE_LEVEL,
+        layout: struct({ topicId: U32, count: U32, queueId: U32, messages: REST }),
+      },
     ],
     apply: {
       inPlace: (state, entry, start, end, position) => send(state, entry, start, end, position, true),
@@ -51,7 +54,7 @@ export const QUEUE_COMMANDS = {
   },
   stageMessages: {
     kind: 116,
-    versions: [{ level: ECOSYSTEM_LEVEL, layout: struct({ messages: BYTES32 }) }],
+    versions: [{ level: STAGED_BATCHES_LEVEL, layout: struct({ messages: BYTES32 }) }],
     // The messages follow their u32 length.
     apply: (_state, _command, position) => ({ type: 'staged', position: (position + 4) as LogPosition }),
     diskSpace: 'uses',
@@ -61,7 +64,7 @@ export const QUEUE_COMMANDS = {
   },
   appendStaged: {
     kind: 120,
-    versions: [{ level: ECOSYSTEM_LEVEL, layout: APPEND_STAGED }],
+    versions: [{ level: STAGED_BATCHES_LEVEL, layout: APPEND_STAGED }],
     apply: appendStaged,
     diskSpace: 'uses',
     isBulk: false,

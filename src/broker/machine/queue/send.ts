@@ -14,7 +14,7 @@ import { queueOf } from './queue-choice.ts'
 import { isRepeatInApply, originalInApply, remember } from '../dedupe/duplicates.ts'
 import { keyAt } from '../dedupe/message-key.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { ECOSYSTEM_LEVEL } from '../levels.ts'
+import { ANY_TOPIC_TRANSACTIONS_LEVEL } from '../levels.ts'
 import { liteKey, type LiteTopic } from '../lite/lite-topics.ts'
 import { nameOfSend, passOn } from '../mqtt/addressed-sends.ts'
 import { refused, type MachineState } from '../state.ts'
@@ -66,7 +66,7 @@ export function send(
   const topic = state.topics.byId.get(topicId)
   if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${topicId} does not exist`)
   const chosenId = isToQueue ? entry.getUint32(first - 4) : undefined
-  // No topic has JMS priorities below `RESOURCES_LEVEL`.
+  // No topic has JMS priorities below `JMS_DESTINATIONS_LEVEL`.
   const addsQueues = chosenId !== undefined && lacksPriorityQueue(topic, chosenId)
   if (addsQueues) {
     const refusal = priorityQueuesRefusal(state, topic)
@@ -84,7 +84,8 @@ export function send(
     return { type: 'changedMeanwhile' }
   }
   // The topic's type can change after the leader has accepted a half message, which must still wait for its commit.
-  const halves = isToQueue || state.level >= ECOSYSTEM_LEVEL || takesTransactions(topic.messageType)
+  const halves =
+    isToQueue || state.level >= ANY_TOPIC_TRANSACTIONS_LEVEL || takesTransactions(topic.messageType)
   if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }

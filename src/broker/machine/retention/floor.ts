@@ -10,7 +10,7 @@ import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { BULK_LEVEL, ORDER_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { BULK_LEVEL, RECREATED_TOPIC_LOSSES_LEVEL, TRIM_KEEPS_PARKED_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -97,7 +97,7 @@ export function unfinished(state: MachineState): Reply {
 
 /**
  * A queue's minimum never decreases and never passes its end. Trimmed messages that were never delivered to a group
- * count as missed. Below `ORDER_LEVEL` the group also loses its parked messages.
+ * count as missed. Below `TRIM_KEEPS_PARKED_LEVEL` the group also loses its parked messages.
  */
 export function trim(state: MachineState, command: Trim): Reply {
   pruneLosses(state)
@@ -115,7 +115,7 @@ export function trim(state: MachineState, command: Trim): Reply {
     }
     if (isLightQueue(queue)) beforeTrim(state, queue, min)
     countTrimmed(state, queue, min)
-    trimQueue(state, queue, min, state.level >= ORDER_LEVEL)
+    trimQueue(state, queue, min, state.level >= TRIM_KEEPS_PARKED_LEVEL)
     const lite = state.lite.byQueue.get(number)
     if (lite !== undefined) noteIdle(state, lite)
     if (min < wanted) return unfinished(state)
@@ -160,7 +160,7 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
 /** The first offset that a group has yet to receive, also in a recreated topic to which it has not returned. */
 function owedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
   const cursor = group.consumers.get(queue.queue)?.cursor ?? group.pullOffsets.get(queue.queue)?.offset
-  if (cursor !== undefined || state.level < RESOURCES_LEVEL) return cursor
+  if (cursor !== undefined || state.level < RECREATED_TOPIC_LOSSES_LEVEL) return cursor
   const topic = state.topics.byId.get(queue.topicId)
   // Subscriptions to lite topics and light queues do not outlast their parent topic.
   if (topic?.queues[queue.queueId] !== queue.queue) return undefined

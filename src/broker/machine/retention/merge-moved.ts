@@ -7,7 +7,7 @@ import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { MergeMoved, Reply } from '../commands.ts'
-import { RESOURCES_LEVEL } from '../levels.ts'
+import { MERGE_MOVED_LEVEL } from '../levels.ts'
 import { latePageOf, type Queue } from '../queue/consume-queue.ts'
 import { type MachineState, refused } from '../state.ts'
 import { removeMovedRow } from './move-up.ts'
@@ -15,8 +15,8 @@ import type { Moved } from './moved.ts'
 
 /** Skips a page that changed after the leader read it. `bodyPosition` is the log position of the command's body. */
 export function mergeMoved(state: MachineState, { pages }: MergeMoved, bodyPosition: number): Reply {
-  if (state.level < RESOURCES_LEVEL) {
-    return refused('NOT_IMPLEMENTED', `merging moved rows needs format level ${RESOURCES_LEVEL}`)
+  if (state.level < MERGE_MOVED_LEVEL) {
+    return refused('NOT_IMPLEMENTED', `merging moved rows needs format level ${MERGE_MOVED_LEVEL}`)
   }
   let bytes = 0
   for (const { queue: number, page, row } of pages) {

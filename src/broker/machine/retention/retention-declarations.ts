@@ -3,7 +3,13 @@ import { BYTES32, list32, struct, U32, U64 } from '../../../base/encoding/layout
 import type { CommandTable } from '../codec/declaration.ts'
 import { movedMessages, OFFSET, POSITION } from '../codec/fields.ts'
 import type { MovedItem } from '../commands.ts'
-import { FIRST_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL, RETENTION_LEVEL } from '../levels.ts'
+import {
+  COMPACTION_LEVEL,
+  FIRST_LEVEL,
+  MERGE_MOVED_LEVEL,
+  PASS_FLOOR_LEVEL,
+  RETENTION_GRACE_LEVEL,
+} from '../levels.ts'
 import { compact, dropPages, floor, passFloor, trim } from './floor.ts'
 import { mergeMoved } from './merge-moved.ts'
 import { moveUp } from './move-up.ts'
@@ -29,7 +35,7 @@ export const RETENTION_COMMANDS = {
   },
   passFloor: {
     kind: 137,
-    versions: [{ level: RESOURCES_LEVEL, layout: struct({ position: POSITION }) }],
+    versions: [{ level: PASS_FLOOR_LEVEL, layout: struct({ position: POSITION }) }],
     apply: passFloor,
     diskSpace: 'frees',
     isBulk: false,
@@ -38,7 +44,7 @@ export const RETENTION_COMMANDS = {
   },
   compact: {
     kind: 102,
-    versions: [{ level: OPERATIONS_LEVEL, layout: struct({ position: POSITION }) }],
+    versions: [{ level: COMPACTION_LEVEL, layout: struct({ position: POSITION }) }],
     apply: compact,
     diskSpace: 'frees',
     isBulk: false,
@@ -56,7 +62,7 @@ export const RETENTION_COMMANDS = {
   },
   purge: {
     kind: 103,
-    versions: [{ level: OPERATIONS_LEVEL, layout: MIN_OFFSETS }],
+    versions: [{ level: COMPACTION_LEVEL, layout: MIN_OFFSETS }],
     apply: purge,
     diskSpace: 'frees',
     isBulk: false,
@@ -74,7 +80,7 @@ export const RETENTION_COMMANDS = {
   },
   mergeMoved: {
     kind: 140,
-    versions: [{ level: RESOURCES_LEVEL, layout: struct({ pages: PAGES }) }],
+    versions: [{ level: MERGE_MOVED_LEVEL, layout: struct({ pages: PAGES }) }],
     apply: mergeMoved,
     diskSpace: 'copies',
     isBulk: false,
@@ -92,7 +98,7 @@ export const RETENTION_COMMANDS = {
   },
   setGrace: {
     kind: 58,
-    versions: [{ level: RETENTION_LEVEL, layout: struct({ reviewedPausedMs: U64, endsAt: U64 }) }],
+    versions: [{ level: RETENTION_GRACE_LEVEL, layout: struct({ reviewedPausedMs: U64, endsAt: U64 }) }],
     apply: (state, command) => {
       state.grace.set(state.rows, command)
       return { type: 'done' }

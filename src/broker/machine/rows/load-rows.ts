@@ -255,7 +255,7 @@ export function readMoved({ state, isDryRun }: RowSink, row: FoundRow): void {
 }
 
 /**
- * Reads the row of a client-managed offset. All groups and queues must be loaded. Below `INTEGRITY_LEVEL` an offset can
+ * Reads the row of a client-managed offset. All groups and queues must be loaded. Below `DANGLING_ROWS_LEVEL` an offset can
  * outlive its lite topic; it is loaded like any other, because members that did not restart still hold it.
  */
 export function readPullOffset({ state }: RowSink, row: FoundRow): void {

@@ -8,7 +8,7 @@ import { NAME_BYTES_MAX, SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../base
 import { ROUTE_GRACE_LEASE } from '../lease/leases.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { ECOSYSTEM_LEVEL } from '../levels.ts'
+import { ROUTE_GRACE_LEVEL } from '../levels.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import { type ChangeSettings } from './settings-codec.ts'
 
@@ -22,7 +22,7 @@ export function changeSettings(state: MachineState, { request, changes }: Change
   for (const { value, ...id } of changes) {
     if (value === undefined) state.settings.unset(id)
     else state.settings.set({ ...id, value })
-    if (id.key === 'remoting.routeGraceMs' && value !== undefined && state.level >= ECOSYSTEM_LEVEL)
+    if (id.key === 'remoting.routeGraceMs' && value !== undefined && state.level >= ROUTE_GRACE_LEVEL)
       state.leases.shorten(ROUTE_GRACE_LEASE, state.timeWithLeader + value)
   }
   state.markCatalogChanged()

@@ -5,7 +5,7 @@
 import type { Millis } from '../../../base/brand.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
 import type { Timer } from '../commands.ts'
-import { INTEGRITY_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import { CREATION_TIME_SET_BACK_LEVEL, POSTPONED_RETRIES_LEVEL } from '../levels.ts'
 import type { EntryTimes } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 
@@ -23,7 +23,7 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   if (state.now >= before) return
   rescheduleTransactions(state, before - state.now)
   limitLeases(state)
-  if (state.level >= RESOURCES_LEVEL) limitCreationTimes(state)
+  if (state.level >= CREATION_TIME_SET_BACK_LEVEL) limitCreationTimes(state)
 }
 
 /**
@@ -37,7 +37,7 @@ export function isPostponedRetry(state: MachineState, timer: Timer): boolean {
 
 /** The latest due time of a postponed retry; 0 if there can be none. */
 export function postponedUntil({ level, peak, now }: MachineState): number {
-  return level >= INTEGRITY_LEVEL && now < peak.timeMs ? peak.timeMs + (peak.timeMs - now) : 0
+  return level >= POSTPONED_RETRIES_LEVEL && now < peak.timeMs ? peak.timeMs + (peak.timeMs - now) : 0
 }
 
 /** Each check keeps its remaining delay. */

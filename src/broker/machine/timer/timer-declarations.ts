@@ -3,13 +3,19 @@ import { struct } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { movedMessages, REQUEST } from '../codec/fields.ts'
 import type { MoveTimers } from '../commands.ts'
-import { CLASSIC_LEVEL, ECOSYSTEM_LEVEL, FIRST_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL } from '../levels.ts'
+import {
+  CHOSEN_QUEUE_LEVEL,
+  COMPACTION_LEVEL,
+  FIRST_LEVEL,
+  LARGE_TOPICS_LEVEL,
+  MQTT_DEFERRED_SENDS_LEVEL,
+} from '../levels.ts'
 import { purgeTimers } from '../retention/purge.ts'
 import { timerLayout, timerList, timerVersionOf } from './timer-codec.ts'
 import { fire, moveTimers, recall } from './timer-commands.ts'
 
 /** The level of each version of a timer. */
-const LEVELS = [FIRST_LEVEL, CLASSIC_LEVEL, ECOSYSTEM_LEVEL, RESOURCES_LEVEL]
+const LEVELS = [FIRST_LEVEL, CHOSEN_QUEUE_LEVEL, LARGE_TOPICS_LEVEL, MQTT_DEFERRED_SENDS_LEVEL]
 
 export const TIMER_COMMANDS = {
   fire: {
@@ -55,10 +61,12 @@ export const TIMER_COMMANDS = {
   },
   purgeTimers: {
     kind: 104,
-    versions: [OPERATIONS_LEVEL, OPERATIONS_LEVEL, ECOSYSTEM_LEVEL, RESOURCES_LEVEL].map((level, at) => ({
-      level,
-      layout: struct({ timers: timerList(at + 1) }),
-    })),
+    versions: [COMPACTION_LEVEL, COMPACTION_LEVEL, LARGE_TOPICS_LEVEL, MQTT_DEFERRED_SENDS_LEVEL].map(
+      (level, at) => ({
+        level,
+        layout: struct({ timers: timerList(at + 1) }),
+      }),
+    ),
     versionOf: ({ timers }) => timerVersionOf(timers),
     apply: purgeTimers,
     diskSpace: 'frees',

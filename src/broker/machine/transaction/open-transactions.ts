@@ -29,7 +29,7 @@ export class OpenTransaction extends Row implements Timed, Pointer, TransactionV
   readonly tagHash: number
   readonly openedAt: Millis
   queueId: number | undefined = undefined
-  /** The message also goes to MQTT subscribers. From `RESOURCES_LEVEL` on. */
+  /** The message also goes to MQTT subscribers. From `MQTT_DEFERRED_SENDS_LEVEL` on. */
   isForMqtt = false
   parked = false
   /** How many checks reached a producer. */

@@ -3,7 +3,7 @@ import type { Millis } from '../../../base/brand.ts'
 import { choice, list32, nullable, struct, U32 } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { MILLIS, movedMessages, POSITION } from '../codec/fields.ts'
-import { CLASSIC_LEVEL, FIRST_LEVEL } from '../levels.ts'
+import { DEFERRED_CHECKS_LEVEL, FIRST_LEVEL } from '../levels.ts'
 import { type MovedHalf, RESOLUTIONS } from './transaction-commands.ts'
 import { checkTransactions, deferChecks, endTransaction, moveTransactions } from './transactions.ts'
 
@@ -41,7 +41,9 @@ export const TRANSACTION_COMMANDS = {
   },
   deferChecks: {
     kind: 87,
-    versions: [{ level: CLASSIC_LEVEL, layout: struct({ nextAt: MILLIS, transactions: list32(POSITION) }) }],
+    versions: [
+      { level: DEFERRED_CHECKS_LEVEL, layout: struct({ nextAt: MILLIS, transactions: list32(POSITION) }) },
+    ],
     apply: deferChecks,
     diskSpace: 'uses',
     isBulk: false,

@@ -16,7 +16,7 @@ import { checkGroup, checkNewTopic } from '../../../base/text/request-rules.ts'
 import { requireGroupLevel, requireTopicLevel } from '../../../broker/catalog/level-checks.ts'
 import { policyUpdateOf } from '../../../broker/catalog/policy-update.ts'
 import { TOPIC_TYPE_MIXED } from '../../../broker/machine/catalog/topics.ts'
-import { ECOSYSTEM_LEVEL } from '../../../broker/machine/index.ts'
+import { TAGGED_ATTRIBUTES_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
@@ -131,7 +131,7 @@ export function topicUpsert(
     ...(isLogical ? ALL_EXISTING_QUEUES : queueCountsFor(parsed, existing?.queueCount)),
     permission,
     // Older versions accept the flag without storing it, so it must not start to fail during an upgrade.
-    order: parsed.order && broker.machine.level >= ECOSYSTEM_LEVEL,
+    order: parsed.order && broker.machine.level >= TAGGED_ATTRIBUTES_LEVEL,
     ...(messageType !== undefined && { messageType }),
   }
   requireTopicLevel(broker.machine, { name, ...settings })
@@ -166,7 +166,8 @@ function groupUpsert({ admin, broker }: AdminContext, call: Call, config: GroupC
   refuse(name, unsupported)
   // Older versions accept all but the pause without storing them, and mqadmin's defaults differ from ours.
   const unstored =
-    broker.machine.level < ECOSYSTEM_LEVEL && withDefaults(GROUP_TAGGED_OPTIONS, { paused: policy.paused })
+    broker.machine.level < TAGGED_ATTRIBUTES_LEVEL &&
+    withDefaults(GROUP_TAGGED_OPTIONS, { paused: policy.paused })
   const request = { name, ...groupSettingsIn(policy), ...unstored, brokerGroups: [] }
   requireGroupLevel(broker.machine, request)
   const run = (): Promise<void> =>

@@ -1,7 +1,7 @@
 /** UPDATE_AND_CREATE_STATIC_TOPIC: the settings of a topic, and its queue mapping. */
 import { onTopic } from '../../../auth/permission.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { ECOSYSTEM_LEVEL } from '../../../broker/machine/index.ts'
+import { STATIC_TOPICS_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
@@ -49,7 +49,7 @@ async function upsert(context: AdminContext, call: EntryCall, command: Command):
     )
   }
   await caughtUp(context)
-  if (broker.machine.level < ECOSYSTEM_LEVEL) {
+  if (broker.machine.level < STATIC_TOPICS_LEVEL) {
     throw new BrokerError('NOT_IMPLEMENTED', 'static topics are not served until all members are upgraded')
   }
   const isNew = broker.machine.topic(textField(command, 'topic')) === undefined

@@ -14,7 +14,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from '../../../broker/machine/index.ts'
-import { INTEGRITY_LEVEL } from '../../../broker/machine/levels.ts'
+import { OWNED_CLIENT_IDS_LEVEL } from '../../../broker/machine/levels.ts'
 import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
 import type { TopicView } from '../../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
@@ -174,7 +174,7 @@ class Sends {
       this.#born = { peerHost: host, port, host: plainHost(host), address: addressBytes(host, port) }
     }
     // Members of an older version cannot deliver to an owned id.
-    const user = broker.machine.level >= INTEGRITY_LEVEL ? call.principal?.name : undefined
+    const user = broker.machine.level >= OWNED_CLIENT_IDS_LEVEL ? call.principal?.name : undefined
     return {
       requestKey: call.requestKey,
       topic,

@@ -13,7 +13,7 @@ import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../../base
 import { checkTopic } from '../../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../../broker/leader-port.ts'
-import { NEWEST_LEVEL, RESOURCES_LEVEL } from '../../../broker/machine/levels.ts'
+import { MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
 import {
   STORED_HEADER_BYTES,
   TYPED_HEADER_BYTES,
@@ -49,7 +49,7 @@ export function cutSendRequest(
 ): CutRequest {
   // A leader of an older version must recognize the retry, and it does not hash the attributes.
   // A key proves a retry by itself, even one with a new trace context or with a delay that now ends later.
-  const hashesAttributes = level >= RESOURCES_LEVEL && !clientId.endsWith(KEYED_CLIENT_ID)
+  const hashesAttributes = level >= MESSAGE_IDENTITY_LEVEL && !clientId.endsWith(KEYED_CLIENT_ID)
   try {
     return (
       cutInKernel(request, clientId, nowMs, hashesAttributes) ??

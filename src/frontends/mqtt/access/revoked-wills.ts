@@ -7,7 +7,7 @@ import { onMqtt } from '../../../auth/permission.ts'
 import { hostOf } from '../../../auth/source-address.ts'
 import type { Broker } from '../../../broker/broker.ts'
 import { LeaderJob } from '../../../broker/leader-job.ts'
-import { RESOURCES_LEVEL } from '../../../broker/machine/levels.ts'
+import { MQTT_DENIED_WILLS_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Step } from '../../../broker/machine/mqtt/operations.ts'
 import { proposeSteps } from '../../../broker/mqtt/mqtt-maintenance.ts'
 import type { Core } from '../../../core/core.ts'
@@ -53,7 +53,7 @@ async function changedWills({ access, broker }: RevokedWillsOptions, checkedId: 
     if (isDenied !== fields.isWillDenied) {
       if (isDenied)
         access.audit.refused({ address: hostOf(fields.address), method: 'mqtt/WILL' }, refusal, true)
-      if (broker.machine.level >= RESOURCES_LEVEL)
+      if (broker.machine.level >= MQTT_DENIED_WILLS_LEVEL)
         steps.push({ type: 'denyWill', session: id, will: will.id, isDenied })
       else steps.push({ type: 'discardWill', session: id, will: will.id })
     }

@@ -3,7 +3,7 @@ import { assert } from '../../../base/assert.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../../base/limits.ts'
 import { MQTT_RECEIVE_MAX } from '../../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../../base/mqtt/names.ts'
-import { RESOURCES_LEVEL } from '../../../broker/machine/levels.ts'
+import { MQTT_BRIDGE_STATE_LEVEL, MQTT_REPEATS_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
 import { fingerprintOf, type Publication } from '../../../broker/message/mqtt-message.ts'
 import type { StoredSession } from '../../../broker/mqtt/mqtt-store.ts'
@@ -64,7 +64,7 @@ export class Inbox {
       this.#release(packetId, known, () => undefined)
     }
     const receipt = qos === 2 ? this.#addReceipt(packetId, true, fingerprint) : undefined
-    const invalid = nameFault(name, this.#level >= RESOURCES_LEVEL)
+    const invalid = nameFault(name, this.#level >= MQTT_BRIDGE_STATE_LEVEL)
     const fault: Fault | undefined =
       invalid === undefined ? permissions.admit(name, packet) : { reason: 'invalidName', text: invalid }
     if (fault === undefined) {
@@ -105,7 +105,7 @@ export class Inbox {
   #repeated(packetId: number, original: Receipt, fingerprint: number): void {
     const { requests, connection } = this.#host
     const answer = (): void => this.#answer(2, packetId, original.fault)
-    if (this.#level >= RESOURCES_LEVEL)
+    if (this.#level >= MQTT_REPEATS_LEVEL)
       requests.submit({ type: 'repeat', connection, receipt: packetId, fingerprint }, answer)
     else requests.after(answer)
   }

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../../../base/assert.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
-import { RESOURCES_LEVEL } from '../../../broker/machine/levels.ts'
+import { MQTT_SHARE_SUSPENSION_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
 import type { StoredSession } from '../../../broker/mqtt/mqtt-store.ts'
 import { encodeFilterAck, PINGRESP } from '../codec/encode.ts'
@@ -105,8 +105,8 @@ export class Session {
           this.#refreshedEnds.set(feed, feedEnd)
       }
       this.outbox.wake()
-      // Below `RESOURCES_LEVEL`, a suspended shared subscription keeps its assigned messages until it resumes or disconnects.
-      if (stored !== undefined && stored.level >= RESOURCES_LEVEL) this.#reportSuspensions()
+      // Below `MQTT_SHARE_SUSPENSION_LEVEL`, a suspended shared subscription keeps its assigned messages until it resumes or disconnects.
+      if (stored !== undefined && stored.level >= MQTT_SHARE_SUSPENSION_LEVEL) this.#reportSuspensions()
     }
     shared.session(connection).then(found).catch(failed)
   }

@@ -4,7 +4,11 @@ import { policyLevelOf } from '../../../../src/broker/machine/access/policy-leve
 import { decodeCommand } from '../../../../src/broker/machine/codec/command-decode.ts'
 import { COMMAND_KINDS, encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
 import { COMMAND_HEADER_BYTES } from '../../../../src/broker/machine/codec/command-header.ts'
-import { MQTT_LEVEL, OPERATIONS_LEVEL, RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import {
+  BACKUP_ACTION_LEVEL,
+  MQTT_LEVEL,
+  MQTT_RESOURCE_SYNTAX_LEVEL,
+} from '../../../../src/broker/machine/levels.ts'
 import { entryOf } from '../../../auth/support/world.ts'
 
 test('Backup is an unknown action below its format level, as it is for older members', () => {
@@ -13,8 +17,8 @@ test('Backup is an unknown action below its format level, as it is for older mem
     encodeCommand({ type: 'setPolicy', request: new Uint8Array(16), name: 'u', entries }).chunks,
   ).subarray(COMMAND_HEADER_BYTES)
   const decodeAt = (level: number): unknown => decodeCommand(COMMAND_KINDS.setPolicy, 1, bytes, level)
-  expect(decodeAt(OPERATIONS_LEVEL)).toMatchObject({ entries })
-  expect(() => decodeAt(OPERATIONS_LEVEL - 1)).toThrow('unknown action')
+  expect(decodeAt(BACKUP_ACTION_LEVEL)).toMatchObject({ entries })
+  expect(() => decodeAt(BACKUP_ACTION_LEVEL - 1)).toThrow('unknown action')
 })
 
 test.each(['setPolicy', 'deletePolicy'] as const)(
@@ -36,5 +40,5 @@ test.each(['setPolicy', 'deletePolicy'] as const)(
 test('one Mqtt resource with a + raises the level that a policy needs', () => {
   const plain = entryOf('Pub Mqtt:a/*')
   expect(policyLevelOf([plain]).level).toBe(MQTT_LEVEL)
-  expect(policyLevelOf([plain, entryOf('Pub Mqtt:a/+/b')]).level).toBe(RESOURCES_LEVEL)
+  expect(policyLevelOf([plain, entryOf('Pub Mqtt:a/+/b')]).level).toBe(MQTT_RESOURCE_SYNTAX_LEVEL)
 })

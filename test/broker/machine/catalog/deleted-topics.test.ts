@@ -5,7 +5,10 @@ import { utf8 } from '../../../../src/base/bytes.ts'
 import { hash64 } from '../../../../src/base/encoding/hash64.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
-import { RECREATED_TOPICS_LEVEL, RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import {
+  RECREATED_TOPICS_LEVEL,
+  RECREATED_TOPIC_LOSSES_LEVEL,
+} from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DELETED_TOPICS } from '../../../../src/broker/machine/rows/tables.ts'
 import { Harness } from '../support/harness.ts'
 import { LiteScene } from '../support/lite-scene.ts'
@@ -82,11 +85,11 @@ test('what retention removed before the group came back counts as missed', () =>
 })
 
 test('from level 15, a trim of a recreated topic counts once as a loss of a group that has not come back', () => {
-  const catalog = new Catalog('latest', RESOURCES_LEVEL - 1)
+  const catalog = new Catalog('latest', RECREATED_TOPIC_LOSSES_LEVEL - 1)
   catalog.deleteUnderGroup()
   const queue = catalog.create()
   expect(catalog.lostAfterTrim(queue, 1)).toBe(0)
-  catalog.one({ type: 'activate', level: RESOURCES_LEVEL })
+  catalog.one({ type: 'activate', level: RECREATED_TOPIC_LOSSES_LEVEL })
   catalog.restart()
   expect(catalog.lostAfterTrim(queue, 3)).toBe(2)
   catalog.start()
@@ -94,7 +97,7 @@ test('from level 15, a trim of a recreated topic counts once as a loss of a grou
 })
 
 test('a group loses nothing by a purge of a recreated topic, or in a topic that it has left or never read', () => {
-  const catalog = new Catalog('latest', RESOURCES_LEVEL)
+  const catalog = new Catalog('latest', RECREATED_TOPIC_LOSSES_LEVEL)
   catalog.deleteUnderGroup()
   expect(catalog.lostAfterTrim(catalog.create('other'), 5)).toBe(0)
   const queue = catalog.create()
@@ -108,7 +111,7 @@ test('a group loses nothing in the lite topics of a recreated parent, to which i
   const scene = new LiteScene()
   const messageType = scene.machine.topic('parent')?.messageType ?? 0
   scene.apply([
-    { type: 'activate', level: RESOURCES_LEVEL },
+    { type: 'activate', level: RECREATED_TOPIC_LOSSES_LEVEL },
     { type: 'deleteTopic', name: 'parent' },
     { type: 'createTopic', name: 'parent', messageType, queueCount: 2 },
     { type: 'openLite', topicId: 2, names: ['a'] },
@@ -121,7 +124,7 @@ test('a group loses nothing in the lite topics of a recreated parent, to which i
 })
 
 test('the group of a deleted JMS queue loses nothing in a plain topic of the same name', () => {
-  const catalog = new Catalog('latest', RESOURCES_LEVEL)
+  const catalog = new Catalog('latest', RECREATED_TOPIC_LOSSES_LEVEL)
   const destination = DESTINATION_KINDS.queue
   catalog.apply([
     { type: 'createTopic', name: 'orders', messageType: 127, queueCount: 1, destination },

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
-import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { ABANDONED_GROUPS_LEVEL, CLASSIC_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { Harness, START_MS } from '../support/harness.ts'
 import { requestKey, storedMessage } from '../support/messages.ts'
 
@@ -31,7 +31,7 @@ function requeue(target: 'retry' | 'dead', dueMs = 0): Command {
 }
 
 /** A consumer has created group g and left. Topic and queue 1 are `t`, 2 are `%RETRY%g`. */
-function abandoned(level = INTEGRITY_LEVEL): Harness {
+function abandoned(level = ABANDONED_GROUPS_LEVEL): Harness {
   const harness = new Harness()
   const topic: Command = { type: 'createTopic', name: 't', messageType: 1, queueCount: 1 }
   harness.apply([{ type: 'activate', level }, topic, contact('g', null), JOIN, LEAVE])
@@ -91,7 +91,7 @@ test.each<[string, ...Command[]]>([
 
 test('a group from before level 9 stays, because an operator may have created it', () => {
   const harness = abandoned(CLASSIC_LEVEL)
-  harness.apply([{ type: 'activate', level: INTEGRITY_LEVEL }, contact('g', null)])
+  harness.apply([{ type: 'activate', level: ABANDONED_GROUPS_LEVEL }, contact('g', null)])
   harness.one(RECLAIM, IDLE_MS)
   expect(harness.machine.group('g')).toBeDefined()
 })

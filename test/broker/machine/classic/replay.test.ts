@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { type LogPosition, millis, queueOffset } from '../../../../src/base/brand.ts'
 import type { Command, Timer } from '../../../../src/broker/machine/commands.ts'
 import { plainPolicy, readTimer } from '../../../../src/broker/machine/index.ts'
-import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { CLASSIC_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_TIMER } from '../../../../src/broker/machine/rows/tables.ts'
 import { Harness } from '../support/harness.ts'
 import { clientHash, delayedMessage, requestKey, storedMessage } from '../support/messages.ts'
@@ -122,7 +122,7 @@ const STEPS: readonly [(draw: Draw) => Command, ...((draw: Draw) => Command)[]] 
 
 test('a machine that restarts gives the replies and the digest of one that replays the whole log', () => {
   const step = fc.tuple(fc.nat(STEPS.length - 1), fc.nat(11), fc.nat(5), fc.nat(9))
-  const levels = fc.constantFrom(CLASSIC_LEVEL, INTEGRITY_LEVEL)
+  const levels = fc.constantFrom(CLASSIC_LEVEL, 9)
   const property = fc.property(levels, fc.array(step, { minLength: 40, maxLength: 80 }), (level, steps) => {
     const [harness, whole] = [new Harness(), new Harness()]
     const setup: Command[] = [{ type: 'activate', level }, TOPIC, GROUP]

@@ -5,7 +5,7 @@ import type { Requeue } from '../../../../src/broker/machine/classic/classic-com
 import { CLASSIC_LOCKS_MAX } from '../../../../src/broker/machine/classic/classic-group.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../../../src/broker/machine/index.ts'
-import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { CLASSIC_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { Harness } from '../support/harness.ts'
 import { requestKey, storedMessage } from '../support/messages.ts'
 
@@ -14,7 +14,7 @@ const QUEUE = 1
 const TOPIC: Command = { type: 'createTopic', name: 't', messageType: 1, queueCount: 1 }
 
 /** Topic `t` with three messages, and classic group `g` with member `a`. */
-function start(level = INTEGRITY_LEVEL): Harness {
+function start(level = 9): Harness {
   const harness = new Harness()
   harness.apply([
     { type: 'activate', level },
@@ -132,7 +132,7 @@ test('a retry moves to gRPC consumers once', () => {
 
 test.each([
   [CLASSIC_LEVEL, [], 1],
-  [INTEGRITY_LEVEL, ['stale/1/3'], 0],
+  [9, ['stale/1/3'], 0],
 ])('level %i decides whether the catalog affects subscriptions', (level, leases, subscriptions) => {
   const harness = start(level)
   harness.apply([{ type: 'deleteTopic', name: 't' }, TOPIC, { ...TOPIC, name: 'other' }])

@@ -5,7 +5,7 @@ import { DEDUPE_MS } from '../../../../src/base/limits.ts'
 import { Fingerprints } from '../../../../src/broker/machine/dedupe/fingerprints.ts'
 import { keyAt, MessageKey } from '../../../../src/broker/machine/dedupe/message-key.ts'
 import { SendWindow } from '../../../../src/broker/machine/dedupe/send-window.ts'
-import { SPEED_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { LEADER_DEDUPE_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { TABLE_DEDUPE, TABLE_SEND_PAGE } from '../../../../src/broker/machine/rows/tables.ts'
 import { loadAny } from '../support/harness.ts'
@@ -14,7 +14,7 @@ import { Scene } from '../support/scene.ts'
 
 function sceneWith(messages: number): Scene {
   const scene = new Scene()
-  scene.one({ type: 'activate', level: SPEED_LEVEL })
+  scene.one({ type: 'activate', level: LEADER_DEDUPE_LEVEL })
   scene.send(messages)
   return scene
 }
@@ -87,7 +87,7 @@ test('a missing or changed page is found when it is loaded and when it is read',
 test('the window of the earlier levels is freed when its last message has expired', () => {
   const scene = new Scene()
   scene.send(200)
-  scene.one({ type: 'activate', level: SPEED_LEVEL })
+  scene.one({ type: 'activate', level: LEADER_DEDUPE_LEVEL })
   scene.later(DEDUPE_MS - 1)
   expect(rowsOf(scene, TABLE_DEDUPE)).toHaveLength(2)
   scene.later(1)

@@ -8,7 +8,7 @@ import { COMMAND_HEADER_BYTES } from '../../../../src/broker/machine/index.ts'
 import { append } from '../../../../src/broker/machine/ledger/append.ts'
 import { createLedger } from '../../../../src/broker/machine/ledger/catalog.ts'
 import { LedgerState } from '../../../../src/broker/machine/ledger/state.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { OWNER_SHARES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { RowTracker } from '../../../../src/broker/machine/rows/rows.ts'
 import { appendOf } from '../../../support/ledger-append.ts'
 import { KEEP_ALL } from './support/harness.ts'
@@ -21,8 +21,8 @@ function appendTo(state: LedgerState, ledgerId: number, count: number): string {
 }
 
 test.each([
-  [RESOURCES_LEVEL - 1, 'may take', 'appended'],
-  [RESOURCES_LEVEL, 'must leave', 'refused'],
+  [OWNER_SHARES_LEVEL - 1, 'may take', 'appended'],
+  [OWNER_SHARES_LEVEL, 'must leave', 'refused'],
 ])('at level %i a large ledger %s the last pages', (level, _verb, outcome) => {
   const state = new LedgerState(new RowTracker(), 256)
   state.level = level

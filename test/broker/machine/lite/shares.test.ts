@@ -3,15 +3,15 @@ import { describe, expect, test } from 'vitest'
 import { OWNER_HELD_PER_FREE } from '../../../../src/base/access/fair-share.ts'
 import { LITE_POSITIONS_MAX, LITE_SUBSCRIBED_MAX, LITE_TOPICS_MAX } from '../../../../src/base/limits.ts'
 import { MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/index.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { OWNER_SHARES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { LiteScene } from '../support/lite-scene.ts'
 
 const HELD = Array.from({ length: 2 * OWNER_HELD_PER_FREE }, (_, at) => `held${at}`)
 const DONE = { type: 'done' }
 
 describe.each([
-  [RESOURCES_LEVEL - 1, 'may take', 'done'],
-  [RESOURCES_LEVEL, 'must leave', 'refused'],
+  [OWNER_SHARES_LEVEL - 1, 'may take', 'done'],
+  [OWNER_SHARES_LEVEL, 'must leave', 'refused'],
 ])('at level %i a large owner %s', (level, _verb, type) => {
   function start(): LiteScene {
     const scene = new LiteScene()

@@ -1,7 +1,7 @@
 /** The limits that `apply` enforces. The largest are reached by padding the counts. */
 import { beforeEach, expect, test } from 'vitest'
 import * as limits from '../../../../src/base/mqtt/mqtt-limits.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MQTT_LARGE_SESSIONS_LEVEL, OWNER_SHARES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Operation, StoredPublication } from '../../../../src/broker/machine/mqtt/operations.ts'
 import { connectOf, MqttScene, progressOf, publication, subscribeOf } from '../support/mqtt-scene.ts'
 
@@ -46,7 +46,7 @@ test('subscriptions are limited for a session and in total, and can still be rep
 })
 
 test('from level 15, a session is limited in its shares and in the size of its list', () => {
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: MQTT_LARGE_SESSIONS_LEVEL })
   const max = limits.MQTT_SESSION_SUBSCRIPTIONS_MAX
   expect(refusalAfter(max, (at) => subscribeOf(connection, `$share/s/${at}`))).toBe('subscriptionLimit')
   scene.session('c').listBytes = limits.MQTT_SESSION_LIST_BYTES_MAX - 2 * (limits.MQTT_LIST_ITEM_BYTES + 1)
@@ -56,7 +56,7 @@ test('from level 15, a session is limited in its shares and in the size of its l
 })
 
 test('a large session ends in steps, and frees its client id and its shares at once', () => {
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: MQTT_LARGE_SESSIONS_LEVEL })
   const length = limits.MQTT_STEP_SUBSCRIPTIONS_MAX + 5
   scene.batch(Array.from({ length }, (_, at) => subscribeOf(connection, `a/${at}`)))
   const { id } = scene.subscribe(connection, '$share/s/a').session
@@ -153,7 +153,7 @@ test.each([
   ['shapeLimit', 228, shapedFilter],
   ['shareLimit', 57, (at: number): string => `$share/${at}/a`],
 ])('one client stops before %s, which leaves room for its user and for others', (refusal, share, textOf) => {
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: OWNER_SHARES_LEVEL })
   const greedy = scene.connect('17', { user: 'fleet' })
   expect(refusalAfter(share, (at) => subscribeOf(greedy, textOf(at)))).toBe(refusal)
   scene.restart()
@@ -168,7 +168,7 @@ test.each([
 test('holdings from before the shares are kept, and follow a session to its user and a filter to its next subscriber', () => {
   scene.batch(Array.from({ length: 250 }, (_, at) => subscribeOf(connection, shapedFilter(at))))
   scene.retain(connection, 'old', 'x')
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: OWNER_SHARES_LEVEL })
   connection = scene.connect('c', { user: 'fleet', force: true })
   scene.retain(connection, 'new', 'x')
   expect([0, 250].map((at) => scene.outcome(subscribeOf(connection, shapedFilter(at))))).toEqual([

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MQTT_DENIED_WILLS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { connectOf, EXPIRY_MS, MqttScene, progressOf, publication } from '../support/mqtt-scene.ts'
 
 const WILL = publication('state', 'offline', { isRetained: true })
@@ -172,7 +172,7 @@ describe('a will', () => {
   })
 
   test('is published although the previous will of its session was denied', () => {
-    scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+    scene.one({ type: 'activate', level: MQTT_DENIED_WILLS_LEVEL })
     const connection = scene.connect('c', { will: WILL })
     const { id, fields } = scene.session('c')
     scene.maintain({ type: 'denyWill', session: id, will: fields.will, isDenied: true })

@@ -3,13 +3,13 @@ import { logPosition, queueOffset } from '../../../../src/base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MERGE_MOVED_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { pageOf } from '../../../../src/broker/machine/queue/consume-queue.ts'
 import { INVISIBLE_MS, Scene, type SceneOptions } from '../support/scene.ts'
 
 function start(options: SceneOptions = {}): Scene {
   const scene = new Scene({ dedupeIdsMax: 1 << 12, requestsMax: 1 << 10, ...options })
-  scene.one({ type: 'activate', level: RESOURCES_LEVEL })
+  scene.one({ type: 'activate', level: MERGE_MOVED_LEVEL })
   scene.send(2 * QUEUE_PAGE_POINTERS + 100)
   return scene
 }

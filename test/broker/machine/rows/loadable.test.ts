@@ -7,7 +7,11 @@ import { Prng } from '../../../../src/base/prng.ts'
 import { examineRows, machineOf } from '../../../../src/broker/load-machine.ts'
 import { COMMAND_KINDS } from '../../../../src/broker/machine/codec/command-encode.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
-import { CLASSIC_LEVEL, INTEGRITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import {
+  CLASSIC_LEVEL,
+  DANGLING_ROWS_LEVEL,
+  STRICT_TEXT_LEVEL,
+} from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DEDUPE, TABLE_PULL_OFFSET } from '../../../../src/broker/machine/rows/tables.ts'
 import { readCheckpointRows } from '../../../../src/dledger/tables/checkpoint-file.ts'
 import { NodeDisk } from '../../../../src/store/node-disk.ts'
@@ -33,7 +37,7 @@ test('after any commands the rows load, and a member that restarts agrees with o
       for (const harness of [running, restarting]) harness.skipTo(4_096)
       const upgradeAt = 1 + random.below(ENTRIES)
       for (let at = 0; at < ENTRIES; at++) {
-        const level = at === 0 ? CLASSIC_LEVEL : INTEGRITY_LEVEL
+        const level = at === 0 ? CLASSIC_LEVEL : 9
         const commands: Command[] =
           at === 0 || at === upgradeAt ? [{ type: 'activate', level }] : source.next(running.machine)
         const laterMs = random.chance(0.02) ? 700_000 : random.pick([0, 0, 3000])
@@ -57,7 +61,7 @@ test('after any commands the rows load, and a member that restarts agrees with o
 test('a dry run of the loader refuses every row that is missing or changed, as the loader does', async () => {
   const harness = new Harness(SIZES)
   const source = new AnyCommands(new Prng(5))
-  harness.one({ type: 'activate', level: INTEGRITY_LEVEL })
+  harness.one({ type: 'activate', level: 9 })
   for (let at = 0; at < ENTRIES; at++) harness.apply(source.next(harness.machine))
   harness.drain()
   expect([...harness.table.values()].some(({ key }) => key[1] === TABLE_DEDUPE)).toBe(true)
@@ -105,7 +109,7 @@ describe('an offset in a lite topic that its group does not read', () => {
   ]
 
   test.each(deletions)('is deleted by $type', (deletion) => {
-    expect(offsetRows(afterDeletion(INTEGRITY_LEVEL, deletion))).toBe(0)
+    expect(offsetRows(afterDeletion(DANGLING_ROWS_LEVEL, deletion))).toBe(0)
   })
 
   test.each(deletions)('survives $type at level 8, loads, and is deleted by the upgrade', (deletion) => {
@@ -113,7 +117,7 @@ describe('an offset in a lite topic that its group does not read', () => {
     const { digest } = harness
     harness.restart()
     expect([harness.digest, offsetRows(harness)]).toEqual([digest, 1])
-    harness.one({ type: 'activate', level: INTEGRITY_LEVEL })
+    harness.one({ type: 'activate', level: DANGLING_ROWS_LEVEL })
     expect(offsetRows(harness)).toBe(0)
   })
 })
@@ -135,12 +139,12 @@ describe('text in a command', () => {
   test('loses one byte order mark at level 8 and none from level 9 on', () => {
     const entry = (stampMs: number): Uint8Array => open(stampMs, '\uFEFF\uFEFFa')
     expect(liteTopicsAfter(CLASSIC_LEVEL, entry)).toEqual(['\uFEFFa'])
-    expect(liteTopicsAfter(INTEGRITY_LEVEL, entry)).toEqual(['\uFEFF\uFEFFa'])
+    expect(liteTopicsAfter(STRICT_TEXT_LEVEL, entry)).toEqual(['\uFEFF\uFEFFa'])
   })
 
   test('that ends inside a character is replaced at level 8 and refused from level 9 on', () => {
     const entry = (stampMs: number): Uint8Array => Uint8Array.from(open(stampMs, 'ab')).fill(0xc3, -1)
     expect(liteTopicsAfter(CLASSIC_LEVEL, entry)).toEqual(['a\uFFFD'])
-    expect(liteTopicsAfter(INTEGRITY_LEVEL, entry)).toEqual([])
+    expect(liteTopicsAfter(STRICT_TEXT_LEVEL, entry)).toEqual([])
   })
 })

@@ -3,12 +3,8 @@ import { expect, test } from 'vitest'
 import type { SettingChange } from '../../../../src/base/attributes/settings.ts'
 import { SETTING_CHANGES_MAX, SETTINGS_MAX } from '../../../../src/base/limits.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
-import {
-  encodeCommand,
-  freesSpace,
-  OPERATIONS_LEVEL,
-  sentCount,
-} from '../../../../src/broker/machine/index.ts'
+import { encodeCommand, freesSpace, sentCount } from '../../../../src/broker/machine/index.ts'
+import { SETTINGS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { Harness } from '../support/harness.ts'
 import { requestKey } from '../support/messages.ts'
 
@@ -29,7 +25,7 @@ function createUser(name: string): Command {
 
 function start(): Harness {
   const harness = new Harness()
-  harness.apply([{ type: 'activate', level: OPERATIONS_LEVEL }, TOPIC, createUser('root'), createUser('ann')])
+  harness.apply([{ type: 'activate', level: SETTINGS_LEVEL }, TOPIC, createUser('root'), createUser('ann')])
   return harness
 }
 

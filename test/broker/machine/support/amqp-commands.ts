@@ -16,7 +16,7 @@ import type { Position } from '../../../../src/broker/machine/amqp/positions.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
 import { partOf, sourceOf, transferOf } from './amqp-scene.ts'
 import { delayedMessage } from './messages.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { AMQP_EXPLAIN_INSPECT_LEVEL } from '../../../../src/broker/machine/levels.ts'
 
 export function anyAmqpCommand(random: Prng, view: MachineView): AmqpCommand {
   if (random.chance(0.08)) return { type: 'amqpMaintain', steps: [anyStep(random, view)] }
@@ -52,7 +52,7 @@ function anyOperation(random: Prng, view: MachineView, owner: Connection): Opera
   if (draw < 42 || link === undefined) return { type: 'attach', connection, source: anySource(random, view) }
   if (draw < 47) return { type: 'detach', connection, link: link.id, unsubscribes: random.chance(0.5) }
   const [held] = settlements
-  if (draw < 50 && held !== undefined && view.level >= RESOURCES_LEVEL) {
+  if (draw < 50 && held !== undefined && view.level >= AMQP_EXPLAIN_INSPECT_LEVEL) {
     const { outcome, ...receipt } = held
     return { type: 'explain', connection, receipt, reason: outcome }
   }

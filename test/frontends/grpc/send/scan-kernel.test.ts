@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
 import * as limits from '../../../../src/base/limits.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MESSAGE_IDENTITY_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { cutInJavaScript, cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
 import { loadScanKernel } from '../../../../src/frontends/grpc/send/scan-kernel.ts'
 import {
@@ -41,7 +41,7 @@ function message(system: Field[] = [], others: Field[] = [], bodyBytes = 3): Fie
 function accepts(request: Uint8Array, clientId = 'client', hashesAttributes = true): boolean {
   const accepted = kernel(request, clientId, TIMES.nowMs, hashesAttributes)
   if (accepted === undefined) return false
-  const level = hashesAttributes ? RESOURCES_LEVEL : RESOURCES_LEVEL - 1
+  const level = hashesAttributes ? MESSAGE_IDENTITY_LEVEL : MESSAGE_IDENTITY_LEVEL - 1
   deepStrictEqual(
     resultOf(() => cutSendRequest(request, clientId, TIMES.nowMs, 0, 0, level)),
     resultOf(() => cutInJavaScript(request, clientId, TIMES, hashesAttributes)),

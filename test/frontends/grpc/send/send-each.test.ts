@@ -2,7 +2,7 @@ import { pino } from 'pino'
 import { expect, test } from 'vitest'
 import { BrokerError, type ErrorCode } from '../../../../src/base/errors.ts'
 import { NEVER_ABORTED } from '../../../../src/base/signal.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { MULTI_TOPIC_SENDS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
 import { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
@@ -27,7 +27,7 @@ const responses = v2<SendMessageResponse>('SendMessageResponse')
 async function sendTo(
   topics: string,
   faults: Record<string, (ErrorCode | undefined)[]> = {},
-  level = RESOURCES_LEVEL,
+  level = MULTI_TOPIC_SENDS_LEVEL,
 ) {
   const { context, operations, clock } = world()
   Object.assign(context.view, { level })
@@ -70,7 +70,10 @@ test('sends to different topics share a call, and each gets its own result', asy
 })
 
 test('they share no call while a member may not know it', async () => {
-  expect((await sendTo('ab', {}, RESOURCES_LEVEL - 1)).methods).toEqual(['sendMessage', 'sendMessage'])
+  expect((await sendTo('ab', {}, MULTI_TOPIC_SENDS_LEVEL - 1)).methods).toEqual([
+    'sendMessage',
+    'sendMessage',
+  ])
 })
 
 test('after a transient refusal only the refused send is repeated', async () => {

@@ -6,7 +6,6 @@ import { assert } from '../../../../src/base/assert.ts'
 import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { queueOffset } from '../../../../src/base/brand.ts'
 import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Cluster } from '../cluster.ts'
 import { ReceiveFilters } from './receive-filters.ts'
 import { dischargeOf, hasExpired, isHidden, resetTarget } from './rules.ts'
@@ -216,7 +215,7 @@ function latestStart(
 ): number {
   if (start.from === 'earliest') return queue.minOffset
   let offset = queue.nextOffset
-  if (start.from === 'time' || machine.level < RESOURCES_LEVEL) return offset
+  if (start.from === 'time' || machine.level < 15) return offset
   const isOwed = (copy: Copy | undefined): boolean =>
     copy !== undefined && copy.serial > createdAfter && copy.takenMs >= createdMs
   while (offset > queue.minOffset && isOwed(queue.copies.get(offset - 1))) offset--

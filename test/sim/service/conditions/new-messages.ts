@@ -1,12 +1,11 @@
 /** Sends the messages of the conditions that have their own clients. */
 import { MESSAGE_TYPE_NORMAL } from '../../../../src/broker/machine/catalog/topics.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Cluster } from '../cluster.ts'
 import { type NewMessage, sendTo } from '../messages.ts'
 
 /** Older format levels keep their rules for repeats, start positions and revoked subscriptions. */
 export async function untilUpgraded(cluster: Cluster): Promise<void> {
-  while (!cluster.members.some(({ service }) => (service?.broker.machine.level ?? 0) >= RESOURCES_LEVEL))
+  while (!cluster.members.some(({ service }) => (service?.broker.machine.level ?? 0) >= 15))
     await cluster.sleep(500)
 }
 

@@ -2,7 +2,7 @@
 import { MemberChanges } from '../../../../src/admin/member-changes.ts'
 import { assert } from '../../../../src/base/assert.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
-import { RESOURCES_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { SITES_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { type Identity, IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
 import { KnownMembers } from '../../../../src/dledger/membership/known-members.ts'
 import type { MemberClock } from '../../member-clock.ts'
@@ -40,7 +40,7 @@ export class Membership {
       meet: async ({ id }) => `folder-${id}`,
       probe: async () => undefined,
       folderOf: (id) => `folder-${id}`,
-      supportsSites: () => machine.level >= RESOURCES_LEVEL,
+      supportsSites: () => machine.level >= SITES_LEVEL,
       shortageOf: (id) =>
         this.#world.calls
           .call(ownId, id, ({ isUp }) => (isUp ? Promise.resolve(undefined) : undefined))
