@@ -24,7 +24,7 @@ export const FRONT_END_MUTANTS = [
     ],
   ]),
   ...mutantsOf('broker/machine/cluster/send-fence.ts', null, [
-    ['grants gRPC sends the route grace period', 'isClassic && isUpgraded &&', 'isUpgraded &&'],
+    ['grants gRPC sends the route grace period', 'isClassic && state.level', 'state.level'],
   ]),
   ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
     [

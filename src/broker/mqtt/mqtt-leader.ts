@@ -20,7 +20,7 @@ import { CONNECT_RESERVE_SHARE, PendingGrowth } from '../lease/pending-growth.ts
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/catalog/topics.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { MQTT_REPEATS_LEVEL } from '../machine/levels.ts'
+import { MQTT_REPEATS_LEVEL, MQTT_SHARE_SUSPENSION_LEVEL } from '../machine/levels.ts'
 import {
   filterBytes,
   heldMessageBytes,
@@ -156,8 +156,9 @@ export class MqttLeader {
   ): Operation<StoredPublication> {
     if (!this.#takeMemory(operation, conversion)) return refusedAs('memoryLimit')
     // A holder can outlive a restore of the home group to an older level.
-    const needsLevel = operation.type === 'repeat' || operation.type === 'suspend'
-    if (needsLevel && this.#options.view.level < MQTT_REPEATS_LEVEL) return refusedAs('malformed')
+    const { level } = this.#options.view
+    if (operation.type === 'repeat' && level < MQTT_REPEATS_LEVEL) return refusedAs('malformed')
+    if (operation.type === 'suspend' && level < MQTT_SHARE_SUSPENSION_LEVEL) return refusedAs('malformed')
     if (operation.type === 'connect') {
       const will = operation.will && this.#store(operation, operation.will, at, conversion)
       return typeof will === 'string' ? refusedAs(will) : { ...operation, will }

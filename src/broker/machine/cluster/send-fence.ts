@@ -8,7 +8,7 @@ import { ownerOfHash } from '../../../base/cluster/placement.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { Refused } from '../commands.ts'
 import { keyAt, type MessageKey } from '../dedupe/message-key.ts'
-import { WRITE_PERMISSION_LEVEL } from '../levels.ts'
+import { ROUTE_GRACE_LEVEL, WRITE_PERMISSION_LEVEL } from '../levels.ts'
 import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES, TYPED_VERSION } from '../queue/stored-message.ts'
 import { type MachineState, refused } from '../state.ts'
 import type { TopicView } from '../view.ts'
@@ -45,11 +45,11 @@ export function fenceOf(
 /** Why the group takes no new message; `undefined` if it does. Classic sends pass during the route grace period. */
 export function closureOf(state: MachineState, isClassic: boolean): string | undefined {
   const { own } = state.brokerGroups
-  const isUpgraded = state.level >= WRITE_PERMISSION_LEVEL
-  const isWiped = isUpgraded && state.settings.get('group', '', SENDS_CLOSED_KEY) !== undefined
+  const isWiped =
+    state.level >= WRITE_PERMISSION_LEVEL && state.settings.get('group', '', SENDS_CLOSED_KEY) !== undefined
   if (own?.state !== 'draining' && !isWiped) return undefined
   const graceEndsAt = state.leases.byName.get(ROUTE_GRACE_LEASE)?.expiresAt ?? 0
-  if (isClassic && isUpgraded && graceEndsAt > state.timeWithLeader) return undefined
+  if (isClassic && state.level >= ROUTE_GRACE_LEVEL && graceEndsAt > state.timeWithLeader) return undefined
   if (own?.state === 'draining') return `broker group ${own.name} is draining and takes no new messages`
   return 'the broker group has no write permission and takes no new messages'
 }
