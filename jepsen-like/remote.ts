@@ -8,7 +8,7 @@ import { environmentWith, setSecurity } from '../harness/clients/security.ts'
 import { Group, GroupTimeout } from '../harness/group.ts'
 import { Member } from '../harness/member.ts'
 import { sleep } from '../harness/wait.ts'
-import { resolveSecurity } from '../src/cli/options/security-options.ts'
+import { resolveSecurity } from '../src/ops/clients/security.ts'
 import { splitEndpoint } from '../src/config/config.ts'
 
 const ANSWER_MS_MAX = 60_000

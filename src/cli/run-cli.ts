@@ -19,7 +19,8 @@ import {
   type LocateOptions,
   nameServersOf,
 } from './options/cli-options.ts'
-import { type SecurityFlags, securityOptions } from './options/security-options.ts'
+import { securityOptions } from './options/security-options.ts'
+import type { SecurityFlags } from '../ops/clients/security.ts'
 import { accessRemedy } from './output/access-remedy.ts'
 import { note } from './output/terminal.ts'
 import { allCommands, runProgram } from './run-program.ts'

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Environment } from '../../config/environment.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { DEV_FILE, DEV_FOLDER } from '../options/endpoints.ts'
-import { resolveSecurity, type SecurityFlags, type SecuritySettings } from '../options/security-options.ts'
+import { DEV_FILE, DEV_FOLDER } from '../../ops/clients/endpoints.ts'
+import { resolveSecurity, type SecurityFlags, type SecuritySettings } from '../../ops/clients/security.ts'
 import type { Context } from './contexts-file.ts'
 
 const CLUSTER_VARIABLES = ['DLEDGER_PROFILE', 'DLEDGER_ENDPOINTS', 'NAMESRV_ADDR']

@@ -18,7 +18,7 @@ import {
 } from '../../ops/deployment/deployment.ts'
 import { isConfirmed } from '../input/confirmation.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
-import { resolveSecurity } from '../options/security-options.ts'
+import { resolveSecurity } from '../../ops/clients/security.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { serverCommand } from '../../ops/program-path.ts'

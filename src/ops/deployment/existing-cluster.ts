@@ -4,7 +4,7 @@ import { type BrokerConfig, failoverHost, splitEndpoint } from '../../config/con
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { UsageError } from '../exit-codes.ts'
-import { resolveSecurity } from '../../cli/options/security-options.ts'
+import { resolveSecurity } from '../clients/security.ts'
 import { SECRET_FILES } from './host-set.ts'
 import { allConfigsIn, memberConfigsIn } from './member-config-file.ts'
 

@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { FolderLock } from '../../store/folder-lock.ts'
 import { clientEndpoints, type DevProcess, type DevShape, namesrvEndpoint } from './dev-plan.ts'
-import { DEV_FILE } from '../../cli/options/endpoints.ts'
+import { DEV_FILE } from '../clients/endpoints.ts'
 
 const noteSchema = z.object({
   clusterId: z.string(),

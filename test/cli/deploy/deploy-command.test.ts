@@ -25,7 +25,7 @@ import { refreshDirectory } from '../../../src/ops/deploy/deployment-directory.t
 import { configurationFiles, memberConfig } from '../../../src/ops/deployment/host-files.ts'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
-import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+import { resolveSecurity } from '../../../src/ops/clients/security.ts'
 import { DeploymentModel, deploymentOf } from '../../ops/deploy/deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })

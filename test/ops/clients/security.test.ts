@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import { afterAll, expect, test } from 'vitest'
-import { resolveSecurity } from '../../../src/cli/options/security-options.ts'
+import { resolveSecurity } from '../../../src/ops/clients/security.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'dledger-profile-'))
 afterAll(() => rmSync(root, { recursive: true }))
