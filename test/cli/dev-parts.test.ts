@@ -7,7 +7,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { loadBrokerConfig, loadNamesrvConfig } from '../../src/config/config-file.ts'
 import { DevDirectory } from '../../src/ops/dev/dev-directory.ts'
 import { type DevShape, portsOf, processesOf } from '../../src/ops/dev/dev-plan.ts'
-import { endText, killLine, languageLines, welcomeText } from '../../src/cli/dev/dev-texts.ts'
+import { endText, killLine } from '../../src/ops/dev/process-texts.ts'
+import { languageLines, welcomeText } from '../../src/cli/dev/dev-texts.ts'
 import { listenersOn, portFault } from '../../src/ops/dev/port-check.ts'
 
 const SHAPE: DevShape = { nodes: 3, port: 8081, namesrvPort: 9876, peerPort: 40911 }

@@ -7,7 +7,7 @@ import type { Group } from '../../harness/group.ts'
 import type { JoinedGroups } from '../../harness/joined-groups.ts'
 import { freePort } from '../../harness/ports.ts'
 import { WAIT } from '../../harness/wait.ts'
-import type { BenchReport } from '../../src/cli/bench/bench-report.ts'
+import type { BenchReport } from '../../src/ops/bench/bench-report.ts'
 import { startCluster } from './cli-cluster.ts'
 import { cli, type Ended } from './programs.ts'
 

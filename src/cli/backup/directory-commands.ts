@@ -1,16 +1,11 @@
 /** `snapshot backup|list|prune`: incremental backups of every broker group of a cluster in a directory. */
 import { basename } from 'node:path'
 import type { Command } from 'commander'
-import { BackupDirectory, groupStore, type Pruned } from '../../backup/backup-directory.ts'
+import type { Pruned } from '../../backup/backup-directory.ts'
 import { timeRanges } from '../../backup/backup-reader.ts'
-import { type AddedBackup, addBackup, type CopySource } from '../../backup/backup-writer.ts'
-import { type BackupStore, StoreError } from '../../backup/storage/backup-store.ts'
-import { BrokerError } from '../../base/errors.ts'
+import type { AddedBackup } from '../../backup/backup-writer.ts'
 import { parseList } from '../../base/text/human-input.ts'
-import { readBackup } from '../../dledger/snapshot/backup-frames.ts'
-import type { BackupGroup } from '../../rpc/generated/snapshot-types.ts'
 import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
-import { PROBES_MS_MAX, responsiveFirst } from '../../ops/clients/member-discovery.ts'
 import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
@@ -19,22 +14,12 @@ import { sentenceOf } from '../output/error-text.ts'
 import { bytesText, countText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
-import {
-  changeBackups,
-  failed,
-  openGroupStores,
-  type OutputOptions,
-  readDirectories,
-  withProgress,
-} from '../../ops/backup/backup-io.ts'
-import {
-  explainOlderMember,
-  listBackupGroups,
-  receiveBackup,
-  recordBackup,
-} from '../../ops/clients/snapshot-client.ts'
-import { openStore, type StoreOptions } from '../../ops/backup/store-options.ts'
+import { readDirectories } from '../../ops/backup/backup-io.ts'
+import type { StoreOptions } from '../../ops/backup/store-options.ts'
 import { withStoreOptions } from './backup-flags.ts'
+import { backUpGroups, type GroupBackup } from '../../ops/backup/back-up-groups.ts'
+import { pruneBackups } from '../../ops/backup/prune-backups.ts'
+import { backupTerminal } from './backup-terminal.ts'
 
 const KEEP_HELP = 'delete what is not needed to restore this long before the newest backup, such as 7d'
 
@@ -43,7 +28,8 @@ interface BackupOptions extends ScopeOptions, StoreOptions {
   readonly full?: true
 }
 
-interface DirectoryOptions extends OutputOptions, StoreOptions {
+interface DirectoryOptions extends StoreOptions {
+  readonly json?: true
   readonly brokerGroup?: string
 }
 
@@ -71,78 +57,39 @@ export function addDirectoryCommands(snapshot: Command): void {
     .action(prune)
 }
 
-/** A group that fails does not keep the others from being backed up. */
 async function backUp(root: string, options: BackupOptions): Promise<void> {
   if (root === '' || root === '-')
     throw new UsageError('give a directory; "snapshot save -" writes to standard output')
-  const rootStore = await openStore(root, options)
-  const results: object[] = []
-  for (const group of await selectedGroups(options)) {
-    const store = groupStore(rootStore, group.name)
-    const result = { group: group.name }
-    results.push(result)
-    try {
-      await changeBackups(store, async () => {
-        const added = await backUpGroup(store, group, options)
-        const { id, savedAtMs, last } = added.backup
-        const { copiedBytes, fullReason, recorded } = added
-        Object.assign(result, { id, savedAtMs, lastIndex: last.index, copiedBytes, fullReason, recorded })
-        if (options.json !== true) say(addedText(added))
-        if (options.keep === undefined) return
-        const { backups, bytes } = await (await BackupDirectory.readEnds(store, options.keep)).prune(
-          options.keep,
-        )
-        const pruned = { backups: added.pruned.backups + backups, bytes: added.pruned.bytes + bytes }
-        Object.assign(result, { pruned })
-        if (options.json !== true && pruned.backups > 0) say(prunedText(group.name, pruned))
-      }).catch(failed(store.path, 'written'))
-    } catch (error) {
-      Object.assign(result, { error: sentenceOf(error) })
-      note(`error: group ${group.name}: ${sentenceOf(error)}`)
-      process.exitCode = EXIT.failed
-    }
-  }
-  if (options.json === true) say(JSON.stringify({ groups: results }))
-}
-
-async function selectedGroups(options: BackupOptions): Promise<readonly BackupGroup[]> {
+  const { keep: keepMs, full: isFull, json, s3Config, backupKeyFile } = options
   const { addresses } = endpointsOf(options)
-  // Through a tunnel, only the given addresses reach the group.
-  const groups = (await listBackupGroups(addresses)).map((group, at) =>
-    at > 0 ? group : { ...group, endpoints: [...new Set([...addresses.slice(0, 1), ...group.endpoints])] },
-  )
-  const { brokerGroups: wanted } = scopeOf(options)
-  const names = groups.map(({ name }) => name)
-  const unknown = wanted.find((name) => !names.includes(name))
-  if (unknown !== undefined) {
-    throw new UsageError(`the cluster has no broker group "${unknown}", only ${names.join(', ')}`)
-  }
-  return groups.filter(({ name }) => wanted.length === 0 || wanted.includes(name))
+  const request = { root, addresses, ...scopeOf(options), keepMs, isFull, s3Config, backupKeyFile }
+  const results = await backUpGroups(request, backupTerminal(options), {
+    added(added) {
+      if (json !== true) say(addedText(added))
+    },
+    pruned(group, pruned) {
+      if (json !== true && pruned.backups > 0) say(prunedText(group, pruned))
+    },
+    failed(group, error) {
+      note(`error: group ${group}: ${sentenceOf(error)}`)
+      process.exitCode = EXIT.failed
+    },
+  })
+  if (json === true) say(JSON.stringify({ groups: results.map(resultJson) }))
 }
 
-/** Any member can serve a backup, so one that fails is replaced by the next. */
-async function backUpGroup(
-  store: BackupStore,
-  { name, endpoints }: BackupGroup,
-  options: BackupOptions,
-): Promise<AddedBackup & { readonly recorded: boolean }> {
-  let failure: unknown
-  for (const address of await responsiveFirst(endpoints, PROBES_MS_MAX)) {
-    const copy: CopySource = (after) => {
-      const chunks = receiveBackup(address, 'Copy', { group: name, ...(after && { after }) })
-      return readBackup(withProgress(chunks, `Copying ${name}`, options))
-    }
-    try {
-      const added = await addBackup(store, copy, { isFull: options.full, keepMs: options.keep })
-      return { ...added, recorded: await recordBackup(address, added.backup) }
-    } catch (error) {
-      // Another member cannot help if the storage has failed.
-      if (error instanceof StoreError || !(error instanceof BrokerError)) throw error
-      note(`warning: ${address} did not serve the backup: ${sentenceOf(explainOlderMember(error))}`)
-      failure = error
-    }
+function resultJson({ group, added, pruned, failure }: GroupBackup): object {
+  return {
+    group,
+    id: added?.backup.id,
+    savedAtMs: added?.backup.savedAtMs,
+    lastIndex: added?.backup.last.index,
+    copiedBytes: added?.copiedBytes,
+    fullReason: added?.fullReason,
+    recorded: added?.recorded,
+    pruned,
+    error: failure && sentenceOf(failure.error),
   }
-  throw new BrokerError('CLOSED', 'no member served the backup', { cause: failure })
 }
 
 function addedText({ backup, copiedBytes, fullReason }: AddedBackup): string {
@@ -194,11 +141,9 @@ async function list(root: string, options: DirectoryOptions): Promise<void> {
 
 async function prune(root: string, options: DirectoryOptions & { readonly keep: number }): Promise<void> {
   const groups: object[] = []
-  for (const store of await openGroupStores(root, options.brokerGroup, options)) {
-    const pruning = changeBackups(store, async () => (await BackupDirectory.read(store)).prune(options.keep))
-    const pruned = await pruning.catch(failed(store.path, 'written'))
-    groups.push({ group: basename(store.path), pruned })
-    if (options.json !== true) say(prunedText(basename(store.path), pruned))
+  for await (const { group, pruned } of pruneBackups(root, { ...options, keepMs: options.keep })) {
+    groups.push({ group, pruned })
+    if (options.json !== true) say(prunedText(group, pruned))
   }
   if (options.json === true) say(JSON.stringify({ groups }))
 }

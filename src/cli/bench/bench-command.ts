@@ -6,7 +6,8 @@ import { withCommonOptions } from '../options/cli-options.ts'
 import { sizeBytes } from '../options/size-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { cliCommand } from '../../ops/program-path.ts'
-import { BENCH_LIMITS, type BenchMode, type BenchOptions, planOf } from './bench-plan.ts'
+import { BENCH_LIMITS, type BenchOptions, planOf } from './bench-options.ts'
+import type { BenchMode } from '../../ops/bench/bench-plan.ts'
 
 const DESCRIPTIONS: readonly (readonly [BenchMode, string])[] = [
   ['produce', 'send messages, and report the rate and the latency of sends'],

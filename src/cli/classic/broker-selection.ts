@@ -3,11 +3,12 @@ import type { GroupFacts } from '../../health/status/status-facts.ts'
 import { type Ask, gather } from '../../health/status/status-gather.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
-import { AdminClient } from '../../ops/clients/admin-client.ts'
+import type { AdminClient } from '../../ops/clients/admin-client.ts'
 import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, type LocateOptions } from '../options/cli-options.ts'
 import { note } from '../output/terminal.ts'
 import { openStatusClient } from '../../ops/clients/status-client.ts'
+import { openAdmin } from '../clients/admin-calls.ts'
 
 export interface SelectionOptions extends LocateOptions {
   /** The name of a broker group, or an address of a member. */
@@ -94,7 +95,7 @@ export async function readEach<Value>(
   const answers = await Promise.all(
     groups.map(async (facts) => {
       const members = facts.members.toSorted((one, other) => Number(!one.status) - Number(!other.status))
-      using client = new AdminClient(
+      using client = openAdmin(
         members.map(({ endpoint }) => endpoint),
         { brokerGroups: [facts.group] },
       )

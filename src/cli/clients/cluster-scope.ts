@@ -56,10 +56,15 @@ export function scopeOf({ brokerGroups, brokerGroup }: ScopeOptions): {
   return { brokerGroups: brokerGroups ?? (brokerGroup === undefined ? [] : [brokerGroup]) }
 }
 
-/** Prints the warnings of a response, once each. If a broker group is missing, the command exits with 1. */
+/** Passes the coverage of a response, if it has one, to `noteCoverage`. */
 export function reportCoverage<Response extends object>(response: Response): Response {
   const { coverage }: { readonly coverage?: Coverage } = response
-  if (coverage === undefined) return response
+  if (coverage !== undefined) noteCoverage(coverage)
+  return response
+}
+
+/** Prints each warning once. If a broker group is missing, the command exits with 1. */
+export function noteCoverage(coverage: Coverage): void {
   const lines = [
     ...coverage.warnings.map((warning) => `warning: ${warning}`),
     ...coverage.missing.map(
@@ -72,7 +77,6 @@ export function reportCoverage<Response extends object>(response: Response): Res
     note(line)
   }
   if (coverage.missing.length > 0) process.exitCode = EXIT.failed
-  return response
 }
 
 /** The text for an empty result. It claims no absence after `reportCoverage` has failed the command. */

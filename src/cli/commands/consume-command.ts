@@ -5,7 +5,7 @@ import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
 import { NAME_PROPERTY } from '../../broker/machine/mqtt/addressed-name.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
-import { AdminClient, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withGroupHint, withTopicHint, openAdmin } from '../clients/admin-calls.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks } from '../output/control-characters.ts'
 import { durationText } from '../../ops/format.ts'
@@ -40,7 +40,7 @@ export function addConsumeCommand(program: Command): void {
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
   const { addresses } = endpointsOf(options)
   const client = new MessagingClient(addresses, openMessaging)
-  const admin = new AdminClient(addresses)
+  const admin = openAdmin(addresses)
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())
   try {

@@ -1,7 +1,7 @@
 /** `topic forward` and `topic forwards`: sending what comes into a topic to another one as well. */
 import { type Command, Option } from 'commander'
 import type { ForwardStatus } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'

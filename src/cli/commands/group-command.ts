@@ -9,7 +9,7 @@ import {
   groupSettingsIn,
 } from '../../base/attributes/group.ts'
 import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withGroupHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'

@@ -1,7 +1,7 @@
 /** `group reset`: sets where a consumer group goes on in a topic. */
 import type { Command } from 'commander'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { confirmOnTerminal } from '../input/confirmation.ts'
 import { previewSkip } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'

@@ -1,27 +1,25 @@
 /** `member list|add|update|promote|remove|replace|transfer`. The verbs for a stopped member are in member-offline-commands.ts. */
 import { type Command, InvalidArgumentError } from 'commander'
-import type { ServiceCaller } from '../../cluster/fan-out/group-client.ts'
 import { splitEndpoint } from '../../config/config.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { sitesUnsupported } from '../../dledger/membership/site-rules.ts'
-import { openFailoverClient } from '../../ops/clients/connections.ts'
-import type {
-  ListedMember,
-  MemberList,
-  MembersCalls,
-  StateTransferProgress,
-} from '../../rpc/generated/members-types.ts'
+import type { ListedMember, MemberList } from '../../rpc/generated/members-types.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { addOfflineMemberCommands } from './member-offline-commands.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { startProgress } from '../output/progress.ts'
-import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { catchUpText } from './member-progress.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import {
+  addMember,
+  promoteMember,
+  replaceMember,
+  transferLeadership,
+  updateMember,
+  type Wait,
+} from '../../ops/member/member-changes.ts'
+import { type MemberGroup, openMemberGroup } from '../../ops/member/member-group.ts'
+import { terminalOperator } from '../terminal-operator.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- member list
@@ -38,14 +36,7 @@ To replace a member whose data directory is lost, start a new member with an emp
 "join: CLUSTER_ID" instead of "bootstrap" in its configuration. Then run "member replace".
 "member list" shows the cluster id.
 `
-/** For each member that is tried: longer than a change may take until it is committed. */
-const CALL_MS = 20_000
-const LOOK_MS = 300
-/** Progress is optional, so the new member gets little time to report it. */
-const PROGRESS_CALL_MS = 1_000
 const WAIT_SECONDS = 600
-
-type Call = ServiceCaller<MembersCalls>
 
 interface WaitOptions extends CommonOptions {
   readonly wait: number
@@ -137,7 +128,8 @@ function endpoint(text: string): string {
 }
 
 async function list(options: CommonOptions): Promise<void> {
-  const found = await withMembers(options, (call) => call('List', {}))
+  using group = openGroup(options)
+  const found = await group.call('List', {})
   say(options.json === true ? JSON.stringify(found) : listText(found))
 }
 
@@ -145,159 +137,61 @@ async function add(options: AddOptions): Promise<void> {
   const { peer, client, learner = false, standby = false, site = '' } = options
   if (standby && learner) throw new UsageError('give --standby or --learner, not both')
   if (standby && site === '') throw new UsageError('--standby needs --site NAME')
-  await withMembers(options, async (call) => {
-    const group = await call('List', {})
-    if (site !== '' && !group.supportsSites) throw sitesUnsupported()
-    const id = options.id ?? group.nextId
-    await call('Add', { id, peerEndpoint: peer, clientEndpoint: client, listens: learner, standby, site })
-    const isDone = learner || standby || (await waited(call, id, options, (found) => isVoter(id, found)))
-    const role = standby ? `standby at site ${site}` : learner ? 'learner' : 'voter'
-    tell({ id, done: isDone }, options, `Member ${id} is a ${role}.`)
-  })
+  using group = openGroup(options)
+  const role = standby ? 'standby' : learner ? 'learner' : 'voter'
+  const { id, isDone } = await addMember(group, { id: options.id, peer, client, role, site }, waitOf(options))
+  tell({ id, done: isDone }, options, `Member ${id} is a ${standby ? `standby at site ${site}` : role}.`)
 }
 
 async function promote(id: number, options: WaitOptions): Promise<void> {
-  await withMembers(options, async (call) => {
-    await call('Promote', { id })
-    const isDone = await waited(call, id, options, (found) => isVoter(id, found))
-    tell({ id, done: isDone }, options, `Member ${id} is a voter.`)
-  })
-}
-
-function isVoter(id: number, { members }: MemberList): boolean {
-  return members.some((one) => one.id === id && one.role === 'voter')
+  using group = openGroup(options)
+  tell({ id, done: await promoteMember(group, id, waitOf(options)) }, options, `Member ${id} is a voter.`)
 }
 
 async function replace(oldId: number, options: ReplaceOptions): Promise<void> {
-  const { peer, client } = options
-  await withMembers(options, async (call) => {
-    const group = await call('List', {})
-    const id = options.newId ?? group.nextId
-    const role = group.members.some((one) => [oldId, id].includes(one.id) && one.standby)
-      ? 'standby'
-      : 'voter'
-    await call('Replace', { oldId, id, peerEndpoint: peer, clientEndpoint: client })
-    const isDone = await waited(call, id, options, ({ members }) => {
-      return (
-        members.every((one) => one.id !== oldId) &&
-        members.some((one) => one.id === id && (one.role === 'voter' || one.standby))
-      )
-    })
-    tell(
-      { id, replaced: oldId, done: isDone },
-      options,
-      `Member ${id} replaced member ${oldId} as a ${role}.`,
-    )
-  })
+  const { newId, peer, client } = options
+  using group = openGroup(options)
+  const { id, role, isDone } = await replaceMember(group, oldId, { id: newId, peer, client }, waitOf(options))
+  tell({ id, replaced: oldId, done: isDone }, options, `Member ${id} replaced member ${oldId} as a ${role}.`)
 }
 
 async function update(id: number, options: UpdateOptions): Promise<void> {
-  const { peer = '', client = '', site = '' } = options
+  const { peer = '', client = '', site = '', skipClientCheck = false } = options
   if (peer === '' && client === '' && site === '') throw new UsageError('give --peer, --client or --site')
-  await withMembers(options, async (call) => {
-    const group = await call('List', {})
-    const known = group.members.find((one) => one.id === id)
-    if (known === undefined)
-      throw new BrokerError('ILLEGAL_OPERATION', `member ${id} does not belong to the group`)
-    if (site !== '' && !group.supportsSites) throw sitesUnsupported()
-    const isNewClient = client !== '' && client !== known.clientEndpoint
-    if (isNewClient && options.skipClientCheck !== true) await checkClientAddress(id, client, group)
-    await call('Update', { id, peerEndpoint: peer, clientEndpoint: client, site }).catch((cause: unknown) => {
-      if (!(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
-      const message =
-        'the member that was asked runs a version that cannot change addresses: name an upgraded member with -e'
-      throw new BrokerError('NOT_IMPLEMENTED', message, { cause })
-    })
-    const peerEndpoint = peer === '' ? known.peerEndpoint : peer
-    const clientEndpoint = client === '' ? known.clientEndpoint : client
-    const text = `Member ${id} has the peer address ${peerEndpoint} and the client address ${clientEndpoint}. Put them in the configuration file of every member.`
-    const lines = [peer + client === '' ? [] : text, site === '' ? [] : `Member ${id} is at site ${site}.`]
-    tell({ id, peerEndpoint, clientEndpoint, ...(site !== '' && { site }) }, options, lines.flat().join('\n'))
+  using group = openGroup(options)
+  const { peerEndpoint, clientEndpoint } = await updateMember(group, {
+    id,
+    peer,
+    client,
+    site,
+    skipClientCheck,
   })
-}
-
-/** Throws PEER_REFUSED unless member `id` of the group answers at `address`. Clients are routed there. */
-async function checkClientAddress(id: number, address: string, group: MemberList): Promise<void> {
-  const ask = openStatusClient()
-  let message: string
-  try {
-    const found = await ask.describeMember(address)
-    if (found.id === id && found.group === group.group && found.clusterId === group.clusterId) return
-    message = `${address} is member ${found.id} of group ${found.group} in cluster ${found.clusterId}, so nothing was changed`
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
-    message = `member ${id} does not answer at ${address}, so nothing was changed: start it at that address first, or add --skip-client-check if only clients can reach it`
-  } finally {
-    ask.close()
-  }
-  throw new BrokerError('PEER_REFUSED', message)
+  const text = `Member ${id} has the peer address ${peerEndpoint} and the client address ${clientEndpoint}. Put them in the configuration file of every member.`
+  const lines = [peer + client === '' ? [] : text, site === '' ? [] : `Member ${id} is at site ${site}.`]
+  tell({ id, peerEndpoint, clientEndpoint, ...(site !== '' && { site }) }, options, lines.flat().join('\n'))
 }
 
 async function remove(id: number, options: CommonOptions): Promise<void> {
-  await withMembers(options, (call) => call('Remove', { id }))
+  using group = openGroup(options)
+  await group.call('Remove', { id })
   tell({ removed: id }, options, `Member ${id} was removed. Stop it; its id cannot be reused.`)
 }
 
 async function transfer(to: number | undefined, options: CommonOptions): Promise<void> {
-  await withMembers(options, async (call) => {
-    await call('Transfer', { to: to ?? 0 })
-    const { leaderId } = await newLeader(call, to)
-    tell({ leaderId }, options, leaderId === 0 ? 'There is no leader yet.' : `Member ${leaderId} leads.`)
-  })
+  using group = openGroup(options)
+  const leaderId = await transferLeadership(group, to)
+  tell({ leaderId }, options, leaderId === 0 ? 'There is no leader yet.' : `Member ${leaderId} leads.`)
 }
 
-/** The list when somebody leads, `to` if that is given; the last one that was had after a few looks. */
-async function newLeader(call: Call, to: number | undefined): Promise<MemberList> {
-  for (let looks = 0; ; looks++) {
-    const found = await call('List', {})
-    const isThere = to === undefined ? found.leaderId !== 0 : found.leaderId === to
-    if (isThere || looks >= 20) return found
-    await pause()
+function openGroup(options: CommonOptions): MemberGroup & Disposable {
+  return openMemberGroup(endpointsOf(options).addresses)
+}
+
+function waitOf(options: WaitOptions): Wait {
+  return {
+    msMax: options.wait * 1_000,
+    operator: options.json === true ? undefined : terminalOperator(options),
   }
-}
-
-/** Waits until the group is as `wanted`, and says how far it is; false when that takes too long. */
-async function waited(
-  call: Call,
-  id: number,
-  options: WaitOptions,
-  wanted: (found: MemberList) => boolean,
-): Promise<boolean> {
-  const end = performance.now() + options.wait * 1_000
-  using progress = startProgress()
-  while (performance.now() < end) {
-    const found = await listOrNothing(call)
-    if (found !== undefined && wanted(found) && found.committed) return true
-    if (options.json !== true) {
-      const receiver = found?.members.find((one) => one.id === id && one.needsState)
-      progress.update(catchUpText(id, found, receiver && (await transferAt(receiver.clientEndpoint))))
-    }
-    await pause()
-  }
-  return false
-}
-
-/** The snapshot transfer that the member at `address` is receiving; `undefined` if there is none or it does not answer. */
-async function transferAt(address: string): Promise<StateTransferProgress | undefined> {
-  using client = openFailoverClient<MembersCalls>([address], 'dledger.v1.Members')
-  const found = await listOrNothing((name, request) =>
-    client.call(name, request, { timeoutMs: PROGRESS_CALL_MS }),
-  )
-  return found?.ownTransfer ?? undefined
-}
-
-/** A look that fails while the leader changes says nothing. */
-async function listOrNothing(call: Call): Promise<MemberList | undefined> {
-  try {
-    return await call('List', {})
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code === 'FORBIDDEN') throw error
-    return undefined
-  }
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, LOOK_MS))
 }
 
 function tell(answer: Readonly<Record<string, unknown>>, options: CommonOptions, text: string): void {
@@ -346,10 +240,4 @@ function hasText({ id, matchIndex }: ListedMember, { leaderId, lastIndex }: Memb
 
 function yesNo(flag: boolean): string {
   return flag ? 'yes' : 'no'
-}
-
-/** Runs `use` with the calls of dledger.v1.Members; the client is closed after it. */
-async function withMembers<T>(options: CommonOptions, use: (call: Call) => Promise<T>): Promise<T> {
-  using client = openFailoverClient<MembersCalls>(endpointsOf(options).addresses, 'dledger.v1.Members')
-  return await use((name, request) => client.call(name, request, { timeoutMs: CALL_MS }))
 }

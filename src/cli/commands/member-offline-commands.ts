@@ -1,33 +1,21 @@
 /** `member init|recover|clear-doubt`: the verbs that work on the data directory of a stopped member. */
-import { randomBytes, randomUUID } from 'node:crypto'
 import type { Command } from 'commander'
-import { broken } from '../../base/assert.ts'
-import { nodeId } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { successorOf } from '../../dledger/membership/cluster-lineage.ts'
-import { abandonDoubt, DOUBT_PATH, readDoubt } from '../../dledger/repair/doubt-file.ts'
-import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-recovery.ts'
-import { openOfflineLog } from '../../dledger/log/offline-log.ts'
-import { initDirectory } from '../../dledger/membership/init-directory.ts'
-import { verifiedTables } from '../../backup/backup-save.ts'
-import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { listText } from '../../ops/format.ts'
-import {
-  clusterIdOption,
-  expectedIdentity,
-  LOG_LIMITS,
-  refuseSelfFounding,
-  type StoppedMember,
-  withDirectory,
-  withStoppedMember,
-  withTables,
-} from '../../ops/member/offline-member.ts'
+import { clusterIdOption } from '../options/cluster-id-option.ts'
+import { type StoppedMember, withStoppedMember } from '../../ops/member/offline-member.ts'
 import { openStatusClient } from '../../ops/clients/status-client.ts'
-import { recoveryRefusal } from '../../ops/member/recovery-judge.ts'
 import { say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import { initMember } from '../../ops/member/init-member.ts'
+import {
+  clearDoubt,
+  type Consent,
+  type DoubtPlan,
+  recoverMember,
+  type RecoveryPlan,
+} from '../../ops/member/forced-repairs.ts'
 
 interface OfflineOptions {
   readonly config: string
@@ -61,89 +49,80 @@ export function addOfflineMemberCommands(member: Command): void {
   offline('clear-doubt', 'let a member whose last log write is corrupt vote as if it had lost nothing')
     .option(...confirmation)
     .action((options: GuardedOptions) =>
-      withStoppedMember(loadBrokerConfig(options.config), (stopped) => clearDoubt(stopped, options)),
+      withStoppedMember(loadBrokerConfig(options.config), (stopped) => clear(stopped, options)),
     )
 }
 
 async function init(options: OfflineOptions & { readonly clusterId: string }): Promise<void> {
   const config = loadBrokerConfig(options.config)
-  refuseSelfFounding(config)
-  const identity = expectedIdentity(config, options.clusterId)
-  const { segmentBytes } = config.log
-  await withDirectory(config, (directory) =>
-    initDirectory({ ...directory, segmentBytes, identity, folderId: randomUUID() }),
-  )
+  const identity = await initMember(config, options.clusterId)
   const text = `${config.dataFolder} is member ${config.id} of group ${config.group} in the new cluster ${options.clusterId}: start it.`
   say(options.json === true ? JSON.stringify(identity) : text)
 }
 
 async function recover(member: StoppedMember, options: GuardedOptions): Promise<void> {
-  const { config, disk, clock, identity } = member
-  const { applied } = await withTables(member, (kv) => verifiedTables(disk, kv))
-  const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, LOG_LIMITS)
-  await files.close()
-  const { lastIndex } = index
-  if (damage !== undefined || lastIndex < applied.index) {
-    const message = `The log is damaged after entry ${lastIndex}. Recover another member, or save this one with "snapshot save --allow-incomplete" and restore that backup.`
-    throw new BrokerError('DATA_DAMAGED', message)
-  }
-  const file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
-  const { members } = membersOf(identity, index.configurations, file)
-  const others = members.filter(({ id }) => id !== config.id)
-  const answers = await answersOf(others.map(({ client }) => client))
-  const refusal = recoveryRefusal({ ...identity, id: config.id, lastIndex, members }, answers)
-  if (refusal !== undefined) throw new BrokerError('ILLEGAL_OPERATION', refusal)
-  const [removed, lastTerm] = [others.map(({ id }) => id), index.termOf(lastIndex)]
-  const plan = { id: config.id, formerClusterId: identity.clusterId, lastIndex, lastTerm, inDoubt, removed }
-  confirm(options, plan, [
-    `Member ${config.id} of cluster ${identity.clusterId} has the log up to entry ${lastIndex} of term ${lastTerm}; entries up to ${applied.index} are known to be committed.`,
+  using ask = openStatusClient()
+  const { plan, recovered } = await recoverMember(member, ask, consentOf(options, recoveryRisks))
+  const { appliedIndex: _appliedIndex, ...facts } = plan
+  if (recovered === undefined) refuse(options, facts)
+  const { clusterId, nextId, clientAddress } = recovered
+  conclude(options, { ...facts, clusterId, nextId }, [
+    `Member ${plan.id} is now the only voter of cluster ${clusterId}. To get a full group again:`,
+    '1. Start it.',
+    `2. Start each new member with an empty data directory, an id from ${nextId} on, and "join: ${clusterId}".`,
+    `3. For each: ${cliCommand()} member add --id ID --peer HOST:PORT --client HOST:PORT -e ${clientAddress}`,
+  ])
+}
+
+function recoveryRisks({
+  id,
+  formerClusterId,
+  lastIndex,
+  lastTerm,
+  appliedIndex,
+  inDoubt,
+  removed,
+}: RecoveryPlan): string[] {
+  return [
+    `Member ${id} of cluster ${formerClusterId} has the log up to entry ${lastIndex} of term ${lastTerm}; entries up to ${appliedIndex} are known to be committed.`,
     `Recovery commits that whole log and removes these members for good: ${listText(removed.map(String))}.`,
     'What may be lost: everything that they committed without this member. Acknowledged messages may be gone, consumed ones may be delivered again, and their offsets may be reused. How much cannot be known here.',
     ...(inDoubt
       ? ['The end of this log was damaged, so entries that this member acknowledged may be lost too.']
       : []),
     'Make sure that the removed members stay down: together, and cut off from this member, they would still serve the old cluster.',
-  ])
-  const clusterId = successorOf(identity.clusterId, randomBytes(4).toString('hex'))
-  const own = file.find(({ id }) => id === config.id) ?? broken('a configuration lists its own member')
-  const nextId = await forceSingleVoter({ ...member, shape, clusterId, own, appliedIndex: applied.index })
-  conclude(options, { ...plan, clusterId, nextId }, [
-    `Member ${config.id} is now the only voter of cluster ${clusterId}. To get a full group again:`,
-    '1. Start it.',
-    `2. Start each new member with an empty data directory, an id from ${nextId} on, and "join: ${clusterId}".`,
-    `3. For each: ${cliCommand()} member add --id ID --peer HOST:PORT --client HOST:PORT -e ${own.client}`,
-  ])
+  ]
 }
 
-async function clearDoubt({ config, disk, logger }: StoppedMember, options: GuardedOptions): Promise<void> {
-  const doubtTerm = await readDoubt(disk, logger)
-  if (doubtTerm === null) {
-    throw new BrokerError('ILLEGAL_OPERATION', `member ${config.id} is not in doubt: it has no ${DOUBT_PATH}`)
-  }
-  const plan = { id: config.id, doubtTerm }
-  confirm(options, plan, [
-    `The log of member ${config.id} ended in damage, so it may lack entries that it acknowledged in terms up to ${doubtTerm}. The doubt ends by itself once all members run; clear it only if one of them cannot start.`,
+async function clear(member: StoppedMember, options: GuardedOptions): Promise<void> {
+  const { plan, isDone } = await clearDoubt(member, consentOf(options, doubtRisks))
+  if (!isDone) refuse(options, plan)
+  conclude(options, plan, [`Member ${plan.id} is no longer in doubt: start it.`])
+}
+
+function doubtRisks({ id, doubtTerm }: DoubtPlan): string[] {
+  return [
+    `The log of member ${id} ended in damage, so it may lack entries that it acknowledged in terms up to ${doubtTerm}. The doubt ends by itself once all members run; clear it only if one of them cannot start.`,
     'What may be lost: nothing, if the damage was a write torn by a power failure. If the disk lost synced data, acknowledged entries that only the absent members still have are lost for good.',
-  ])
-  await abandonDoubt(disk, logger)
-  conclude(options, plan, [`Member ${config.id} is no longer in doubt: start it.`])
+  ]
 }
 
-/** Says what is at stake, and throws `UsageError` unless the operator has accepted it. */
-function confirm({ json, acceptDataLoss }: GuardedOptions, plan: object, lines: readonly string[]): void {
-  if (json !== true) say(lines.join('\n'))
-  if (acceptDataLoss === true) return
+/** Says what is at stake. Only `--accept-data-loss` consents. */
+function consentOf<Plan>(
+  { json, acceptDataLoss }: GuardedOptions,
+  risksOf: (plan: Plan) => readonly string[],
+): Consent<Plan> {
+  return (plan) => {
+    if (json !== true) say(risksOf(plan).join('\n'))
+    return acceptDataLoss === true
+  }
+}
+
+function refuse({ json }: GuardedOptions, plan: object): never {
   if (json === true) say(JSON.stringify({ ...plan, done: false }))
   throw new UsageError('nothing was done: repeat the command with --accept-data-loss to do it')
 }
 
 function conclude({ json }: GuardedOptions, result: object, lines: readonly string[]): void {
   say(json === true ? JSON.stringify({ ...result, done: true }) : lines.join('\n'))
-}
-
-/** The status of each member that answers. */
-async function answersOf(endpoints: readonly string[]): Promise<MemberStatus[]> {
-  using ask = openStatusClient()
-  const asked = await Promise.allSettled(endpoints.map((endpoint) => ask.describeMember(endpoint)))
-  return asked.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
 }

@@ -1,7 +1,7 @@
 /** `offset show`: where a consumer group stands in each queue, in all that is known of it. */
 import type { Command } from 'commander'
 import type { GroupQueueStatus } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withGroupHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'

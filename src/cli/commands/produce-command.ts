@@ -9,11 +9,12 @@ import {
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/messaging.ts'
-import { AdminClient, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withTopicHint, openAdmin } from '../clients/admin-calls.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { argumentBytes } from '../input/argument-bytes.ts'
-import { inBatches, openInput, readAll, readLines, staysSilent } from '../input/byte-input.ts'
+import { inBatches, openInput, staysSilent } from '../input/byte-input.ts'
+import { readAll, readLines } from '../../ops/byte-input.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { sizeBytes } from '../options/size-option.ts'
 import { countText } from '../../ops/format.ts'
@@ -162,8 +163,8 @@ async function produce(
 ): Promise<void> {
   if (options.resend !== undefined) {
     if (text !== undefined) throw new UsageError('give either BODY or --resend')
-    const { resend } = await import('../../ops/topic-restore/resend.ts')
-    return resend(options.resend, topic, options)
+    const { runResend } = await import('../topic-restore/run-resend.ts')
+    return runResend(options.resend, topic, options)
   }
   if (topic === undefined)
     command.error("error: missing required argument 'TOPIC'", { code: 'commander.missingArgument' })
@@ -173,7 +174,7 @@ async function produce(
   const body = options.lines === true ? undefined : await bodyOf(text, options)
   const { addresses } = endpointsOf(options)
   const client = new MessagingClient(addresses, openMessaging)
-  const admin = new AdminClient(addresses)
+  const admin = openAdmin(addresses)
   const started = performance.now()
   try {
     if (options.create === true && !(await admin.topicNames()).includes(topic))

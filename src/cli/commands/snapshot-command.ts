@@ -1,42 +1,13 @@
 /** `snapshot`: backups of a running or stopped member, their verification, and new data directories from them. */
-import { randomUUID } from 'node:crypto'
-import { join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { nodeId } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { IDENTITY_PATH } from '../../base/identity-path.ts'
-import { type IdentityExpected, IdentityStore } from '../../dledger/membership/identity-store.ts'
-import type { MemberAddresses } from '../../dledger/membership/member-details.ts'
-import {
-  type SavedPeer,
-  BackupEncoder,
-  type BackupFrame,
-  type BackupManifest,
-  tailOf,
-} from '../../dledger/snapshot/backup-frames.ts'
-import { configurationSteps, withSavedIds } from '../../backup/restored-members.ts'
-import { restoreBackup } from '../../backup/backup-restore.ts'
-import { saveBackup } from '../../backup/backup-save.ts'
+import { type BackupManifest, tailOf } from '../../dledger/snapshot/backup-frames.ts'
 import { verifyBackup } from '../../backup/backup-verify.ts'
-import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
-import { openCliClient } from '../../ops/clients/connections.ts'
-import { LevelKv } from '../../store/level-kv.ts'
-import type { BrokerConfig } from '../../config/config.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
-import {
-  openSource,
-  type OutputOptions,
-  type SourceOptions,
-  STANDARD_STREAM,
-  writeBackup,
-} from '../../ops/backup/backup-io.ts'
+import { openSource, type SourceOptions, STANDARD_STREAM } from '../../ops/backup/backup-io.ts'
 import { withSourceOptions } from '../backup/backup-flags.ts'
 import { addDirectoryCommands } from '../backup/directory-commands.ts'
-import { pulled } from '../../ops/clients/pulled.ts'
-import { receiveBackup, recordBackup } from '../../ops/clients/snapshot-client.ts'
-import { addRestoreCheck } from '../../ops/backup/verify-backup.ts'
+import { addRestoreCheck } from '../backup/restore-check-command.ts'
 import {
   addNameServerOptions,
   endpointsOf,
@@ -45,16 +16,11 @@ import {
   nameServersOf,
 } from '../options/cli-options.ts'
 import { bytesText, listText } from '../../ops/format.ts'
-import {
-  clusterIdOption,
-  expectedIdentity,
-  LOG_LIMITS,
-  refuseSelfFounding,
-  withDirectory,
-  withStoppedMember,
-  withTables,
-} from '../../ops/member/offline-member.ts'
+import { clusterIdOption } from '../options/cluster-id-option.ts'
 import { note, say } from '../output/terminal.ts'
+import { exportBackup, saveRunningMember, saveStoppedMember } from '../../ops/backup/save-backup.ts'
+import { restoreDirectory } from '../../ops/backup/restore-directory.ts'
+import { backupTerminal } from '../backup/backup-terminal.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- snapshot backup backups --keep 7d       back up every group, copying only what is new
@@ -66,10 +32,6 @@ const EXAMPLES = `Examples:
 Run "snapshot restore" once for each member of the new group, then start the members.
 `
 
-const DESCRIBE_MS_MAX = 30_000
-/** Versions that know this format level include the log tail in a backup. */
-const TAIL_SAVED_LEVEL = 5
-
 interface SaveOptions extends LocateOptions {
   readonly endpoint?: string
   readonly config?: string
@@ -77,9 +39,12 @@ interface SaveOptions extends LocateOptions {
   readonly record?: true
 }
 
-interface ConfigOptions {
-  readonly config: string
+interface OutputOptions {
   readonly json?: true
+}
+
+interface ConfigOptions extends OutputOptions {
+  readonly config: string
 }
 
 /** Adds the command with its verbs. */
@@ -143,10 +108,8 @@ async function save(path: string, options: SaveOptions): Promise<void> {
 }
 
 async function saveRunning(path: string, address: string, options: SaveOptions): Promise<void> {
-  const lastIndex = await lastIndexIfTailOmitted(address)
-  const manifest = await writeBackup(path, options, receiveBackup(address, 'Save'))
-  const omitted = lastIndex - tailOf(manifest).lastIndex
-  if (options.record === true) await recordBackup(address, manifest)
+  const request = { path, address, isRecorded: options.record === true }
+  const { manifest, omitted } = await saveRunningMember(request, backupTerminal(options))
   report(path, describe('Saved', manifest, options, omitted <= 0))
   if (omitted > 0) {
     note(
@@ -155,53 +118,24 @@ async function saveRunning(path: string, address: string, options: SaveOptions):
   }
 }
 
-/** The last log index of a member whose version saves only applied entries; 0 for any other member. */
-async function lastIndexIfTailOmitted(address: string): Promise<number> {
-  await using admin = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-  try {
-    const { formatLevelKnown, lastIndex } = await admin.call(
-      'DescribeMember',
-      {},
-      { timeoutMs: DESCRIBE_MS_MAX },
-    )
-    return formatLevelKnown < TAIL_SAVED_LEVEL ? lastIndex : 0
-  } catch (error) {
-    // The user may have only the Backup action. A version with access control saves the tail.
-    if (error instanceof BrokerError && error.code === 'FORBIDDEN') return 0
-    throw error
-  }
-}
-
 async function saveStopped(path: string, options: SaveOptions & ConfigOptions): Promise<void> {
   const config = loadBrokerConfig(options.config)
   const allowIncomplete = options.allowIncomplete === true
-  const manifest = await withStoppedMember(config, (member) =>
-    withTables(member, (kv) => {
-      const chunks = pulled((write) =>
-        saveBackup({ ...member, kv, limits: LOG_LIMITS, allowIncomplete }, (some) =>
-          write(Buffer.concat(some)),
-        ),
-      )
-      return writeBackup(path, options, chunks)
-    }),
-  )
+  const manifest = await saveStoppedMember({ path, config, allowIncomplete }, backupTerminal(options))
   report(path, describe('Saved', manifest, options, true))
 }
 
-async function exportPoint(directory: string, path: string, options: SourceOptions): Promise<void> {
-  const { frames, point } = await openSource(directory, options)
-  if (point === undefined) throw new UsageError(`${directory} is not a backup directory`)
-  async function* encoded(): AsyncGenerator<Uint8Array> {
-    const encoder = new BackupEncoder()
-    for await (const frame of frames('Reading')) {
-      yield* frame.type === 'manifest' ? encoder.start(frame.manifest) : encoder.frame(frame)
-    }
-  }
-  report(path, describe('Exported', await writeBackup(path, options, encoded()), options, false))
+async function exportPoint(
+  directory: string,
+  path: string,
+  options: SourceOptions & OutputOptions,
+): Promise<void> {
+  const manifest = await exportBackup(directory, path, options, backupTerminal(options))
+  report(path, describe('Exported', manifest, options, false))
 }
 
-async function inspect(path: string, options: SourceOptions): Promise<void> {
-  const { frames, point } = await openSource(path, options)
+async function inspect(path: string, options: SourceOptions & OutputOptions): Promise<void> {
+  const { frames, point } = await openSource(path, options, backupTerminal(options))
   say(
     describe(
       'Verified:',
@@ -217,82 +151,22 @@ async function restore(
   options: SourceOptions & ConfigOptions & { readonly clusterId?: string },
 ): Promise<void> {
   const config = loadBrokerConfig(options.config)
-  if (options.clusterId !== undefined) refuseSelfFounding(config)
-  const clusterId = options.clusterId ?? config.bootstrap
-  const source = await openSource(path, options, config.group)
-  let peers: readonly SavedPeer[] = []
-  async function* frames(): AsyncGenerator<BackupFrame> {
-    for await (const frame of ofAnotherCluster(source.frames('Restoring'), clusterId)) {
-      if (frame.type === 'end') peers = frame.peers ?? []
-      yield frame
-    }
-  }
-  const { manifest, identity } = await withDirectory(config, async (directory) => {
-    const { disk } = directory
-    if ((await disk.list('.')).includes(IDENTITY_PATH)) {
-      throw new BrokerError(
-        'FOLDER_REFUSED',
-        `${config.dataFolder} already contains member data; give an empty directory.`,
-      )
-    }
-    const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
-    const kv = await LevelKv.open(join(config.dataFolder, 'tables'))
-    try {
-      const restored = await restoreBackup(frames(), { ...directory, kv, shape })
-      const founder = { ...restoredIdentity(config, clusterId, peers), foundedAt: tailOf(restored).lastIndex }
-      await IdentityStore.create(disk, founder, randomUUID())
-      return { manifest: restored, identity: founder }
-    } finally {
-      await kv.close()
-    }
-  })
-  say(describe('Restored', manifest, options, source.point === undefined ? undefined : false))
+  const request = { ...options, config, configFile: options.config }
+  const { manifest, identity, steps, isFromDirectory } = await restoreDirectory(
+    path,
+    request,
+    backupTerminal(options),
+  )
+  say(describe('Restored', manifest, options, isFromDirectory ? false : undefined))
   const ids = listText(identity.members.map(String))
-  const steps = configurationSteps(addressesOf(config), config.id, peers, options.config)
   for (const step of steps) note(`WARNING: ${step}`)
   if (options.json === true) return
   if (identity.known === undefined && listText(manifest.members.map(String)) !== ids) {
     say(`The new group has the members ${ids}: the configuration of each must list exactly these.`)
   }
   say(
-    `It is member ${identity.memberId} of the new cluster ${clusterId}: ${steps.length > 0 ? 'follow the warning, then ' : ''}start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
+    `It is member ${identity.memberId} of the new cluster ${identity.clusterId}: ${steps.length > 0 ? 'follow the warning, then ' : ''}start it. If the group had joined other broker groups, then run "cluster join" with one member of each.`,
   )
-}
-
-/** The identity that the configuration describes, with the saved ids if it has the saved addresses. */
-function restoredIdentity(
-  config: BrokerConfig,
-  clusterId: string | undefined,
-  peers: readonly SavedPeer[],
-): IdentityExpected {
-  const identity = expectedIdentity(config, clusterId)
-  const file = addressesOf(config)
-  const known = withSavedIds(file, peers)
-  const own = known?.[file.findIndex(({ id }) => id === config.id)]
-  if (known === undefined || own === undefined) return identity
-  return { ...identity, memberId: own.id, members: known.map(({ id }) => id), known }
-}
-
-function addressesOf({ members }: BrokerConfig): MemberAddresses[] {
-  return members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
-}
-
-/** Members of the saved group must never meet those of the new one: a restored group is another cluster. */
-async function* ofAnotherCluster(
-  frames: AsyncIterable<BackupFrame>,
-  clusterId: string | undefined,
-): AsyncGenerator<BackupFrame> {
-  for await (const frame of frames) {
-    const saved = frame.type === 'manifest' ? frame.manifest.clusterId : undefined
-    if (
-      saved !== undefined &&
-      (clusterId === undefined || clusterId === saved || supersedes(saved, clusterId))
-    ) {
-      const message = `a restored group is a new cluster: give --cluster-id, or "bootstrap", an id that is not ${saved} and was never used, the same for all its members`
-      throw new BrokerError('CONFIG_INVALID', message)
-    }
-    yield frame
-  }
 }
 
 /** Standard output may hold the backup itself. */

@@ -1,17 +1,9 @@
 /** `topic purge` and `log compact`, which free disk space. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { displayName } from '../../base/text/display-names.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
-import type {
-  CompactionPlan,
-  CompactResponse,
-  MemberLog,
-  PurgeTopicResponse,
-  StorageCalls,
-} from '../../rpc/generated/storage-types.ts'
-import { withAdmin, withTopicHint } from '../../ops/clients/admin-client.ts'
+import type { CompactionPlan, PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 import { openFailoverClient } from '../../ops/clients/connections.ts'
 import { EXIT } from '../../ops/exit-codes.ts'
@@ -23,22 +15,17 @@ import {
   withCommonOptions,
 } from '../options/cli-options.ts'
 import { bytesText } from '../../ops/format.ts'
-import { bytesProgressText } from '../../ops/format.ts'
-import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import { type CompactionTarget, compactLog, type MemberResult } from '../../ops/compaction/compact-log.ts'
+import { terminalOperator } from '../terminal-operator.ts'
+import { RealClock } from '../../store/real-clock.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- log compact --dry-run   show how much space a compaction would free
   npm run cli -- log compact             free the space of purged and deleted topics
 `
 const CALL = { timeoutMs: 65_000 }
-/** A step is repeated after these errors, which an election or a long copy causes. */
-const RETRYABLE: readonly ErrorCode[] = ['TIMEOUT', 'CLOSED', 'NO_LEADER', 'NOT_LEADER', 'BUSY']
-const RETRY_PAUSE_MS = 1_000
-const STEP_MS_MAX = 600_000
-/** How often the command asks whether every member has deleted the segments, before it reports. */
-const DELETION_POLLS_MAX = 15
 
 /** What to do about each limit of a plan, except the newest segment. */
 const LIMITS: Readonly<Record<string, string>> = {
@@ -53,15 +40,6 @@ const LIMITS: Readonly<Record<string, string>> = {
 }
 
 type Client = FailoverClient<StorageCalls>
-
-/** What a compaction did on one member. Only the id is known of a member that does not report. */
-interface MemberResult {
-  readonly id: number
-  readonly freedBytes?: number
-  readonly logBytes?: number
-  /** The member has deleted all compacted segments. */
-  readonly isComplete?: boolean
-}
 
 interface CompactOptions extends CommonOptions {
   readonly dryRun?: true
@@ -126,6 +104,10 @@ async function compact(options: CompactOptions): Promise<void> {
   using client = openStorage(options)
   const request = { ...scopeOf(options), ignoreLagging }
   const { plans } = reportCoverage(await client.call('PlanCompaction', request, CALL))
+  const target: CompactionTarget = {
+    clock: new RealClock(),
+    compact: (step) => client.call('Compact', step, CALL),
+  }
   const members: (MemberResult & Pick<CompactionPlan, 'brokerGroup'>)[] = []
   for (const plan of plans) {
     const prefix = plan.brokerGroup === undefined ? '' : `${plan.brokerGroup}: `
@@ -137,7 +119,7 @@ async function compact(options: CompactOptions): Promise<void> {
     if (dryRun) continue
     if (!hasWork && remedy !== undefined) process.exitCode = EXIT.failed
     if (!hasWork) continue
-    const results = await carryOut(client, plan, options)
+    const results = await compactLog({ plan, ignoreLagging }, target, terminalOperator(options))
     const { brokerGroup } = plan
     members.push(
       ...results.map((result) => (brokerGroup === undefined ? result : { ...result, brokerGroup })),
@@ -153,46 +135,6 @@ function planText({ floor, target, logBytes, copiedBytes, freedBytes }: Compacti
   const log = `The log has ${bytesText(logBytes)}.`
   if (target === floor) return `${log} Compaction frees nothing; it never deletes the newest segment.`
   return `${log} Compacting its oldest ${bytesText(target - floor)} copies ${bytesText(copiedBytes)} and frees ${bytesText(freedBytes)}.`
-}
-
-/** Asks for one step after another, so that an interrupt ends the compaction with the current segment. */
-async function carryOut(
-  client: Client,
-  plan: CompactionPlan,
-  options: CompactOptions,
-): Promise<MemberResult[]> {
-  const { target, brokerGroup } = plan
-  const brokerGroups = brokerGroup === undefined ? [] : [brokerGroup]
-  const request = { ignoreLagging: options.ignoreLagging === true, brokerGroups }
-  using progress = progressFor(options)
-  const step = async (floor: number, to: number): Promise<CompactResponse> => {
-    const text = `Compacting: ${bytesProgressText(floor - plan.floor, target - plan.floor)}`
-    progress.update(text)
-    for (const beganMs = performance.now(); ; await sleep(RETRY_PAUSE_MS)) {
-      try {
-        return await client.call('Compact', { ...request, target: to }, CALL)
-      } catch (error) {
-        const isRetryable = error instanceof BrokerError && RETRYABLE.includes(error.code)
-        if (!isRetryable || performance.now() - beganMs > STEP_MS_MAX) throw error
-        if (error.code !== 'TIMEOUT') progress.update(`${text}; waiting: ${error.message}`)
-      }
-    }
-  }
-  // A step whose target is reached only reports.
-  const before = await step(plan.floor, plan.floor)
-  let after = before
-  while (after.floor < target) after = await step(after.floor, target)
-  const isPending = ({ start = target }: MemberLog): boolean => start < target
-  for (let polls = 0; polls < DELETION_POLLS_MAX && after.members.some(isPending); polls++) {
-    await sleep(RETRY_PAUSE_MS)
-    after = await step(target, target)
-  }
-  return after.members.map((member) => {
-    const { id, logBytes } = member
-    const bytesBefore = before.members.find((one) => one.id === id)?.logBytes
-    if (logBytes === undefined || bytesBefore === undefined) return { id }
-    return { id, freedBytes: Math.max(0, bytesBefore - logBytes), logBytes, isComplete: !isPending(member) }
-  })
 }
 
 function resultText({ id, freedBytes, logBytes = 0, isComplete }: MemberResult): string {

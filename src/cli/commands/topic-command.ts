@@ -4,7 +4,7 @@ import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'

@@ -1,6 +1,6 @@
 /** `group skip`: ends one message for a consumer group. */
 import type { Command } from 'commander'
-import { withAdmin, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
+import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
 import { confirmOnTerminal } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'

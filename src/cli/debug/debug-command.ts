@@ -15,6 +15,7 @@ import { onlyGroup } from '../status/status-command.ts'
 import { bundleFiles, bundleName, manifestOf } from '../../ops/debug/bundle.ts'
 import { memberReport, type MemberReport } from '../../ops/debug/member-report.ts'
 import { tarArchive } from '../../ops/debug/tar.ts'
+import { statusJson, statusText } from '../status/status-render.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli debug bundle                   write dledger-debug-TIME.tar.gz
@@ -49,7 +50,8 @@ async function saveBundle(given: string | undefined, options: BundleOptions): Pr
   // The process at such an address is another member, possibly of another cluster.
   const members = groups.flatMap((group) => group.members).filter(({ occupant }) => occupant === undefined)
   const reports = await Promise.all(members.map(({ endpoint }) => memberReport(endpoint)))
-  await writeArchive(file, gzipSync(tarArchive(bundleFiles(groups, reports, time), time)))
+  const status = { text: statusText(groups, (_verdict, text) => text), json: statusJson(groups) }
+  await writeArchive(file, gzipSync(tarArchive(bundleFiles(status, reports, time), time)))
 
   for (const warning of reports.flatMap(gapsOf)) note(`warning: ${warning}`)
   const answered = reports.filter(({ files }) => files.size > 0).length

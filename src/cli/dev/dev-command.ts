@@ -1,13 +1,12 @@
 /** `dev`: a development cluster on this machine, until Ctrl-C. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { BrokerError } from '../../base/errors.ts'
 import { AMQP_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { DEV_SHAPE, DevCluster } from '../../ops/dev/dev-cluster.ts'
+import { DEV_SHAPE, DevCluster, type DevListener } from '../../ops/dev/dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from '../../ops/dev/dev-directory.ts'
-import { DEV_GROUPS_MAX, type DevShape, METRICS_PORT, portsOf } from '../../ops/dev/dev-plan.ts'
+import { DEV_GROUPS_MAX, METRICS_PORT } from '../../ops/dev/dev-plan.ts'
 import { DEV_FOLDER } from '../../ops/clients/endpoints.ts'
-import { mayReset } from '../../ops/dev/dev-reset.ts'
+import { mayReset } from './dev-reset.ts'
 import { chooseUser } from '../../ops/dev/dev-user.ts'
 import { environmentCredentials } from '../../ops/clients/security.ts'
 import { EXIT } from '../../ops/exit-codes.ts'
@@ -18,9 +17,11 @@ import {
   withDefaultMqtt,
   withDefaultRemoting,
 } from '../../ops/dev/default-ports.ts'
-import { portFault } from '../../ops/dev/port-check.ts'
-import { say } from '../output/terminal.ts'
+import { dim, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
+import { requirePorts, shapeOf, type ShapeRequest } from '../../ops/dev/dev-shape.ts'
+import { welcomeText } from './dev-texts.ts'
+import { noteCoverage } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   dledger dev                run a name server and three members, with data in ${DEV_FOLDER}
@@ -35,10 +36,14 @@ const EXAMPLES = `Examples:
 const SAME_SIGNAL_MS = 1_000
 const PARENT_WATCH_MS = 500
 
-interface DevOptions extends Omit<DevShape, 'nodes' | 'hasAuth'> {
-  readonly nodes?: number
+const LISTENER: DevListener = {
+  changed: (text) => say(`${dim(new Date().toLocaleTimeString('en-GB'))}  ${text}`),
+  waiting: (what) => say(dim(`waiting for ${what} ...`)),
+  onCoverage: noteCoverage,
+}
+
+interface DevOptions extends ShapeRequest {
   readonly data: string
-  readonly auth?: true
   readonly reset?: true
   readonly yes?: true
 }
@@ -108,7 +113,7 @@ async function dev(options: DevOptions): Promise<void> {
     const mqtt = await withDefaultMqtt(remoting.shape)
     const amqp = await withDefaultAmqp(mqtt.shape)
     try {
-      await run(new DevCluster(amqp.shape, folder, user), folder)
+      await run(new DevCluster(amqp.shape, folder, LISTENER, user), folder)
     } finally {
       amqp.release()
       mqtt.release()
@@ -124,7 +129,7 @@ async function dev(options: DevOptions): Promise<void> {
 async function run(cluster: DevCluster, folder: DevDirectory): Promise<void> {
   const told = whenTold(() => cluster.kill())
   try {
-    const started = cluster.start()
+    const started = cluster.start().then((welcome) => say(welcomeText(welcome)))
     await Promise.race([started, told])
     // A start that fails because it is being stopped is no error.
     started.catch(() => {})
@@ -158,43 +163,6 @@ function whenTold(hurry: () => void): Promise<void> {
     }, PARENT_WATCH_MS)
     watch.unref()
   })
-}
-
-function shapeOf(options: DevOptions, folder: DevDirectory): DevShape {
-  const held = folder.load()
-  const nodes = options.nodes ?? held?.nodes ?? DEV_SHAPE.nodes
-  if (held !== undefined && held.nodes !== nodes) {
-    const words = `${folder.path} holds a group of ${held.nodes}: use --nodes ${held.nodes}, --reset or another --data`
-    throw new BrokerError('FOLDER_REFUSED', words)
-  }
-  const heldGroups = held?.groups ?? 1
-  const groups = options.groups ?? heldGroups
-  if (groups < heldGroups) {
-    const words = `${folder.path} holds ${heldGroups} broker groups: use --groups ${heldGroups} or more, --reset or another --data`
-    throw new BrokerError('FOLDER_REFUSED', words)
-  }
-  const { port, namesrvPort, peerPort, metricsPort, remotingPort, mqttPort, amqpPort } = options
-  return {
-    nodes,
-    ...(groups === 1 ? {} : { groups }),
-    port,
-    namesrvPort,
-    peerPort,
-    ...(metricsPort === undefined ? {} : { metricsPort }),
-    ...(remotingPort === undefined ? {} : { remotingPort }),
-    ...(mqttPort === undefined ? {} : { mqttPort }),
-    ...(amqpPort === undefined ? {} : { amqpPort }),
-    ...(options.auth ? { hasAuth: true } : {}),
-  }
-}
-
-async function requirePorts(shape: DevShape): Promise<void> {
-  for (const { port, flag, what } of portsOf(shape)) {
-    const fault = await portFault(port)
-    if (fault === undefined) continue
-    const words = `${fault}; it is needed for ${what}: stop what uses it, or choose another with ${flag}`
-    throw new BrokerError('CONFIG_INVALID', words)
-  }
 }
 
 /** False when the person does not want it. */

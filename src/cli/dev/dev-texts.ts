@@ -3,7 +3,6 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import {
   amqpEndpoints,
   clientEndpoints,
-  type DevShape,
   groupName,
   memberName,
   metricsEndpoints,
@@ -13,27 +12,8 @@ import {
   USER_FILE,
 } from '../../ops/dev/dev-plan.ts'
 import { cliCommand, devCommand } from '../../ops/program-path.ts'
-
-/** A process that runs. */
-export interface RunningProcess {
-  readonly name: string
-  readonly pid: number
-}
-
-/** What the welcome tells. */
-export interface Welcome {
-  readonly version: string
-  readonly shape: DevShape
-  readonly folder: string
-  /** The certificate of the authority that clients with TLS may want to name as trusted. */
-  readonly caPath: string
-  readonly topic: string
-  readonly leaderId: number
-  readonly processes: readonly RunningProcess[]
-  /** How long the start took. */
-  readonly ms: number
-  readonly windows: boolean
-}
+import { killLine } from '../../ops/dev/process-texts.ts'
+import type { Welcome } from '../../ops/dev/dev-cluster.ts'
 
 /** The lines after the start: what runs, where to connect, what to try. */
 export function welcomeText(welcome: Welcome): string {
@@ -100,15 +80,4 @@ export function languageLines(endpoints: readonly string[]): string[] {
     `  Rust                    ${endpoints.join(',')}`,
     `  Node, C#                ${one}   (one address, or one DNS name for all)`,
   ]
-}
-
-/** The command that kills a process at once. */
-export function killLine(pid: number, windows: boolean): string {
-  return windows ? `taskkill /F /PID ${pid}` : `kill -9 ${pid}`
-}
-
-/** How a process ended. */
-export function endText(name: string, pid: number, code: number | null, signal: string | null): string {
-  const how = signal === null ? `exited with code ${code ?? '?'}` : `was killed by ${signal}`
-  return `${name} (pid ${pid}) ${how}`
 }

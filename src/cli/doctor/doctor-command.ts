@@ -1,17 +1,14 @@
 /** `doctor`: checks a member's host, or a running group, and says what to correct. */
 import type { Command } from 'commander'
-import { BrokerError } from '../../base/errors.ts'
-import { loadBrokerConfig } from '../../config/config-file.ts'
-import { detectMemoryLimit } from '../../store/memory-limit.ts'
-import { defaultMemberTls } from '../../ops/clients/connections.ts'
 import { EXIT } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
 import { locatePages } from '../../ops/program-path.ts'
-import { about, type Finding, findingsText, worstLevel } from '../../ops/doctor/finding.ts'
+import { type Finding, worstLevel, type Level } from '../../ops/doctor/finding.ts'
 import { checkGroup } from '../../ops/doctor/group-checks.ts'
-import { checkHost } from '../../ops/doctor/host-checks.ts'
 import { SYSTEM_PROBES } from '../../ops/doctor/probes.ts'
+import { countText } from '../../ops/format.ts'
+import { checkFile } from '../../ops/doctor/file-check.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli doctor -c member.yaml                  check this host, before or after the member starts
@@ -40,7 +37,7 @@ async function doctor(options: DoctorOptions): Promise<void> {
       ? endpointsOf(options).addresses
       : []
   const findings = [
-    ...(config === undefined ? [] : await checkFile(config)),
+    ...(config === undefined ? [] : await checkFile(config, SYSTEM_PROBES)),
     ...(await checkGroup(addresses, SYSTEM_PROBES)),
   ]
   const level = worstLevel(findings)
@@ -50,16 +47,17 @@ async function doctor(options: DoctorOptions): Promise<void> {
     note('To check listen ports and fsync latency, run doctor -c FILE on each host.')
 }
 
-async function checkFile(file: string): Promise<Finding[]> {
-  const finding = about('config', file)
-  try {
-    const config = loadBrokerConfig(file, detectMemoryLimit())
-    const { mode = 'optional', ca, cert, key } = config.tls ?? {}
-    if (mode !== 'optional')
-      defaultMemberTls({ caPath: ca, ...(mode === 'mutual' ? { certPath: cert, keyPath: key } : {}) })
-    return [finding.ok(`member ${config.id} of ${config.group}`), ...(await checkHost(config, SYSTEM_PROBES))]
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'CONFIG_INVALID') throw error
-    return [finding.failure(error.message, 'correct the file; the other checks depend on it')]
-  }
+/** A line for each finding with its advice below it, then the totals. */
+function findingsText(findings: readonly Finding[]): string {
+  const lines = findings.flatMap(({ check, level, subject, message, advice }) => [
+    `${level.padEnd(9)}${check.padEnd(13)}${subject}: ${message}`,
+    ...(advice === '' ? [] : [`${' '.repeat(22)}-> ${advice}`]),
+  ])
+  const total = (level: Level): string =>
+    countText(findings.filter((one) => one.level === level).length, level)
+  return [
+    ...lines,
+    '',
+    `${countText(findings.length, 'check')}: ${total('failure')}, ${total('warning')}`,
+  ].join('\n')
 }

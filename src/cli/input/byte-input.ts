@@ -1,26 +1,9 @@
-/** Reads files and standard input as bytes, whole or by lines. Memory use is bounded. */
+/** Opens the files and the standard input that a command reads, and batches their lines. */
 import { createReadStream } from 'node:fs'
-import type { Readable } from 'node:stream'
-import { BrokerError, messageOf } from '../../base/errors.ts'
-import { markedEncodingOf } from '../../base/text/saved-text.ts'
+import type { Input } from '../../ops/byte-input.ts'
 
-const LF = 0x0a
-const CR = 0x0d
 /** A batch ends with the line that reaches this size. */
 const BATCH_BYTES_TARGET = 4 * 1024 * 1024
-
-/** The encoding is recognized by this many bytes. */
-const HEAD_BYTES = 4
-/** In hex, the start of UTF-32 with a byte order mark, and of Latin text in UTF-16 or UTF-32 without one. */
-const WIDE_HEAD = /^(?:fffe0000|0000feff|..00..00|00..00..)/
-
-type Content = 'text' | 'bytes'
-
-/** A source of bytes, and its name for errors. */
-export interface Input {
-  readonly name: string
-  readonly stream: Readable
-}
 
 /** Opens a file, or standard input for `-`. Read it at once; reading reports a file that cannot be opened. */
 export function openInput(path: string): Input {
@@ -42,49 +25,6 @@ export function staysSilent({ stream }: Input, waitMs: number): Promise<boolean>
     const timer = setTimeout(() => setImmediate(settle, true), waitMs)
     stream.on('readable', arrived).on('end', arrived).on('error', arrived)
   })
-}
-
-/** The whole input. Throws `BrokerError` as soon as it exceeds `bytesMax`, without reading the rest. */
-export async function readAll(input: Input, bytesMax: number): Promise<Buffer> {
-  const chunks: Buffer[] = []
-  let size = 0
-  for await (const chunk of chunksOf(input)) {
-    size += chunk.length
-    if (size > bytesMax) throw tooLarge(input.name, bytesMax)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
-}
-
-/**
- * The lines without their LF or CRLF, grouped as they arrive. A line over `lineBytesMax` throws `BrokerError` after
- * the lines before it have been yielded. `text` with a byte order mark becomes plain UTF-8; `bytes` are never altered.
- */
-export async function* readLines(
-  input: Input,
-  lineBytesMax: number,
-  content: Content = 'bytes',
-): AsyncGenerator<readonly Buffer[]> {
-  let rest: Buffer = Buffer.alloc(0)
-  let count = 0
-  for await (const chunk of splittableChunksOf(input, content)) {
-    const lines: Buffer[] = []
-    rest = Buffer.concat([rest, chunk])
-    for (let end = rest.indexOf(LF); end >= 0; end = rest.indexOf(LF)) {
-      const line = rest.subarray(0, rest[end - 1] === CR ? end - 1 : end)
-      if (line.length > lineBytesMax) break
-      lines.push(line)
-      rest = rest.subarray(end + 1)
-    }
-    count += lines.length
-    if (lines.length > 0) yield lines
-    // One more byte may be the CR of a line end.
-    if (rest.length > lineBytesMax + 1) break
-  }
-  if (content === 'text' && count === 0 && !rest.includes(LF) && rest.subarray(0, -1).includes(CR))
-    throw new BrokerError('BAD_REQUEST', `the lines of ${input.name} end with CR: save it with LF or CRLF`)
-  if (rest.length > lineBytesMax) throw tooLarge(`line ${count + 1} of ${input.name}`, lineBytesMax)
-  if (rest.length > 0) yield [rest]
 }
 
 /** Regroups lines into batches of limited count and size. If reading fails, the lines before the failure come first. */
@@ -110,60 +50,4 @@ export async function* inBatches(
     throw error
   }
   if (batch.length > 0) yield batch
-}
-
-/** Chunks in which the byte LF always ends a line. In UTF-16, that byte is only half of a character. */
-async function* splittableChunksOf(input: Input, content: Content): AsyncGenerator<Buffer> {
-  let head = Buffer.alloc(0)
-  let convert: Converter | undefined
-  for await (const chunk of chunksOf(input)) {
-    if (convert !== undefined) {
-      yield convert(chunk)
-      continue
-    }
-    head = Buffer.concat([head, chunk])
-    if (head.length < HEAD_BYTES && !head.includes(LF)) continue
-    convert = converterFor(input.name, head, content)
-    yield convert(head)
-  }
-  if (convert === undefined) {
-    convert = converterFor(input.name, head, content)
-    yield convert(head)
-  }
-  yield convert()
-}
-
-/** Converts the next chunk. A call without one ends the input. */
-type Converter = (chunk?: Buffer) => Buffer
-
-function converterFor(name: string, head: Buffer, content: Content): Converter {
-  const refusal = (cause: string): BrokerError =>
-    new BrokerError('BAD_REQUEST', `${name} cannot be split into lines: ${cause}. Save it as UTF-8`)
-  const encoding = markedEncodingOf(head)
-  if (content === 'text' && WIDE_HEAD.test(head.toString('hex', 0, HEAD_BYTES)))
-    throw refusal('it looks like UTF-32, or UTF-16 without a byte order mark')
-  if (content === 'bytes' && encoding?.startsWith('utf-16')) throw refusal('it is UTF-16')
-  if (content === 'bytes' || encoding === undefined) return (chunk = Buffer.alloc(0)) => chunk
-  const decoder = new TextDecoder(encoding, { fatal: true })
-  return (chunk) => {
-    try {
-      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }))
-    } catch {
-      throw refusal(`it is not valid ${encoding.toUpperCase()}, which its byte order mark declares`)
-    }
-  }
-}
-
-async function* chunksOf({ name, stream }: Input): AsyncGenerator<Buffer> {
-  try {
-    yield* stream
-  } catch (error) {
-    throw new BrokerError('STORAGE_FAILED', `${name} could not be read: ${messageOf(error)}`, {
-      cause: error,
-    })
-  }
-}
-
-function tooLarge(what: string, bytesMax: number): BrokerError {
-  return new BrokerError('BAD_REQUEST', `${what} exceeds the limit of ${bytesMax} bytes`)
 }

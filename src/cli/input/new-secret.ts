@@ -9,7 +9,8 @@ import { configuredTls } from '../../ops/clients/connections.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { note, say } from '../output/terminal.ts'
-import { openInput, readAll } from './byte-input.ts'
+import { openInput } from './byte-input.ts'
+import { readAll } from '../../ops/byte-input.ts'
 
 const GENERATED_BYTES = 24
 /** A captured signature lets an attacker test guesses offline. */

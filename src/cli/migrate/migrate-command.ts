@@ -2,8 +2,8 @@
 import type { Command } from 'commander'
 import { parseList } from '../../base/text/human-input.ts'
 import { stepText } from '../classic/import-command.ts'
-import { withAdmin } from '../../ops/clients/admin-client.ts'
-import type { ScopeOptions } from '../clients/cluster-scope.ts'
+import { withAdmin } from '../clients/admin-calls.ts'
+import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
 import { EXIT, UsageError } from '../../ops/exit-codes.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
 import { parseAddresses } from '../../ops/clients/endpoints.ts'
@@ -15,6 +15,7 @@ import { say } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { migrate, type MigrationReport } from '../../ops/migrate/migration.ts'
 import { OBSTACLE_KINDS, type ObstacleKind } from '../../ops/migrate/obstacles.ts'
+import { proofOf } from '../../ops/migrate/migration-proof.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli migrate --from old:9876 --dry-run   count what would be copied
@@ -72,7 +73,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
   const [dryRun, force] = [options.dryRun === true, options.force === true]
   using display = progressFor(options)
   const settings = {
-    ...options,
+    ...scopeOf(options),
     old: { nameServers, cluster, security, skippedGroups: options.skipGroups },
     topics,
     accept,
@@ -83,21 +84,7 @@ async function runMigration(options: MigrateOptions): Promise<void> {
     migrate(admin, { ...settings, progress: (text) => display.update(text) }),
   )
   display.end()
-  const total = (count: 'copied' | 'verified' | 'missing' | 'duplicates' | 'deferred'): number =>
-    report.topics.reduce((sum, topic) => sum + topic[count], 0)
-  const counts = {
-    copied: total('copied'),
-    verified: total('verified'),
-    missing: total('missing'),
-    duplicates: total('duplicates'),
-    deferred: total('deferred'),
-  }
-  const hasProblems =
-    report.catalog.some(({ action }) => action === 'fail') ||
-    report.topics.some(({ problems }) => problems.length > 0)
-  const obstacles = report.obstacles.filter(({ accepted }) => !accepted).length
-  const isProven =
-    !hasProblems && obstacles === 0 && counts.missing + counts.duplicates + counts.deferred === 0
+  const { counts, hasProblems, obstacles, isProven } = proofOf(report)
   if (dryRun ? hasProblems : !isProven) process.exitCode = EXIT.failed
   if (options.json === true) {
     const catalog = report.catalog.map(({ calls: _calls, ...entry }) => entry)

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { withSourceOptions } from '../backup/backup-flags.ts'
 import { withCommonOptions } from '../options/cli-options.ts'
-import type { RestoreOptions } from '../../ops/topic-restore/restore-topic.ts'
+import type { RestoreOptions } from './run-restore.ts'
 
 /** Adds the verb to the command `topic`. */
 export function addTopicRestore(topic: Command): void {
@@ -18,7 +18,7 @@ export function addTopicRestore(topic: Command): void {
     )
     .option('--dry-run', 'count the messages and change nothing')
     .action(async (name: string, options: RestoreOptions) =>
-      (await import('../../ops/topic-restore/restore-topic.ts')).restoreTopic(name, options),
+      (await import('./run-restore.ts')).runRestore(name, options),
     )
   // Every command that connects gets `--broker-group` later.
   for (const option of withSourceOptions(topic.createCommand()).options)

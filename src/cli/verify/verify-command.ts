@@ -1,6 +1,6 @@
 /** `verify`: sends numbered traffic while the operator injects faults, then checks what was delivered. */
 import type { Command } from 'commander'
-import { type ScopeOptions, scopeOf } from '../clients/cluster-scope.ts'
+import { type ScopeOptions, scopeOf, noteCoverage } from '../clients/cluster-scope.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { durationMs } from '../options/duration-option.ts'
@@ -11,14 +11,13 @@ import { cliCommand } from '../../ops/program-path.ts'
 import {
   DRAIN_MS_DEFAULT,
   DURATION_MS_MAX,
-  EXIT_CODES,
   MESSAGES_MAX,
   newRunName,
   RATE_MAX,
   runVerify,
   type VerifyPlan,
-  watchSignals,
 } from '../../ops/verify/verify-run.ts'
+import { EXIT_CODES, watchSignals } from './run-ending.ts'
 import { progressText, reportText } from './verify-text.ts'
 
 const DURATION_MS_DEFAULT = 60_000
@@ -92,7 +91,8 @@ async function verify(options: VerifyOptions): Promise<void> {
   const { stop, abandon } = watchSignals('Draining. Press Ctrl-C again to stop waiting.')
   // Rule: a run that is cut short, for example by a closed pipe, never exits with 0.
   process.exitCode = EXIT_CODES.inconclusive
-  const result = await runVerify(endpointsOf(options).addresses, plan, async (traffic) => {
+  const io = { note, onCoverage: noteCoverage }
+  const result = await runVerify(endpointsOf(options).addresses, plan, io, async (traffic) => {
     note(
       `Sending ${plan.rate} messages per second to ${plan.name} for ${durationText(plan.durationMs)}. Inject faults now; Ctrl-C ends the traffic.`,
     )

@@ -1,6 +1,7 @@
 /** The progress lines and the report of `verify` as text. Pure. */
 import type { VerifyReport, Violation } from '../../ops/verify/report.ts'
 import type { Progress } from '../../ops/verify/traffic.ts'
+import { secondsText, verdictText } from '../../ops/verify/verdict-text.ts'
 
 /** A send that has waited this long is shown as an outage. */
 const STALL_MS_MIN = 1_000
@@ -16,7 +17,7 @@ export function progressText({
 }: Progress): string {
   const line = `${String(Math.round(elapsedMs / 1_000)).padStart(4)} s  ${phase}: ${acknowledged} acknowledged, ${received} received`
   if (stalledMs < STALL_MS_MIN) return line
-  return `${line}; a send has waited ${seconds(stalledMs)}${lastError === '' ? '' : ` (last error: ${lastError})`}`
+  return `${line}; a send has waited ${secondsText(stalledMs)}${lastError === '' ? '' : ` (last error: ${lastError})`}`
 }
 
 /** The figures, then the verdict. */
@@ -32,7 +33,7 @@ export function figuresText(report: VerifyReport): string {
   }
   const rows: readonly (readonly [string, string])[] = [
     ...(report.brokerGroups.length === 0 ? [] : [['broker groups', report.brokerGroups.join(', ')] as const]),
-    ['acknowledged', `${report.acknowledged} of ${report.sent} sent in ${seconds(report.durationMs)}`],
+    ['acknowledged', `${report.acknowledged} of ${report.sent} sent in ${secondsText(report.durationMs)}`],
     ['received', String(report.received)],
     violation('lost'),
     violation('duplicated'),
@@ -41,25 +42,8 @@ export function figuresText(report: VerifyReport): string {
     ['redelivered', `${report.redelivered} (allowed by at-least-once delivery)`],
     [
       'longest outage',
-      `${seconds(report.longestOutageMs)} for sends, ${seconds(report.longestDeliveryGapMs)} for deliveries`,
+      `${secondsText(report.longestOutageMs)} for sends, ${secondsText(report.longestDeliveryGapMs)} for deliveries`,
     ],
   ]
   return rows.map(([name, value]) => `${name.padEnd(16)}${value}`).join('\n')
-}
-
-export function verdictText(report: VerifyReport): string {
-  const { verdict, drained, unverified, lastError, outageMsMax } = report
-  if (verdict === 'pass') return 'PASS: every acknowledged message was delivered, in order.'
-  const cause = lastError === '' ? '' : ` Last error: ${lastError}`
-  const undrained = `The run could not drain, so loss cannot be ruled out; ${unverified} acknowledged messages were not received.${cause}`
-  if (verdict === 'inconclusive') return `INCONCLUSIVE: ${undrained}`
-  if (outageMsMax !== null && Object.values(report.examples).every((keys) => keys.length === 0)) {
-    const outage = seconds(Math.max(report.longestOutageMs, report.longestDeliveryGapMs))
-    return `FAIL: an outage of ${outage} exceeded --max-outage (${seconds(outageMsMax)}). Every acknowledged message was delivered, in order.${cause}`
-  }
-  return `FAIL: the cluster violated its delivery guarantees.${drained ? '' : ` ${undrained}`}`
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1_000).toFixed(1)} s`
 }

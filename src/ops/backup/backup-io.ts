@@ -1,5 +1,4 @@
 /** Where the `snapshot` commands read a backup from, and write one to: a file, a backup directory, or `-`. */
-import { once } from 'node:events'
 import { createReadStream, rmSync } from 'node:fs'
 import { open, rm, stat } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
@@ -11,20 +10,29 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { processUser } from '../../store/file-owners.ts'
-import { EXIT, UsageError } from '../exit-codes.ts'
+import { UsageError } from '../exit-codes.ts'
 import { giveFilesAtEnd, memberUser } from '../member/member-user.ts'
 import { bytesProgressText } from '../format.ts'
-import { progressFor } from '../../cli/output/progress.ts'
 import { isStoreUrl, openStore, type StoreOptions } from './store-options.ts'
+import type { Operator } from '../operator.ts'
 
 /** In place of a file: standard input or standard output. */
 export const STANDARD_STREAM = '-'
 
-export interface OutputOptions {
-  readonly json?: true
+/** The person who runs a backup procedure, and the streams that `-` stands for. */
+export interface BackupIo extends Pick<Operator, 'note' | 'startProgress'> {
+  openStandardInput(): AsyncIterable<Uint8Array>
+  /** Throws `UsageError` if the stream is no place for a backup. */
+  openStandardOutput(): BackupOutput
 }
 
-export interface SourceOptions extends OutputOptions, PointChoice, StoreOptions {
+export interface BackupOutput {
+  write(chunk: Uint8Array): Promise<void>
+  /** Waits until all is written. Rule: it is called only after a whole, verified backup. */
+  finish(): Promise<void>
+}
+
+export interface SourceOptions extends PointChoice, StoreOptions {
   readonly brokerGroup?: string
 }
 
@@ -40,6 +48,7 @@ export interface BackupSource {
 export async function openSources(
   path: string,
   options: SourceOptions,
+  io: BackupIo,
   defaultGroup?: string,
 ): Promise<BackupSource[]> {
   const isDirectory =
@@ -51,12 +60,12 @@ export async function openSources(
     if ((options.brokerGroup ?? options.backup ?? options.time) !== undefined) {
       throw new UsageError('--broker-group, --backup and --time apply to a backup directory, not to a file')
     }
-    return [{ frames: (activity) => fileFrames(path, activity, options) }]
+    return [{ frames: (activity) => fileFrames(path, activity, io) }]
   }
   const sources: BackupSource[] = []
   for (const directory of await readDirectories(path, options.brokerGroup ?? defaultGroup, options)) {
     const point = await choosePoint(directory, options).catch(failed(directory.path, 'read'))
-    sources.push({ point, frames: (activity) => pointFrames(directory, point, activity, options) })
+    sources.push({ point, frames: (activity) => pointFrames(directory, point, activity, io) })
   }
   return sources
 }
@@ -65,9 +74,10 @@ export async function openSources(
 export async function openSource(
   path: string,
   options: SourceOptions,
+  io: BackupIo,
   defaultGroup?: string,
 ): Promise<BackupSource> {
-  const [source, ...others] = await openSources(path, options, defaultGroup)
+  const [source, ...others] = await openSources(path, options, io, defaultGroup)
   if (source !== undefined && others.length === 0) return source
   throw new UsageError(`${path} has backups of several broker groups: choose one with --broker-group`)
 }
@@ -120,11 +130,11 @@ export function changeBackups<T>(store: BackupStore, change: () => Promise<T>): 
 /** Writes a backup to standard output, or to a file that appears complete, durable and verified, or not at all. */
 export function writeBackup(
   path: string,
-  options: OutputOptions,
+  io: BackupIo,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<BackupManifest> {
   if (isStoreUrl(path)) throw new UsageError('give a file or -; only "snapshot backup" writes to a bucket')
-  return path === STANDARD_STREAM ? writeOutput(options, chunks) : writeFile(path, options, chunks)
+  return path === STANDARD_STREAM ? writeOutput(io, chunks) : writeFile(path, io, chunks)
 }
 
 /** A rejection handler that names the path in an error of the file system. */
@@ -141,10 +151,10 @@ export function failed(path: string, verb: 'read' | 'written'): (error: unknown)
 export async function* withProgress(
   chunks: AsyncIterable<Uint8Array>,
   activity: string,
-  options: OutputOptions,
+  io: BackupIo,
   totalBytes?: number,
 ): AsyncGenerator<Uint8Array> {
-  using progress = progressFor(options)
+  using progress = io.startProgress()
   let bytes = 0
   for await (const chunk of chunks) {
     bytes += chunk.byteLength
@@ -153,30 +163,23 @@ export async function* withProgress(
   }
 }
 
-/** The backup is verified as it passes, so only the exit code tells whether the output is whole. */
-async function writeOutput(
-  options: OutputOptions,
-  chunks: AsyncIterable<Uint8Array>,
-): Promise<BackupManifest> {
-  if (process.stdout.isTTY) throw new UsageError('standard output is a terminal: redirect it, or give a file')
-  // A reader that closes the pipe ends the process with this code.
-  process.exitCode = EXIT.failed
+/** The backup is verified as it passes, so only the result tells whether the output is whole. */
+async function writeOutput(io: BackupIo, chunks: AsyncIterable<Uint8Array>): Promise<BackupManifest> {
+  const output = io.openStandardOutput()
   async function* written(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of withProgress(chunks, 'Saving', options)) {
-      if (!process.stdout.write(chunk)) await once(process.stdout, 'drain')
+    for await (const chunk of withProgress(chunks, 'Saving', io)) {
+      await output.write(chunk)
       yield chunk
     }
   }
   const manifest = await verifyBackup(readBackup(written()))
-  const error = await new Promise((resolve) => process.stdout.write('', resolve))
-  if (error instanceof Error) failed('standard output', 'written')(error)
-  process.exitCode = EXIT.ok
+  await output.finish()
   return manifest
 }
 
 async function writeFile(
   path: string,
-  options: OutputOptions,
+  io: BackupIo,
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<BackupManifest> {
   const part = `${path}.part`
@@ -188,12 +191,12 @@ async function writeFile(
     await rm(part, { force: true })
     const file = await open(part, 'wx', 0o600)
     try {
-      for await (const chunk of withProgress(chunks, 'Saving', options)) await file.writeFile(chunk)
+      for await (const chunk of withProgress(chunks, 'Saving', io)) await file.writeFile(chunk)
       await file.sync()
     } finally {
       await file.close()
     }
-    const checked = await verifyBackup(fileFrames(part, 'Verifying', options))
+    const checked = await verifyBackup(fileFrames(part, 'Verifying', io))
     await renameDurably(part, path)
     return checked
   } catch (error) {
@@ -204,15 +207,12 @@ async function writeFile(
   }
 }
 
-async function* fileFrames(
-  path: string,
-  activity: string,
-  options: OutputOptions,
-): AsyncGenerator<BackupFrame> {
+async function* fileFrames(path: string, activity: string, io: BackupIo): AsyncGenerator<BackupFrame> {
   try {
     const size = path === STANDARD_STREAM ? undefined : (await stat(path)).size
-    const chunks = size === undefined ? process.stdin : createReadStream(path, { highWaterMark: 1024 * 1024 })
-    yield* readBackup(withProgress(chunks, activity, options, size))
+    const chunks =
+      size === undefined ? io.openStandardInput() : createReadStream(path, { highWaterMark: 1024 * 1024 })
+    yield* readBackup(withProgress(chunks, activity, io, size))
   } catch (error) {
     failed(path, 'read')(error)
   }
@@ -222,9 +222,9 @@ async function* pointFrames(
   directory: BackupDirectory,
   point: RestorePoint,
   activity: string,
-  options: OutputOptions,
+  io: BackupIo,
 ): AsyncGenerator<BackupFrame> {
-  using progress = progressFor(options)
+  using progress = io.startProgress()
   const start = point.backup.base.end
   try {
     for await (const frame of framesAt(directory, point)) {

@@ -3,7 +3,6 @@ import { rmSync } from 'node:fs'
 import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Command } from 'commander'
 import { type Replayed, type ReplayedState, replayBackup } from '../../backup/backup-replay.ts'
 import { tailOf } from '../../dledger/snapshot/backup-frames.ts'
 import { openLogger } from '../../observe/logger.ts'
@@ -11,41 +10,45 @@ import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { LOG_LIMITS } from '../member/offline-member.ts'
-import { say } from '../../cli/output/terminal.ts'
-import { type BackupSource, failed, openSources, type SourceOptions } from './backup-io.ts'
-import { withSourceOptions } from '../../cli/backup/backup-flags.ts'
+import { type BackupSource, failed, openSources, type SourceOptions, type BackupIo } from './backup-io.ts'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-interface VerifyOptions extends SourceOptions {
+export interface VerifyRequest extends SourceOptions {
+  /** Where to restore. Default: the temporary directory of the system. */
   readonly scratch?: string
 }
 
-/** Adds the verb to the command `snapshot`. */
-export function addRestoreCheck(snapshot: Command): void {
-  withSourceOptions(snapshot.command('verify <PATH>'))
-    .description(
-      'restore a backup file, or every group in a directory, to a temporary place and apply its log',
-    )
-    .option('--scratch <DIR>', 'where to restore; it needs room for one group (default: TMPDIR or /tmp)')
-    .action(verify)
+export interface VerifiedGroup {
+  readonly group: string
+  readonly clusterId: string
+  readonly savedAtMs: number
+  readonly lastIndex: number
+  readonly digest: Replayed['digest']
+  /** Whether the backup records the digest of the saved member, which the restored one has then matched. */
+  readonly isCompared: boolean
 }
 
-async function verify(path: string, options: VerifyOptions): Promise<void> {
-  const scratch = options.scratch ?? tmpdir()
-  const groups: object[] = []
-  for (const source of await openSources(path, options)) {
+/** Yields the result of each broker group in the file or directory at `path`. */
+export async function* verifyByRestoring(
+  path: string,
+  request: VerifyRequest,
+  io: BackupIo,
+): AsyncGenerator<VerifiedGroup> {
+  const scratch = request.scratch ?? tmpdir()
+  for (const source of await openSources(path, request, io)) {
     const { manifest, digest } = await replayIn(scratch, source).catch(failed(scratch, 'written'))
     const { group, clusterId, savedAtMs } = manifest
     const { lastIndex } = tailOf(manifest)
-    groups.push({ group, clusterId, savedAtMs, lastIndex, digest })
-    if (options.json === true) continue
-    const match = source.point?.last.digest === undefined ? '' : ', as on the saved member'
-    say(
-      `Group ${group} of cluster ${clusterId} restores to ${new Date(savedAtMs).toISOString()}: entry ${lastIndex} gives digest ${digest}${match}.`,
-    )
+    yield {
+      group,
+      clusterId,
+      savedAtMs,
+      lastIndex,
+      digest,
+      isCompared: source.point?.last.digest !== undefined,
+    }
   }
-  if (options.json === true) say(JSON.stringify({ groups }))
 }
 
 export function replayIn(

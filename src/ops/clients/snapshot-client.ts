@@ -6,7 +6,7 @@ import type { Draft } from '../../rpc/draft.ts'
 import type { BackupGroup, CopyRequest, SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { openCliClient, openFailoverClient } from './connections.ts'
-import { note } from '../../cli/output/terminal.ts'
+import type { Operator } from '../operator.ts'
 import { pulled } from './pulled.ts'
 
 const SERVICE = 'dledger.v1.Snapshots'
@@ -62,13 +62,16 @@ export async function listBackupGroups(addresses: readonly string[]): Promise<re
 export async function recordBackup(
   address: string,
   { clusterId, group, savedAtMs }: { clusterId: string; group: string; savedAtMs: number },
+  operator: Pick<Operator, 'note'>,
 ): Promise<boolean> {
   await using client = openSnapshots(address)
   try {
     return (await client.call('Record', { clusterId, savedAtMs }, { timeoutMs: CALL_MS_MAX })).recorded
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    note(`warning: the backup is complete, but group ${group} has not recorded its time: ${messageOf(error)}`)
+    operator.note(
+      `warning: the backup is complete, but group ${group} has not recorded its time: ${messageOf(error)}`,
+    )
     return false
   }
 }

@@ -1,7 +1,5 @@
 /** The files of a debug bundle. */
-import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
-import { statusJson, statusText } from '../../cli/status/status-render.ts'
 import { jsonText, type MemberReport } from './member-report.ts'
 
 const DIRECTORY_LENGTH_MAX = 100
@@ -43,16 +41,16 @@ export function manifestOf(reports: readonly MemberReport[], time: Date): Manife
   }
 }
 
-/** Contents by path. All paths start with the directory `bundleName(time)`. */
+/** Contents by path. `status` is the output of that command. All paths start with the directory `bundleName(time)`. */
 export function bundleFiles(
-  groups: readonly GroupVerdict[],
+  status: { readonly text: string; readonly json: object },
   reports: readonly MemberReport[],
   time: Date,
 ): Map<string, string> {
   const files: (readonly [path: string, text: string])[] = [
     ['manifest.json', jsonText(manifestOf(reports, time))],
-    ['status.txt', `${statusText(groups, (_verdict, text) => text)}\n`],
-    ['status.json', jsonText(statusJson(groups))],
+    ['status.txt', `${status.text}\n`],
+    ['status.json', jsonText(status.json)],
     ...reports.flatMap((report, index) =>
       [...report.files].map(
         ([name, text]) => [`${directoryOf(report.endpoint, index)}/${name}`, text] as const,

@@ -7,14 +7,13 @@ import { loadOrCreateCertificate } from '../../rpc/tls/certificate.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import type { AdminClient } from '../clients/admin-client.ts'
+import type { AdminClient, CoverageListener } from '../clients/admin-client.ts'
 import { type ChildPlan, DevChildren, RESTART_MS } from './dev-children.ts'
 import { type DevDirectory, foundedGroups } from './dev-directory.ts'
 import { runUntilDone } from './dev-join.ts'
 import { clientEndpoints, type DevShape, processesOf, TLS_FOLDER, USER_FILE } from './dev-plan.ts'
-import { endText, killLine, welcomeText } from '../../cli/dev/dev-texts.ts'
+import { endText, killLine } from './process-texts.ts'
 import { awaitUser, writeUser } from './dev-user.ts'
-import { dim, say } from '../../cli/output/terminal.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 
 export const DEV_TOPIC = 'hello'
@@ -23,7 +22,38 @@ const TOPIC_MS_MAX = 20_000
 const LOG_IN_CALL_MS = 2_000
 const WINDOWS = process.platform === 'win32'
 
+/** A process that runs. */
+export interface RunningProcess {
+  readonly name: string
+  readonly pid: number
+}
+
+/** What the welcome tells. */
+export interface Welcome {
+  readonly version: string
+  readonly shape: DevShape
+  readonly folder: string
+  /** The certificate of the authority that clients with TLS may want to name as trusted. */
+  readonly caPath: string
+  readonly topic: string
+  readonly leaderId: number
+  readonly processes: readonly RunningProcess[]
+  /** How long the start took. */
+  readonly ms: number
+  readonly windows: boolean
+}
+
+/** Receives what happens in the cluster. */
+export interface DevListener {
+  /** A process has ended, restarted or changed its role since the start completed. */
+  changed(text: string): void
+  /** The start is still waiting for `what`. */
+  waiting(what: string): void
+  readonly onCoverage: CoverageListener
+}
+
 export class DevCluster {
+  readonly #listener: DevListener
   readonly #shape: DevShape
   readonly #folder: DevDirectory
   readonly #user: Credentials | undefined
@@ -39,7 +69,8 @@ export class DevCluster {
   readonly #failure: Promise<never>
 
   /** Rule: there is a `user` exactly if `shape.hasAuth`. */
-  constructor(shape: DevShape, folder: DevDirectory, user?: Credentials) {
+  constructor(shape: DevShape, folder: DevDirectory, listener: DevListener, user?: Credentials) {
+    this.#listener = listener
     this.#user = user
     this.#shape = shape
     this.#folder = folder
@@ -52,13 +83,13 @@ export class DevCluster {
       message: (name, pid, message) => this.#heard(name, pid, message),
       ended: (name, pid, code, signal) => this.#ended(name, pid, code, signal),
       started: (name, pid) => {
-        if (this.#welcomed) tell(`${name} was restarted, pid ${pid}`)
+        if (this.#welcomed) this.#listener.changed(`${name} was restarted, pid ${pid}`)
       },
     })
   }
 
-  /** Starts all processes and says what runs. Rejects with `BrokerError` when one of them cannot start. */
-  async start(): Promise<void> {
+  /** Starts all processes and returns what runs. Rejects with `BrokerError` when one of them cannot start. */
+  async start(): Promise<Welcome> {
     const tls = await loadOrCreateCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
     const note = this.#folder.load()
     const { founded = false, hasUsers = false } = note ?? {}
@@ -83,19 +114,17 @@ export class DevCluster {
     if (!founded) await this.#makeTopic()
     this.#folder.founded(this.#shape)
     this.#welcomed = true
-    say(
-      welcomeText({
-        version: PROGRAM_VERSION,
-        shape: this.#shape,
-        folder: this.#folder.path,
-        caPath: tls.caPath,
-        topic: DEV_TOPIC,
-        leaderId: this.#leaders.get(0)?.id ?? 0,
-        processes: [...this.#children.pids()].map(([name, pid]) => ({ name, pid })),
-        ms: performance.now(),
-        windows: WINDOWS,
-      }),
-    )
+    return {
+      version: PROGRAM_VERSION,
+      shape: this.#shape,
+      folder: this.#folder.path,
+      caPath: tls.caPath,
+      topic: DEV_TOPIC,
+      leaderId: this.#leaders.get(0)?.id ?? 0,
+      processes: [...this.#children.pids()].map(([name, pid]) => ({ name, pid })),
+      ms: performance.now(),
+      windows: WINDOWS,
+    }
   }
 
   /** Stops all processes. */
@@ -131,20 +160,20 @@ export class DevCluster {
     if (leaderId !== 0 && term >= (this.#leaders.get(group)?.term ?? 0))
       this.#leaders.set(group, { id: leaderId, term })
     const words = roleText(name, pid, message)
-    if (this.#welcomed && this.#lastRole.get(name) !== words) tell(words)
+    if (this.#welcomed && this.#lastRole.get(name) !== words) this.#listener.changed(words)
     this.#lastRole.set(name, words)
   }
 
   #ended(name: string, pid: number, code: number | null, signal: string | null): void {
     const text = endText(name, pid, code, signal)
-    if (this.#welcomed) tell(`${text}; restarting it in ${RESTART_MS / 1_000} s`)
+    if (this.#welcomed) this.#listener.changed(`${text}; restarting it in ${RESTART_MS / 1_000} s`)
     else this.#fail(name, text)
   }
 
   /** Before the welcome a process that fails ends the start; afterwards it is told. */
   #fail(name: string, why: string): void {
     if (this.#welcomed) {
-      tell(`${name}: ${why}`)
+      this.#listener.changed(`${name}: ${why}`)
       return
     }
     const log = `${this.#folder.path}/logs`
@@ -163,7 +192,7 @@ export class DevCluster {
   }
 
   async #told<T>(work: Promise<T>, what: () => string): Promise<T> {
-    const teller = setInterval(() => say(dim(`waiting for ${what()} ...`)), TELL_AFTER_MS)
+    const teller = setInterval(() => this.#listener.waiting(what()), TELL_AFTER_MS)
     try {
       return await work
     } finally {
@@ -206,7 +235,7 @@ export class DevCluster {
   async #makeTopic(): Promise<void> {
     // Loaded only here: a cluster that has its topic starts faster without it.
     const { AdminClient } = await import('../clients/admin-client.ts')
-    using client = new AdminClient(clientEndpoints(this.#shape))
+    using client = new AdminClient(clientEndpoints(this.#shape), this.#listener.onCoverage)
     await this.#told(
       Promise.race([createTopic(client), this.#failure]),
       () => `topic ${DEV_TOPIC} to be created`,
@@ -235,10 +264,6 @@ function roleText(name: string, pid: number, message: Extract<ChildMessage, { ty
   if (role === 'leader') return `${name} leads in term ${term}    (${killLine(pid, WINDOWS)} kills it)`
   if (role === 'follower' && leaderId !== 0) return `${name} follows member ${leaderId} in term ${term}`
   return `${name} is ${role} in term ${term}`
-}
-
-function tell(text: string): void {
-  say(`${dim(new Date().toLocaleTimeString('en-GB'))}  ${text}`)
 }
 
 /** The shape when no flag says otherwise. */

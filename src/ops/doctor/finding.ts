@@ -1,5 +1,4 @@
-/** The result of one check of `doctor`, and its text. Pure. */
-import { countText } from '../format.ts'
+/** The result of one check of `doctor`. Pure. */
 
 export type Check =
   | 'config'
@@ -50,21 +49,6 @@ export function worstLevel(findings: readonly Finding[]): Level {
   return (
     (['failure', 'warning'] as const).find((level) => findings.some((one) => one.level === level)) ?? 'ok'
   )
-}
-
-/** A line for each finding with its advice below it, then the totals. */
-export function findingsText(findings: readonly Finding[]): string {
-  const lines = findings.flatMap(({ check, level, subject, message, advice }) => [
-    `${level.padEnd(9)}${check.padEnd(13)}${subject}: ${message}`,
-    ...(advice === '' ? [] : [`${' '.repeat(22)}-> ${advice}`]),
-  ])
-  const total = (level: Level): string =>
-    countText(findings.filter((one) => one.level === level).length, level)
-  return [
-    ...lines,
-    '',
-    `${countText(findings.length, 'check')}: ${total('failure')}, ${total('warning')}`,
-  ].join('\n')
 }
 
 /** The advice for a call that TLS or access control has stopped. */

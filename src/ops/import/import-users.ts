@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type AccountUser, parsePlainAccount } from '../../admin/rocketmq/plain-account.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import type { AclEntry } from '../../rpc/generated/access-types.ts'
-import { callAccess, changeAccess } from '../../cli/clients/access-client.ts'
-import type { CommonOptions } from '../../cli/options/cli-options.ts'
+import type { AccessCalls, AclEntry } from '../../rpc/generated/access-types.ts'
 import type { ImportStep } from './import-plan.ts'
 import type { Metadata } from './metadata-file.ts'
+import type { ServiceCaller } from '../../cluster/fan-out/group-client.ts'
+import type { Draft } from '../../rpc/draft.ts'
 
 /** Refusals of one account. Any other error ends the import. */
 const ENTRY_ERRORS: readonly ErrorCode[] = [
@@ -16,9 +16,19 @@ const ENTRY_ERRORS: readonly ErrorCode[] = [
   'USER_EXISTS',
 ]
 
+/** The calls of dledger.v1.Access that an import makes. */
+export interface UserAccess {
+  readonly call: ServiceCaller<Pick<AccessCalls, 'ListUsers' | 'GetUser'>>
+  /** Makes a change once, even if it is retried on another member. */
+  change<Name extends 'CreateUser' | 'SetPolicy'>(
+    name: Name,
+    request: Draft<AccessCalls[Name]['request']>,
+  ): Promise<unknown>
+}
+
 /** Yields each result. Super users come first, because a cluster's first user must be one. */
 export async function* importUsers(
-  options: CommonOptions,
+  access: UserAccess,
   files: readonly Metadata[],
   dryRun: boolean,
 ): AsyncGenerator<ImportStep> {
@@ -36,13 +46,13 @@ export async function* importUsers(
     }
   }
   if (users.size === 0) return
-  const existing = new Set((await callAccess(options, 'ListUsers', {})).users.map(({ name }) => name))
+  const existing = new Set((await access.call('ListUsers', {})).users.map(({ name }) => name))
   for (const user of [...users.values()].sort(
     (one, other) => Number(other.type === 'Super') - Number(one.type === 'Super'),
   )) {
     try {
       if (conflicts.has(user.name)) throw new BrokerError('BAD_REQUEST', 'two accounts define it differently')
-      yield await importUser(options, user, existing.has(user.name), dryRun)
+      yield await importUser(access, user, existing.has(user.name), dryRun)
     } catch (error) {
       yield failure(user.name, error)
     }
@@ -50,19 +60,19 @@ export async function* importUsers(
 }
 
 async function importUser(
-  options: CommonOptions,
+  access: UserAccess,
   user: AccountUser,
   exists: boolean,
   dryRun: boolean,
 ): Promise<ImportStep> {
   const { name, type, secretKey, entries, unsupported: notes } = user
   if (secretKey === undefined) throw new BrokerError('BAD_REQUEST', 'the account has no secretKey')
-  const held = exists ? (await callAccess(options, 'GetUser', { name })).entries : []
+  const held = exists ? (await access.call('GetUser', { name })).entries : []
   const lacking = entries.filter((entry) => !held.some((one) => textOf(one) === textOf(entry)))
   if (!dryRun) {
     // It succeeds for an existing user only if the secret and the type are the same.
-    await changeAccess(options, 'CreateUser', { name, type, secretKey })
-    if (entries.length > 0) await changeAccess(options, 'SetPolicy', { user: name, entries })
+    await access.change('CreateUser', { name, type, secretKey })
+    if (entries.length > 0) await access.change('SetPolicy', { user: name, entries })
   }
   const action = !exists ? 'create' : lacking.length > 0 ? 'update' : 'unchanged'
   return {

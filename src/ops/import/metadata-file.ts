@@ -6,7 +6,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
 import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
-import { openInput, readAll } from '../../cli/input/byte-input.ts'
+import { type OpenInput, readAll } from '../byte-input.ts'
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024
 const FILE_NAMES = [
@@ -36,8 +36,8 @@ export interface Metadata {
   readonly otherSections: readonly string[]
 }
 
-/** Reads files, directories, and standard input for `-`. Throws `BrokerError`. */
-export async function readMetadata(paths: readonly string[]): Promise<Metadata[]> {
+/** Reads files, directories, and what `openInput` gives for `-`. Throws `BrokerError`. */
+export async function readMetadata(paths: readonly string[], openInput: OpenInput): Promise<Metadata[]> {
   const files: Metadata[] = []
   for (const path of new Set(paths.flatMap(filesAt))) {
     const input = openInput(path)

@@ -1,7 +1,6 @@
 /** What the commands share that work on the data directory of a stopped member. Each holds its lock meanwhile. */
 import { chownSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { InvalidArgumentError } from 'commander'
 import { nodeId } from '../../base/brand.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -118,12 +117,6 @@ async function isStateInstalling(disk: Disk): Promise<boolean> {
 export function expectedIdentity(config: BrokerConfig, clusterId: string | undefined): IdentityExpected {
   const members = config.members.map((member) => nodeId(member.id))
   return { clusterId, group: config.group, memberId: nodeId(config.id), members }
-}
-
-/** Parses `--cluster-id`, which new members must be able to repeat under `join`. */
-export function clusterIdOption(text: string): string {
-  if (/^[A-Za-z0-9.@_-]{1,100}$/.test(text)) return text
-  throw new InvalidArgumentError('give 1 to 100 letters, digits, ".", "@", "_" or "-".')
 }
 
 /** Throws CONFIG_INVALID for a configuration that would create the directory again by itself once it is emptied. */

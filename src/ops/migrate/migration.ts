@@ -3,10 +3,9 @@ import { appendTo } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ownerOf } from '../../broker/classic/message-copies.ts'
 import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
-import { applyStep, readCatalog } from '../../cli/classic/import-command.ts'
+import { applyStep, readCatalog } from '../import/catalog-calls.ts'
 import type { ImportStep } from '../import/import-plan.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
-import type { ScopeOptions } from '../../cli/clients/cluster-scope.ts'
 import { differentSettings } from './broker-settings.ts'
 import { catalogObstacles, planCatalog } from './catalog-plan.ts'
 import { NewCluster } from './new-cluster.ts'
@@ -38,7 +37,9 @@ const NEVER_CARRIED = [
   'users and ACLs: use "import plain_acl.yml", or "user" and "acl"',
 ]
 
-export interface MigrationOptions extends ScopeOptions {
+export interface MigrationOptions {
+  /** The groups of the new cluster; empty for all. */
+  readonly brokerGroups: readonly string[]
   readonly old: OldAddress
   /** Only these topics and what belongs to the groups that read them. */
   readonly topics: readonly string[] | undefined
@@ -72,7 +73,7 @@ export async function migrate(admin: AdminClient, options: MigrationOptions): Pr
   }
   try {
     const old = await surveyOldCluster(options.old, opened)
-    const catalog = await readCatalog(admin, options)
+    const catalog = await readCatalog(admin, options.brokerGroups)
     const target = await NewCluster.find(admin, catalog.brokerGroups, opened)
     target.requireOther(old)
     const obstacles = await missingBrokers(old, target, options)

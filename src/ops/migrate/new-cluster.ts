@@ -101,7 +101,8 @@ export class NewCluster {
 
 /** The status of the member at `endpoint`, or an empty list if the member does not answer. */
 async function describe(endpoint: string): Promise<MemberStatus[]> {
-  using client = new AdminClient([endpoint])
+  // The status of one member has no coverage.
+  using client = new AdminClient([endpoint], () => {})
   try {
     return [await client.call('DescribeMember', {})]
   } catch (error) {

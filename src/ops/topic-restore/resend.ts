@@ -9,55 +9,55 @@ import type { Kv } from '../../base/ports.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { listBackupGroups } from '../clients/snapshot-client.ts'
 import { withScratch } from '../backup/verify-backup.ts'
-import { AdminClient } from '../clients/admin-client.ts'
+import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
-import { openInput, readLines } from '../../cli/input/byte-input.ts'
-import { type CommonOptions, endpointsOf } from '../../cli/options/cli-options.ts'
-import { countText } from '../format.ts'
-import { progressFor } from '../../cli/output/progress.ts'
-import { note, say } from '../../cli/output/terminal.ts'
 import { copyMissing } from './copy-missing.ts'
 import { leaderOf } from './restore-topic.ts'
 import { resuming } from './resuming.ts'
 import { describe, queuesOf } from './target-topic.ts'
+import { type Input, type OpenInput, readLines } from '../byte-input.ts'
+import type { Operator } from '../operator.ts'
 
 const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
 
-interface ResendOptions extends CommonOptions {
-  readonly create?: true
+export interface ResendRequest {
+  readonly path: string
+  /** Default: all topics of the file. */
+  readonly topic: string | undefined
+  readonly addresses: readonly string[]
+  readonly createsTopics: boolean
 }
+
+export interface ResendIo extends Pick<Operator, 'note' | 'startProgress'> {
+  readonly openInput: OpenInput
+  readonly onCoverage: CoverageListener
+}
+
+/** `undecided` counts the open transactions, which are left out. */
+export type ResendCounts = Readonly<Record<'sent' | 'present' | 'expired' | 'undecided', number>>
 
 /** The lines of one topic in one broker group. Their keys in the scratch store start with `id`. */
 interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
   readonly id: number
 }
 
-export function resend(path: string, topic: string | undefined, options: ResendOptions): Promise<void> {
+export function resend(request: ResendRequest, io: ResendIo): Promise<ResendCounts> {
+  const { path, topic } = request
   return withScratch(tmpdir(), async (scratch) => {
-    const { parts, undecided } = await sortByTopic(path, topic, scratch)
+    const { parts, undecided } = await sortByTopic(io.openInput(path), topic, scratch)
     if (topic !== undefined && parts.length + undecided === 0)
       throw new BrokerError('BAD_REQUEST', `${path} has no message of topic "${topic}"`)
-    const { sent, present, expired } = await sendParts(parts, scratch, options)
-    if (undecided > 0)
-      note(
-        `warning: left out ${countText(undecided, 'open transaction')}. Set "undecided" to false in the lines that their producers committed.`,
-      )
-    say(
-      options.json === true
-        ? JSON.stringify({ sent, present, expired, undecided })
-        : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired.`,
-    )
+    return { ...(await sendParts(parts, scratch, request, io)), undecided }
   })
 }
 
 /** Checks the whole file before anything is sent. */
 async function sortByTopic(
-  path: string,
+  input: Input,
   selected: string | undefined,
   scratch: Kv,
 ): Promise<{ readonly parts: readonly Part[]; readonly undecided: number }> {
   const parts = new Map<string, Part>()
-  const input = openInput(path)
   let [number, undecided] = [0, 0]
   for await (const lines of readLines(input, LINE_BYTES_MAX, 'text')) {
     for (const value of lines) {
@@ -81,19 +81,19 @@ async function sortByTopic(
 async function sendParts(
   parts: readonly Part[],
   scratch: Kv,
-  options: ResendOptions,
+  { addresses, createsTopics }: ResendRequest,
+  io: ResendIo,
 ): Promise<Record<'sent' | 'present' | 'expired', number>> {
-  const { addresses } = endpointsOf(options)
   const hasGroups = (await listBackupGroups(addresses)).length > 1
-  using admin = new AdminClient(addresses)
+  using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
-  using progress = progressFor(options)
+  using progress = io.startProgress()
   const total = { sent: 0, present: 0, expired: 0 }
   for (const part of parts) {
     const { group, topic: name } = part
     const place = { name, brokerGroups: hasGroups ? [group] : [] }
     const { destination, ...creation } = part.creation
-    if (options.create === true && (await describe(admin, place)) === undefined)
+    if (createsTopics && (await describe(admin, place)) === undefined)
       await admin.call('CreateTopic', { ...place, ...creation, ...(destination > 0 && { destination }) })
     const topic = await describe(admin, place)
     if (topic === undefined)
@@ -101,16 +101,18 @@ async function sendParts(
         'BAD_REQUEST',
         `broker group ${group} has no topic "${name}": repeat the command with --create, or without the lines of that topic`,
       )
-    const { restored, present, expired } = await resuming((onStored) =>
-      copyMissing(messagesOf(part, scratch), {
-        name,
-        leader: leaderOf(storage, place.brokerGroups, onStored),
-        target: queuesOf(topic),
-        scratch,
-        savedAtMs: Date.now(),
-        dryRun: false,
-        onProgress: (text) => progress.update(`Topic ${name}: ${text}`),
-      }),
+    const { restored, present, expired } = await resuming(
+      (onStored) =>
+        copyMissing(messagesOf(part, scratch), {
+          name,
+          leader: leaderOf(storage, place.brokerGroups, onStored),
+          target: queuesOf(topic),
+          scratch,
+          savedAtMs: Date.now(),
+          dryRun: false,
+          onProgress: (text) => progress.update(`Topic ${name}: ${text}`),
+        }),
+      io,
     )
     total.sent += restored
     total.present += present

@@ -1,7 +1,7 @@
 /** Starts an interrupted copy again, so that a restore outlasts elections, restarts and a shortage of memory. */
 import { setTimeout } from 'node:timers/promises'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import { note } from '../../cli/output/terminal.ts'
+import type { Operator } from '../operator.ts'
 
 /** The pauses after consecutive failures. A stored batch starts the sequence again. */
 const PAUSES_MS = [1_000, 2_000, 4_000, 8_000, 16_000]
@@ -9,6 +9,7 @@ const TRANSIENT: readonly ErrorCode[] = ['BUSY', 'NOT_LEADER', 'NO_LEADER', 'TIM
 
 export async function resuming<T>(
   copy: (onStored: () => void) => Promise<T>,
+  operator: Pick<Operator, 'note'>,
   sleep: (ms: number) => Promise<unknown> = setTimeout,
 ): Promise<T> {
   let failures = 0
@@ -26,10 +27,10 @@ export async function resuming<T>(
         })
       const pauseMs = PAUSES_MS[failures++]
       if (pauseMs === undefined || !TRANSIENT.includes(cause.code)) {
-        note('The restore is incomplete. The same command continues it without duplicates.')
+        operator.note('The restore is incomplete. The same command continues it without duplicates.')
         throw cause
       }
-      note(`warning: ${cause.message}; continuing, and counting what was restored so far as present`)
+      operator.note(`warning: ${cause.message}; continuing, and counting what was restored so far as present`)
       await sleep(pauseMs)
     }
   }

@@ -5,10 +5,9 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
 import { MessagingClient } from '../../client/messaging.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import { AdminClient } from '../clients/admin-client.ts'
+import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { openMessaging } from '../clients/connections.ts'
-import { EXIT } from '../exit-codes.ts'
-import { note } from '../../cli/output/terminal.ts'
+import type { Operator } from '../operator.ts'
 import { cliCommand } from '../program-path.ts'
 import { reportOf, type VerifyReport } from './report.ts'
 import { createResources, deleteResources } from './resources.ts'
@@ -19,12 +18,9 @@ export const RATE_MAX = 1_000
 /** The history of a run stays in memory, so these two limit it. */
 export const MESSAGES_MAX = 120_000
 export const DURATION_MS_MAX = 6 * 3_600_000
-export const EXIT_CODES = { pass: EXIT.ok, fail: EXIT.failed, inconclusive: 2 } as const
 
 /** For each member that is tried. A member that drops packets adds this to the measured outage. */
 const CALL_MS = 2_000
-/** npm forwards the terminal's Ctrl-C, so one key press can arrive as two signals. */
-const SIGNAL_ECHO_MS = 1_000
 
 /** What `--json` prints. A run that could not start has no counts. */
 export type VerifyResult = (VerifyReport | Pick<VerifyReport, 'verdict' | 'drained' | 'lastError'>) & {
@@ -40,49 +36,43 @@ export interface VerifyPlan extends TrafficPlan {
   readonly outageMsMax?: number
 }
 
+/** `stop` ends the traffic, and `abandon` ends the wait for outstanding messages. */
+export interface RunSignals {
+  readonly stop: AbortSignal
+  readonly abandon: AbortSignal
+}
+
+export interface VerifyIo extends Pick<Operator, 'note'> {
+  readonly onCoverage: CoverageListener
+}
+
 /** Creates the topic and consumer group, has `drive` run the traffic, checks it, and deletes both. */
 export async function runVerify(
   addresses: readonly string[],
   plan: VerifyPlan,
+  io: VerifyIo,
   drive: (traffic: Traffic) => Promise<Observations>,
 ): Promise<VerifyResult> {
   const { name, brokerGroups = [] } = plan
-  using admin = new AdminClient(addresses)
+  using admin = new AdminClient(addresses, io.onCoverage)
   const placement = await setUp(admin, name, brokerGroups)
   if (placement instanceof BrokerError) {
     const refusal = placement
-    note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
+    io.note(`error: could not create the topic and consumer group ${name}: ${refusal.message}`)
     // Without a login or a handshake, the first call has created nothing.
     const isUntouched = refusal.outcome === 'none' && (accessFailureOf(refusal) ?? 'denied') !== 'denied'
-    const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them'))
+    const cleanedUp = isUntouched || (await cleanUp(admin, name, 'If they were created, delete them', io))
     const lastError = refusal.message
     return { verdict: 'inconclusive', drained: false, lastError, topic: name, group: name, cleanedUp }
   }
   const report = reportOf(await runTraffic(addresses, plan, placement, drive), plan.outageMsMax)
   const advice = 'The topic and consumer group could not be deleted. Delete them'
-  return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice) }
+  return { ...report, topic: name, group: name, cleanedUp: await cleanUp(admin, name, advice, io) }
 }
 
 /** A name for the topic and the consumer group of a run. */
 export function newRunName(): string {
   return `dledger-verify-${randomBytes(6).toString('hex')}`
-}
-
-/** The first SIGINT or SIGTERM prints `message` and aborts `stop`, and a later one aborts `abandon`. */
-export function watchSignals(message: string): { readonly stop: AbortSignal; readonly abandon: AbortSignal } {
-  const [stop, abandon] = [new AbortController(), new AbortController()]
-  let firstMs: number | undefined
-  const onSignal = (): void => {
-    if (firstMs === undefined) {
-      firstMs = performance.now()
-      note(message)
-      stop.abort()
-    } else if (performance.now() - firstMs > SIGNAL_ECHO_MS) {
-      abandon.abort()
-    }
-  }
-  process.on('SIGINT', onSignal).on('SIGTERM', onSignal)
-  return { stop: stop.signal, abandon: abandon.signal }
 }
 
 /** Returns the placement of the topic, or why the setup failed. */
@@ -113,9 +103,9 @@ async function runTraffic(
   }
 }
 
-async function cleanUp(admin: AdminClient, name: string, advice: string): Promise<boolean> {
+async function cleanUp(admin: AdminClient, name: string, advice: string, io: VerifyIo): Promise<boolean> {
   if (await deleteResources(admin, name)) return true
-  note(
+  io.note(
     `${advice} when the cluster is available:\n  ${cliCommand()} topic delete ${shellWord(name)}\n  ${cliCommand()} group delete ${shellWord(name)}`,
   )
   return false

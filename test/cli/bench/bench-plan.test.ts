@@ -1,8 +1,10 @@
 /** The options and the report of `dledger-cli bench`. */
 import { expect, test } from 'vitest'
-import { type BenchMode, type BenchOptions, planOf } from '../../../src/cli/bench/bench-plan.ts'
-import { notesOf, reportOf, reportText } from '../../../src/cli/bench/bench-report.ts'
-import { bytesMaxOf } from '../../../src/cli/bench/bench-resources.ts'
+import type { BenchMode } from '../../../src/ops/bench/bench-plan.ts'
+import { type BenchOptions, planOf } from '../../../src/cli/bench/bench-options.ts'
+import { notesOf, reportText } from '../../../src/cli/bench/bench-text.ts'
+import { reportOf } from '../../../src/ops/bench/bench-report.ts'
+import { bytesMaxOf } from '../../../src/ops/bench/bench-resources.ts'
 import { Tally } from '../../../src/load/tally.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 

@@ -1,16 +1,10 @@
 /** Bytes from files, pipes and arguments arrive unaltered and within limits. */
 import { PassThrough, Readable } from 'node:stream'
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { argumentBytes } from '../../../src/cli/input/argument-bytes.ts'
-import {
-  type Input,
-  inBatches,
-  openInput,
-  readAll,
-  readLines,
-  staysSilent,
-} from '../../../src/cli/input/byte-input.ts'
+import { type Input, readAll, readLines } from '../../../src/ops/byte-input.ts'
+import { inBatches, openInput, staysSilent } from '../../../src/cli/input/byte-input.ts'
+import fc from 'fast-check'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const inputOf = (chunks: Iterable<Buffer>): Input => ({ name: 'the input', stream: Readable.from(chunks) })

@@ -25,7 +25,9 @@ test('each member gets its own directory inside the bundle, whatever its endpoin
     files: new Map([['metrics.txt', '']]),
     missing: new Map<string, string>(),
   }))
-  const paths = tar(tarArchive(bundleFiles([], reports, TIME), TIME), '-t').match(/.*metrics\.txt/g)
+  const paths = tar(tarArchive(bundleFiles({ text: '', json: {} }, reports, TIME), TIME), '-t').match(
+    /.*metrics\.txt/g,
+  )
   expect(paths).toEqual(
     ['1-.._.._up_1', '2-___1__8081', `3-${long.slice(0, 98)}`, `4-${long.slice(0, 98)}`].map(
       (directory) => `dledger-debug-20260131T120000Z/${directory}/metrics.txt`,

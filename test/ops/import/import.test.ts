@@ -4,12 +4,13 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { groupConfigOf, parseGroupConfig } from '../../../src/admin/rocketmq/group-config.ts'
 import { parsePlainAccount } from '../../../src/admin/rocketmq/plain-account.ts'
 import { parseTopicConfig, topicConfigOf } from '../../../src/admin/rocketmq/topic-config.ts'
-import { applyStep } from '../../../src/cli/classic/import-command.ts'
+import { applyStep } from '../../../src/ops/import/catalog-calls.ts'
 import { type Catalog, type ImportStep, planImport } from '../../../src/ops/import/import-plan.ts'
 import { type Metadata, parseMetadata, readMetadata } from '../../../src/ops/import/metadata-file.ts'
 import type { AdminClient } from '../../../src/ops/clients/admin-client.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
+import { openInput } from '../../../src/cli/input/byte-input.ts'
 
 const DIRECTORY = new URL('exports', import.meta.url).pathname
 const BYTES = readFileSync(`${DIRECTORY}/metadata.json`)
@@ -103,11 +104,11 @@ test('the total of a cluster export is divided among the broker groups; the coun
     planImport(files, { ...EMPTY, brokerGroups: ['a', 'b'] }).find(({ name }) => name === 'orders')?.calls[0]
       ?.request
   expect(count([EXPORT])).toMatchObject({ queueCount: 2 })
-  expect(count(await readMetadata([`${DIRECTORY}/topic.json`]))).toMatchObject({ queueCount: 4 })
+  expect(count(await readMetadata([`${DIRECTORY}/topic.json`], openInput))).toMatchObject({ queueCount: 4 })
 })
 
 test('equal definitions in the files of a directory merge, and different ones fail', async () => {
-  expect(plan(await readMetadata([DIRECTORY]))).toEqual(plan([EXPORT]))
+  expect(plan(await readMetadata([DIRECTORY], openInput))).toEqual(plan([EXPORT]))
   const other = fileOf({ topicConfigTable: { orders: queues(5) } }, 'other.json')
   expect(plan([EXPORT, other]).find(({ name }) => name === 'orders')).toMatchObject({
     action: 'fail',

@@ -16,7 +16,11 @@ test.for([
       if (pauses.length < 7) throw new BrokerError(code, 'failed')
       return 'done'
     }
-    expect(await resuming(copy, async (ms) => pauses.push(ms / 1_000)).catch((error) => error.code)).toBe(end)
+    expect(
+      await resuming(copy, { note: () => {} }, async (ms) => pauses.push(ms / 1_000)).catch(
+        (error) => error.code,
+      ),
+    ).toBe(end)
     expect(pauses).toEqual(seconds)
   },
 )

@@ -7,7 +7,7 @@ import { Load } from '../../load/load.ts'
 import type { ProducePlan } from '../../load/producer.ts'
 import type { Failure } from '../../load/status.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
-import type { Progress } from '../../ops/operator.ts'
+import type { Progress } from '../operator.ts'
 import type { BenchPlan } from './bench-plan.ts'
 import { type BenchReport, type Ending, reportOf } from './bench-report.ts'
 

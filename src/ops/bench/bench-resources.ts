@@ -1,9 +1,9 @@
 /** Checks the cluster before a `bench` run, and creates its temporary topic and consumer group. */
 import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
-import { type AdminClient, withGroupHint, withTopicHint } from '../../ops/clients/admin-client.ts'
-import { UsageError } from '../../ops/exit-codes.ts'
-import { binaryText } from '../../ops/format.ts'
+import type { AdminClient } from '../clients/admin-client.ts'
+import { UsageError } from '../exit-codes.ts'
+import { binaryText } from '../format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
 
 /** The most that the run adds to the log. */
@@ -20,25 +20,14 @@ export function bytesMaxOf({
   return Math.min(callsMax * batch, paced) * storedBytesOf(sizeBytes)
 }
 
-/** Changes nothing. A check that the user has no permission for is left out. Throws `BrokerError`. */
-export async function checkCluster(admin: AdminClient, plan: BenchPlan): Promise<void> {
-  const { topic, group } = plan
+/** Throws `UsageError` if the run could fill half of the free space. Without the permission to ask, it checks nothing. */
+export async function checkDiskSpace(admin: AdminClient, plan: BenchPlan): Promise<void> {
   const member = await unless(['FORBIDDEN'], admin.call('DescribeMember', {}))
   if (member !== undefined && member.diskTotalBytes > 0 && bytesMaxOf(plan) > member.diskFreeBytes / 2) {
     throw new UsageError(
       `the run could write ${binaryText(bytesMaxOf(plan))}, more than half of the ${binaryText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
     )
   }
-  if (plan.isTemporary) return
-  await unless(
-    ['FORBIDDEN'],
-    withTopicHint(admin, topic, () => admin.call('DescribeTopic', { name: topic })),
-  )
-  if (group === '') return
-  await unless(
-    ['FORBIDDEN'],
-    withGroupHint(admin, group, () => admin.call('DescribeGroup', { name: group })),
-  )
 }
 
 /** Throws `BrokerError`. The name is unique, so an existing resource comes from an attempt at another member. */

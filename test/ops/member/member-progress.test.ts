@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { catchUpText } from '../../src/cli/commands/member-progress.ts'
-import type { ListedMember, MemberList } from '../../src/rpc/generated/members-types.ts'
+import { catchUpText } from '../../../src/ops/member/member-progress.ts'
+import type { ListedMember, MemberList } from '../../../src/rpc/generated/members-types.ts'
 
 function listWith(change: Partial<ListedMember>): MemberList {
   const addresses = { id: 4, peerEndpoint: 'vm4:1', clientEndpoint: 'vm4:2' }

@@ -1,6 +1,6 @@
 /** How far a new member has caught up, as one line. Pure. */
 import type { MemberList, StateTransferProgress } from '../../rpc/generated/members-types.ts'
-import { bytesProgressText } from '../../ops/format.ts'
+import { bytesProgressText } from '../format.ts'
 
 /** `list` is absent when no member answered; `transfer` is what the new member reports while it receives a snapshot. */
 export function catchUpText(

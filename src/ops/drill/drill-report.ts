@@ -1,8 +1,7 @@
-/** The verdict of a drill, and its report as text. Pure. */
-import { countText } from '../../ops/format.ts'
-import type { VerifyResult } from '../../ops/verify/verify-run.ts'
-import { figuresText, verdictText } from '../verify/verify-text.ts'
-import type { Outcome, StepResult } from '../../ops/drill/drill-steps.ts'
+/** The verdict of a drill, and the line that reports each step. Pure. */
+import type { Outcome, StepResult } from './drill-steps.ts'
+import { verdictText } from '../verify/verdict-text.ts'
+import type { VerifyResult } from '../verify/verify-run.ts'
 
 /** What `--json` prints. */
 export interface DrillReport extends Outcome {
@@ -47,13 +46,4 @@ export function drillReport(
 export function stepText({ fault, script, verdict, recoveryMs }: StepResult): string {
   const recovery = recoveryMs === null ? '' : `, healthy ${(recoveryMs / 1_000).toFixed(1)} s after the heal`
   return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${recovery}`
-}
-
-/** What follows the lines of the steps: the figures of the traffic, then the verdict. */
-export function drillText({ verdict, reason, brokerGroup, steps, verify }: DrillReport): string {
-  const passed = `group ${brokerGroup} recovered from ${countText(steps.length, 'partition')}, and every acknowledged message was delivered, in order.`
-  return [
-    ...(verify !== null && 'sent' in verify ? ['', figuresText(verify), ''] : []),
-    `${verdict.toUpperCase()}: ${verdict === 'pass' ? passed : reason}`,
-  ].join('\n')
 }

@@ -6,6 +6,7 @@ import { MIB } from '../../base/units.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { binaryText } from '../../ops/format.ts'
+import { type BenchMode, type BenchPlan, storedBytesOf } from '../../ops/bench/bench-plan.ts'
 
 const NAMESPACE = /^[|\w-]{1,64}$/
 
@@ -21,8 +22,6 @@ export const BENCH_LIMITS = {
   count: 1_000_000_000,
   totalBytes: MIB * MIB,
 } as const
-
-export type BenchMode = 'produce' | 'consume' | 'both'
 
 /** Durations are in milliseconds, and sizes in bytes. */
 export interface BenchOptions extends CommonOptions {
@@ -40,28 +39,6 @@ export interface BenchOptions extends CommonOptions {
   readonly namespace?: string
   readonly topic?: string
   readonly group?: string
-}
-
-export interface BenchPlan {
-  readonly mode: BenchMode
-  /** With their namespace. */
-  readonly topic: string
-  readonly group: string
-  /** The run creates and deletes both. Otherwise it does neither. */
-  readonly isTemporary: boolean
-  /** 0 is the default of the cluster. */
-  readonly queues: number
-  readonly sizeBytes: number
-  /** Messages per second; 0 is full speed. */
-  readonly rate: number
-  readonly durationMs: number
-  readonly warmupMs: number
-  readonly batch: number
-  readonly inflight: number
-  readonly connections: number
-  readonly receivers: number
-  /** The sends after which the run, or the filling of the topic, ends. */
-  readonly callsMax: number
 }
 
 /** Throws `UsageError`. */
@@ -97,11 +74,6 @@ export function planOf(mode: BenchMode, options: BenchOptions): BenchPlan {
     receivers,
     callsMax: mode === 'consume' && !names.isTemporary ? 0 : callsMaxOf(mode, size, batch, options),
   }
-}
-
-/** About what a message adds to the log, so that `--max-bytes` also limits a run with tiny bodies. */
-export function storedBytesOf(sizeBytes: number): number {
-  return sizeBytes + 128
 }
 
 function inflightOf(size: number, batch: number, given: number | undefined): number {

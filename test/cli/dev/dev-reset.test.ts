@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { mayReset } from '../../../src/ops/dev/dev-reset.ts'
+import { mayReset } from '../../../src/cli/dev/dev-reset.ts'
 import { EXIT, exitCodeOf } from '../../../src/ops/exit-codes.ts'
 
 function keyboard(typed: string): PassThrough & { isTTY: boolean } {

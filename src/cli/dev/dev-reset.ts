@@ -1,7 +1,7 @@
 /** The question before a data folder is deleted. */
 import type { Readable, Writable } from 'node:stream'
-import { UsageError } from '../exit-codes.ts'
-import { isConfirmed } from '../../cli/input/confirmation.ts'
+import { UsageError } from '../../ops/exit-codes.ts'
+import { isConfirmed } from '../input/confirmation.ts'
 
 /** Where a person answers, if one is there. */
 export type Keyboard = Readable & { readonly isTTY?: boolean }

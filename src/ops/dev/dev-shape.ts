@@ -1,0 +1,51 @@
+/** Chooses the shape of the development cluster, and checks it against its data directory and the free ports. */
+import { BrokerError } from '../../base/errors.ts'
+import { DEV_SHAPE } from './dev-cluster.ts'
+import type { DevDirectory } from './dev-directory.ts'
+import { type DevShape, portsOf } from './dev-plan.ts'
+import { portFault } from './port-check.ts'
+
+/** The counts that are left out are those of the data directory. */
+export interface ShapeRequest extends Omit<DevShape, 'nodes' | 'hasAuth'> {
+  readonly nodes?: number
+  readonly auth?: true
+}
+
+/** Throws FOLDER_REFUSED for a shape that would leave out data of `folder`. */
+export function shapeOf(request: ShapeRequest, folder: DevDirectory): DevShape {
+  const held = folder.load()
+  const nodes = request.nodes ?? held?.nodes ?? DEV_SHAPE.nodes
+  if (held !== undefined && held.nodes !== nodes) {
+    const words = `${folder.path} holds a group of ${held.nodes}: use --nodes ${held.nodes}, --reset or another --data`
+    throw new BrokerError('FOLDER_REFUSED', words)
+  }
+  const heldGroups = held?.groups ?? 1
+  const groups = request.groups ?? heldGroups
+  if (groups < heldGroups) {
+    const words = `${folder.path} holds ${heldGroups} broker groups: use --groups ${heldGroups} or more, --reset or another --data`
+    throw new BrokerError('FOLDER_REFUSED', words)
+  }
+  const { port, namesrvPort, peerPort, metricsPort, remotingPort, mqttPort, amqpPort } = request
+  return {
+    nodes,
+    ...(groups === 1 ? {} : { groups }),
+    port,
+    namesrvPort,
+    peerPort,
+    ...(metricsPort === undefined ? {} : { metricsPort }),
+    ...(remotingPort === undefined ? {} : { remotingPort }),
+    ...(mqttPort === undefined ? {} : { mqttPort }),
+    ...(amqpPort === undefined ? {} : { amqpPort }),
+    ...(request.auth ? { hasAuth: true } : {}),
+  }
+}
+
+/** Throws CONFIG_INVALID if a port of the shape is taken. */
+export async function requirePorts(shape: DevShape): Promise<void> {
+  for (const { port, flag, what } of portsOf(shape)) {
+    const fault = await portFault(port)
+    if (fault === undefined) continue
+    const words = `${fault}; it is needed for ${what}: stop what uses it, or choose another with ${flag}`
+    throw new BrokerError('CONFIG_INVALID', words)
+  }
+}
