@@ -3,7 +3,7 @@ import { filesBelow, textOf } from '../../support/tree.ts'
 
 test('no command opens a connection without the credentials and TLS settings', () => {
   const bypass = /\bopenClient[<(]|new FailoverClient|new (?:Messaging|Pull)Client\((?!.*openMessaging)/
-  expect(filesBelow(['src/cli']).filter((file) => bypass.test(textOf(file)))).toEqual([
+  expect(filesBelow(['src/cli', 'src/ops']).filter((file) => bypass.test(textOf(file)))).toEqual([
     'src/ops/clients/connections.ts',
   ])
 })

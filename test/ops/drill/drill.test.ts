@@ -8,7 +8,9 @@ import { groupAt, hostsText } from '../../../src/ops/drill/drill-hosts.ts'
 import { drillReport } from '../../../src/ops/drill/drill-report.ts'
 import { drillText } from '../../../src/cli/drill/drill-text.ts'
 import { type DrillTarget, runSteps, type StepResult } from '../../../src/ops/drill/drill-steps.ts'
+import { recordingOperator } from '../../support/recording-operator.ts'
 import { peersOf, state, up } from '../../cli/made-up.ts'
+import { runDrill } from '../../../src/ops/drill/run-drill.ts'
 
 function groupOn(hosts: readonly string[], linked: readonly number[] = [1, 2, 3]): GroupVerdict {
   const listed = state(1).members.map((member, at) => ({
@@ -119,4 +121,14 @@ test('the report says that a host was not healed, and a violation outweighs that
   expect(report.healed).toBe(false)
   expect(drillText(report)).toBe('INCONCLUSIVE: isolate-leader: vm2 is gone')
   expect(drillReport('broker-0', steps, { ...verify, verdict: 'fail' }).verdict).toBe('fail')
+})
+
+test('a drill of a group that is not healthy contacts no host', async () => {
+  const request = { group: CUT, hosts: '', faults: ['isolate-leader'], holdSeconds: 1, rate: 1 }
+  const io = { ...recordingOperator(), watchSignals: () => expect.fail('the drill has started') }
+  expect(await runDrill(request, async () => CUT, io)).toMatchObject({
+    verdict: 'inconclusive',
+    reason: expect.stringContaining('the group is not healthy'),
+    steps: [],
+  })
 })
