@@ -6,8 +6,8 @@ import { describe, expect, test } from 'vitest'
 import { resolveEndpoints } from '../../src/cli/options/endpoints.ts'
 import { parseAddresses } from '../../src/ops/clients/endpoints.ts'
 import { bytesText, countText, durationText, listText } from '../../src/ops/format.ts'
-import { parseStart } from '../../src/cli/commands/group-command.ts'
-import { messageOf } from '../../src/cli/commands/produce-command.ts'
+import { parseStart } from '../../src/cli/consumers/group-command.ts'
+import { messageOf } from '../../src/cli/messages/produce-command.ts'
 
 describe('entry points', () => {
   test('the flag wins over the environment, and that over the development cluster', () => {

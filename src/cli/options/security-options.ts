@@ -15,4 +15,3 @@ export function securityOptions(): Option[] {
     new Option('--key-file <FILE>', 'private key of the client certificate'),
   ]
 }
-

@@ -10,7 +10,7 @@ import { scopeOf } from '../clients/cluster-scope.ts'
 import { callerOf } from '../clients/service-calls.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { countText } from '../../ops/format.ts'
-import { HOME_CALL_MS } from './home-commands.ts'
+import { HOME_CALL_MS } from '../protocols/home-commands.ts'
 
 const NAMES_SHOWN_MAX = 20
 const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)

@@ -5,9 +5,9 @@ import { type BackupManifest, tailOf } from '../../dledger/snapshot/backup-frame
 import { verifyBackup } from '../../backup/backup-verify.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import { openSource, type SourceOptions, STANDARD_STREAM } from '../../ops/backup/backup-io.ts'
-import { withSourceOptions } from '../backup/backup-flags.ts'
-import { addDirectoryCommands } from '../backup/directory-commands.ts'
-import { addRestoreCheck } from '../backup/restore-check-command.ts'
+import { withSourceOptions } from './backup-flags.ts'
+import { addDirectoryCommands } from './directory-commands.ts'
+import { addRestoreCheck } from './restore-check-command.ts'
 import {
   addNameServerOptions,
   endpointsOf,
@@ -20,7 +20,7 @@ import { clusterIdOption } from '../options/cluster-id-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { exportBackup, saveRunningMember, saveStoppedMember } from '../../ops/backup/save-backup.ts'
 import { restoreDirectory } from '../../ops/backup/restore-directory.ts'
-import { backupTerminal } from '../backup/backup-terminal.ts'
+import { backupTerminal } from './backup-terminal.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- snapshot backup backups --keep 7d       back up every group, copying only what is new

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { addQuotaCommand } from '../../../src/cli/commands/quota-command.ts'
+import { addQuotaCommand } from '../../../src/cli/access/quota-command.ts'
 import { UsageError } from '../../../src/ops/exit-codes.ts'
 
 test.each([

@@ -15,7 +15,7 @@ import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts
 import { queuesText, subscriptionsText } from '../output/amqp-text.ts'
 import { topicText } from '../output/topic-text.ts'
 import { HOME_CALL_MS, print } from './home-commands.ts'
-import { addPurgeCommand } from './storage-commands.ts'
+import { addPurgeCommand } from '../topics/storage-commands.ts'
 
 const call = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
 

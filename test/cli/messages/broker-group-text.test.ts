@@ -1,8 +1,8 @@
 /** Output that names a queue or a member also names its broker group in a joined cluster. */
 import { expect, test } from 'vitest'
 import { withGroup } from '../../../src/base/cluster/group-handle.ts'
-import { clientText } from '../../../src/cli/commands/client-command.ts'
-import { deliveryText } from '../../../src/cli/commands/consume-command.ts'
+import { clientText } from '../../../src/cli/protocols/client-command.ts'
+import { deliveryText } from '../../../src/cli/messages/consume-command.ts'
 import type { ConnectedClient } from '../../../src/rpc/generated/clients-types.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { onCluster, onTopic } from '../../../src/auth/permission.ts'
-import { explainDecision, explainWithOrigins } from '../../../src/cli/commands/acl-explanation.ts'
+import { explainDecision, explainWithOrigins } from '../../../src/cli/access/acl-explanation.ts'
 import type { AclEntry, UserDetail, UserSummary } from '../../../src/rpc/generated/access-types.ts'
 
 function entry(resource: string, more: Partial<AclEntry> = {}): AclEntry {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { deliveryText } from '../../../src/cli/commands/consume-command.ts'
+import { deliveryText } from '../../../src/cli/messages/consume-command.ts'
 import { deliveryOf } from '../../../src/client/messaging.ts'
 
 function textOf(userProperties: Record<string, string>): string {

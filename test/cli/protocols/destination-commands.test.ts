@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { destinationTopic } from '../../../src/base/amqp/destination.ts'
 import { topicOfAddress } from '../../../src/base/amqp/names.ts'
 import { DESTINATION_KINDS } from '../../../src/base/attributes/topic.ts'
-import { findDestination } from '../../../src/cli/commands/destination-commands.ts'
+import { findDestination } from '../../../src/cli/protocols/destination-commands.ts'
 
 test('a new destination has the name that clients mean by its address', () => {
   expect(destinationTopic('queue://a.b', 'queue').name).toBe('a|2Eb')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { traceText } from '../../../src/cli/commands/message-command.ts'
+import { traceText } from '../../../src/cli/messages/message-command.ts'
 
 test('a trace without groups does not claim that the topic is unread', () => {
   const message = { messageId: 'id', storedMs: 1, topic: 'orders', queueId: 0, offset: 0 }

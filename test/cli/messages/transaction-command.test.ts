@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { answerText, clientText } from '../../../src/cli/commands/client-command.ts'
-import { detailText, listText } from '../../../src/cli/commands/transaction-command.ts'
+import { answerText, clientText } from '../../../src/cli/protocols/client-command.ts'
+import { detailText, listText } from '../../../src/cli/messages/transaction-command.ts'
 
 const OPEN = {
   transactionId: 'AQAAAAABAAAAAAAAA_iGeaQe',
