@@ -7,7 +7,7 @@ import { broken } from '../../base/assert.ts'
 import { type BrokerConfig, CONFIG_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
 import { LOOPBACK_HOSTS } from '../../rpc/tls/authority.ts'
-import { hostOf } from '../drill/drill-hosts.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 import { UsageError } from '../exit-codes.ts'
 import {
   type HostSet,

@@ -5,7 +5,7 @@ import { majorityOf } from '../../health/status/status-quorum.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
-import { hostOf } from '../drill/drill-hosts.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 import {
   atSite,
   brokerUnitOf,

@@ -1,7 +1,7 @@
 /** The part of a plan that concerns sites. Rule: the voters decide which site is active, and no plan changes that. */
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
-import { hostOf } from '../drill/drill-hosts.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 import { atSite, type HostSet, type Group, siteOf } from '../deployment/host-set.ts'
 import type { Admission, Facts, Step } from './steps.ts'
 

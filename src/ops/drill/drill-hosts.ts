@@ -1,15 +1,8 @@
 /** The hosts of a broker group, in the file format of the partition scripts (jepsen-like/scripts/lib.sh). */
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
-import { splitEndpoint } from '../../config/config.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
 import { UsageError } from '../exit-codes.ts'
-
-export const HOST_PLACEHOLDER = '{host}'
-/** It never prompts, and gives up on a silent host. */
-export const SSH_DEFAULT = `ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 ${HOST_PLACEHOLDER} sudo -n`
-
-/** The group supplies the host names, and they become part of shell commands. */
-const SAFE_HOST = /^[\w:][\w.:-]*$/
+import { checkSshTemplate, HOST_PLACEHOLDER, hostOf } from '../hosts/ssh-template.ts'
 
 /** The group that `name` or the contacted `addresses` select. Throws `UsageError` if they select several. */
 export function groupAt(
@@ -47,20 +40,4 @@ export function hostsText({ members }: GroupVerdict, ssh: string): string {
     return `${addresses.join(',')} ${ssh.replaceAll(HOST_PLACEHOLDER, hostOf(endpoint))}`
   })
   return lines.join('\n')
-}
-
-/** Throws `UsageError` for a malformed value of `--ssh`. */
-export function checkSshTemplate(ssh: string): void {
-  if (!ssh.includes(HOST_PLACEHOLDER) || ssh.includes('\n')) {
-    throw new UsageError(
-      `--ssh or DLEDGER_SSH must be one line with ${HOST_PLACEHOLDER}, such as "ssh root@${HOST_PLACEHOLDER}"`,
-    )
-  }
-}
-
-/** Throws `UsageError` for an address that a shell could misread. */
-export function hostOf(endpoint: string): string {
-  const host = splitEndpoint(endpoint)?.host ?? ''
-  if (SAFE_HOST.test(host)) return host
-  throw new UsageError(`the address ${JSON.stringify(endpoint)} has no plain host name or IP address`)
 }

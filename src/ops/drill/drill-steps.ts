@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { VerifyReport } from '../verify/report.ts'
 import { FAULTS, type FaultName, type Partition } from './drill-faults.ts'
-import { hostOf } from './drill-hosts.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 
 /** The time for a partition to show in `status`, and then again for a majority to accept sends. */
 export const REACTION_MS_MAX = 30_000

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { checkSshTemplate, HOST_PLACEHOLDER, SSH_DEFAULT } from '../drill/drill-hosts.ts'
+import { checkSshTemplate, HOST_PLACEHOLDER, SSH_DEFAULT } from './ssh-template.ts'
 
 const TIMEOUT_MS = 300_000
 const ERROR_LENGTH_MAX = 4_000
