@@ -16,7 +16,7 @@ import { putFile } from '../../src/backup/storage/backup-store.ts'
 import { PART_BYTES, type S3Call, s3Client, xmlElements } from '../../src/backup/storage/s3-client.ts'
 import { S3Store } from '../../src/backup/storage/s3-store.ts'
 import { sshHosts } from '../../src/ops/hosts/hosts.ts'
-import { backupSource, locationOption } from '../../src/ops/restore/backup-source.ts'
+import { backupSource, parseLocation } from '../../src/ops/restore/backup-source.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
 import { cli, editConfig, type Ended } from '../integration/programs.ts'
@@ -172,7 +172,7 @@ test('a store without a free volume fails the backup, and lists none', async () 
 
 test('"dledger restore" finds, verifies and exports a point of the bucket', async () => {
   const source = backupSource(
-    locationOption(URL),
+    parseLocation(URL),
     { scratch: folder, s3Config, backupKeyFile },
     sshHosts('false {host}'),
   )

@@ -2,7 +2,8 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseList } from '../../base/text/human-input.ts'
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS, type CertificateSubject } from '../../rpc/tls/authority.ts'
-import { hostOption, nameOption } from '../init/init-options.ts'
+import { parseHost, parseName } from '../../ops/deployment/value-parsers.ts'
+import { parsedBy } from '../options/parsed-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { say } from '../output/terminal.ts'
 import {
@@ -41,14 +42,14 @@ export function addCertCommand(program: Command): void {
     .addHelpText('before', EXAMPLES)
   withNewFiles(cert.command('ca'), AUTHORITY_DAYS)
     .description('create a certificate authority')
-    .requiredOption('--cluster <NAME>', 'name of the installation', nameOption)
+    .requiredOption('--cluster <NAME>', 'name of the installation', parsedBy(parseName))
     .option('--rsa', 'use RSA keys in the CA and its certificates, for devices without ECDSA')
     .action(async ({ cluster, out, days, rsa }: NewFiles & { cluster: string; rsa?: true }) =>
       say(await writeAuthority(cluster, out, days, rsa)),
     )
   withServerOptions(issuing(cert.command('member')))
     .description('issue the certificate of a member; it is valid for any member id')
-    .requiredOption('--group <NAME>', 'the key "group" of the member', nameOption)
+    .requiredOption('--group <NAME>', 'the key "group" of the member', parsedBy(parseName))
     .action(({ cluster, group, hosts, ...rest }: ServerOptions & { group: string }) =>
       issue({ type: 'member', cluster, group, hosts }, rest),
     )
@@ -92,17 +93,17 @@ function withNewFiles(command: Command, days: number): Command {
 
 function withServerOptions(command: Command): Command {
   return command
-    .requiredOption('--cluster <NAME>', 'the key "cluster" of the members', nameOption)
+    .requiredOption('--cluster <NAME>', 'the key "cluster" of the members', parsedBy(parseName))
     .requiredOption(
       '--hosts <HOST,...>',
       'every name and IP address under which the server is reached',
-      hostsOption,
+      parsedBy(hostsOption),
     )
 }
 
 function hostsOption(text: string): string[] {
   const hosts = parseList(text).map((host) =>
-    host.startsWith('*.') ? `*.${hostOption(host.slice(2))}` : hostOption(host),
+    host.startsWith('*.') ? `*.${parseHost(host.slice(2))}` : parseHost(host),
   )
   if (hosts.length === 0 || hosts.length > HOSTS_MAX)
     throw new InvalidArgumentError(`give 1 to ${HOSTS_MAX} hosts.`)

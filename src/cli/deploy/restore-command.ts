@@ -22,6 +22,7 @@ import { hostsOf, type Deployment, siteNamesOf, withoutSite } from '../../ops/de
 import { isConfirmed } from '../input/confirmation.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { resolveSecurity } from '../../ops/clients/security.ts'
+import { parsedBy } from '../options/parsed-option.ts'
 import { timeOption } from '../options/time-option.ts'
 import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
@@ -37,7 +38,7 @@ import { stepText } from '../../ops/deploy/plan-text.ts'
 import { archiveRelease, ownRelease, type Release } from '../../ops/deploy/release.ts'
 import { checkCredentials, openDeployedCluster } from '../../ops/deploy/deployed-cluster.ts'
 import { refreshDirectory } from '../../ops/deploy/deployment-directory.ts'
-import { type BackupLocation, backupSource, locationOption } from '../../ops/restore/backup-source.ts'
+import { type BackupLocation, backupSource, parseLocation } from '../../ops/restore/backup-source.ts'
 import { parseRoom, roomScript } from '../../ops/restore/data-scripts.ts'
 import {
   type Installation,
@@ -93,7 +94,7 @@ export function addRestoreCommand(program: Command): void {
     .requiredOption(
       '--from <[HOST:]DIR>',
       'directory or s3:// URL of "snapshot backup", read here or on a host',
-      locationOption,
+      parsedBy(parseLocation),
     )
     .option('--time <TIME>', 'restore everything up to this time (default: the newest backups)', timeOption)
     .addOption(new Option('--backup <ID>', 'restore this backup of one group').conflicts('time'))

@@ -1,95 +1,29 @@
 /** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the remaining steps. */
 import { type Command, Option } from 'commander'
-import { broken } from '../../base/assert.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
+import { AMQP_DEFAULTS, CONFIG_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
+import { GROUPS_MAX, METRICS_PORT, PORT_MIN, PORT_STEP } from '../../ops/deployment/groups.ts'
+import { SECRET_FILES } from '../../ops/deployment/host-set.ts'
+import { init } from '../../ops/deployment/init.ts'
+import { type InitRequest, SITE_DEFAULT, STANDBY_SITE_DEFAULT } from '../../ops/deployment/init-request.ts'
+import { STEPS_FILE } from '../../ops/deployment/output-directory.ts'
 import {
-  AMQP_DEFAULTS,
-  CONFIG_DEFAULTS,
-  failoverHost,
-  MQTT_DEFAULTS,
-  REMOTING_DEFAULTS,
-  splitEndpoint,
-} from '../../config/config.ts'
-import { UsageError } from '../../ops/exit-codes.ts'
+  parseClassicAddresses,
+  parseClassicNames,
+  parseClientName,
+  parseDataDirectory,
+  parseHost,
+  parseHosts,
+  parseName,
+  parseNameServers,
+  parseSiteName,
+  parseTlsNames,
+} from '../../ops/deployment/value-parsers.ts'
+import { serverCommand } from '../../ops/program-path.ts'
+import { RealClock } from '../../store/real-clock.ts'
+import { parsedBy } from '../options/parsed-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { note, say } from '../output/terminal.ts'
-import { cliCommand, serverCommand } from '../../ops/program-path.ts'
-import {
-  type HostSet,
-  endpointOf,
-  type Group,
-  isShared,
-  SECRET_FILES,
-} from '../../ops/deployment/host-set.ts'
-import { DEPLOYMENT_FILE, deploymentText, fileOf } from '../../ops/deployment/deployment-file.ts'
-import { type ExistingCluster, readExistingCluster } from '../../ops/deployment/existing-cluster.ts'
-import {
-  checkedName,
-  checkPorts,
-  groupNames,
-  GROUPS_MAX,
-  METRICS_PORT,
-  newClusterId,
-  PORT_MIN,
-  PORT_STEP,
-  portsAt,
-  SHARED_DNS_PORT,
-} from '../../ops/deployment/groups.ts'
-import {
-  classicAddressesOption,
-  classicNamesOption,
-  clientNameOption,
-  dataDirectoryOption,
-  hostOption,
-  hostsOption,
-  nameOption,
-  nameServersOption,
-  siteOption,
-  tlsNamesOption,
-} from './init-options.ts'
-import { hostSetFiles, secretFiles, STEPS_FILE, writeFiles } from '../../ops/deployment/output-directory.ts'
-import { remainingSteps } from './remaining-steps.ts'
-import { Secrets } from '../../ops/deployment/secrets.ts'
-import { parseDeployment } from '../../ops/deployment/deployment.ts'
-
-const SITE_DEFAULT = 'site-a'
-const STANDBY_SITE_DEFAULT = 'site-b'
-
-interface InitOptions {
-  readonly hosts: readonly string[]
-  readonly standbyHosts?: readonly string[]
-  readonly site?: string
-  readonly standbySite?: string
-  readonly out: string
-  readonly cluster: string
-  readonly group: string
-  readonly groups: number
-  readonly clusterId?: string
-  readonly data: string
-  readonly listen?: string
-  readonly nameServers?: readonly string[]
-  readonly port: number
-  readonly peerPort: number
-  readonly metricsPort: number
-  readonly namesrvPort: number
-  readonly remotingPort?: number
-  readonly mqtt?: true
-  readonly mqttPort?: number
-  readonly mqttPlaintextPort?: number
-  readonly rsa?: true
-  readonly amqp?: true
-  readonly amqpPort?: number
-  readonly amqpPlaintextPort?: number
-  readonly classicName?: readonly string[]
-  readonly classicAddress?: readonly string[]
-  readonly clientName?: string
-  readonly tlsNames?: readonly string[]
-  readonly caDir?: string
-  readonly join?: string
-  readonly offlineCa?: true
-  readonly secretsOnly?: true
-  readonly insecure?: true
-}
 
 /** Adds the command. */
 export function addInitCommand(program: Command): void {
@@ -97,29 +31,33 @@ export function addInitCommand(program: Command): void {
   program
     .command('init')
     .description('generate the configurations, certificates, first user and systemd units of broker groups')
-    .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', hostsOption)
+    .requiredOption('--hosts <HOST,...>', '1, 3 or 5 host names or IP addresses', parsedBy(parseHosts))
     .requiredOption('--out <DIR>', 'output directory, which must be missing or empty')
     .option(
       '--standby-hosts <HOST,...>',
       '1, 3 or 5 hosts at a second site, which copy the log without voting',
-      hostsOption,
+      parsedBy(parseHosts),
     )
-    .option('--site <NAME>', `name of the site of --hosts (default: ${SITE_DEFAULT})`, siteOption)
+    .option(
+      '--site <NAME>',
+      `name of the site of --hosts (default: ${SITE_DEFAULT})`,
+      parsedBy(parseSiteName),
+    )
     .option(
       '--standby-site <NAME>',
       `name of the site of --standby-hosts (default: ${STANDBY_SITE_DEFAULT})`,
-      siteOption,
+      parsedBy(parseSiteName),
     )
     .option(
       '--client-name <NAME>',
       'DNS name with an address record for each host, with which gRPC clients fail over',
-      clientNameOption,
+      parsedBy(parseClientName),
     )
-    .option('--cluster <NAME>', 'name of the installation', nameOption, CONFIG_DEFAULTS.cluster)
+    .option('--cluster <NAME>', 'name of the installation', parsedBy(parseName), CONFIG_DEFAULTS.cluster)
     .option(
       '--group <NAME>',
       'name of the broker group, or of the first of --groups',
-      nameOption,
+      parsedBy(parseName),
       CONFIG_DEFAULTS.group,
     )
     .addOption(
@@ -134,13 +72,13 @@ export function addInitCommand(program: Command): void {
     .option(
       '--cluster-id <ID>',
       'an id that was never used (default: the group name and a random suffix)',
-      nameOption,
+      parsedBy(parseName),
     )
-    .option('--data <DIR>', 'data directory on the hosts', dataDirectoryOption, '/var/lib/dledger')
+    .option('--data <DIR>', 'data directory on the hosts', parsedBy(parseDataDirectory), '/var/lib/dledger')
     .option(
       '--listen <ADDRESS>',
       "bind address, such as 0.0.0.0 behind NAT (default: the host's name)",
-      hostOption,
+      parsedBy(parseHost),
     )
     .option('--port <PORT>', 'client port', port, CONFIG_DEFAULTS.clientPort)
     .option(
@@ -153,7 +91,7 @@ export function addInitCommand(program: Command): void {
         '--classic-name <NAME,...>',
         'fail classic clients over with this DNS name, which the members answer; one for each group',
       )
-        .argParser(classicNamesOption)
+        .argParser(parsedBy(parseClassicNames))
         .conflicts('secretsOnly'),
     )
     .addOption(
@@ -161,7 +99,7 @@ export function addInitCommand(program: Command): void {
         '--classic-address <IP/PREFIX,...>',
         'fail classic clients over with this floating address, such as 10.0.0.100/24; one for each group',
       )
-        .argParser(classicAddressesOption)
+        .argParser(parsedBy(parseClassicAddresses))
         .conflicts(['classicName', 'secretsOnly']),
     )
     .addOption(new Option('--mqtt', 'serve MQTT on every member').conflicts('secretsOnly'))
@@ -205,13 +143,13 @@ export function addInitCommand(program: Command): void {
     .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
     .addOption(
       new Option('--name-servers <HOST:PORT,...>', 'use existing name servers instead of one on each host')
-        .argParser(nameServersOption)
+        .argParser(parsedBy(parseNameServers))
         .conflicts('namesrvPort'),
     )
     .option(
       '--tls-names <HOST,...>',
       'further names in every certificate, such as that of a load balancer',
-      tlsNamesOption,
+      parsedBy(parseTlsNames),
     )
     .option(
       '--ca-dir <DIR>',
@@ -242,7 +180,7 @@ export function addInitCommand(program: Command): void {
       ).conflicts(['tlsNames', 'caDir', 'offlineCa', 'secretsOnly']),
     )
     .addHelpText('before', examples)
-    .action(init)
+    .action(runInit)
 }
 
 function examples(): string {
@@ -254,197 +192,17 @@ function examples(): string {
 `
 }
 
-async function init(given: InitOptions): Promise<void> {
-  const existing = given.join === undefined ? undefined : await readExistingCluster(given.join)
-  const options = existing === undefined ? given : inherit(given, existing)
-  if (options.out === '') throw new UsageError('--out is empty: give a directory')
-  if (options.caDir === '') throw new UsageError('--ca-dir is empty: give a directory')
-  const set = { ...hostSetOf(options), joins: existing?.groups[0].endpoints }
-  checkPorts(set.groups, options.nameServers === undefined ? options.namesrvPort : undefined)
-  checkClassicHosts(set, options)
-  if (existing !== undefined) checkApart(set, existing, options)
-  const secrets = options.insecure
-    ? undefined
-    : await Secrets.create(set, {
-        caDirectory: options.caDir,
-        isRsa: options.rsa,
-        tlsNames: options.tlsNames ?? [],
-        administrator: existing?.administrator,
-      })
-  if (secrets !== undefined && options.secretsOnly) {
-    const files = await secretFiles(set, secrets)
-    writeFiles(options.out, files)
-    say(
-      `Wrote ${files.map(({ name }) => name).join(', ')} to ${options.out}. Keep them private and backed up.`,
-    )
-    return
-  }
-  const steps = remainingSteps(set, options.out, cliCommand(), serverCommand())
-  const text = deploymentText(fileOf(set, options.tlsNames ?? [], options.clusterId !== undefined))
-  // The hosts' files come from the text, so that `deploy` finds nothing to change in them.
-  const [described] = parseDeployment(text, DEPLOYMENT_FILE).sets
-  writeFiles(options.out, [
-    ...(await hostSetFiles(described, secrets, steps)),
-    { name: DEPLOYMENT_FILE, text, access: 'public' },
-  ])
+async function runInit(request: InitRequest): Promise<void> {
+  const { out } = request
+  const result = await init(request, new RealClock())
+  if (result.type === 'secrets')
+    return say(`Wrote ${result.files.join(', ')} to ${out}. Keep them private and backed up.`)
   say(
-    `Wrote the files of ${set.hosts.join(', ')} to ${options.out}, and these steps to its ${STEPS_FILE}.\n${steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(options.out)}`,
+    `Wrote the files of ${result.hosts.join(', ')} to ${out}, and these steps to its ${STEPS_FILE}.\n${result.steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(out)}`,
   )
-  if (secrets !== undefined && options.nameServers !== undefined && options.caDir === undefined) {
+  if (result.hasForeignNameServers) {
     note(
       'warning: this group has a new CA, so it cannot register at name servers that have another CA or no TLS. Use --ca-dir with their CA, or --insecure.',
     )
   }
-}
-
-/** The options of a further group of a cluster. */
-function inherit(options: InitOptions, existing: ExistingCluster): InitOptions {
-  const { join = '' } = options
-  const isOpen = existing.administrator === undefined
-  if (isOpen && (options.tlsNames ?? options.offlineCa) !== undefined) {
-    throw new UsageError(`the cluster in ${join} has no TLS, so --tls-names and --offline-ca do not apply`)
-  }
-  return {
-    ...options,
-    cluster: existing.cluster,
-    nameServers: options.nameServers ?? existing.nameServers,
-    ...(isOpen ? { insecure: true } : { caDir: join }),
-    ...(existing.isOfflineCa && { offlineCa: true }),
-  }
-}
-
-/** Throws `UsageError` if a new group would take something from an existing one. */
-function checkApart(set: HostSet, existing: ExistingCluster, options: InitOptions): void {
-  const { hosts, groups } = set
-  const addresses = hosts.flatMap((host) =>
-    groups.flatMap(({ ports }) => [endpointOf(host, ports.client), endpointOf(host, ports.peer)]),
-  )
-  // Groups that share hosts divide all their memory and disk space.
-  const needsWholeHosts = isShared(set) || existing.groups.length > 1
-  for (const other of existing.groups) {
-    if (groups.some(({ name }) => name === other.name)) {
-      throw new UsageError(
-        `${options.join} is the output for group ${other.name}: give the new group another name with --group`,
-      )
-    }
-    const taken = other.addresses.find((address) =>
-      needsWholeHosts ? hosts.includes(splitEndpoint(address)?.host ?? '') : addresses.includes(address),
-    )
-    if (taken !== undefined) throw new UsageError(`${taken} belongs to group ${other.name}: give other hosts`)
-    const isHostShared = other.addresses.some((address) => hosts.includes(splitEndpoint(address)?.host ?? ''))
-    for (const [protocol, flag] of [
-      ['mqtt', 'mqtt'],
-      ['mqttPlaintext', 'mqtt-plaintext'],
-      ['amqp', 'amqp'],
-      ['amqpPlaintext', 'amqp-plaintext'],
-    ] as const) {
-      const port = other.streamPorts.find((one) => groups.some(({ ports }) => ports[protocol] === one))
-      if (isHostShared && port !== undefined)
-        throw new UsageError(`port ${port} belongs to group ${other.name}: give another --${flag}-port`)
-    }
-    if (groups.some(({ failover }) => failover && failoverHost(failover) === other.failoverHost)) {
-      throw new UsageError(
-        `${other.failoverHost} belongs to group ${other.name}: each group needs its own ${classicFlagOf(options)}`,
-      )
-    }
-  }
-}
-
-function checkClassicHosts({ hosts, groups, listen = '::' }: HostSet, options: InitOptions): void {
-  const given = options.classicName ?? options.classicAddress
-  if (given === undefined) return
-  const flag = classicFlagOf(options)
-  if (hosts.length === 1)
-    throw new UsageError(`${flag} needs 3 or 5 hosts: one host has nothing to fail over to`)
-  const classicHosts = new Set(groups.flatMap(({ failover }) => (failover ? failoverHost(failover) : [])))
-  if (given.length !== groups.length || classicHosts.size !== groups.length)
-    throw new UsageError(`each group needs its own ${flag}: give ${groups.length}, separated by commas`)
-  const host = hosts.find((one) => classicHosts.has(one))
-  if (host !== undefined)
-    throw new UsageError(`${flag} is ${host}, one of --hosts: give one that nothing else uses`)
-  if (options.classicAddress !== undefined && listen !== '::' && listen !== '0.0.0.0')
-    throw new UsageError(`${flag} needs a listener on all interfaces: omit --listen ${listen}`)
-}
-
-function classicFlagOf({ classicAddress }: InitOptions): string {
-  return classicAddress === undefined ? '--classic-name' : '--classic-address'
-}
-
-/** A group with another client port may share its hosts with one that has the default ports, so it takes no further port. */
-function remotingPortOf({ remotingPort, port, peerPort, metricsPort, namesrvPort }: InitOptions): number {
-  const wanted = [REMOTING_DEFAULTS.port, REMOTING_DEFAULTS.port - REMOTING_DEFAULTS.vipPortOffset]
-  const isFree = ![peerPort, metricsPort, namesrvPort].some((other) => wanted.includes(other))
-  return remotingPort ?? (port === CONFIG_DEFAULTS.clientPort && isFree ? REMOTING_DEFAULTS.port : port)
-}
-
-function mqttPortOf({ mqtt, mqttPort, insecure }: InitOptions): number | undefined {
-  return mqttPort ?? (mqtt && (insecure ? MQTT_DEFAULTS.port : MQTT_DEFAULTS.tlsPort))
-}
-
-function amqpPortOf({ amqp, amqpPort, insecure }: InitOptions): number | undefined {
-  return amqpPort ?? (amqp && (insecure ? AMQP_DEFAULTS.port : AMQP_DEFAULTS.tlsPort))
-}
-
-function hostSetOf(options: InitOptions): HostSet {
-  const { hosts, cluster, listen, nameServers, namesrvPort } = options
-  const ports = {
-    client: options.port,
-    peer: options.peerPort,
-    metrics: options.metricsPort,
-    remoting: remotingPortOf(options),
-    dns: options.groups === 1 || options.classicName === undefined ? undefined : SHARED_DNS_PORT,
-    mqtt: mqttPortOf(options),
-    mqttPlaintext: options.mqttPlaintextPort,
-    amqp: amqpPortOf(options),
-    amqpPlaintext: options.amqpPlaintextPort,
-  }
-  const [first = broken('a deployment has a group'), ...others] = groupNames(
-    options.group,
-    options.groups,
-  ).map(
-    (name, at): Group => ({
-      name,
-      clusterId: clusterIdOf(name, options),
-      ports: portsAt(ports, at),
-      failover: failoverAt(options, at),
-    }),
-  )
-  return {
-    hosts: [...hosts, ...(options.standbyHosts ?? [])],
-    sites: sitesOf(options),
-    cluster,
-    clientName: options.clientName,
-    groups: [first, ...others],
-    singleGroup: others.length === 0 ? first.name : undefined,
-    listen,
-    dataDirectory: options.data,
-    nameServers,
-    namesrvPort,
-    security: options.insecure ? 'open' : options.offlineCa ? 'offlineCa' : 'renewing',
-  }
-}
-
-function sitesOf({ hosts, site, standbyHosts, standbySite }: InitOptions): HostSet['sites'] {
-  if (standbyHosts === undefined) {
-    if ((site ?? standbySite) !== undefined)
-      throw new UsageError('--site and --standby-site need --standby-hosts')
-    return undefined
-  }
-  const first = { name: site ?? SITE_DEFAULT, hosts }
-  const second = { name: standbySite ?? STANDBY_SITE_DEFAULT, hosts: standbyHosts }
-  if (first.name === second.name)
-    throw new UsageError(`both sites are named ${first.name}: give different names`)
-  const shared = hosts.find((host) => standbyHosts.includes(host))
-  if (shared !== undefined) throw new UsageError(`${shared} is in both --hosts and --standby-hosts`)
-  return [first, second]
-}
-
-function clusterIdOf(group: string, { clusterId, groups }: InitOptions): string {
-  if (clusterId === undefined) return newClusterId(group)
-  return groups === 1 ? clusterId : checkedName('--cluster-id', `${clusterId}-${group}`)
-}
-
-function failoverAt({ classicName, classicAddress }: InitOptions, index: number): Group['failover'] {
-  const [name, address] = [classicName?.[index], classicAddress?.[index]]
-  return name !== undefined ? { name } : address !== undefined ? { address } : undefined
 }

@@ -27,7 +27,7 @@ import {
 } from '../deployment/deployment-file.ts'
 import { METRICS_PORT, PORT_MIN } from '../deployment/groups.ts'
 import { memberConfig, namesrvConfig, secretPath } from '../deployment/host-files.ts'
-import { hostOption } from '../../cli/init/init-options.ts'
+import { parseHost } from '../deployment/value-parsers.ts'
 import { memberConfigsIn } from '../deployment/member-config-file.ts'
 import { furtherNames } from '../deployment/secrets.ts'
 import { isSection, settingsBetween } from '../deployment/settings.ts'
@@ -179,7 +179,7 @@ function portOf(address: string = ''): number | undefined {
 
 function namesIn(pem: string): string[] {
   const names = certificatesIn(pem)[0]?.subjectAltName?.split(', ') ?? []
-  return names.flatMap((name) => /^(?:DNS|IP Address):([\w.:-]+)$/.exec(name)?.[1] ?? []).map(hostOption)
+  return names.flatMap((name) => /^(?:DNS|IP Address):([\w.:-]+)$/.exec(name)?.[1] ?? []).map(parseHost)
 }
 
 function editsOf(generated: string, installed: string): Settings {

@@ -81,7 +81,7 @@ export async function neededSecrets(
   const all = await hostFiles(
     set,
     host,
-    await Secrets.create(set, { caDirectory: directory, tlsNames, administrator }),
+    await Secrets.create(set, { caDirectory: directory, tlsNames, administrator, nowMs }),
   )
   const issued = names.flatMap((name) => all.filter(({ path }) => path === secretPath(name)))
   if (

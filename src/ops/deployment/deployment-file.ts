@@ -7,22 +7,22 @@ import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
 import type { HostSet } from './host-set.ts'
 import { GROUPS_MAX, PORT_MAX, PORT_MIN } from './groups.ts'
 import {
-  clientNameOption,
-  dataDirectoryOption,
-  hostOption,
-  hostsOption,
-  nameOption,
-  nameServersOption,
-} from '../../cli/init/init-options.ts'
+  parseClientName,
+  parseDataDirectory,
+  parseHost,
+  parseHosts,
+  parseName,
+  parseNameServers,
+} from './value-parsers.ts'
 
 export const DEPLOYMENT_FILE = 'deployment.yaml'
 /** The keys that identify a member and its data. No setting can override them. */
 export const IDENTITY_KEYS = ['cluster', 'group', 'id', 'members', 'data', 'bootstrap', 'join']
 
-const name = z.string().transform(checkedBy(nameOption))
-const host = z.string().transform(checkedBy(hostOption))
+const name = z.string().transform(checkedBy(parseName))
+const host = z.string().transform(checkedBy(parseHost))
 const list = z.array(z.string()).transform((items) => items.join(','))
-const endpoints = list.transform(checkedBy(nameServersOption))
+const endpoints = list.transform(checkedBy(parseNameServers))
 const port = z.int().min(PORT_MIN).max(PORT_MAX).optional()
 const settings = z
   .record(z.string(), z.unknown())
@@ -54,11 +54,11 @@ const groupSchema = z.strictObject({
   hostSettings: z.record(z.string(), settings).optional(),
 })
 
-const hosts = list.transform(checkedBy(hostsOption))
+const hosts = list.transform(checkedBy(parseHosts))
 const hostSetSchema = z.strictObject({
   hosts: hosts.optional(),
   sites: z.record(z.string(), hosts).optional(),
-  data: z.string().transform(checkedBy(dataDirectoryOption)).default('/var/lib/dledger'),
+  data: z.string().transform(checkedBy(parseDataDirectory)).default('/var/lib/dledger'),
   listen: host.optional(),
   groups: z.array(groupSchema).min(1).max(GROUPS_MAX),
 })
@@ -67,7 +67,7 @@ export const deploymentSchema = z.strictObject({
   version: z.literal(1, 'this program reads only version 1'),
   cluster: name,
   security: z.enum(['renewing', 'offlineCa', 'open']),
-  clientName: z.string().transform(checkedBy(clientNameOption)).nullish(),
+  clientName: z.string().transform(checkedBy(parseClientName)).nullish(),
   tlsNames: z.array(host).default([]),
   nameServers: endpoints.optional(),
   namesrvPort: port.default(CONFIG_DEFAULTS.namesrvPort),

@@ -21,7 +21,7 @@ import {
 } from './deployment-file.ts'
 import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
 import { memberConfig, namesrvConfig } from './host-files.ts'
-import { siteOption } from '../../cli/init/init-options.ts'
+import { parseSiteName } from './value-parsers.ts'
 
 /** The desired state of a cluster. Rule: a host is in one set, and only the first set can run name servers. */
 export interface Deployment {
@@ -84,7 +84,7 @@ export function withoutSite(deployment: Deployment, absent: string | undefined):
 
 function hostSetOf(file: DeploymentFile, entry: HostSetEntry): HostSet {
   const sites =
-    entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name: siteOption(name), hosts }))
+    entry.sites && Object.entries(entry.sites).map(([name, hosts]) => ({ name: parseSiteName(name), hosts }))
   const hosts = entry.hosts ?? sites?.flatMap((site) => site.hosts) ?? []
   if (hosts.length === 0 || (entry.hosts && sites))
     throw new Error('a host set needs either "hosts" or "sites"')

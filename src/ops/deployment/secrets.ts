@@ -28,6 +28,8 @@ export interface SecretOptions {
   readonly tlsNames: readonly string[]
   /** The super user of an existing cluster. `undefined`: a new one. */
   readonly administrator?: Credentials | undefined
+  /** The time at which the certificates are issued. */
+  readonly nowMs: number
 }
 
 export class Secrets {
@@ -37,10 +39,11 @@ export class Secrets {
   /** The CAs to trust, which include `#authority`. */
   readonly #bundle: string
   readonly #user: Credentials
+  readonly #nowMs: number
 
   private constructor(
     set: HostSet,
-    { tlsNames, administrator }: SecretOptions,
+    { tlsNames, administrator, nowMs }: SecretOptions,
     authority: CertificatePair,
     bundle: string,
   ) {
@@ -48,6 +51,7 @@ export class Secrets {
     this.#tlsNames = tlsNames
     this.#authority = authority
     this.#bundle = bundle
+    this.#nowMs = nowMs
     this.#user = administrator ?? {
       accessKey: FIRST_USER,
       secretKey: randomBytes(SECRET_BYTES).toString('hex'),
@@ -58,7 +62,7 @@ export class Secrets {
   static async create(set: HostSet, options: SecretOptions): Promise<Secrets> {
     const { caDirectory } = options
     if (caDirectory === undefined) {
-      const authority = await createAuthority(set.cluster, Date.now(), AUTHORITY_DAYS, {
+      const authority = await createAuthority(set.cluster, options.nowMs, AUTHORITY_DAYS, {
         isRsa: options.isRsa,
       })
       return new Secrets(set, options, authority, authority.cert)
@@ -91,7 +95,7 @@ export class Secrets {
     for (const group of groups) {
       const names = [...hosts, ...furtherNames(this.#set, [group], this.#tlsNames)]
       const subject = { type: 'member', cluster, group: group.name, hosts: names } as const
-      const pair = await issueCertificate(this.#authority, subject, Date.now())
+      const pair = await issueCertificate(this.#authority, subject, this.#nowMs)
       pairs.push(...pairFiles(memberStemOf(this.#set, group.name), pair))
     }
     return [
@@ -109,7 +113,7 @@ export class Secrets {
       cluster: this.#set.cluster,
       hosts: [host, ...furtherNames(this.#set, this.#set.groups, this.#tlsNames)],
     } as const
-    return pairFiles('namesrv', await issueCertificate(this.#authority, subject, Date.now()))
+    return pairFiles('namesrv', await issueCertificate(this.#authority, subject, this.#nowMs))
   }
 
   #caFile(): GeneratedFile {

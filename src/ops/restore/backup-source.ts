@@ -5,7 +5,7 @@ import { z } from 'zod'
 import type { PointChoice } from '../../backup/backup-reader.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
-import { hostOption } from '../../cli/init/init-options.ts'
+import { parseHost } from '../deployment/value-parsers.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
 import { type Hosts, sshHosts } from '../hosts/hosts.ts'
 
@@ -35,12 +35,12 @@ export interface BackupLocation {
 }
 
 /** Parses `[HOST:]DIRECTORY` as scp does: a colon before the first slash ends the name of a host. */
-export function locationOption(text: string): BackupLocation {
+export function parseLocation(text: string): BackupLocation {
   if (text.startsWith('s3://')) return { host: undefined, path: text }
   const [, address, name, path] = /^(?:\[(.+?)\]|([^/:]+)):(.+)$/.exec(text) ?? []
   const host = address ?? name
   if (host === undefined || path === undefined) return { host: undefined, path: resolve(text) }
-  return { host: hostOption(host), path }
+  return { host: parseHost(host), path }
 }
 
 /** The paths in `options` are on the machine that reads the backups. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '../../../src/ops/backup/store-options.ts'
-import { locationOption } from '../../../src/ops/restore/backup-source.ts'
+import { parseLocation } from '../../../src/ops/restore/backup-source.ts'
 
 const ENV = { AWS_ENDPOINT_URL: 'https://s3.invalid', AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
 
@@ -33,7 +33,7 @@ test('a key file may be saved as UTF-16', async () => {
 
 test('a URL names no host, and may end with a slash', async () => {
   expect((await openStore('s3://b/p/', {}, ENV)).child('g').path).toBe('s3://b/p/g')
-  expect(['s3://b', 'vm1:s3://b', 'vm1://b'].map(locationOption)).toEqual([
+  expect(['s3://b', 'vm1:s3://b', 'vm1://b'].map(parseLocation)).toEqual([
     { host: undefined, path: 's3://b' },
     { host: 'vm1', path: 's3://b' },
     { host: 'vm1', path: '//b' },

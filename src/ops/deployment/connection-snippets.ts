@@ -1,6 +1,6 @@
 /** How each official gRPC client connects to a deployment. `test/interop/deployed` runs the clients with these settings. */
 import { isIP } from 'node:net'
-import { type HostSet, endpointOf, endpointsOf, SECRET_FILES } from '../../ops/deployment/host-set.ts'
+import { type HostSet, endpointOf, endpointsOf, SECRET_FILES } from './host-set.ts'
 
 /** A heading and one line of code for each language. No line is indented, because none is a shell command. */
 export function connectionSnippets(set: HostSet): string {

@@ -1,8 +1,8 @@
 /** What the site must provide for `--classic-name` or `--classic-address`. No line is indented, because none is a command. */
 import { isIP } from 'node:net'
 import { failoverHost, nameServerOf, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { type HostSet, isShared, memberConfigPathOf } from '../../ops/deployment/host-set.ts'
-import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
+import { type HostSet, isShared, memberConfigPathOf } from './host-set.ts'
+import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
 export function classicFailoverSteps(set: HostSet): string[] {
   const { groups, hosts, listen } = set

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { connectionSnippets } from '../../../src/cli/init/connection-snippets.ts'
+import { connectionSnippets } from '../../../src/ops/deployment/connection-snippets.ts'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 
 function snippets(hosts: string, keys: object = {}): string {

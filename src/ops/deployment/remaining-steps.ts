@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { shellWord } from '../../base/text/shell-word.ts'
-import { BACKUP_DIRECTORY } from '../../ops/deployment/backup-units.ts'
+import { BACKUP_DIRECTORY } from './backup-units.ts'
 import { classicFailoverSteps } from './classic-failover-steps.ts'
 import { connectionSnippets } from './connection-snippets.ts'
 import {
@@ -22,8 +22,8 @@ import {
   SECRET_FILES,
   SERVICE_USER,
   TARGET_UNIT,
-} from '../../ops/deployment/host-set.ts'
-import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
+} from './host-set.ts'
+import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
 export function remainingSteps(set: HostSet, out: string, cli: string, server: string): string {
