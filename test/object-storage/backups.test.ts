@@ -174,7 +174,7 @@ test('"dledger restore" finds, verifies and exports a point of the bucket', asyn
   const source = backupSource(
     parseLocation(URL),
     { scratch: folder, s3Config, backupKeyFile },
-    sshHosts('false {host}'),
+    { hosts: sshHosts('false {host}'), localShell: sshHosts('HOST={host}') },
   )
   const point = await source.find(GROUP_NAME, {})
   expect(await source.verify(point)).toContain('as on the saved member')

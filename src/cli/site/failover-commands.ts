@@ -1,8 +1,8 @@
 /** `site failover|return|step`: the verbs for the loss of a site. */
 import type { Command } from 'commander'
 import { wholeSeconds } from '../options/duration-option.ts'
-import type { FailoverFlags, ReturnFlags } from '../../ops/sites/deployed-sites.ts'
-import type { StepFlags } from '../../ops/sites/member-steps.ts'
+import type { FailoverFlags, ReturnFlags } from './site-failover.ts'
+import type { StepFlags } from './site-step.ts'
 
 const WAIT_SECONDS = 900
 
@@ -27,19 +27,19 @@ export function addFailoverCommands(site: Command): void {
       WAIT_SECONDS,
     )
     .action(async (directory: string, flags: FailoverFlags) =>
-      (await import('../../ops/sites/deployed-sites.ts')).failOverDeployment(directory, flags),
+      (await import('./site-failover.ts')).siteFailover(directory, flags),
     )
   deployed('return', 'save the messages that only the old site has, and make it the standby, over ssh')
     .option('--output <DIR>', 'directory for the saved messages (default: DIR/LOST)')
     .option('--accept-data-loss', 'continue even if the messages cannot be saved')
     .action(async (directory: string, flags: ReturnFlags) =>
-      (await import('../../ops/sites/deployed-sites.ts')).returnDeployment(directory, flags),
+      (await import('./site-failover.ts')).siteReturn(directory, flags),
     )
   addSteps(site.command('step').description('run one step of a failover or a return, with your own tooling'))
 }
 
 function addSteps(step: Command): void {
-  const steps = () => import('../../ops/sites/member-steps.ts')
+  const steps = () => import('./site-step.ts')
   const local = (name: string, description: string): Command =>
     step
       .command(name)

@@ -15,7 +15,7 @@ export function addSiteCommand(program: Command): void {
     .description('make a standby site the active one in all broker groups, without losing a message')
     .requiredOption('--to <SITE>', 'the site that becomes active')
     .action(async (options: CommonOptions & { readonly to: string }) =>
-      (await import('../../ops/sites/switch-site.ts')).switchSite(options.to, options),
+      (await import('./site-switch.ts')).siteSwitch(options.to, options),
     )
   addFailoverCommands(site)
 }

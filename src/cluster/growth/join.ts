@@ -1,15 +1,19 @@
 /** Joins broker groups. Each group is checked and told through its own client port, by one of its own super users. */
 import { randomUUID } from 'node:crypto'
-import { setTimeout as pause } from 'node:timers/promises'
 import { isReturning, type JoinPlan, planJoin, referenceOf } from './join-plan.ts'
 import { isOutdated, onEach, ownOf, settle } from './survey.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { NEVER_ABORTED } from '../../base/signal.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
-import type { ClientSecurity } from '../../rpc/client-security.ts'
-import type { ClusterChanges, GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
-import { UsageError } from '../../ops/exit-codes.ts'
-import { type ClusterCall, clusterCall, type GroupAccess } from '../../ops/clients/cluster-client.ts'
+import type {
+  ClusterCalls,
+  ClusterChanges,
+  GroupInventory,
+  GroupRecord,
+} from '../../rpc/generated/cluster-types.ts'
+import type { ServiceCaller } from '../fan-out/group-client.ts'
 
 /** How long groups that have recorded each other get to connect. */
 const CONNECT_MS_MAX = 20_000
@@ -20,11 +24,25 @@ const REJOINING_ID = '(rejoining)'
 export interface JoinRequest {
   /** Lists of client addresses. Each list belongs to one group, and several can belong to the same. */
   readonly targets: readonly (readonly string[])[]
-  /** For groups that refuse the credentials of the command. */
-  readonly otherSecurity?: ClientSecurity | undefined
   readonly dryRun?: boolean
-  /** The way to a group. The default is its client port. */
-  readonly connect?: (group: GroupAccess) => ClusterCall
+}
+
+type ClusterCall = ServiceCaller<ClusterCalls>
+
+export interface JoinPorts {
+  /** Reaches the group at these client addresses with the credentials of the command. */
+  readonly connect: (addresses: readonly string[]) => ClusterCall
+  /** Reaches a group that refuses the credentials of the command with other credentials. */
+  readonly connectAsOther?: ((addresses: readonly string[]) => ClusterCall) | undefined
+  readonly clock: Pick<Clock, 'mono' | 'sleep'>
+}
+
+/** The targets lead to no group, or to one group that is in no cluster. */
+export class TooFewGroupsError extends BrokerError {
+  constructor(message: string) {
+    super('BAD_REQUEST', message)
+    this.name = 'TooFewGroupsError'
+  }
 }
 
 export interface JoinResult extends ClusterChanges {
@@ -45,8 +63,9 @@ interface Contact {
 }
 
 /** Throws ILLEGAL_OPERATION with all reasons before it changes anything. A repeat finishes an interrupted join. */
-export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
-  const { contacts, named, reference } = await findGroups(request)
+export async function joinGroups(request: JoinRequest, ports: JoinPorts): Promise<JoinResult> {
+  const { clock } = ports
+  const { contacts, named, reference } = await findGroups(request, ports)
   const plan = planJoin(
     reference.inventory,
     contacts.map(({ inventory }) => inventory),
@@ -60,7 +79,7 @@ export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
   if (request.dryRun === true)
     return { groups, joined, rejoined, changes: plannedChanges(plan), warnings: plan.warnings }
   if (plan.isRejoin) {
-    const { changes, warnings } = await rejoin(plan, contacts, reference)
+    const { changes, warnings } = await rejoin(plan, contacts, reference, clock)
     return { groups, joined, rejoined, changes, warnings: [...plan.warnings, ...warnings] }
   }
   // The cluster records a new group before that group records the cluster, which tells it from a removed group.
@@ -78,11 +97,11 @@ export async function joinGroups(request: JoinRequest): Promise<JoinResult> {
       (byName.get(name) ?? reference).call('Record', { groups: plan.records }),
     )
   }
-  await awaitLinks(reference.call)
+  await awaitLinks(reference.call, clock)
   const importFrom = named.filter((contact) => contact !== reference).map(nameOf)
   const { changes, warnings } = await reference.call('Sync', { importFrom })
   // Once a group's first user is replaced, the credentials of the command are valid there too.
-  await Promise.all(contacts.filter(isNew).map(({ callAsCommand }) => awaitLinks(callAsCommand)))
+  await Promise.all(contacts.filter(isNew).map(({ callAsCommand }) => awaitLinks(callAsCommand, clock)))
   return {
     groups,
     joined,
@@ -97,6 +116,7 @@ async function rejoin(
   plan: JoinPlan,
   contacts: readonly Contact[],
   reference: Contact,
+  clock: JoinPorts['clock'],
 ): Promise<ClusterChanges> {
   const isRejoining = ({ inventory }: Contact): boolean => plan.rejoining.includes(inventory)
   for (const part of [contacts.filter(isRejoining), contacts.filter((one) => !isRejoining(one))]) {
@@ -108,9 +128,9 @@ async function rejoin(
       return target.call('Record', { groups, replace: true })
     })
   }
-  await awaitLinks(reference.call)
+  await awaitLinks(reference.call, clock)
   const result = await reference.call('Sync', {})
-  await Promise.all(contacts.filter(isRejoining).map(({ callAsCommand }) => awaitLinks(callAsCommand)))
+  await Promise.all(contacts.filter(isRejoining).map(({ callAsCommand }) => awaitLinks(callAsCommand, clock)))
   return result
 }
 
@@ -128,16 +148,17 @@ async function runningOriginals({ rejoining }: JoinPlan, reference: Contact): Pr
 /** The named groups, and the other groups of the cluster that they join. */
 async function findGroups(
   request: JoinRequest,
+  ports: JoinPorts,
 ): Promise<{ contacts: Contact[]; named: Contact[]; reference: Contact }> {
   const salt = randomUUID()
-  const answers = await Promise.all(request.targets.map((addresses) => contact(addresses, salt, request)))
+  const answers = await Promise.all(request.targets.map((addresses) => contact(addresses, salt, ports)))
   const named = answers.filter(
     (one, at) => answers.findIndex((other) => isGroup(other, ownOf(one.inventory))) === at,
   )
   const [first, ...rest] = named
   if (first === undefined || (rest.length === 0 && first.inventory.groups.length < 2)) {
     const found = first === undefined ? '' : `all addresses belong to ${nameOf(first)}: `
-    throw new UsageError(`${found}name a member of each group with -e, or the groups with -n`)
+    throw new TooFewGroupsError(`${found}name a member of each group with -e, or the groups with -n`)
   }
   const contacts: [Contact, ...Contact[]] = [first, ...rest]
   for (;;) {
@@ -154,7 +175,7 @@ async function findGroups(
       const found = await contact(
         record.members.map(({ client }) => client),
         salt,
-        request,
+        ports,
       ).catch((cause: unknown) => {
         if (!(cause instanceof BrokerError)) throw cause
         const message = `cannot join: ${name} is in the cluster of ${nameOf(reference)} and must take part, or be removed there first: ${cause.message}`
@@ -193,26 +214,24 @@ function standsFor(one: Contact, record: GroupRecord, reference: Contact): boole
 async function contact(
   addresses: readonly string[],
   salt: string,
-  { otherSecurity, connect = clusterCall }: Pick<JoinRequest, 'otherSecurity' | 'connect'>,
-  security?: ClientSecurity,
+  ports: JoinPorts,
+  connectAsOther?: JoinPorts['connectAsOther'],
 ): Promise<Contact> {
   try {
-    const call = connect({ addresses, security })
-    return { call, callAsCommand: connect({ addresses }), inventory: await call('Inventory', { salt }) }
+    const call = (connectAsOther ?? ports.connect)(addresses)
+    return { call, callAsCommand: ports.connect(addresses), inventory: await call('Inventory', { salt }) }
   } catch (cause) {
     if (!(cause instanceof BrokerError)) throw cause
-    const isRefused = accessFailureOf(cause) !== undefined
-    if (isRefused && otherSecurity !== undefined) return contact(addresses, salt, { connect }, otherSecurity)
+    const mayRetry = accessFailureOf(cause) !== undefined && connectAsOther === undefined
+    if (mayRetry && ports.connectAsOther !== undefined)
+      return contact(addresses, salt, ports, ports.connectAsOther)
     const at = addresses.join(', ')
     if (cause.code === 'NOT_IMPLEMENTED') {
       refuse([
         `${at} is not a member, or its group runs a version without broker groups: upgrade all of its members`,
       ])
     }
-    const hint =
-      isRefused && security === undefined
-        ? '; if that group has its own first user, give --group-profile'
-        : ''
+    const hint = mayRetry ? '; if that group has its own first user, give --group-profile' : ''
     throw new BrokerError(
       cause.code,
       cause.message.includes(at) ? cause.message + hint : `${at}: ${cause.message}${hint}`,
@@ -241,18 +260,18 @@ async function peerFaults(
   return (await Promise.all(faults)).flat()
 }
 
-async function awaitLinks(call: ClusterCall): Promise<void> {
-  const deadline = performance.now() + CONNECT_MS_MAX
+async function awaitLinks(call: ClusterCall, clock: JoinPorts['clock']): Promise<void> {
+  const deadline = clock.mono() + CONNECT_MS_MAX
   for (;;) {
     const fault = await linkFault(call)
     if (fault === undefined) return
-    if (performance.now() > deadline) {
+    if (clock.mono() > deadline) {
       throw new BrokerError(
         'ILLEGAL_OPERATION',
         `the groups are recorded, but not connected: ${fault}. Repeat the command to finish the join`,
       )
     }
-    await pause(CONNECT_POLL_MS)
+    await clock.sleep(CONNECT_POLL_MS, NEVER_ABORTED)
   }
 }
 

@@ -32,6 +32,7 @@ export function refreshDirectory(
   directory: string,
   sets: readonly HostSet[],
   secrets: ReadonlyMap<string, readonly HostFile[]>,
+  nowMs: number,
 ): void {
   for (const set of sets) {
     for (const host of set.hosts)
@@ -41,7 +42,7 @@ export function refreshDirectory(
   for (const name of readdirSync(directory)) {
     if (current.includes(name) || !existsSync(join(directory, name, INSTALL_SCRIPT))) continue
     mkdirSync(join(directory, RETIRED_DIRECTORY), { recursive: true, mode: 0o700 })
-    renameSync(join(directory, name), join(directory, RETIRED_DIRECTORY, `${name}-${Date.now()}`))
+    renameSync(join(directory, name), join(directory, RETIRED_DIRECTORY, `${name}-${nowMs}`))
   }
   const [first] = sets
   const path = join(directory, SECRET_FILES.profile)

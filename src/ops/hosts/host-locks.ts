@@ -1,6 +1,7 @@
 /** Keeps two commands from changing the same hosts. A lock ends with its connection, so none is ever left behind. */
 import { PassThrough } from 'node:stream'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
 import { type Hosts, onAll } from './hosts.ts'
 
 const HEARTBEAT_MS = 10_000
@@ -16,14 +17,18 @@ while read -r -t ${SILENCE_SECONDS_MAX}; do :; done`
 
 /** Locks `names` until the disposal. The result refuses to run a script once any lock is lost. */
 export async function lockHosts(
-  hosts: Hosts,
+  { hosts, clock }: { readonly hosts: Hosts; readonly clock: Pick<Clock, 'timer'> },
   names: readonly string[],
   hint: string = '',
 ): Promise<Hosts & Disposable> {
   const inputs: PassThrough[] = []
-  const heartbeat = setInterval(() => inputs.forEach((input) => input.write('\n')), HEARTBEAT_MS)
+  const heartbeat = (): void => {
+    for (const input of inputs) input.write('\n')
+    cancelHeartbeat = clock.timer(HEARTBEAT_MS, heartbeat)
+  }
+  let cancelHeartbeat = clock.timer(HEARTBEAT_MS, heartbeat)
   const release = (): void => {
-    clearInterval(heartbeat)
+    cancelHeartbeat()
     for (const input of inputs) input.end()
   }
   let loss: string | undefined

@@ -7,7 +7,7 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import { storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
 import { parseHost } from '../deployment/value-parsers.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
-import { type Hosts, sshHosts } from '../hosts/hosts.ts'
+import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 
 /** The limit for a script that reads or moves all data of a group. */
 export const COPY_MS_MAX = 24 * 3_600_000
@@ -47,10 +47,10 @@ export function parseLocation(text: string): BackupLocation {
 export function backupSource(
   { host, path }: BackupLocation,
   options: StoreOptions & { readonly scratch: string },
-  hosts: Hosts,
+  { hosts, localShell }: Pick<DeploymentPorts, 'hosts' | 'localShell'>,
 ): BackupSource {
   const isLocal = host === undefined
-  const shell = isLocal ? sshHosts('HOST={host}') : hosts
+  const shell = isLocal ? localShell : hosts
   const cli = isLocal ? [process.execPath, join(dirname(PROGRAM_PATH), 'dledger-cli.cjs')] : ['dledger-cli']
   const pathFlag = (flag: string, file: string | undefined): string[] =>
     file === undefined ? [] : [flag, isLocal ? resolve(file) : file]

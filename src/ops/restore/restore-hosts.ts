@@ -1,7 +1,6 @@
 /** What a restore does to the hosts around their data: it installs what a new host lacks, and pauses the backups. */
-import { memberSecurity } from '../clients/connections.ts'
 import { BACKUP_UNIT, NAMESRV_UNIT } from '../deployment/host-set.ts'
-import type { Deployment } from '../deployment/deployment.ts'
+import type { OpenedDeployment } from '../deploy/open-deployment.ts'
 import { neededSecrets } from '../deploy/certificates.ts'
 import { BACKUP_TIMER_UNIT, observeHosts } from '../deploy/observe.ts'
 import type { Hosts } from '../hosts/hosts.ts'
@@ -23,13 +22,10 @@ export interface Installation {
 
 /** One for each host of `targets`. Throws ILLEGAL_OPERATION if a host belongs to another deployment. */
 export async function planInstallations(
-  {
-    directory,
-    deployment,
-    hosts,
-  }: { readonly directory: string; readonly deployment: Deployment; readonly hosts: Hosts },
+  { directory, deployment, security, hosts }: OpenedDeployment & { readonly hosts: Hosts },
   targets: readonly Target[],
   program: string,
+  nowMs: number,
 ): Promise<Installation[]> {
   const sets = [...new Set(targets.map(({ set }) => set))]
   // The data is about to be replaced, so it may be damaged or fenced.
@@ -37,10 +33,10 @@ export async function planInstallations(
   const options = {
     directory,
     tlsNames: deployment.tlsNames,
-    administrator: memberSecurity().credentials,
+    administrator: security?.credentials,
     replacesFirstUser: false,
     renewsAll: false,
-    nowMs: Date.now(),
+    nowMs,
   }
   const installations: Installation[] = []
   for (const set of sets) {

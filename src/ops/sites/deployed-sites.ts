@@ -1,85 +1,83 @@
-/** Runs `site failover` and `site return` on the hosts of a deployment, over ssh. */
+/** Runs `site failover` and `site return` on the hosts of a deployment. */
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { shellWord } from '../../base/text/shell-word.ts'
-import { RealClock } from '../../store/real-clock.ts'
-import { joinGroups } from '../../cluster/growth/join.ts'
-import { openDeployment } from '../../cli/deploy/deploy-command.ts'
-import { lockHosts } from '../hosts/host-locks.ts'
-import { type Hosts, sshHosts } from '../hosts/hosts.ts'
-import { checkCredentials, openDeployedCluster } from '../deploy/deployed-cluster.ts'
-import { UsageError } from '../exit-codes.ts'
-import { brokerUnitOf, endpointOf, memberConfigPathOf, siteOf } from '../deployment/host-set.ts'
-import { progressFor } from '../../cli/output/progress.ts'
-import { note, say } from '../../cli/output/terminal.ts'
-import { cliCommand } from '../program-path.ts'
 import { pollUntil } from '../clients/status-wait.ts'
-import { type FailoverRequest, failOver } from './fail-over.ts'
-import { type ReturnRequest, returnSite } from './return-site.ts'
+import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
+import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { openDeployment } from '../deploy/open-deployment.ts'
+import { brokerUnitOf, endpointOf, memberConfigPathOf, siteOf } from '../deployment/host-set.ts'
+import { UsageError } from '../exit-codes.ts'
+import { lockHosts } from '../hosts/host-locks.ts'
+import type { Hosts } from '../hosts/hosts.ts'
+import type { Operator } from '../operator.ts'
+import { type FailoverRequest, type FailoverResult, failOver } from './fail-over.ts'
+import { type GroupReturn, type ReturnRequest, returnSite } from './return-site.ts'
 import type { SiteMembers } from './site-members.ts'
 
 /** An export may replay the whole log. */
 const STEP_MS_MAX = 86_400_000
 
-interface DeploymentFlags {
+interface Selection {
+  /** The output directory of `init`. */
+  readonly directory: string
+  /** Default: all groups. */
   readonly brokerGroup?: string
-  readonly ssh?: string
-  readonly json?: true
 }
-export type FailoverFlags = DeploymentFlags & FailoverRequest & { readonly wait: number }
-export type ReturnFlags = DeploymentFlags & Partial<ReturnRequest>
+
+export interface DeployedFailoverRequest extends Selection, FailoverRequest {
+  /** The limit on the wait for leaders. */
+  readonly waitMs: number
+}
+
+export type DeployedReturnRequest = Selection & Partial<ReturnRequest>
 
 interface Deployed extends SiteMembers, Disposable {
+  readonly cluster: DeployedCluster
   /** The client addresses of each group of the cluster, at its active site if it has one. */
   readonly targets: (leaderSites: ReadonlyMap<string, string>) => (readonly string[])[]
 }
 
-export async function failOverDeployment(directory: string, flags: FailoverFlags): Promise<void> {
-  using cluster = await openDeployed(directory, flags, flags.to)
-  const result = await failOver(cluster, flags)
-  if (result.done) await rejoin(cluster, flags)
-  if (flags.json === true) say(JSON.stringify({ site: flags.to, ...result }))
-  if (!result.done)
-    throw new UsageError('no data was changed: repeat the command with --accept-data-loss to fail over')
-  cluster.report(
-    `Site ${flags.to} is active. When the other site is back, run "${cliCommand()} site return ${shellWord(directory)}".`,
-  )
+/** If the result is `done`, every group has a leader at the site. Otherwise, consent is missing and no data has changed. */
+export async function failOverDeployment(
+  request: DeployedFailoverRequest,
+  ports: DeploymentPorts,
+): Promise<FailoverResult> {
+  using deployed = await openDeployed(request, ports, request.to)
+  const result = await failOver(deployed, request)
+  if (result.done) await rejoin(deployed, request, ports.operator)
+  return result
 }
 
-export async function returnDeployment(directory: string, flags: ReturnFlags): Promise<void> {
-  using cluster = await openDeployed(directory, flags)
-  const groups = await returnSite(cluster, { ...flags, output: flags.output ?? join(directory, 'LOST') })
-  if (flags.json === true) say(JSON.stringify({ groups }))
-  for (const { path, messages } of groups.flatMap(({ files }) => files))
-    if (messages > 0)
-      cluster.report(`To send the saved messages: ${cliCommand()} produce --resend ${shellWord(path)}`)
-  const absent = new Set(groups.flatMap((group) => group.absent.map(({ host }) => host)))
-  if (absent.size > 0)
-    throw new BrokerError('INCOMPLETE', `the return is unfinished on ${[...absent].join(', ')}`)
-  cluster.report(`"${cliCommand()} site status" shows when the standbys have caught up.`)
+/** The return is unfinished while a group of the result has absent members. */
+export async function returnDeployment(
+  request: DeployedReturnRequest,
+  ports: DeploymentPorts,
+): Promise<GroupReturn[]> {
+  using deployed = await openDeployed(request, ports)
+  return await returnSite(deployed, { ...request, output: request.output ?? join(request.directory, 'LOST') })
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */
 async function rejoin(
-  { members, leaderSites, targets, clock }: Deployed,
-  flags: FailoverFlags,
+  { members, leaderSites, targets, cluster, clock }: Deployed,
+  { to, waitMs }: DeployedFailoverRequest,
+  operator: Operator,
 ): Promise<void> {
-  using progress = progressFor(flags)
+  using progress = operator.startProgress()
   const attempt = async (): Promise<string | undefined> => {
     try {
       const leaders = await leaderSites()
-      const waiting = members.find(({ group }) => leaders.get(group) !== flags.to)
-      if (waiting !== undefined) throw new Error(`${waiting.group} has no leader at ${flags.to}`)
+      const waiting = members.find(({ group }) => leaders.get(group) !== to)
+      if (waiting !== undefined) throw new Error(`${waiting.group} has no leader at ${to}`)
       if (targets(leaders).length > 1)
-        for (const warning of (await joinGroups({ targets: targets(leaders) })).warnings)
-          note(`note: ${warning}`)
+        for (const warning of await cluster.rejoin(targets(leaders))) operator.note(`note: ${warning}`)
       return undefined
     } catch (error) {
       progress.update(`Waiting: ${messageOf(error)}`)
       return messageOf(error)
     }
   }
-  const obstacle = await pollUntil(attempt, (one) => one === undefined, flags.wait * 1_000, clock)
+  const obstacle = await pollUntil(attempt, (one) => one === undefined, waitMs, clock)
   if (obstacle !== undefined)
     throw new BrokerError(
       'INCOMPLETE',
@@ -88,22 +86,25 @@ async function rejoin(
 }
 
 /** Contacts no host outside `onlySite` over ssh. */
-async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?: string): Promise<Deployed> {
-  const ssh = sshHosts(flags.ssh)
-  const set = await openDeployment(directory, ssh, true)
-  const places = set.sets.flatMap((set) =>
-    set.groups.flatMap(({ name: group, ports }) =>
+async function openDeployed(
+  { directory, brokerGroup }: Selection,
+  ports: DeploymentPorts,
+  onlySite?: string,
+): Promise<Deployed> {
+  const { deployment, security } = await openDeployment({ directory, dryRun: true }, ports)
+  const places = deployment.sets.flatMap((set) =>
+    set.groups.flatMap(({ name: group, ports: { client } }) =>
       set.hosts.map((host) => ({
         set,
         group,
         host,
         site: siteOf(set, host) ?? '',
-        endpoint: endpointOf(host, ports.client),
+        endpoint: endpointOf(host, client),
       })),
     ),
   )
   const chosen = places.filter(
-    ({ group, site }) => site !== '' && site === (onlySite ?? site) && group === (flags.brokerGroup ?? group),
+    ({ group, site }) => site !== '' && site === (onlySite ?? site) && group === (brokerGroup ?? group),
   )
   if (chosen.length === 0) {
     const known = new Set(places.flatMap(({ group, site }) => (site === '' ? [] : `${group} at ${site}`)))
@@ -113,10 +114,11 @@ async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?
         : `the deployment has only ${[...known].join(', ')}`,
     )
   }
-  const hosts = await lockReachable(ssh, [...new Set(chosen.map(({ host }) => host))])
-  const cluster = openDeployedCluster(set)
-  const [{ joins }] = set.sets
+  const hosts = await lockReachable(ports, [...new Set(chosen.map(({ host }) => host))])
+  const cluster = ports.openCluster(deployment, security)
+  const [{ joins }] = deployment.sets
   return {
+    cluster,
     members: chosen.map(({ set, group, host, site }) => ({
       group,
       host,
@@ -155,8 +157,8 @@ async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?
           .map(({ endpoint }) => endpoint),
       ),
     ],
-    report: flags.json === true ? note : say,
-    clock: new RealClock(),
+    report: (line) => ports.operator.report(line),
+    clock: ports.clock,
     [Symbol.dispose]() {
       hosts[Symbol.dispose]()
       cluster[Symbol.dispose]()
@@ -165,13 +167,13 @@ async function openDeployed(directory: string, flags: DeploymentFlags, onlySite?
 }
 
 /** Every script for a host that does not answer now fails at once, with the same reason. */
-async function lockReachable(ssh: Hosts, names: readonly string[]): Promise<Hosts & Disposable> {
+async function lockReachable(ports: DeploymentPorts, names: readonly string[]): Promise<Hosts & Disposable> {
   const failures = new Map<string, unknown>()
   await Promise.all(
-    names.map((host) => ssh.run(host, 'true').catch((error: unknown) => failures.set(host, error))),
+    names.map((host) => ports.hosts.run(host, 'true').catch((error: unknown) => failures.set(host, error))),
   )
   const locked = await lockHosts(
-    ssh,
+    ports,
     names.filter((host) => !failures.has(host)),
   )
   return {

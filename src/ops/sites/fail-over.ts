@@ -30,6 +30,11 @@ export interface GroupFailover {
   readonly absent: readonly AbsentMember[]
 }
 
+export interface FailoverResult {
+  readonly groups: readonly GroupFailover[]
+  readonly done: boolean
+}
+
 interface Job {
   readonly result: GroupFailover
   readonly plan: FailoverPlan
@@ -43,10 +48,7 @@ const AT_STAKE = `What may be lost: whatever the other site acknowledged after t
 Keep clients away from the other site: while it is cut off from this one, it can still accept messages.`
 
 /** `done` is false if consent is missing; no data has changed then. The site's members are started again in either case. */
-export async function failOver(
-  cluster: SiteMembers,
-  request: FailoverRequest,
-): Promise<{ readonly groups: readonly GroupFailover[]; readonly done: boolean }> {
+export async function failOver(cluster: SiteMembers, request: FailoverRequest): Promise<FailoverResult> {
   const { report } = cluster
   const members = cluster.members.filter(({ site }) => site === request.to)
   const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)

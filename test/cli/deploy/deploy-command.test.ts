@@ -146,7 +146,7 @@ test('the first user follows credentials that the cluster accepts, without the C
 
 test('the directory follows a replaced host', async () => {
   const { directory, set } = await init('--hosts a,b,c --insecure')
-  refreshDirectory(directory, [{ ...set, hosts: ['d', 'b', 'c'] }], new Map())
+  refreshDirectory(directory, [{ ...set, hosts: ['d', 'b', 'c'] }], new Map(), Date.now())
   expect((await resolveSecurity({ profile: directory }, {})).endpoints).toBe('d:8081,b:8081,c:8081')
 })
 

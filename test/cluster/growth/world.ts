@@ -3,7 +3,8 @@ import { GrowthAdmin } from '../../../src/cluster/growth/growth-admin.ts'
 import { LeaderSteps } from '../../../src/cluster/growth/leader-steps.ts'
 import { ownOf } from '../../../src/cluster/growth/survey.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import type { ClusterCall, GroupAccess } from '../../../src/ops/clients/cluster-client.ts'
+import type { ClusterCall } from '../../../src/ops/clients/cluster-client.ts'
+import { RealClock } from '../../../src/store/real-clock.ts'
 import { type JoinResult, joinGroups } from '../../../src/cluster/growth/join.ts'
 import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
@@ -96,7 +97,12 @@ export class World {
   /** Runs `cluster join` with one address of each of these groups. */
   join(hosts: readonly string[], dryRun = false): Promise<JoinResult> {
     const targets = hosts.map((host) => [`${host}:2`])
-    return this.finish(joinGroups({ targets, dryRun, connect: (group) => this.#connect(group) }))
+    return this.finish(
+      joinGroups(
+        { targets, dryRun },
+        { connect: (addresses) => this.#connect(addresses), clock: new RealClock() },
+      ),
+    )
   }
 
   async backUp(name: string): Promise<Backup> {
@@ -112,7 +118,7 @@ export class World {
     await this.#add(backup.name, { clusterId, host, backup })
   }
 
-  #connect({ addresses: [address = ''] }: GroupAccess): ClusterCall {
+  #connect([address = '']: readonly string[]): ClusterCall {
     const [host = ''] = address.split(':')
     const call = async (name: string, request: RecordGroupsRequest & SyncGroupsRequest): Promise<unknown> => {
       if (this.down.has(host)) throw new BrokerError('NO_LEADER', 'down')

@@ -4,9 +4,9 @@ import { Command } from 'commander'
 import { expect, test, vi } from 'vitest'
 import { addFailoverCommands } from '../../../src/cli/site/failover-commands.ts'
 // The command imports this module on demand, which would count against a test's timeout.
-import '../../../src/ops/sites/member-steps.ts'
+import '../../../src/cli/site/site-step.ts'
 import { FAILOVER_HISTORY } from '../../../src/dledger/membership/failover-history.ts'
-import { temporaryDirectory, TwoSites } from './two-sites.ts'
+import { temporaryDirectory, TwoSites } from '../../ops/sites/two-sites.ts'
 
 const WEST = new TwoSites([9, 9, 9], [4, 6, 5]).members.slice(3).map(({ survey }) => survey)
 

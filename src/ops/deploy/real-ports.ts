@@ -1,0 +1,26 @@
+/** Connects the procedures on a deployment to ssh, the network and the machine's clock. */
+import { RealClock } from '../../store/real-clock.ts'
+import { sshHosts } from '../hosts/hosts.ts'
+import type { Operator } from '../operator.ts'
+import { connectCluster } from './connect-cluster.ts'
+import type { DeploymentPorts } from './deployment-ports.ts'
+import { archiveRelease, ownRelease } from './release.ts'
+
+export interface PortOptions {
+  /** The command template that reaches a host. */
+  readonly ssh?: string
+  /** The archive to install instead of the running program. */
+  readonly package?: string
+}
+
+/** Throws `UsageError` for a malformed template. */
+export function realPorts(operator: Operator, options: PortOptions): DeploymentPorts {
+  return {
+    operator,
+    hosts: sshHosts(options.ssh),
+    localShell: sshHosts('HOST={host}'),
+    clock: new RealClock(),
+    readRelease: () => (options.package === undefined ? ownRelease() : archiveRelease(options.package)),
+    openCluster: connectCluster,
+  }
+}
