@@ -1,20 +1,18 @@
 /** `cluster drain` and `cluster remove`. */
-import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { backlogPhrases } from '../../cluster/growth/backlog.ts'
-import { BrokerError } from '../../base/errors.ts'
-import type { DrainGroupResponse, GroupBacklog } from '../../rpc/generated/cluster-types.ts'
+import type { GroupBacklog } from '../../rpc/generated/cluster-types.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
-import { progressFor } from '../output/progress.ts'
+import { terminalOperator } from '../terminal-operator.ts'
 import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { type ChangeOptions, DRY_RUN, reportChanges, sayChanges } from './changes-text.ts'
-import { callCluster, type GroupAccess } from '../../ops/clients/cluster-client.ts'
+import { clusterCall } from '../../ops/clients/cluster-client.ts'
+import { awaitDrained } from '../../ops/growth/await-drained.ts'
+import { removeGroup } from '../../ops/growth/remove-group.ts'
+import { RealClock } from '../../store/real-clock.ts'
 import { fenceOption } from './extend-command.ts'
-
-/** Each poll is an audited call that asks every group, so polls become rarer. */
-const POLL_MS = { first: 250, max: 5_000 } as const
 
 interface DrainOptions extends ChangeOptions {
   readonly cancel?: true
@@ -46,8 +44,8 @@ export function addDrainCommands(cluster: Command): void {
 
 async function drain(group: string, options: DrainOptions): Promise<void> {
   const { cancel = false, dryRun = false, fence: fenceMs = 0 } = options
-  const access = endpointsOf(options)
-  const first = await callCluster(access, 'Drain', { group, cancel, dryRun, fenceMs })
+  const call = clusterCall(endpointsOf(options))
+  const first = await call('Drain', { group, cancel, dryRun, fenceMs })
   if (cancel) {
     const extend = `${cliCommand()} topic extend --all --broker-groups ${group}`
     return reportChanges(
@@ -59,30 +57,12 @@ async function drain(group: string, options: DrainOptions): Promise<void> {
   const isText = options.json !== true
   if (isText) sayChanges(options, first.changes)
   if (isText && !first.drained && first.backlog !== null) sayBacklog(group, first.backlog)
-  const last = options.wait && !dryRun && !first.drained ? await awaitDrained(access, group, options) : first
+  const ports = { call, clock: new RealClock(), operator: terminalOperator(options) }
+  const last = options.wait && !dryRun && !first.drained ? await awaitDrained(group, ports) : first
   const conclusion = last.drained
     ? `${group} is drained. To remove it: ${cliCommand()} cluster remove ${group}`
     : `${group} is draining. Repeat the command to see its progress.`
   reportChanges(options, { ...last, group, changes: isText ? [] : first.changes }, conclusion)
-}
-
-/** Polls with dry runs, so that waiting does not undo another operator's `--cancel`. */
-async function awaitDrained(
-  access: GroupAccess,
-  group: string,
-  options: DrainOptions,
-): Promise<DrainGroupResponse> {
-  using progress = progressFor(options)
-  for (let pauseMs: number = POLL_MS.first; ; pauseMs = Math.min(2 * pauseMs, POLL_MS.max)) {
-    await pause(pauseMs)
-    const result = await callCluster(access, 'Drain', { group, dryRun: true })
-    if (result.drained) return result
-    if (result.changes.length > 0 || result.backlog === null) {
-      const message = `the drain of ${group} was cancelled, or an ordered topic was placed on it: repeat the command to drain it`
-      throw new BrokerError('ILLEGAL_OPERATION', message)
-    }
-    progress.update(`Draining ${group}: ${backlogPhrases(result.backlog).join(', ')}`)
-  }
 }
 
 function sayBacklog(group: string, backlog: GroupBacklog): void {
@@ -100,9 +80,9 @@ async function remove(group: string, options: RemoveOptions): Promise<void> {
   const { force = false, dryRun = false, acceptDataLoss = false } = options
   if (acceptDataLoss && !force)
     throw new UsageError('--accept-data-loss confirms --force: give both or neither')
-  const access = await outside(group, endpointsOf(options))
   const isUnconfirmed = force && !acceptDataLoss && !dryRun
-  const result = await callCluster(access, 'Remove', { group, force, dryRun: dryRun || isUnconfirmed })
+  const request = { group, force, dryRun: dryRun || isUnconfirmed }
+  const result = await removeGroup(request, endpointsOf(options), clusterCall)
   if (options.json !== true)
     for (const loss of result.losses) note(`${dryRun || isUnconfirmed ? 'Would be lost' : 'Lost'}: ${loss}`)
   if (isUnconfirmed) {
@@ -114,12 +94,4 @@ async function remove(group: string, options: RemoveOptions): Promise<void> {
     { ...result, group },
     `Removed ${group}. Stop its members, and remove their addresses from the clients' endpoints.`,
   )
-}
-
-/** Members of another group than `group`, which loses its connections during the removal. */
-async function outside(group: string, given: GroupAccess): Promise<GroupAccess> {
-  const { ownGroup, groups } = await callCluster(given, 'List', {})
-  if (ownGroup !== group) return given
-  const other = groups.find((one) => one.error === '' && one.group?.name !== group)?.group
-  return other ? { addresses: other.members.map(({ client }) => client) } : given
 }
