@@ -40,6 +40,10 @@ export class DeploymentModel {
     return copy
   }
 
+  advance(ms: number): void {
+    this.#nowMs += ms
+  }
+
   host(name: string) {
     if (!this.hosts.has(name))
       this.hosts.set(name, {
@@ -81,7 +85,7 @@ export class DeploymentModel {
       waitMs: 2_000,
       allowsDowntime: false,
       allowsDegraded: this.allowsDegraded,
-      run: async (step) => this.#run(step),
+      run: async (step) => this.run(step),
       upload: async () => this.onUpload(),
       record: (group, value) => this.#act(() => this.founded.set(group, value)),
       report() {},
@@ -193,7 +197,7 @@ export class DeploymentModel {
     action()
   }
 
-  #run(step): void {
+  run(step): void {
     const host = this.host(step.host)
     if (step.type === 'update') return this.#update(step, host)
     if (step.type === 'retire') return this.#act(() => host.active.delete(brokerUnitOf(step.set, step.group)))
