@@ -9,6 +9,7 @@ import { serverCommand } from '../../ops/program-path.ts'
 import { wholeSeconds } from '../options/duration-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { terminalOperator } from '../terminal-operator.ts'
+import { withClaimOptions } from './claim-options.ts'
 
 const WAIT_SECONDS = 900
 
@@ -24,8 +25,7 @@ export function addDeployCommand(program: Command): void {
   ${serverCommand()} deploy conf --dry-run
   ${serverCommand()} deploy conf --yes --ssh "ssh root@${HOST_PLACEHOLDER}"
 `
-  program
-    .command('deploy')
+  withClaimOptions(program.command('deploy'))
     .description('install, change or upgrade a cluster over ssh, one host at a time')
     .argument('<DIR>', `output directory of init; one without ${DEPLOYMENT_FILE} is adopted`)
     .option('--dry-run', 'only print the plan')
@@ -73,8 +73,8 @@ async function runDeploy(directory: string, flags: DeployFlags): Promise<void> {
     say(
       result.dryRun
         ? 'Dry run: nothing was changed.'
-        : `The cluster matches ${path}, runs version ${result.version} and is healthy.`,
+        : `The cluster matches ${path}, runs version ${result.version} and ${flags.withoutHost === undefined ? 'is healthy' : 'serves'}.`,
     )
-  if (flags.withoutSite !== undefined)
-    note(`warning: ${flags.withoutSite} was left out. Deploy again when it is back.`)
+  for (const name of [flags.withoutSite ?? [], flags.withoutHost ?? []].flat())
+    note(`warning: ${name} was left out. Deploy again when it is back.`)
 }

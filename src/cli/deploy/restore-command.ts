@@ -12,6 +12,7 @@ import { parsedBy } from '../options/parsed-option.ts'
 import { timeOption } from '../options/time-option.ts'
 import { say } from '../output/terminal.ts'
 import { terminalOperator } from '../terminal-operator.ts'
+import { withClaimOptions } from './claim-options.ts'
 
 const WAIT_SECONDS = 900
 
@@ -26,7 +27,7 @@ export function addRestoreCommand(program: Command): void {
   ${serverCommand()} restore conf --from vm1:/var/lib/dledger-backups --time 2026-11-01T12:00:00Z
   ${serverCommand()} restore conf --from /srv/backups --broker-group broker-1 --dry-run
 `
-  withStoreOptions(program.command('restore'))
+  withClaimOptions(withStoreOptions(program.command('restore')))
     .description('replace the data of a cluster with verified backups, over ssh')
     .argument('<DIR>', 'output directory of init')
     .requiredOption(
@@ -42,6 +43,7 @@ export function addRestoreCommand(program: Command): void {
       '--without-site <NAME>',
       'with two sites: leave this unreachable one alone, and restore at the other',
     )
+    .option('--delete-present-data', 'delete the present data of a host that has no room to keep it')
     .option('--scratch <DIR>', 'where the machine of the backups verifies them', '/var/tmp')
     .option('--group-profile <FILE>', 'profile for a restored group that refuses the present credentials')
     .option('--package <FILE>', 'install this archive on new hosts instead of the running program')
@@ -62,13 +64,22 @@ export function addRestoreCommand(program: Command): void {
 async function runRestore(directory: string, flags: RestoreFlags): Promise<void> {
   const operator = terminalOperator(flags)
   const request = { ...flags, directory, waitMs: flags.wait * 1_000 }
-  const { groups, dryRun, needsDeploy, hasStandbySite } = await restore(request, realPorts(operator, flags))
-  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy }))
+  const { groups, dryRun, needsDeploy, hasStandbySite, leftOut } = await restore(
+    request,
+    realPorts(operator, flags),
+  )
+  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy, leftOut }))
   else
     say(
-      dryRun ? 'Dry run: the backups restore, and nothing was changed.' : 'The restored groups are healthy.',
+      dryRun
+        ? 'Dry run: the backups restore, and nothing was changed.'
+        : `The restored groups ${leftOut.length === 0 ? 'are healthy' : 'serve'}.`,
     )
-  if (needsDeploy === true)
+  if (leftOut.length > 0 && !dryRun)
+    operator.report(
+      `When ${leftOut.join(', ')} can be reached, run "${serverCommand()} deploy ${shellWord(directory)}", which sets the former data there aside and adds new members.`,
+    )
+  else if (needsDeploy === true)
     operator.report(
       `Next, run "${serverCommand()} deploy ${shellWord(directory)}${flags.withoutSite === undefined ? '' : ` --without-site ${flags.withoutSite}`}": a restore does not ${hasStandbySite ? 'add the standbys or ' : ''}update the other units and files of the hosts.`,
     )

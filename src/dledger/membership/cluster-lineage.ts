@@ -25,6 +25,11 @@ export function supersedes(clusterId: string, other: string): boolean {
   return own.root === its.root && own.generation > its.generation
 }
 
+/** The id that a cluster had before all of its recoveries. */
+export function rootOf(clusterId: string): string {
+  return lineageOf(clusterId).root
+}
+
 /** The refusal sent to a member of the superseded cluster `other`. */
 export function supersededReason(clusterId: string, other: string): string {
   return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`

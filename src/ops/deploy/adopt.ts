@@ -149,7 +149,7 @@ function hostSetOf(
   }
 }
 
-function groupOf({ group, id, members, listen, remoting, mqtt, amqp }: BrokerConfig): Group {
+export function groupOf({ group, id, members, listen, remoting, mqtt, amqp }: BrokerConfig): Group {
   const own = members.find((member) => member.id === id)
   const client = portOf(own?.client) ?? CONFIG_DEFAULTS.clientPort
   const { name, address, dnsListen } = remoting?.failover ?? {}

@@ -1,27 +1,30 @@
 /** Compares `deployment.yaml` with the hosts, reports the plan and carries it out. */
+import { broken } from '../../base/assert.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { hostsOf } from '../deployment/deployment.ts'
 import type { HostFile } from '../deployment/host-set.ts'
-import { lockHosts } from '../hosts/host-locks.ts'
-import type { Hosts } from '../hosts/hosts.ts'
-import { refuseUnfinishedRestore } from '../restore/restore-journal.ts'
+import { serverCommand } from '../program-path.ts'
+import { clusterText } from '../record/check-directory.ts'
+import { checkMounts } from '../record/check-mounts.ts'
+import { type Claim, claimHosts } from '../record/claim-hosts.ts'
+import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
+import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
 import { neededSecrets } from './certificates.ts'
 import { confirmPlan } from './confirm-plan.ts'
-import { type DeployedCluster, observeGroups } from './deployed-cluster.ts'
+import { type DeployedCluster, observeGroups, withoutReplaced } from './deployed-cluster.ts'
 import { refreshDirectory } from './deployment-directory.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { execute } from './execute.ts'
 import { readFounded, recordFounded } from './founded-record.ts'
-import { scriptOf } from './host-scripts.ts'
-import { observeHosts } from './observe.ts'
-import { absenceHint, openDeployment, type OpenedDeployment, type OpenRequest } from './open-deployment.ts'
+import { type HostFacts, observeHosts } from './observe.ts'
+import { openDeployment, type OpenedDeployment, type OpenRequest, scopeOf } from './open-deployment.ts'
 import { type Plan, plan } from './plan.ts'
 import { factsOf, refuse } from './plan-group.ts'
 import { changedLines, stepText } from './plan-text.ts'
 import type { Release } from './release.ts'
-import type { Desired, Step } from './steps.ts'
-
-/** The units bound each stop and start of a server. This bounds a script that has many of them. */
-const SCRIPT_MS_MAX = 2_400_000
+import type { Desired, Facts, FoundedState, HostStep, Step } from './steps.ts'
 
 /** The optional fields have the names and the meanings of the options of `dledger deploy`. */
 export interface DeployRequest extends OpenRequest {
@@ -44,55 +47,108 @@ export interface DeployResult {
     readonly changes: readonly string[]
   }[]
   readonly dryRun: boolean
+  /** The revision of the deployment file, as the hosts record it. */
+  readonly revision: number
+  /** By group. */
+  readonly clusterIds: Readonly<Record<string, string>>
 }
 
 interface Run extends OpenedDeployment {
   readonly request: DeployRequest
   readonly ports: DeploymentPorts
   readonly release: Release
-  /** Locked, except in a dry run. */
-  readonly hosts: Hosts
+  readonly claim: Claim
   readonly cluster: DeployedCluster
 }
 
-type Prepared = Plan & Pick<Desired, 'secrets'>
+type Prepared = Plan & Pick<Desired, 'secrets'> & Pick<Facts, 'founded'>
 
 /** Unless the run is dry, resolves only when the hosts match the file and the cluster is healthy. A repeat continues. */
 export async function deploy(request: DeployRequest, ports: DeploymentPorts): Promise<DeployResult> {
   const { dryRun = false } = request
   const release = ports.readRelease()
-  await refuseUnfinishedRestore(request.directory)
   const opened = await openDeployment(request, ports)
-  const { deployment, security } = opened
-  using locked = dryRun
-    ? undefined
-    : await lockHosts(ports, hostsOf(deployment), absenceHint(deployment, request))
-  using cluster = ports.openCluster(deployment, security)
-  const run: Run = { ...opened, request, ports, release, hosts: locked ?? ports.hosts, cluster }
+  using claim = await claimHosts(opened, request, scopeOf(opened, presentHosts(opened)), ports)
+  refuseUnfinishedRestore(opened, claim)
+  using connected = ports.openCluster(opened.deployment, opened.security)
+  const cluster = withoutReplaced(connected, claim.proposed.replacedClusterIds)
+  const run: Run = { ...opened, request, ports, release, claim, cluster }
 
-  const first = await planAndApply(run)
-  const rest = first.isPartial && !dryRun ? (await planAndApply(run)).steps : []
+  const first = await planAndApply(run, claim.facts)
+  const rest = first.isPartial && !dryRun ? (await planAndApply(run, await observe(run))).steps : []
   const steps = [...first.steps, ...rest].map((step) => ({
     type: step.type,
     host: 'host' in step ? step.host : undefined,
     description: stepText(step),
     changes: changedLines(step),
   }))
-  return { version: release.version, steps, dryRun }
+  const clusterIds = Object.fromEntries(
+    first.sets.flatMap(({ groups }) => groups.map(({ name, clusterId }) => [name, clusterId])),
+  )
+  return { version: release.version, steps, dryRun, revision: claim.proposed.revision, clusterIds }
 }
 
 /** Whether `deploy` has steps to run. Rejects if it cannot plan. */
-export async function hasSteps(run: Omit<Run, 'request' | 'cluster'>): Promise<boolean> {
-  using cluster = run.ports.openCluster(run.deployment, run.security)
-  const request = { directory: run.directory, waitMs: 0, allowDowntime: true }
-  const { steps } = await prepare({ ...run, cluster, request })
+export async function hasSteps(after: Omit<Run, 'request'>): Promise<boolean> {
+  const request = { directory: after.directory, waitMs: 0, allowDowntime: true }
+  const run = {
+    ...after,
+    request,
+    cluster: withoutReplaced(after.cluster, currentRecord(after).replacedClusterIds),
+  }
+  const { steps } = await prepare(run, await observe(run))
   return steps.length > 0
 }
 
-async function planAndApply(run: Run): Promise<Plan> {
+function presentHosts({ deployment, absentHosts }: OpenedDeployment): string[] {
+  return hostsOf(deployment).filter((host) => !absentHosts.includes(host))
+}
+
+/** A disk can be unmounted while a question is open. */
+async function observe(run: Run): Promise<Map<string, HostFacts>> {
+  const facts = await observeHosts(run.deployment.sets, run.claim.agent, presentHosts(run))
+  checkMounts(run.deployment.sets, facts, run.claim.proposed.mounts)
+  return facts
+}
+
+/** The groups of an unfinished restore may have both old and restored members. */
+function refuseUnfinishedRestore({ directory }: OpenedDeployment, { keeper, facts }: Claim): void {
+  const journal = unfinishedRestore(directory, keeper.record?.unfinished.restore, facts)
+  if (journal === undefined) return
+  const command = `${serverCommand()} restore ${shellWord(directory)} ${journal.options}`
+  throw new BrokerError('ILLEGAL_OPERATION', `a restore is unfinished: repeat "${command}"`)
+}
+
+/** The proposed record, or its successor once this run has written it. */
+function currentRecord({ claim: { keeper, proposed } }: Pick<Run, 'claim'>): DeploymentRecord {
+  return keeper.hasWritten && keeper.record !== undefined ? keeper.record : proposed
+}
+
+/** The record for the start of a plan, with the cluster ids that the plan found. */
+function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecord {
+  const record = currentRecord(run)
+  const groups = sets
+    .flatMap((set) => set.groups)
+    .flatMap(({ name, clusterId }) => {
+      const state = founded.get(name)
+      return state === undefined ? [] : [[name, { clusterId, state }] as const]
+    })
+  const liveIds = groups.map(([, { clusterId }]) => rootOf(clusterId))
+  return {
+    ...record,
+    groups: Object.fromEntries(groups),
+    replacedClusterIds: record.replacedClusterIds.filter((id) => !liveIds.includes(id)),
+    unfinished: { ...record.unfinished, restore: undefined, ...(steps.length > 0 && { deploy: true }) },
+  }
+}
+
+async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
   const { dryRun = false, yes = false } = run.request
   const { operator } = run.ports
-  let prepared = await prepare(run)
+  let prepared = await prepare(run, hosts)
+  const record = recordOf(run, prepared)
+  if (prepared.steps.length > 0)
+    operator.report(`Plan for ${clusterText(record)}, revision ${record.revision}:`)
   for (const [at, step] of prepared.steps.entries())
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
   if (prepared.isPartial)
@@ -103,12 +159,17 @@ async function planAndApply(run: Run): Promise<Plan> {
   return prepared
 }
 
-async function prepare(run: Run): Promise<Prepared> {
-  const { directory, deployment, security, request, ports, release, hosts, cluster } = run
+async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
+  const { directory, deployment, security, request, ports, release, cluster, absentHosts } = run
+  const { groups: recorded, replacedClusterIds } = currentRecord(run)
   const facts = {
-    hosts: await observeHosts(deployment.sets, hosts),
+    hosts,
     groups: await observeGroups(cluster),
-    founded: readFounded(directory),
+    founded: new Map([
+      ...readFounded(directory),
+      ...Object.entries(recorded).map(([name, { state }]) => [name, state] as const),
+    ]),
+    replacedClusterIds,
   }
   for (const [group, { reasons }] of facts.groups)
     for (const reason of reasons) ports.operator.note(`warning: ${group}: ${reason}`)
@@ -123,23 +184,24 @@ async function prepare(run: Run): Promise<Prepared> {
   }
   const secrets = new Map<string, HostFile[]>()
   for (const set of deployment.sets) {
-    for (const host of set.hosts)
+    for (const host of set.hosts.filter((one) => !absentHosts.includes(one)))
       secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), options))
   }
   const desired = {
     deployment,
     release,
     secrets,
+    absentHosts,
     allowsDowntime: request.allowDowntime === true,
     allowsDowngrade: request.allowDowngrade === true,
   }
-  return { ...plan(desired, facts), secrets }
+  return { ...plan(desired, facts), secrets, founded: facts.founded }
 }
 
 /** The question can stay open for long, so the plan is derived again. Only its order may differ. */
 async function confirm(run: Run, shown: Plan): Promise<Prepared> {
   await confirmPlan(run.ports.operator, 'Carry out this plan?')
-  const current = await prepare(run)
+  const current = await prepare(run, await observe(run))
   const summary = ({ steps }: Plan): string =>
     steps
       .flatMap((step) => [stepText(step), ...changedLines(step)])
@@ -150,28 +212,53 @@ async function confirm(run: Run, shown: Plan): Promise<Prepared> {
   return current
 }
 
-async function apply(
-  { directory, request, ports, release, hosts, cluster }: Run,
-  prepared: Prepared,
-): Promise<void> {
+async function apply(run: Run, prepared: Prepared): Promise<void> {
+  const { directory, request, ports, release, claim, cluster, absentHosts } = run
   const { operator, clock } = ports
   using progress = operator.startProgress()
   // The issued keys exist nowhere else, so they are saved before a step can fail.
   refreshDirectory(directory, prepared.sets, prepared.secrets, clock.wall())
+  await claim.keeper.write(recordOf(run, prepared))
+  removeDirectoryJournal(directory)
   await execute(prepared, {
     cluster,
     clock,
+    absentHosts,
     waitMs: request.waitMs,
     allowsDowntime: request.allowDowntime === true,
     allowsDegraded: request.allowDegraded === true,
-    // A replaced host is not in the file, so it is not locked.
-    run: (step) =>
-      step.type === 'retire'
-        ? ports.hosts.run(step.host, scriptOf(step))
-        : hosts.run(step.host, scriptOf(step), { timeoutMs: SCRIPT_MS_MAX }),
-    upload: (host) => release.upload(hosts, host),
-    record: (group, state) => recordFounded(directory, group, state),
+    run: (step) => runOnHost(run, step),
+    setAside: async (step) => {
+      const path = await claim.agent.setAside(step)
+      if (path !== undefined) operator.report(`${step.host}: the former data of ${step.group} is in ${path}`)
+    },
+    upload: (host) => claim.agent.upload(host, release),
+    record: (group, state) => recordGroup(run, prepared, group, state),
     report: (line) => operator.report(line),
     waiting: (reason) => progress.update(`Waiting: ${reason}`),
   })
+  // A cluster that matches its file and is healthy has no operation left to finish.
+  await claim.keeper.update(({ unfinished }) => ({
+    unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return } : {},
+  }))
+}
+
+/** A replaced host is not in the file, so it is not locked. It gets the record, which an older copy of the directory finds there. */
+async function runOnHost(run: Run, step: HostStep): Promise<void> {
+  if (step.type !== 'retire') return run.claim.agent.run(step)
+  await run.ports.agent.run(step)
+  await run.ports.agent.writeRecord(step.host, recordText(currentRecord(run)))
+}
+
+async function recordGroup(
+  { directory, claim }: Run,
+  { sets }: Plan,
+  name: string,
+  state: FoundedState,
+): Promise<void> {
+  const { clusterId } =
+    sets.flatMap(({ groups }) => groups).find((group) => group.name === name) ??
+    broken('a plan records only its own groups')
+  await claim.keeper.update(({ groups }) => ({ groups: { ...groups, [name]: { clusterId, state } } }))
+  recordFounded(directory, name, state)
 }

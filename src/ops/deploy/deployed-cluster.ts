@@ -1,5 +1,6 @@
 /** The port to the running members of a deployment, and what the procedures read through it. */
 import { BrokerError } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
@@ -23,6 +24,26 @@ export interface DeployedCluster {
    * `otherSecurity` is for those that refuse the deployment's credentials. Returns warnings.
    */
   rejoin(groups: readonly (readonly string[])[], otherSecurity?: ClientSecurity): Promise<readonly string[]>
+}
+
+/** Hides the members of a replaced cluster, such as one on a host that missed a restore, while their successor answers. */
+export function withoutReplaced(
+  cluster: DeployedCluster,
+  replacedClusterIds: readonly string[],
+): DeployedCluster {
+  const isReplaced = ({ clusterId }: GroupVerdict): boolean => replacedClusterIds.includes(rootOf(clusterId))
+  return {
+    ...cluster,
+    async check() {
+      const all = await cluster.check()
+      const hasSuccessor = ({ group }: GroupVerdict): boolean =>
+        all.some(
+          (one) =>
+            one.group === group && !isReplaced(one) && one.members.some(({ status }) => status !== undefined),
+        )
+      return all.filter((one) => !isReplaced(one) || !hasSuccessor(one))
+    },
+  }
 }
 
 /** The state of every group that a member knows of. */

@@ -2,19 +2,19 @@
 import type { Clock } from '../../base/ports.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { Deployment } from '../deployment/deployment.ts'
-import type { Hosts } from '../hosts/hosts.ts'
 import type { Operator } from '../operator.ts'
+import type { BackupLocation, BackupSource, SourceOptions } from '../restore/backup-source.ts'
 import type { DeployedCluster } from './deployed-cluster.ts'
+import type { HostAgent } from './host-agent.ts'
 import type { Release } from './release.ts'
 
 export interface DeploymentPorts {
   readonly operator: Operator
-  readonly hosts: Hosts
-  /** Runs scripts on the operator's machine, which may hold the backups. */
-  readonly localShell: Hosts
+  readonly agent: HostAgent
   readonly clock: Pick<Clock, 'mono' | 'wall' | 'timer'>
   /** Reads the program to install. */
   readRelease(): Release
+  openBackups(location: BackupLocation, options: SourceOptions): BackupSource
   /** Opens the calls to the running members. An open deployment has no `security`. */
   openCluster(deployment: Deployment, security: ClientSecurity | undefined): DeployedCluster & Disposable
 }

@@ -15,6 +15,7 @@ import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
+import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
 import type { Plan } from './plan.ts'
 import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
@@ -27,6 +28,7 @@ import type {
   Member,
   Placement,
   Retirement,
+  SetAside,
   Step,
   Update,
 } from './steps.ts'
@@ -41,9 +43,12 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   readonly waitMs: number
   readonly allowsDowntime: boolean
   readonly allowsDegraded: boolean
+  /** The hosts whose members may be missing from a healthy result. */
+  readonly absentHosts: readonly string[]
   run(step: HostStep): Promise<unknown>
+  setAside(step: SetAside): Promise<unknown>
   upload(host: string): Promise<void>
-  record(group: string, state: FoundedState): void
+  record(group: string, state: FoundedState): Promise<void>
 }
 
 type Obstacle = string | undefined
@@ -69,7 +74,9 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
     { ...execution, waitMs },
     names,
     'the hosts match the file, but the cluster is not healthy',
-    (group) => unhealthy(group) ?? silentMember(group, sets),
+    (group) =>
+      unhealthy(group, execution) ??
+      silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint)),
   )
 }
 
@@ -80,13 +87,15 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
       return execution.upload(step.host)
     case 'record':
       return execution.record(step.group, step.state)
+    case 'setAside':
+      return execution.setAside(step)
     case 'update':
       return update(step, outdated, execution)
     case 'admit':
       return admit(step, execution)
     case 'join':
       await awaitGroups(execution, step.groups, 'a new group cannot join', (group) =>
-        isHalfJoined(group) ? undefined : unhealthy(group),
+        isHalfJoined(group) ? undefined : unhealthy(group, execution),
       )
       return (await execution.cluster.join(step.groups)).forEach((warning) =>
         execution.report(`warning: ${warning}`),
@@ -137,7 +146,7 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
           names,
           `${step.host} was not restarted`,
           (group) =>
-            obstacleToStop(group, idIn(group)) ??
+            obstacleToStop(group, idIn(group), execution) ??
             (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated, step.set)),
         )
   const before = await awaitSpare()
@@ -149,17 +158,17 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
   }
   if (led.length > 0) await awaitSpare()
   await execution.run(step)
-  const healthy = before.filter(({ verdict }) => verdict === 'healthy').map(({ group }) => group)
+  const healthy = before.filter((group) => isHealthy(group, execution)).map(({ group }) => group)
   await awaitGroups(
     execution,
     healthy,
     `a group did not recover from the restart of ${step.host}`,
-    (group) => unhealthy(group) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group)),
+    (group) => unhealthy(group, execution) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group)),
   )
 }
 
 /** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
-function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
+function obstacleToStop(group: GroupVerdict, id: number | undefined, execution: Execution): Obstacle {
   const { members, margin } = group
   const { voters, replicating } = quorumOf(members)
   const own = voters.find((member) => member.id === id)
@@ -167,10 +176,12 @@ function obstacleToStop(group: GroupVerdict, id: number | undefined): Obstacle {
   const isCurrent = (member: MemberFacts): boolean =>
     replicating.includes(member) && (lagOf(member, committedBy(members)) ?? Infinity) <= LAG_ENTRIES_MAX
   const isSpare =
-    voters.every((member) => member === own || isCurrent(member)) &&
+    voters.every(
+      (member) => member === own || isCurrent(member) || isOnHosts(execution.absentHosts, member.endpoint),
+    ) &&
     (margin > 0 || !replicating.includes(own))
   if (isSpare && digestFault(members) === undefined) return undefined
-  const reason = unhealthy(group) ?? `${group.group} cannot spare ${memberName(own)}`
+  const reason = obstacleTo('healthy', [group]) ?? `${group.group} cannot spare ${memberName(own)}`
   return `${reason}, so a restart could stop the group (--allow-downtime accepts that)`
 }
 
@@ -279,8 +290,13 @@ function isHalfJoined({ verdict, members }: GroupVerdict): boolean {
   )
 }
 
-function unhealthy(group: GroupVerdict): Obstacle {
-  return obstacleTo('healthy', [group])
+function unhealthy(group: GroupVerdict, { absentHosts }: Execution): Obstacle {
+  return obstacleWithout(absentHosts, group)
+}
+
+/** Unlike `unhealthy`, this ignores the setup that a new or upgraded group has yet to finish. */
+function isHealthy(group: GroupVerdict, execution: Execution): boolean {
+  return group.verdict === 'healthy' || unhealthy(group, execution) === undefined
 }
 
 /** Returns the named groups from one check in which none has an obstacle. Throws TIMEOUT with `failure` otherwise. */

@@ -15,10 +15,12 @@ import {
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
 import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
-import { type Hosts, onAll } from '../hosts/hosts.ts'
+import { onAll } from '../hosts/hosts.ts'
 
 /** Has a file for each unit whose process may be older than its files. */
 export const PENDING_DIRECTORY = '/etc/dledger/restart-pending'
+/** The name of the drop-in that ties a member's unit to its data disk. */
+export const MOUNT_DROP_IN = 'dledger-mount.conf'
 export const BACKUP_TIMER_UNIT = `${BACKUP_UNIT}.timer`
 
 const identitySchema = z.object({
@@ -44,6 +46,10 @@ export interface HostFacts {
   readonly firstUserHash: string | undefined
   /** By group. A data directory without a member has no entry. */
   readonly identities: ReadonlyMap<string, MemberIdentity>
+  /** The groups whose identity file is unreadable. */
+  readonly damaged: ReadonlySet<string>
+  /** By data directory, the mount point of its file system. The directory need not exist. */
+  readonly mounts: ReadonlyMap<string, string>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
   readonly lacksGroupsDisk: boolean
   /** Why the host cannot hold the floating addresses of its groups. */
@@ -55,22 +61,22 @@ export interface HostFacts {
   readonly pending: ReadonlySet<string>
 }
 
-/** The facts by host. Rejects unless every host answers. */
+/** The facts of each host of `sets` that is among `hosts`. Rejects unless all of those answer. */
 export async function observeHosts(
   sets: readonly HostSet[],
-  hosts: Hosts,
-  { skipsData = false }: { readonly skipsData?: boolean } = {},
+  agent: { observe(set: HostSet, host: string): Promise<HostFacts> },
+  hosts: readonly string[] = sets.flatMap((set) => set.hosts),
 ): Promise<Map<string, HostFacts>> {
   const observe = (set: HostSet): Promise<[string, HostFacts][]> =>
-    onAll(set.hosts, async (host) => [
-      host,
-      parseFacts(set, host, await hosts.run(host, factsScript(set, host, skipsData))),
-    ])
+    onAll(
+      set.hosts.filter((host) => hosts.includes(host)),
+      async (host) => [host, await agent.observe(set, host)],
+    )
   return new Map((await Promise.all(sets.map(observe))).flat())
 }
 
 /** Prints lines of `KIND NAME BASE64`. */
-function factsScript(set: HostSet, host: string, skipsData: boolean): string {
+export function factsScript(set: HostSet, host: string): string {
   const units = [
     BROKER_UNIT,
     NAMESRV_UNIT,
@@ -84,7 +90,7 @@ show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
 echo
 if program=$(command -v dledger); then echo "program $(readlink "$program" || echo "$program")"; echo "version $(dledger --version)"; fi
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
-for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*; do show file "$path" "$path"; done
+for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*{,/${MOUNT_DROP_IN}}; do show file "$path" "$path"; done
 for path in ${SECRETS_DIRECTORY}/*.crt; do echo "file $path $(sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$path" | base64 -w0)"; done
 path=${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}
 if [ -f $path ]; then echo "first-user $(sha256sum <$path)"; fi
@@ -98,12 +104,16 @@ for unit in $units; do
   case $state in running | start-post | reload* | active | waiting) echo "active $unit" ;; esac
   echo "$(systemctl is-enabled "$unit" 2>/dev/null) $unit"
 done
-${skipsData ? '' : set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
+${set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
+for data in ${set.groups.map(({ name }) => dataDirectoryOf(set, name)).join(' ')}; do
+  path=$data; until [ -e "$path" ]; do path=$(dirname "$path"); done
+  mount=$(findmnt --noheadings --output TARGET --target "$path/" | tail -n 1 | base64 -w0); echo "mount $data $mount"
+done
 ${floatingAddressScript(set, host)}
 echo end facts`
 }
 
-function parseFacts(set: HostSet, host: string, output: string): HostFacts {
+export function parseFacts(set: HostSet, host: string, output: string): HostFacts {
   const lines = output.split('\n').map((line) => line.split(' '))
   const entries = (kind: string): [string, string][] =>
     lines
@@ -116,14 +126,15 @@ function parseFacts(set: HostSet, host: string, output: string): HostFacts {
       'INCOMPLETE',
       `${host}: the command of --ssh must pass on standard input and output`,
     )
+  const identities = entries('identity').map(([group, text]) => [group, parseIdentity(text)] as const)
   return {
     program: names('program')[0] ?? '',
     version: names('version')[0] ?? '',
     files: new Map(entries('file')),
     firstUserHash: names('first-user')[0],
-    identities: new Map(
-      entries('identity').map(([group, text]) => [group, parseIdentity(host, group, text)]),
-    ),
+    identities: new Map(identities.flatMap(([group, identity]) => (identity ? [[group, identity]] : []))),
+    damaged: new Set(identities.flatMap(([group, identity]) => (identity ? [] : group))),
+    mounts: new Map(entries('mount').map(([data, mount]) => [data, mount.trimEnd()])),
     lacksGroupsDisk: names('lacks').includes('groups-disk'),
     failoverFaults: floatingAddressFaults(set, host, output),
     active: new Set(names('active')),
@@ -133,14 +144,10 @@ function parseFacts(set: HostSet, host: string, output: string): HostFacts {
   }
 }
 
-function parseIdentity(host: string, group: string, text: string): MemberIdentity {
+function parseIdentity(text: string): MemberIdentity | undefined {
   try {
     return identitySchema.parse(JSON.parse(text))
-  } catch (cause) {
-    throw new BrokerError(
-      'DATA_DAMAGED',
-      `${host}: ${IDENTITY_PATH} of ${group} is damaged. To replace the member, stop it and empty its data directory.`,
-      { cause },
-    )
+  } catch {
+    return undefined
   }
 }

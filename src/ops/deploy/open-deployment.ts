@@ -4,62 +4,80 @@ import { join } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { resolveSecurity } from '../clients/security.ts'
-import { type Deployment, parseDeployment, siteNamesOf, withoutSite } from '../deployment/deployment.ts'
+import { type Deployment, hostsOf, parseDeployment, withoutSite } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
+import type { ClaimRequest, Scope } from '../record/claim-hosts.ts'
+import { absenceHint, checkAbsentHosts } from './absent-hosts.ts'
 import { adoptedText, generatedHostSet } from './adopt.ts'
 import { replaceFile } from './deployment-directory.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { recordFounded } from './founded-record.ts'
 import { observeHosts } from './observe.ts'
 
-export interface OpenRequest {
+export interface OpenRequest extends ClaimRequest {
   /** The output directory of `init`. */
   readonly directory: string
   /** The site whose hosts are left alone. */
   readonly withoutSite?: string
-  readonly dryRun?: boolean
+  /** The hosts that are off. */
+  readonly withoutHost?: readonly string[]
 }
 
 export interface OpenedDeployment {
   readonly directory: string
+  /** The text of the deployment file. */
+  readonly file: string
   readonly deployment: Deployment
+  /** The hosts of `--without-host`, which `deployment` lists. */
+  readonly absentHosts: readonly string[]
+  /** The hosts of `--without-site`, which `deployment` does not list. */
+  readonly unlistedHosts: readonly string[]
   /** The administrator's profile. `undefined` for an open deployment. */
   readonly security: ClientSecurity | undefined
 }
 
-type AdoptionPorts = Pick<DeploymentPorts, 'hosts' | 'operator'>
+type AdoptionPorts = Pick<DeploymentPorts, 'agent' | 'operator'>
 
 /** A directory without the deployment file is adopted. A dry run writes nothing. */
 export async function openDeployment(request: OpenRequest, ports: AdoptionPorts): Promise<OpenedDeployment> {
   const { directory } = request
   const path = join(directory, DEPLOYMENT_FILE)
-  const whole = parseDeployment(
-    existsSync(path) ? readFileSync(path, 'utf8') : await adopt(request, ports),
-    path,
-  )
+  const file = existsSync(path) ? readFileSync(path, 'utf8') : await adopt(request, ports)
+  const whole = parseDeployment(file, path)
   const security =
     whole.sets[0].security === 'open'
       ? undefined
       : await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {})
-  return { directory, deployment: withoutSite(whole, request.withoutSite), security }
+  const deployment = withoutSite(whole, request.withoutSite)
+  const absentHosts = request.withoutHost ?? []
+  checkAbsentHosts(deployment, absentHosts)
+  const unlistedHosts = hostsOf(whole).filter((host) => !hostsOf(deployment).includes(host))
+  return { directory, file, deployment, security, absentHosts, unlistedHosts }
 }
 
-/** A line to follow the failure to reach a host. */
-export function absenceHint(deployment: Deployment, request: OpenRequest): string {
-  return siteNamesOf(deployment).length > 1 && request.withoutSite === undefined
-    ? '\nIf a site is unreachable, add --without-site with its name.'
-    : ''
+/** The scope of `deploy` and `restore`, which apply the directory's file. `required`: the hosts that the command changes. */
+export function scopeOf(
+  { deployment, absentHosts, unlistedHosts }: OpenedDeployment,
+  required: readonly string[],
+): Scope {
+  const skipped = [...absentHosts, ...unlistedHosts]
+  return {
+    required,
+    hostsIn: (one) => hostsOf(one).filter((host) => !skipped.includes(host)),
+    appliesFile: true,
+    hint: (unreachable) => absenceHint(deployment, absentHosts, unreachable),
+  }
 }
 
 /** The file is written even if a host is lost, so that the operator can replace that host in it. */
 async function adopt(
   { directory, dryRun = false }: OpenRequest,
-  { hosts, operator }: AdoptionPorts,
+  { agent, operator }: AdoptionPorts,
 ): Promise<string> {
   const generated = generatedHostSet(directory)
   const answers = await Promise.allSettled(
-    generated.hosts.map((host) => observeHosts([{ ...generated, hosts: [host] }], hosts)),
+    generated.hosts.map((host) => observeHosts([{ ...generated, hosts: [host] }], agent)),
   )
   for (const answer of answers)
     if (answer.status === 'rejected')

@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { majorityOf } from '../../health/status/status-quorum.ts'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import {
@@ -56,7 +57,7 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
   )
   if (other !== undefined)
     refuse(
-      `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Finish the restore or recovery, or stop the outdated members and empty their data directories.`,
+      `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Finish the restore or recovery, or stop each outdated member and run "${setAsideCommand(set, name)}" on its host.`,
     )
   for (const host of set.hosts) checkMember(set, group, host, factsOf(facts, host))
 
@@ -160,11 +161,16 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
     refuse(
       `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on.`,
     )
+  if (facts.damaged.has(name))
+    throw new BrokerError(
+      'DATA_DAMAGED',
+      `${host}: ${IDENTITY_PATH} of ${name} is damaged. To replace the member, stop ${unit} there and run "${setAsideCommand(set, name)}".`,
+    )
   if (identity !== undefined && identity.group !== name)
     refuse(`${data} on ${host} belongs to group ${identity.group}, not to ${name}`)
   if (identity?.fenced !== undefined)
     refuse(
-      `${name} has refused the member on ${host} for good. To replace it, stop ${unit} there and empty ${data}.`,
+      `${name} has refused the member on ${host} for good. To replace it, stop ${unit} there and run "${setAsideCommand(set, name)}".`,
     )
   const config = installedConfig(facts.files.get(memberConfigPathOf(set, name)))
   if (config === undefined) return
@@ -183,6 +189,10 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
         `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}`,
       )
   }
+}
+
+function setAsideCommand(set: HostSet, group: string): string {
+  return `dledger-cli data set-aside --data ${dataDirectoryOf(set, group)}`
 }
 
 function admissionOn(
@@ -258,7 +268,7 @@ function admissionsOf(
     const listed = members.find((member) => member.id === id)
     if (listed === undefined && id < nextId)
       refuse(
-        `member ${id} on ${host} was removed from ${name}. To use the host again, stop that member and empty its data directory.`,
+        `member ${id} on ${host} was removed from ${name}. To use the host again, stop that member and run "${setAsideCommand(set, name)}" there.`,
       )
     // A member that was absent at a failover is a standby at the active site.
     const needsVote = listed?.standby === true && standbySite === undefined

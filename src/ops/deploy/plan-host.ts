@@ -3,6 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 import {
   BROKER_UNIT,
   brokerUnitOf,
+  dataDirectoryOf,
+  type HostFile,
   type HostSet,
   isShared,
   memberConfigPathOf,
@@ -11,7 +13,7 @@ import {
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
 import { configurationFiles } from '../deployment/host-files.ts'
-import type { HostFacts } from './observe.ts'
+import { type HostFacts, MOUNT_DROP_IN } from './observe.ts'
 import { installedConfig, refuse } from './plan-group.ts'
 import type { Desired, Update } from './steps.ts'
 
@@ -23,7 +25,7 @@ export function planHost(
   program: string,
   groups: readonly string[],
 ): Update {
-  const files = configurationFiles(set, host)
+  const files = [...configurationFiles(set, host), ...mountDropIns(set, facts)]
     .map((file) => ({ ...file, before: facts.files.get(file.path) }))
     .filter(({ text, before }) => text !== before)
   const significant = files.filter(({ text, before }) => !isEquivalent(text, before)).map(({ path }) => path)
@@ -93,6 +95,17 @@ export function checkHost(
     refuse(
       `${host} runs ${stranger}, which is not in the file. A group keeps its name and layout. To remove one, use "dledger-cli cluster drain" and "cluster remove", and then "systemctl disable --now ${stranger}".`,
     )
+}
+
+/** A unit's own `RequiresMountsFor` covers only the disks that /etc/fstab lists. A drop-in needs no restart. */
+function mountDropIns(set: HostSet, { mounts, files }: HostFacts): HostFile[] {
+  return set.groups.flatMap(({ name }): HostFile[] => {
+    const path = `/etc/systemd/system/${brokerUnitOf(set, name)}.service.d/${MOUNT_DROP_IN}`
+    const mount = mounts.get(dataDirectoryOf(set, name)) ?? '/'
+    if (mount === '/' && !files.has(path)) return []
+    const text = `# The member starts only with its data disk.\n[Unit]\nAssertPathIsMountPoint=${mount.replaceAll('%', '%%')}\n`
+    return [{ path, text, access: 'public' }]
+  })
 }
 
 /** A running member takes the membership from its log, so `members` and `join` need no restart. */

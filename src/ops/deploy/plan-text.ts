@@ -25,6 +25,8 @@ export function stepText(step: Step): string {
       return `${step.host}: disable the former member ${step.id} of ${step.group}, if the host answers`
     case 'join':
       return `join ${step.groups.join(', ')} to the cluster, and extend all topics`
+    case 'setAside':
+      return `${step.host}: set aside the data that ${step.group} had before its restore`
     case 'backup':
       return `${step.host}: ${step.isEnabled ? 'enable' : 'disable'} the backup timer`
     case 'removeCaKey':
@@ -64,7 +66,7 @@ function updateText({ files, program, restarts, enables, interrupts }: Update): 
   ].join('; ')
 }
 
-function linesOnlyIn(text: string, other: string): string[] {
+export function linesOnlyIn(text: string, other: string): string[] {
   const unmatched = other.split('\n')
   return text.split('\n').filter((line) => {
     const at = unmatched.indexOf(line)

@@ -13,7 +13,9 @@ import {
   SECRET_FILES,
 } from '../deployment/host-set.ts'
 import { secretPath } from '../deployment/host-files.ts'
+import { keepsMajority } from './absent-hosts.ts'
 import { BACKUP_TIMER_UNIT } from './observe.ts'
+import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { startableHosts } from './plan-sites.ts'
@@ -33,7 +35,9 @@ interface SetPlan {
 }
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
-export function plan(desired: Desired, facts: Facts): Plan {
+export function plan(desired: Desired, observed: Facts): Plan {
+  const { steps: setAsides, facts: present } = withoutOutdatedData(desired, observed)
+  const facts = withAbsentHosts(desired, present)
   const faults = [...facts.hosts].flatMap(([host, { failoverFaults }]) =>
     failoverFaults.map((fault) => `${host}: ${fault}`),
   )
@@ -67,6 +71,7 @@ export function plan(desired: Desired, facts: Facts): Plan {
   for (const group of existing)
     if (!facts.founded.has(group)) steps.push({ type: 'record', group, state: 'founded' })
   for (const set of sets) builder.prepare(set)
+  steps.push(...setAsides)
   for (const one of plans) builder.replaceMembers(one)
   for (const one of plans) builder.updateHosts(one)
   for (const one of plans) builder.foundGroups(one, needsJoin)
@@ -75,7 +80,7 @@ export function plan(desired: Desired, facts: Facts): Plan {
   for (const one of plans) builder.changeSites(one)
   for (const set of sets) builder.finish(set)
   const isPartial = sets.some(({ sites }) => sites) && existing.some((name) => !facts.groups.get(name)?.list)
-  return { steps, sets, isPartial }
+  return { steps: steps.filter((step) => !needsHost(step, desired.absentHosts)), sets, isPartial }
 }
 
 class PlanBuilder {
@@ -203,19 +208,35 @@ class PlanBuilder {
 
   #add(update: Update): void {
     const { host, set, files, program, restarts, enables, interrupts } = update
+    const { absentHosts, allowsDowntime } = this.#desired
+    if (absentHosts.includes(host)) return
     if (program === undefined && files.length + restarts.length + enables.length === 0) return
     const stopsVoter = this.#groups.some(
       ({ group, standbyHosts }) =>
         !standbyHosts.includes(host) && interrupts.some((one) => one.group === group.name),
     )
-    if (stopsVoter && neighborsOf(set, host).length === 1 && !this.#desired.allowsDowntime)
+    if (stopsVoter && neighborsOf(set, host).length === 1 && !allowsDowntime)
       refuse(
         `${host} has the only member of its group, which stops serving during the restart; --allow-downtime accepts that`,
+      )
+    if (
+      stopsVoter &&
+      !keepsMajority(set, host, [...absentHosts, host]) &&
+      !allowsDowntime &&
+      neighborsOf(set, host).some((one) => absentHosts.includes(one))
+    )
+      refuse(
+        `without ${absentHosts.join(', ')}, the restart of ${host} stops its group for a moment; --allow-downtime accepts that`,
       )
     this.steps.push(update)
     const hosts = new Map(this.#facts.hosts).set(host, afterUpdate(factsOf(this.#facts, host), update))
     this.#facts = { ...this.#facts, hosts }
   }
+}
+
+/** The leader alone records a site, so that step needs no host. */
+function needsHost(step: Step, hosts: readonly string[]): boolean {
+  return 'host' in step && step.type !== 'place' && hosts.includes(step.host)
 }
 
 /** The admissions of voters, and of the standbys that an interrupted run has given lower ids. */

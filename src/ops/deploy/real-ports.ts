@@ -2,9 +2,11 @@
 import { RealClock } from '../../store/real-clock.ts'
 import { sshHosts } from '../hosts/hosts.ts'
 import type { Operator } from '../operator.ts'
+import { backupSource } from '../restore/backup-source.ts'
 import { connectCluster } from './connect-cluster.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { archiveRelease, ownRelease } from './release.ts'
+import { sshAgent } from './ssh-agent.ts'
 
 export interface PortOptions {
   /** The command template that reaches a host. */
@@ -15,11 +17,12 @@ export interface PortOptions {
 
 /** Throws `UsageError` for a malformed template. */
 export function realPorts(operator: Operator, options: PortOptions): DeploymentPorts {
+  const [hosts, clock] = [sshHosts(options.ssh), new RealClock()]
   return {
     operator,
-    hosts: sshHosts(options.ssh),
-    localShell: sshHosts('HOST={host}'),
-    clock: new RealClock(),
+    clock,
+    agent: sshAgent(hosts, clock),
+    openBackups: (location, source) => backupSource(location, source, hosts),
     readRelease: () => (options.package === undefined ? ownRelease() : archiveRelease(options.package)),
     openCluster: connectCluster,
   }

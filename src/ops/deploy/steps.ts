@@ -13,6 +13,8 @@ export interface Desired {
   readonly release: { readonly version: string; readonly program: string }
   /** By host, the certificates and keys that must be written. */
   readonly secrets: ReadonlyMap<string, readonly HostFile[]>
+  /** The hosts that get no step. */
+  readonly absentHosts: readonly string[]
   readonly allowsDowntime: boolean
   readonly allowsDowngrade: boolean
 }
@@ -21,8 +23,10 @@ export interface Facts {
   readonly hosts: ReadonlyMap<string, HostFacts>
   /** Every group that a member knows of. */
   readonly groups: ReadonlyMap<string, GroupState>
-  /** The record in the deployment's directory. */
+  /** What the deployment's record and its directory know. */
   readonly founded: ReadonlyMap<string, FoundedState>
+  /** As in the deployment's record. */
+  readonly replacedClusterIds: readonly string[]
 }
 
 export interface GroupState {
@@ -86,6 +90,18 @@ export interface Retirement extends Member {
   readonly clusterId: string
 }
 
+/** Empties a member's directory without deleting anything. */
+export interface SetAside {
+  readonly type: 'setAside'
+  readonly host: string
+  readonly set: HostSet
+  readonly group: string
+  /** The path of a `dledger` of this version on the host. */
+  readonly program: string
+  /** The cluster that gets the directory. A member of this cluster is left alone. */
+  readonly clusterId: string
+}
+
 /** A step that is one script on one host. */
 export type HostStep =
   | Update
@@ -102,6 +118,7 @@ export type HostStep =
 
 export type Step =
   | HostStep
+  | SetAside
   | Admission
   | Placement
   | Dismissal

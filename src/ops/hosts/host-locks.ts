@@ -19,7 +19,6 @@ while read -r -t ${SILENCE_SECONDS_MAX}; do :; done`
 export async function lockHosts(
   { hosts, clock }: { readonly hosts: Hosts; readonly clock: Pick<Clock, 'timer'> },
   names: readonly string[],
-  hint: string = '',
 ): Promise<Hosts & Disposable> {
   const inputs: PassThrough[] = []
   const heartbeat = (): void => {
@@ -51,7 +50,7 @@ export async function lockHosts(
     })
   await onAll(names, lock).catch((cause: unknown) => {
     release()
-    const message = `nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).\n${messageOf(cause)}${hint}`
+    const message = `nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).\n${messageOf(cause)}`
     throw new BrokerError('ILLEGAL_OPERATION', message, { cause })
   })
   return {

@@ -7,7 +7,7 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import { storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
 import { parseHost } from '../deployment/value-parsers.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
-import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { type Hosts, sshHosts } from '../hosts/hosts.ts'
 
 /** The limit for a script that reads or moves all data of a group. */
 export const COPY_MS_MAX = 24 * 3_600_000
@@ -28,6 +28,11 @@ export interface BackupSource {
   export(point: Point, output: Writable): Promise<unknown>
 }
 
+export interface SourceOptions extends StoreOptions {
+  /** Where a backup is verified. */
+  readonly scratch: string
+}
+
 export interface BackupLocation {
   /** `undefined`: this machine. */
   readonly host: string | undefined
@@ -46,11 +51,11 @@ export function parseLocation(text: string): BackupLocation {
 /** The paths in `options` are on the machine that reads the backups. */
 export function backupSource(
   { host, path }: BackupLocation,
-  options: StoreOptions & { readonly scratch: string },
-  { hosts, localShell }: Pick<DeploymentPorts, 'hosts' | 'localShell'>,
+  options: SourceOptions,
+  hosts: Hosts,
 ): BackupSource {
   const isLocal = host === undefined
-  const shell = isLocal ? localShell : hosts
+  const shell = isLocal ? sshHosts('HOST={host}') : hosts
   const cli = isLocal ? [process.execPath, join(dirname(PROGRAM_PATH), 'dledger-cli.cjs')] : ['dledger-cli']
   const pathFlag = (flag: string, file: string | undefined): string[] =>
     file === undefined ? [] : [flag, isLocal ? resolve(file) : file]

@@ -1,17 +1,19 @@
 /**
- * The plan of an unfinished restore, in the deployment's directory. The hosts alone cannot distinguish a repeat, which must keep
- * what a restored group has accepted since its start, from a second restore to the same point.
+ * The plan of an unfinished restore, which is part of the deployment's record. The members' data alone cannot distinguish a
+ * repeat, which must keep what a restored group has accepted since its start, from a second restore to the same point.
  */
-import { existsSync } from 'node:fs'
-import { readFile, rm, writeFile } from 'node:fs/promises'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
-import { renameDurably } from '../../store/durable-files.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import type { HostFacts } from '../deploy/observe.ts'
 import { GROUP_PLAN } from './restore-plan.ts'
 
-const NAME = 'unfinished-restore.json'
-const JOURNAL = z.object({
+/** Version 0.3.0 kept the journal in the operator's directory. */
+const DIRECTORY_JOURNAL = 'unfinished-restore.json'
+
+export const JOURNAL = z.object({
   version: z.literal(1),
   /** The options that select the backups. */
   options: z.string(),
@@ -20,30 +22,31 @@ const JOURNAL = z.object({
 })
 export type Journal = z.output<typeof JOURNAL>
 
-export async function readJournal(directory: string): Promise<Journal | undefined> {
-  const path = join(directory, NAME)
+/**
+ * The journal of the restore that the hosts are in the middle of. Rule: a journal counts only while a host has data that
+ * it restored. Before that, the restore has only moved data aside, and a new plan does everything that it would have done.
+ */
+export function unfinishedRestore(
+  directory: string,
+  recorded: Journal | undefined,
+  facts: ReadonlyMap<string, HostFacts>,
+): Journal | undefined {
+  const hasData = ({ group, clusterId }: Journal['groups'][number]): boolean =>
+    [...facts.values()].some(({ identities }) => rootOf(identities.get(group)?.clusterId ?? '') === clusterId)
+  return [recorded, readDirectoryJournal(directory)].find((journal) => journal?.groups.some(hasData))
+}
+
+/** Call it once the record has the journal, or the restore is over. */
+export function removeDirectoryJournal(directory: string): void {
+  rmSync(join(directory, DIRECTORY_JOURNAL), { force: true })
+}
+
+function readDirectoryJournal(directory: string): Journal | undefined {
+  const path = join(directory, DIRECTORY_JOURNAL)
   if (!existsSync(path)) return undefined
   try {
-    return JOURNAL.parse(JSON.parse(await readFile(path, 'utf8')))
+    return JOURNAL.parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch (cause) {
     throw new BrokerError('DATA_DAMAGED', `${path} is unreadable: delete it, and restore again`, { cause })
   }
-}
-
-export async function writeJournal(directory: string, journal: Journal): Promise<void> {
-  const path = join(directory, NAME)
-  await writeFile(`${path}.part`, `${JSON.stringify(journal, undefined, 2)}\n`, { flush: true })
-  await renameDurably(`${path}.part`, path)
-}
-
-export function removeJournal(directory: string): Promise<void> {
-  return rm(join(directory, NAME))
-}
-
-/** Throws ILLEGAL_OPERATION while a restore is unfinished: its groups may have both old and restored members. */
-export async function refuseUnfinishedRestore(directory: string): Promise<void> {
-  const journal = await readJournal(directory)
-  if (journal === undefined) return
-  const message = `a restore is unfinished: repeat "dledger restore ${directory} ${journal.options}". If you have completed or undone it by hand, delete ${join(directory, NAME)}.`
-  throw new BrokerError('ILLEGAL_OPERATION', message)
 }

@@ -1,102 +1,69 @@
 /** Replaces the data of the members with verified backups, and starts them. A repeat skips the restored members. */
 import { PassThrough } from 'node:stream'
-import { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { IDENTITY_PATH } from '../../base/identity-path.ts'
-import { shellWord } from '../../base/text/shell-word.ts'
-import { brokerUnitOf, dataDirectoryOf, memberConfigPathOf } from '../deployment/host-set.ts'
-import { memberConfig } from '../deployment/host-files.ts'
-import { INSTALL_OPTIONS } from '../deployment/install-script.ts'
-import { type Hosts, onAll } from '../hosts/hosts.ts'
-import { PENDING_DIRECTORY } from '../deploy/observe.ts'
-import { type BackupSource, COPY_MS_MAX } from './backup-source.ts'
-import { clearScript, pruneScript } from './data-scripts.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
+import type { MemberIdentity } from '../deploy/observe.ts'
+import { onAll } from '../hosts/hosts.ts'
+import type { BackupSource } from './backup-source.ts'
 import type { GroupPlan, Target } from './restore-plan.ts'
-
-const IDENTITY = z.object({ clusterId: z.string(), memberId: z.int() })
 
 export interface Job extends Target {
   readonly plan: GroupPlan
+  /** The hosts of `set` that have the restored data afterwards. */
+  readonly restoredHosts: readonly string[]
 }
 
 export interface RestorePorts {
-  readonly hosts: Hosts
+  readonly agent: HostAgent
   readonly source: BackupSource
+  /** The `dledger` of this version on the hosts. An installed one may be too old to set data aside. */
+  readonly program: string
   readonly report: (line: string) => void
-}
-
-/** Rejects unless the program on each host accepts the configuration that the restore would install. */
-export async function checkConfigurations(job: Job, hosts: Hosts): Promise<void> {
-  await onAll(job.set.hosts, (host) =>
-    hosts.run(host, withConfig(job, host, 'dledger broker -c "$config" --print-config')),
-  )
 }
 
 /** Rule: every old member stops before any data changes, so no group accepts messages that the restore then drops. */
 export async function restoreMembers(jobs: readonly Job[], ports: RestorePorts): Promise<void> {
-  const { hosts, report } = ports
-  const remaining = new Map<Job, string[]>()
-  for (const job of jobs) {
-    const ids = await restoredIds(job, hosts)
-    const names = job.set.hosts.filter((_, at) => ids[at] === undefined)
-    names.push(...job.standbyHosts.filter((host) => job.plan.oldData[host] !== 'none'))
-    if (names.length > 0) remaining.set(job, names)
+  const { agent, report } = ports
+  const pending = jobs.filter((job) => pendingHosts(job).length > 0)
+  for (const job of pending) {
+    report(`Stopping ${job.group.name} on ${pendingHosts(job).join(', ')}`)
+    await onAll(pendingHosts(job), (host) => agent.stop({ ...job, host }))
   }
-  for (const [job, names] of remaining) {
-    report(`Stopping ${job.group.name} on ${names.join(', ')}`)
-    await onAll(names, (host) => hosts.run(host, stopScript(job)))
-  }
-  for (const [{ set, plan }, names] of remaining) {
-    const data = dataDirectoryOf(set, plan.group)
-    await onAll(names, (host) =>
-      hosts.run(host, pruneScript(data, plan.copies[host]), { timeoutMs: COPY_MS_MAX }),
-    )
-  }
-  for (const [job, names] of remaining) {
-    const restored = names.filter((host) => job.set.hosts.includes(host))
-    if (restored.length > 0) report(`Restoring ${job.group.name} on ${restored.join(', ')}`)
-    await onAll(names, (host) => restoreMember(job, host, ports))
+  for (const job of pending) await onAll(pendingHosts(job), (host) => emptyMember(job, host, ports))
+  for (const job of pending) {
+    const hosts = pendingHosts(job).filter((host) => job.restoredHosts.includes(host))
+    if (hosts.length > 0) report(`Restoring ${job.group.name} on ${hosts.join(', ')}`)
+    await onAll(hosts, (host) => restoreMember(job, host, ports))
   }
   for (const job of jobs) {
     report(`Starting ${job.group.name}`)
-    await startGroup(job, hosts)
+    await startGroup(job, agent)
   }
 }
 
-/** The member id on each host; `undefined` where the data is old, missing or damaged. */
-function restoredIds({ set, group, plan }: Job, hosts: Hosts): Promise<(number | undefined)[]> {
-  const path = `${dataDirectoryOf(set, group.name)}/${IDENTITY_PATH}`
-  return onAll(set.hosts, async (host) => {
-    const text = await hosts.run(host, `[ ! -e ${path} ] || cat ${path}`)
-    if (!text.includes(`"${plan.clusterId}"`)) return undefined
-    const { clusterId, memberId } = IDENTITY.parse(JSON.parse(text))
-    return clusterId === plan.clusterId ? memberId : undefined
-  })
+/** The hosts whose data this run replaces. */
+export function pendingHosts({ plan }: Job): string[] {
+  return Object.keys(plan.oldData)
 }
 
-function stopScript({ set, group }: Job): string {
-  return `systemctl stop ${brokerUnitOf(set, group.name)}`
+/** The plan only predicts what the directory holds, so even one that was empty is looked at again. */
+async function emptyMember(
+  { set, plan }: Job,
+  host: string,
+  { agent, program, report }: RestorePorts,
+): Promise<void> {
+  const { group, clusterId } = plan
+  const path = await agent.setAside({ type: 'setAside', host, set, group, program, clusterId })
+  if (path === undefined) return
+  if (plan.oldData[host] === 'deleted') await agent.deleteSetAside(host, program, path)
+  else report(`${host}: the former data of ${group} is in ${path}`)
 }
 
-async function restoreMember(job: Job, host: string, { hosts, source }: RestorePorts): Promise<void> {
-  const { set, group, plan } = job
-  const fate = plan.oldData[host]
-  const clear = clearScript(
-    dataDirectoryOf(set, group.name),
-    plan.clusterId,
-    fate !== 'deleted' && fate !== 'none',
-  )
-  await hosts.run(host, `${stopScript(job)}\n${clear}`, { timeoutMs: COPY_MS_MAX })
-  if (job.standbyHosts.includes(host)) return
+async function restoreMember(job: Job, host: string, { agent, source }: RestorePorts): Promise<void> {
   const input = new PassThrough()
-  const script = withConfig(
-    job,
-    host,
-    `dledger-cli snapshot restore - -c "$config" --cluster-id ${plan.clusterId}`,
-  )
   const results = await Promise.allSettled([
-    source.export(plan, input).finally(() => input.end()),
-    hosts.run(host, script, { input, timeoutMs: COPY_MS_MAX }).catch((error: unknown) => {
+    source.export(job.plan, input).finally(() => input.end()),
+    agent.restore({ ...job, host }, job.plan.clusterId, input).catch((error: unknown) => {
       input.on('error', () => {}).destroy(new Error(`${host} stopped reading the backup`))
       throw error
     }),
@@ -106,25 +73,19 @@ async function restoreMember(job: Job, host: string, { hosts, source }: RestoreP
 }
 
 /** A group that is restored at its saved addresses has its saved member ids, so the configuration follows the data. */
-async function startGroup(job: Job, hosts: Hosts): Promise<void> {
-  const { set, group } = job
-  const memberIds = (await restoredIds(job, hosts)).filter((id) => id !== undefined)
-  if (memberIds.length < set.hosts.length)
-    throw new BrokerError('INCOMPLETE', `a member of ${group.name} has lost its restored data`)
-  const [path, unit] = [memberConfigPathOf(set, group.name), brokerUnitOf(set, group.name)]
-  const script = `install ${INSTALL_OPTIONS.private} "$config" ${path}
-sync ${path}
-systemctl enable --quiet --now ${unit} || fail "$(journalctl --unit ${unit} --lines 5 --output cat)"
-rm -f ${PENDING_DIRECTORY}/${unit}`
-  await onAll(set.hosts, (host) =>
-    hosts.run(host, withConfig({ set, group: { ...group, memberIds } }, host, script)),
+async function startGroup({ set, group, plan, restoredHosts }: Job, agent: HostAgent): Promise<void> {
+  const restoredOn = async (host: string): Promise<[string, MemberIdentity]> => {
+    const identity = (await agent.observe(set, host)).identities.get(group.name)
+    if (identity?.clusterId === plan.clusterId) return [host, identity]
+    throw new BrokerError('INCOMPLETE', `${host}: the member of ${group.name} has lost its restored data`)
+  }
+  const identities = new Map(await onAll(restoredHosts, restoredOn))
+  const taken = [...identities.values()].map(({ memberId }) => memberId)
+  const free = [...new Set([...identities.values()].flatMap(({ members }) => members))].filter(
+    (id) => !taken.includes(id),
   )
-}
-
-/** Runs `script` with the member's configuration in the temporary file `$config`. */
-function withConfig({ set, group }: Pick<Target, 'set' | 'group'>, host: string, script: string): string {
-  return `config=$(mktemp /etc/dledger/.restore-XXXXXX.yaml)
-trap 'rm -f "$config"' EXIT
-printf %s ${shellWord(memberConfig(set, group, host))} >"$config"
-${script}`
+  const memberIds = set.hosts.map(
+    (host, at) => identities.get(host)?.memberId ?? free.shift() ?? Math.max(...taken) + at + 1,
+  )
+  await onAll(restoredHosts, (host) => agent.startRestored({ host, set, group: { ...group, memberIds } }))
 }

@@ -7,7 +7,7 @@ import { memberConfig } from '../deployment/host-files.ts'
 import { bytesText } from '../format.ts'
 import { refuse } from '../deploy/plan-group.ts'
 import { type Point, POINT } from './backup-source.ts'
-import { asidePathOf, COPY, type Copy, COPY_DAYS, type Room } from './data-scripts.ts'
+import { COPY, type Copy, type Room } from './data-scripts.ts'
 
 /** The old data stays only if this multiple of the needed space is free, so that the restored group can grow. */
 const HEADROOM = 1.25
@@ -15,6 +15,7 @@ const HEADROOM = 1.25
 export const GROUP_PLAN = POINT.extend({
   /** New, so that old and restored members reject each other. A member that has this id is restored. */
   clusterId: z.string().regex(/^[\w.@-]+$/),
+  /** For each host that is not restored yet, what was planned for its data. */
   oldData: z.record(z.string(), z.enum(['none', 'kept', 'deleted'])),
   copies: z.record(z.string(), z.array(COPY)),
 })
@@ -31,47 +32,55 @@ export interface Target {
 export interface Survey extends Target {
   readonly point: Point
   readonly clusterId: string
+  /** The hosts that are not restored yet. */
   readonly rooms: ReadonlyMap<string, Room>
 }
 
-/** Throws ILLEGAL_OPERATION if a member could not take its backup. The groups of a host are assumed to share a disk. */
-export function planRestore(surveys: readonly Survey[]): GroupPlan[] {
-  return surveys.map(({ set, group, point, clusterId, rooms }) => {
-    const neighbors = surveys.filter((other) => other.set === set)
-    const restoredBytes = neighbors.reduce((sum, other) => sum + other.point.bytes, 0)
-    const oldData: GroupPlan['oldData'] = {}
-    for (const [host, { freeBytes, usedBytes, asideFreeBytes }] of rooms) {
-      const { log } = parseBrokerConfig(
-        memberConfig({ ...set, hosts: allHostsOf(set) }, group, host),
-        DEPLOYMENT_FILE,
+/**
+ * Plans the hosts of `survey.rooms`. The groups of a host are assumed to share a disk. Throws ILLEGAL_OPERATION if a member
+ * could not take its backup, or could only without its present data and `mayDelete` is false.
+ */
+export function planRestore(survey: Survey, all: readonly Survey[], mayDelete: boolean): GroupPlan {
+  const { set, group, point, clusterId, rooms } = survey
+  const oldData: GroupPlan['oldData'] = {}
+  for (const [host, { freeBytes, usedBytes }] of rooms) {
+    const { log } = parseBrokerConfig(
+      memberConfig({ ...set, hosts: allHostsOf(set) }, group, host),
+      DEPLOYMENT_FILE,
+    )
+    if (log.segmentBytes !== point.segmentBytes)
+      refuse(
+        `the backup of ${group.name} needs the setting log.segmentBytes: ${point.segmentBytes} in ${DEPLOYMENT_FILE}`,
       )
-      if (log.segmentBytes !== point.segmentBytes)
-        refuse(
-          `the backup of ${group.name} needs the setting log.segmentBytes: ${point.segmentBytes} in ${DEPLOYMENT_FILE}`,
-        )
-      const roomBytes = neighbors.reduce(
-        (sum, other) => sum + (other.rooms.get(host)?.usedBytes ?? 0),
-        freeBytes,
+    const neighbors = all.flatMap((other) => {
+      const room = other.rooms.get(host)
+      return room === undefined
+        ? []
+        : [{ ...room, group: other.group.name, restoredBytes: other.point.bytes }]
+    })
+    const restoredBytes = neighbors.reduce((sum, other) => sum + other.restoredBytes, 0)
+    const roomBytes = neighbors.reduce((sum, other) => sum + other.usedBytes, freeBytes)
+    const hints = neighbors
+      .flatMap((other) =>
+        other.copies.map(
+          (copy) =>
+            `\n  To make room, run "dledger-cli data delete ${pathOf(set, other.group, copy)}" on ${host} (${bytesText(copy.bytes)}).`,
+        ),
       )
-      const earlier = neighbors.flatMap((other) =>
-        (other.rooms.get(host)?.copies ?? []).map((copy) => ({
-          ...copy,
-          text: copyText(set, other.group.name, copy),
-        })),
+      .join('')
+    if (roomBytes < restoredBytes)
+      refuse(
+        `${host} has room for ${bytesText(roomBytes)}, but its backups need ${bytesText(restoredBytes)}${hints}`,
       )
-      const hints = earlier.map(({ text }) => `\n  To make room, delete ${text}.`).join('')
-      if (roomBytes < restoredBytes)
-        refuse(
-          `${host} has room for ${bytesText(roomBytes)}, but its backups need ${bytesText(restoredBytes)}${hints}`,
-        )
-      const expiredBytes = earlier.reduce((sum, { bytes, isExpired }) => sum + (isExpired ? bytes : 0), 0)
-      const fits =
-        asideFreeBytes + expiredBytes >= HEADROOM * (restoredBytes + set.groups.length * log.diskReserveBytes)
-      oldData[host] = usedBytes === 0 ? 'none' : fits ? 'kept' : 'deleted'
-    }
-    const copies = Object.fromEntries([...rooms].map(([host, room]) => [host, [...room.copies]]))
-    return { ...point, clusterId, oldData, copies }
-  })
+    const neededBytes = HEADROOM * (restoredBytes + set.groups.length * log.diskReserveBytes)
+    oldData[host] = usedBytes === 0 ? 'none' : freeBytes >= neededBytes ? 'kept' : 'deleted'
+    if (oldData[host] === 'deleted' && !mayDelete)
+      refuse(
+        `${host} has ${bytesText(freeBytes)} free, but needs ${bytesText(neededBytes)} to keep the present data of ${group.name} beside the backup. Free space there, or add --delete-present-data to lose everything after the backup.${hints}`,
+      )
+  }
+  const copies = Object.fromEntries([...rooms].map(([host, room]) => [host, [...room.copies]]))
+  return { ...point, clusterId, oldData, copies }
 }
 
 export function planText(
@@ -80,22 +89,21 @@ export function planText(
 ): string {
   const fates = {
     none: 'has no data',
-    kept: `keeps its present data in ${asidePathOf(dataDirectoryOf(set, group), clusterId)}`,
+    kept: `keeps its present data in ${dataDirectoryOf(set, group)}/before-${clusterId}`,
     deleted: 'DELETES its present data, because the disk has no room for both',
   }
   return [
     `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)}):`,
     ...Object.entries(oldData).flatMap(([host, fate]) => [
       `  ${host} ${fates[fate]}${set.hosts.includes(host) ? '' : ', and stays stopped until deploy makes it a standby'}`,
-      ...(copies[host] ?? []).map((copy) =>
-        copy.isExpired
-          ? `  ${host} DELETES ${copyText(set, group, copy)}, which is over ${COPY_DAYS} days old`
-          : `  ${host} keeps ${copyText(set, group, copy)}${fate === 'deleted' ? ': delete it first to make room' : ''}`,
+      ...(copies[host] ?? []).map(
+        (copy) => `  ${host} keeps ${pathOf(set, group, copy)} (${bytesText(copy.bytes)}, set aside earlier)`,
       ),
     ]),
+    ...(Object.keys(oldData).length === 0 ? ['  No data is left to restore.'] : []),
   ].join('\n')
 }
 
-function copyText(set: HostSet, group: string, { name, bytes }: Copy): string {
-  return `${dataDirectoryOf(set, group)}/${name} (${bytesText(bytes)}, from an earlier restore)`
+function pathOf(set: HostSet, group: string, { name }: Copy): string {
+  return `${dataDirectoryOf(set, group)}/${name}`
 }

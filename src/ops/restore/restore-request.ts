@@ -19,6 +19,7 @@ export interface RestoreRequest extends OpenRequest, PointChoice, StoreOptions {
   /** The limit on the wait for health. */
   readonly waitMs: number
   readonly yes?: boolean
+  readonly deletePresentData?: boolean
 }
 
 /** Throws `UsageError`. */

@@ -1,31 +1,32 @@
 /** Restores the groups of a deployment from a backup directory. */
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { resolveSecurity } from '../clients/security.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
+import { isOnHosts, obstacleWithout } from '../deploy/absent-hosts.ts'
 import { confirmPlan } from '../deploy/confirm-plan.ts'
 import { hasSteps } from '../deploy/deploy.ts'
-import { checkCredentials } from '../deploy/deployed-cluster.ts'
+import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import { refreshDirectory } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { recordFounded } from '../deploy/founded-record.ts'
-import { scriptOf } from '../deploy/host-scripts.ts'
-import { absenceHint, openDeployment, type OpenedDeployment } from '../deploy/open-deployment.ts'
-import { refuse } from '../deploy/plan-group.ts'
+import { openDeployment, type OpenedDeployment, scopeOf } from '../deploy/open-deployment.ts'
 import { stepText } from '../deploy/plan-text.ts'
 import type { Release } from '../deploy/release.ts'
 import { hostsOf, siteNamesOf } from '../deployment/deployment.ts'
-import { newClusterId } from '../deployment/groups.ts'
-import { dataDirectoryOf, endpointsOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
-import { lockHosts } from '../hosts/host-locks.ts'
-import { type Hosts, onAll } from '../hosts/hosts.ts'
-import { backupSource } from './backup-source.ts'
-import { parseRoom, roomScript } from './data-scripts.ts'
-import { type Installation, PAUSE_BACKUPS, planInstallations, RESUME_BACKUPS } from './restore-hosts.ts'
-import { type Journal, readJournal, removeJournal, writeJournal } from './restore-journal.ts'
-import { checkConfigurations, type Job, restoreMembers, type RestorePorts } from './restore-members.ts'
-import { planRestore, planText, type Survey, type Target } from './restore-plan.ts'
+import { endpointsOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
+import { onAll } from '../hosts/hosts.ts'
+import { clusterText } from '../record/check-directory.ts'
+import { type Claim, claimHosts } from '../record/claim-hosts.ts'
+import type { DeploymentRecord } from '../record/deployment-record.ts'
+import { checkOtherMembers } from './other-members.ts'
+import { type Installation, planInstallations } from './restore-hosts.ts'
+import { planJobs } from './restore-jobs.ts'
+import { type Journal, removeDirectoryJournal, unfinishedRestore } from './restore-journal.ts'
+import { type Job, pendingHosts, restoreMembers, type RestorePorts } from './restore-members.ts'
+import { planText, type Target } from './restore-plan.ts'
 import { optionsText, type RestoreRequest, targetsOf } from './restore-request.ts'
 
 export interface RestoreResult {
@@ -35,103 +36,139 @@ export interface RestoreResult {
   readonly needsDeploy: boolean | undefined
   /** Whether the deployment has standbys, which only `deploy` adds again. */
   readonly hasStandbySite: boolean
+  /** The hosts on which a restored group lacks its member until the next `deploy`. */
+  readonly leftOut: readonly string[]
 }
 
 interface Run extends RestorePorts, OpenedDeployment {
   readonly request: RestoreRequest
   readonly ports: DeploymentPorts
+  readonly claim: Claim
+  readonly cluster: DeployedCluster
   readonly release: Release
   /** The hosts of the restored groups and of the backups. */
   readonly involved: readonly string[]
   readonly otherSecurity: ClientSecurity | undefined
 }
 
-/** Unless the run is dry, resolves only when the restored groups are healthy. A repeat continues with the same plan. */
+/** Unless the run is dry, resolves only when the restored groups serve. A repeat continues with the same backups. */
 export async function restore(request: RestoreRequest, ports: DeploymentPorts): Promise<RestoreResult> {
   const { directory, dryRun = false, from, groupProfile: profile } = request
   const { operator, clock } = ports
   const opened = await openDeployment(request, ports)
-  const { deployment } = opened
+  const { deployment, absentHosts } = opened
   const targets = targetsOf(deployment, request)
-  const involved = hostsOf(deployment).filter(
-    (host) =>
-      host === from.host ||
-      targets.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host)),
-  )
-  using locked = dryRun ? undefined : await lockHosts(ports, involved, absenceHint(deployment, request))
+  const isInvolved = (host: string): boolean =>
+    host === from.host ||
+    targets.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host))
+  const involved = hostsOf(deployment).filter((host) => isInvolved(host) && !absentHosts.includes(host))
+  const release = ports.readRelease()
+  using claim = await claimHosts(opened, request, scopeOf(opened, involved), ports)
+  using cluster = ports.openCluster(deployment, opened.security)
   const run: Run = {
     ...opened,
     request,
     ports,
+    claim,
+    cluster,
     involved,
-    hosts: locked ?? ports.hosts,
-    source: backupSource(from, request, ports),
-    release: ports.readRelease(),
+    agent: claim.agent,
+    source: ports.openBackups(from, request),
+    release,
+    program: release.program,
     otherSecurity: profile === undefined ? undefined : await resolveSecurity({ profile }, {}),
     report: (line) => operator.report(line),
   }
-  const installations = await planInstallations(run, targets, run.release.program, clock.wall())
-  const journal = await journalFor(run, targets)
-  const jobs = targets.flatMap((target) =>
-    journal.groups.filter(({ group }) => group === target.group.name).map((plan) => ({ ...target, plan })),
-  )
+  const warnings = await checkForSecondCluster(run, targets)
+  const installations = await planInstallations({ ...run, facts: claim.facts }, targets, clock.wall())
+  const unfinished = unfinishedRestore(directory, claim.keeper.record?.unfinished.restore, claim.facts)
+  const jobs = await planJobs(targets, { ...run, facts: claim.facts, unfinished })
+  run.report(`Plan for ${clusterText(withObservedIds(run, jobs))}, revision ${claim.proposed.revision}:`)
   for (const { before } of installations) if (before.files.length > 0) run.report(stepText(before))
   for (const { set, plan } of jobs) run.report(planText(set, plan))
+  for (const warning of warnings) operator.note(warning)
   if (dryRun) await verify(run, jobs)
   else {
     if (request.yes !== true)
       await confirmPlan(operator, 'Stop these groups, and drop everything after these times?')
     await prepare(run, jobs, installations)
-    await writeJournal(directory, journal)
     await replace(run, jobs, installations).catch((cause: unknown) => {
       const message = `${messageOf(cause)}\nThe restore is unfinished. Fix the cause, and repeat the command.`
       throw new BrokerError('INCOMPLETE', message, { cause })
     })
-    await removeJournal(directory)
   }
   // The restore has succeeded even if `deploy` cannot plan, and `deploy` then reports why.
   const needsDeploy = dryRun ? undefined : await hasSteps(run).catch(() => true)
-  return { groups: journal.groups, dryRun, needsDeploy, hasStandbySite: siteNamesOf(deployment).length > 1 }
+  const groups = jobs.map(({ plan }) => plan)
+  return {
+    groups,
+    dryRun,
+    needsDeploy,
+    hasStandbySite: siteNamesOf(deployment).length > 1,
+    leftOut: leftOutBy(jobs),
+  }
 }
 
-/** The plan of the unfinished restore if this command repeats it, and otherwise a new plan. */
-async function journalFor(run: Run, targets: readonly Target[]): Promise<Journal> {
-  const [options, hosts] = [optionsText(run.request), run.involved.join(',')]
-  const unfinished = await readJournal(run.directory)
-  const left = unfinished?.groups.find((plan) => !targets.some(({ group }) => group.name === plan.group))
-  if (left !== undefined)
-    refuse(`the restore of ${left.group} is unfinished: repeat it with ${unfinished?.options}`)
-  if (
-    unfinished?.options === options &&
-    unfinished.hosts === hosts &&
-    unfinished.groups.length === targets.length
-  ) {
-    run.report('Continuing an unfinished restore.')
-    return unfinished
-  }
-  const surveys: Survey[] = []
+/** Returns warnings. */
+async function checkForSecondCluster(
+  { directory, claim, cluster, ports, unlistedHosts, absentHosts }: Run,
+  targets: readonly Target[],
+): Promise<string[]> {
+  const verdicts = await cluster.check()
+  const warnings: string[] = []
   for (const target of targets) {
-    const { name } = target.group
-    const point = await run.source.find(name, run.request).catch((error: unknown) => refuse(messageOf(error)))
-    surveys.push({ ...target, point, clusterId: newClusterId(name), rooms: await roomsOf(target, run.hosts) })
+    const touched = [...target.set.hosts, ...target.standbyHosts]
+    const facts = new Map([...claim.facts].filter(([host]) => touched.includes(host)))
+    const evidence = {
+      directory,
+      record: claim.keeper.record,
+      facts,
+      verdicts,
+      absent: [...unlistedHosts, ...absentHosts],
+    }
+    const warning = await checkOtherMembers(target, evidence, ports.agent)
+    if (warning !== undefined) warnings.push(warning)
   }
-  return { version: 1, options, hosts, groups: planRestore(surveys) }
+  return warnings
 }
 
-async function roomsOf({ set, group, standbyHosts }: Target, hosts: Hosts): Promise<Survey['rooms']> {
-  const script = roomScript(dataDirectoryOf(set, group.name))
-  return new Map(
-    await onAll(
-      [...set.hosts, ...standbyHosts],
-      async (host) => [host, parseRoom(await hosts.run(host, script))] as const,
-    ),
+/** The proposed record, with the cluster ids that the hosts have now. */
+function withObservedIds({ claim }: Run, jobs: readonly Job[]): DeploymentRecord {
+  const observed = [...claim.facts.values()]
+    .flatMap(({ identities }) => [...identities.values()])
+    .filter(({ group }) => jobs.some(({ plan }) => plan.group === group))
+    .map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
+  return { ...claim.proposed, groups: { ...Object.fromEntries(observed), ...claim.proposed.groups } }
+}
+
+/** The record for the start of the restore. It marks every other cluster of the restored groups as replaced. */
+function recordOf({ request, claim, involved }: Run, jobs: readonly Job[]): DeploymentRecord {
+  const { proposed, facts } = claim
+  const plans = jobs.map(({ plan }) => plan)
+  const replaced = plans.flatMap(({ group, clusterId }) =>
+    [proposed.groups[group], ...[...facts.values()].map(({ identities }) => identities.get(group))]
+      .flatMap((old) => (old === undefined ? [] : rootOf(old.clusterId)))
+      .filter((id) => id !== clusterId),
   )
+  const groups = plans.map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
+  const journal: Journal = {
+    version: 1,
+    options: optionsText(request),
+    hosts: involved.join(','),
+    groups: plans,
+  }
+  return {
+    ...proposed,
+    groups: { ...proposed.groups, ...Object.fromEntries(groups) },
+    replacedClusterIds: [...new Set([...proposed.replacedClusterIds, ...replaced])],
+    unfinished: { restore: journal },
+  }
 }
 
 async function verify({ source, report }: Run, jobs: readonly Job[]): Promise<void> {
-  for (const { plan } of jobs) {
-    report(`Verifying the backup of ${plan.group}`)
-    await source.verify(plan)
+  for (const job of jobs.filter((one) => pendingHosts(one).length > 0)) {
+    report(`Verifying the backup of ${job.plan.group}`)
+    await source.verify(job.plan)
   }
 }
 
@@ -141,20 +178,22 @@ async function prepare(
   jobs: readonly Job[],
   installations: readonly Installation[],
 ): Promise<void> {
-  const { hosts, involved, release } = run
+  const { agent, involved, release, claim } = run
   try {
-    await onAll(involved, (host) => hosts.run(host, PAUSE_BACKUPS))
+    await onAll(involved, (host) => agent.setBackups(host, 'paused'))
     await verify(run, jobs)
-    for (const { before } of installations) {
-      if (before.program !== undefined) {
-        run.report(`Installing version ${release.version} on ${before.host}`)
-        await release.upload(hosts, before.host)
-      }
-      await hosts.run(before.host, scriptOf(before))
+    const bare = installations
+      .filter(({ before }) => before.program !== undefined)
+      .map(({ before }) => before.host)
+    for (const host of new Set([...bare, ...jobs.flatMap(pendingHosts)])) {
+      if (claim.facts.get(host)?.program === release.program) continue
+      run.report(`${bare.includes(host) ? 'Installing' : 'Uploading'} version ${release.version} on ${host}`)
+      await agent.upload(host, release)
     }
-    for (const job of jobs) await checkConfigurations(job, hosts)
+    for (const { before } of installations) await agent.run(before)
+    for (const job of jobs) await onAll(job.restoredHosts, (host) => agent.checkConfig({ ...job, host }))
   } catch (cause) {
-    await onAll(involved, (host) => hosts.run(host, RESUME_BACKUPS)).catch((error: unknown) =>
+    await onAll(involved, (host) => agent.setBackups(host, 'resumed')).catch((error: unknown) =>
       run.ports.operator.note(`warning: a backup timer may still be stopped: ${messageOf(error)}`),
     )
     throw new BrokerError('ILLEGAL_OPERATION', `no data was changed: ${messageOf(cause)}`, { cause })
@@ -166,7 +205,7 @@ async function replace(
   jobs: readonly Job[],
   installations: readonly Installation[],
 ): Promise<void> {
-  const { directory, deployment, hosts } = run
+  const { directory, deployment, agent, claim } = run
   const secrets = installations.map(
     ({ before: { host, files } }) =>
       [host, files.filter(({ path }) => path.startsWith(SECRETS_DIRECTORY))] as const,
@@ -174,27 +213,31 @@ async function replace(
   if (secrets.some(([, files]) => files.length > 0))
     refreshDirectory(directory, deployment.sets, new Map(secrets), run.ports.clock.wall())
   for (const { group } of jobs) recordFounded(directory, group.name, 'founded')
+  await claim.keeper.write(recordOf(run, jobs))
+  removeDirectoryJournal(directory)
   await restoreMembers(jobs, run)
-  for (const { after } of installations)
-    if (after.enables.length > 0) await hosts.run(after.host, scriptOf(after))
+  for (const { after } of installations) if (after.enables.length > 0) await agent.run(after)
   await rejoin(run, jobs)
   await onAll(run.involved, (host) =>
-    hosts.run(
-      host,
-      deployment.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))
-        ? scriptOf({ type: 'backup', host, isEnabled: true })
-        : RESUME_BACKUPS,
-    ),
+    deployment.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))
+      ? agent.run({ type: 'backup', host, isEnabled: true })
+      : agent.setBackups(host, 'resumed'),
   )
+  await claim.keeper.setUnfinished({ restore: undefined })
 }
 
 /** Repeats the join until every group has a leader to take it, and then waits for the restored groups' health. */
 async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
-  const { deployment, request, ports, otherSecurity, report } = run
+  const { deployment, request, ports, cluster, otherSecurity, report } = run
   using progress = ports.operator.startProgress()
-  using cluster = ports.openCluster(deployment, run.security)
+  const leftOut = leftOutBy(jobs)
   const [{ joins }] = deployment.sets
-  const own = deployment.sets.flatMap((set) => set.groups.map((group) => endpointsOf(set, group)))
+  // A host that was left out may have a member of the replaced cluster.
+  const own = deployment.sets.flatMap((set) =>
+    set.groups.map((group) =>
+      endpointsOf(set, group).filter((endpoint) => !isOnHosts([...leftOut, ...run.unlistedHosts], endpoint)),
+    ),
+  )
   const targets = joins === undefined ? own : [joins, ...own]
   let needsJoin = targets.length > 1
   report(needsJoin ? 'Rejoining the groups' : 'Waiting for the group')
@@ -210,8 +253,11 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
     needsJoin = false
     const all = await cluster.check()
     checkCredentials(all)
-    const restored = all.filter(({ clusterId }) => jobs.some(({ plan }) => plan.clusterId === clusterId))
-    if (restored.length === jobs.length) return obstacleTo('healthy', restored)
+    const restored = all.filter(({ clusterId }) =>
+      jobs.some(({ plan }) => plan.clusterId === rootOf(clusterId)),
+    )
+    if (restored.length === jobs.length)
+      return restored.flatMap((group) => obstacleWithout(leftOut, group) ?? [])[0]
     return obstacleTo('healthy', all) ?? 'a restored group does not answer'
   }
   const check = async (): Promise<string | undefined> => {
@@ -221,4 +267,12 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   }
   const last = await pollUntil(check, (obstacle) => obstacle === undefined, request.waitMs, ports.clock)
   if (last !== undefined) throw new BrokerError('TIMEOUT', last)
+}
+
+function leftOutBy(jobs: readonly Job[]): string[] {
+  return [
+    ...new Set(
+      jobs.flatMap(({ set, restoredHosts }) => set.hosts.filter((host) => !restoredHosts.includes(host))),
+    ),
+  ]
 }

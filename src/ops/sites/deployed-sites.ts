@@ -4,18 +4,20 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import type { HostAgent, HostMember } from '../deploy/host-agent.ts'
 import { openDeployment } from '../deploy/open-deployment.ts'
-import { brokerUnitOf, endpointOf, memberConfigPathOf, siteOf } from '../deployment/host-set.ts'
+import { type Deployment, hostsOf } from '../deployment/deployment.ts'
+import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
-import { lockHosts } from '../hosts/host-locks.ts'
-import type { Hosts } from '../hosts/hosts.ts'
 import type { Operator } from '../operator.ts'
+import { clusterText } from '../record/check-directory.ts'
+import { type Claim, claimHosts } from '../record/claim-hosts.ts'
+import type { DeploymentRecord } from '../record/deployment-record.ts'
+import type { RecordKeeper } from '../record/record-keeper.ts'
 import { type FailoverRequest, type FailoverResult, failOver } from './fail-over.ts'
+import { withInstalledGroups } from './installed-groups.ts'
 import { type GroupReturn, type ReturnRequest, returnSite } from './return-site.ts'
-import type { SiteMembers } from './site-members.ts'
-
-/** An export may replay the whole log. */
-const STEP_MS_MAX = 86_400_000
+import type { SiteMember, SiteMembers } from './site-members.ts'
 
 interface Selection {
   /** The output directory of `init`. */
@@ -33,6 +35,7 @@ export type DeployedReturnRequest = Selection & Partial<ReturnRequest>
 
 interface Deployed extends SiteMembers, Disposable {
   readonly cluster: DeployedCluster
+  readonly keeper: RecordKeeper
   /** The client addresses of each group of the cluster, at its active site if it has one. */
   readonly targets: (leaderSites: ReadonlyMap<string, string>) => (readonly string[])[]
 }
@@ -43,8 +46,11 @@ export async function failOverDeployment(
   ports: DeploymentPorts,
 ): Promise<FailoverResult> {
   using deployed = await openDeployed(request, ports, request.to)
-  const result = await failOver(deployed, request)
-  if (result.done) await rejoin(deployed, request, ports.operator)
+  const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ failover: request.to })
+  const result = await failOver({ ...deployed, onChange }, request)
+  if (!result.done) return result
+  await rejoin(deployed, request, ports.operator)
+  await deployed.keeper.setUnfinished({ failover: undefined })
   return result
 }
 
@@ -54,7 +60,12 @@ export async function returnDeployment(
   ports: DeploymentPorts,
 ): Promise<GroupReturn[]> {
   using deployed = await openDeployed(request, ports)
-  return await returnSite(deployed, { ...request, output: request.output ?? join(request.directory, 'LOST') })
+  const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ return: true })
+  const output = request.output ?? join(request.directory, 'LOST')
+  const groups = await returnSite({ ...deployed, onChange }, { ...request, output })
+  if (groups.every(({ absent }) => absent.length === 0))
+    await deployed.keeper.setUnfinished({ return: undefined })
+  return groups
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */
@@ -85,54 +96,105 @@ async function rejoin(
     )
 }
 
-/** Contacts no host outside `onlySite` over ssh. */
+/** Works on the deployment that the hosts have, whatever the directory's age. Contacts no host outside `onlySite` over ssh. */
 async function openDeployed(
   { directory, brokerGroup }: Selection,
   ports: DeploymentPorts,
   onlySite?: string,
 ): Promise<Deployed> {
-  const { deployment, security } = await openDeployment({ directory, dryRun: true }, ports)
-  const places = deployment.sets.flatMap((set) =>
-    set.groups.flatMap(({ name: group, ports: { client } }) =>
-      set.hosts.map((host) => ({
-        set,
-        group,
-        host,
-        site: siteOf(set, host) ?? '',
-        endpoint: endpointOf(host, client),
-      })),
+  const opened = await openDeployment({ directory, dryRun: true }, ports)
+  const isChosen = (set: HostSet, host: string): boolean => {
+    const site = siteOf(set, host)
+    return site !== undefined && site === (onlySite ?? site)
+  }
+  const hostsIn = ({ sets }: Deployment): string[] =>
+    sets.flatMap((set) => set.hosts.filter((host) => isChosen(set, host)))
+  // A copy from before the second site was added lists no host of that site, but its hosts' record does.
+  const scope = {
+    required: 'reachable',
+    appliesFile: false,
+    hostsIn: (one: Deployment) => (hostsIn(one).length > 0 ? hostsIn(one) : hostsOf(one)),
+  } as const
+  const claim = await claimHosts(opened, {}, scope, ports)
+  try {
+    const deployment = withInstalledGroups(claim.deployment, claim.facts)
+    const places = deployment.sets.flatMap((set) =>
+      set.groups.flatMap((group) => set.hosts.map((host) => ({ set, group, host }))),
+    )
+    const chosen = places.filter(
+      ({ set, group, host }) => isChosen(set, host) && group.name === (brokerGroup ?? group.name),
+    )
+    if (chosen.length === 0) refuseSelection(directory, places)
+    ports.operator.report(`This is ${clusterText(withIdsOf(claim))}.`)
+    return deployedOf(
+      { deployment, claim, places, chosen },
+      ports.openCluster(deployment, opened.security),
+      ports,
+    )
+  } catch (error) {
+    claim[Symbol.dispose]()
+    throw error
+  }
+}
+
+function refuseSelection(directory: string, places: readonly HostMember[]): never {
+  const known = new Set(
+    places.flatMap(({ set, group, host }) =>
+      set.sites === undefined ? [] : `${group.name} at ${siteOf(set, host)}`,
     ),
   )
-  const chosen = places.filter(
-    ({ group, site }) => site !== '' && site === (onlySite ?? site) && group === (brokerGroup ?? group),
+  throw new UsageError(
+    known.size === 0
+      ? `the deployment in ${directory} has no sites`
+      : `the deployment has only ${[...known].join(', ')}`,
   )
-  if (chosen.length === 0) {
-    const known = new Set(places.flatMap(({ group, site }) => (site === '' ? [] : `${group} at ${site}`)))
-    throw new UsageError(
-      known.size === 0
-        ? `the deployment in ${directory} has no sites`
-        : `the deployment has only ${[...known].join(', ')}`,
-    )
-  }
-  const hosts = await lockReachable(ports, [...new Set(chosen.map(({ host }) => host))])
-  const cluster = ports.openCluster(deployment, security)
+}
+
+/** The record with the cluster ids that the hosts have, which a failover changes. */
+function withIdsOf({ keeper, proposed, facts }: Claim): DeploymentRecord {
+  const identities = [...facts.values()].flatMap((host) => [...host.identities.values()])
+  const groups = identities.map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
+  return { ...(keeper.record ?? proposed), groups: Object.fromEntries(groups) }
+}
+
+interface Selected {
+  readonly deployment: Deployment
+  readonly claim: Claim
+  readonly places: readonly HostMember[]
+  readonly chosen: readonly HostMember[]
+}
+
+function deployedOf(
+  { deployment, claim, chosen, places: all }: Selected,
+  cluster: DeployedCluster & Disposable,
+  ports: DeploymentPorts,
+): Deployed {
+  const placeOf = ({
+    set,
+    group,
+    host,
+  }: HostMember): Pick<SiteMember, 'group' | 'host' | 'site'> & { readonly endpoint: string } => ({
+    group: group.name,
+    host,
+    site: siteOf(set, host) ?? '',
+    endpoint: endpointOf(host, group.ports.client),
+  })
+  const places = all.map(placeOf)
   const [{ joins }] = deployment.sets
+  /** All work on a host that did not answer fails at once, with the same reason. */
+  const agentFor = ({ host }: HostMember): HostAgent => {
+    const failure = claim.unreachable.get(host)
+    if (failure !== undefined) throw new BrokerError('INCOMPLETE', failure)
+    return claim.agent
+  }
   return {
     cluster,
-    members: chosen.map(({ set, group, host, site }) => ({
-      group,
-      host,
-      site,
-      stop: async () => void (await hosts.run(host, `systemctl stop ${brokerUnitOf(set, group)}`)),
-      start: async () => {
-        const unit = brokerUnitOf(set, group)
-        await hosts.run(host, `systemctl reset-failed ${unit} || true\nsystemctl start --no-block ${unit}`)
-      },
-      run: (words, streams) =>
-        hosts.run(host, `dledger-cli ${words.join(' ')} -c ${memberConfigPathOf(set, group)}`, {
-          ...streams,
-          timeoutMs: STEP_MS_MAX,
-        }),
+    keeper: claim.keeper,
+    members: chosen.map((member) => ({
+      ...placeOf(member),
+      stop: async () => agentFor(member).stop(member),
+      start: async () => agentFor(member).start(member),
+      run: async (words, streams) => agentFor(member).runCli(member, words, streams),
     })),
     async leaderSites() {
       const verdicts = await cluster.check()
@@ -160,27 +222,8 @@ async function openDeployed(
     report: (line) => ports.operator.report(line),
     clock: ports.clock,
     [Symbol.dispose]() {
-      hosts[Symbol.dispose]()
+      claim[Symbol.dispose]()
       cluster[Symbol.dispose]()
-    },
-  }
-}
-
-/** Every script for a host that does not answer now fails at once, with the same reason. */
-async function lockReachable(ports: DeploymentPorts, names: readonly string[]): Promise<Hosts & Disposable> {
-  const failures = new Map<string, unknown>()
-  await Promise.all(
-    names.map((host) => ports.hosts.run(host, 'true').catch((error: unknown) => failures.set(host, error))),
-  )
-  const locked = await lockHosts(
-    ports,
-    names.filter((host) => !failures.has(host)),
-  )
-  return {
-    ...locked,
-    async run(host, script, options) {
-      if (failures.has(host)) throw failures.get(host)
-      return locked.run(host, script, options)
     },
   }
 }

@@ -67,6 +67,7 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
     const mayLose = jobs.some(({ plan }) => plan.failover !== undefined)
     if (mayLose) report(AT_STAKE)
     const done = !mayLose || request.acceptDataLoss === true
+    if (done && mayLose) await cluster.onChange?.()
     if (done) await all(jobs.map(execute))
     if (done)
       for (const [group, own] of groupsOf(members)) if (leaders.has(group)) await addLateMembers(own, report)

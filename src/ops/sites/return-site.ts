@@ -57,7 +57,7 @@ export async function returnSite(cluster: SiteMembers, request: ReturnRequest): 
 async function returnGroup(
   group: string,
   leaderSite: string | undefined,
-  { members, report }: SiteMembers,
+  { members, report, onChange }: SiteMembers,
   request: ReturnRequest,
 ): Promise<GroupReturn> {
   const histories = await readHistories(members)
@@ -77,6 +77,7 @@ async function returnGroup(
     )
   if (old.length > 0 && failovers.length === 0)
     refuse(`no reachable member of ${group} took part in its failover: replace the old members with new ones`)
+  if (old.length > 0) await onChange?.()
   const surveys = await onPresent(old, stopAndSurvey)
   const files: LostFile[] = []
   for (const clusterId of new Set(surveys.results.map((one) => one.clusterId))) {

@@ -28,6 +28,8 @@ export interface SiteMembers {
   /** By group, the site of the leader, if one answers. */
   readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
   readonly report: (line: string) => void
+  /** Called before the first change of a member's data. */
+  readonly onChange?: () => Promise<void>
   readonly clock: Pick<Clock, 'mono' | 'timer'>
 }
 

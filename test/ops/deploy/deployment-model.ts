@@ -57,6 +57,8 @@ export class DeploymentModel {
         masked: new Set(),
         pending: new Set(),
         failoverFaults: [],
+        damaged: new Set(),
+        mounts: new Map(),
       })
     return this.hosts.get(name)
   }
@@ -67,10 +69,16 @@ export class DeploymentModel {
       deployment,
       release: { version, program: version },
       secrets: new Map(),
+      absentHosts: [],
       allowsDowntime: false,
       allowsDowngrade: false,
     }
-    return plan(desired, { hosts, groups: await observeGroups(this), founded: this.founded })
+    return plan(desired, {
+      hosts,
+      groups: await observeGroups(this),
+      founded: this.founded,
+      replacedClusterIds: [],
+    })
   }
 
   async deploy(deployment: Deployment, version?: string): Promise<void> {
@@ -83,6 +91,7 @@ export class DeploymentModel {
       cluster: this,
       clock: { mono: () => this.#nowMs, timer },
       waitMs: 2_000,
+      absentHosts: [],
       allowsDowntime: false,
       allowsDegraded: this.allowsDegraded,
       run: async (step) => this.run(step),

@@ -1,0 +1,137 @@
+/** Decides whether the operator's directory describes the deployment that the hosts have, and its newest revision. Pure. */
+import { shellWord } from '../../base/text/shell-word.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import type { HostFacts } from '../deploy/observe.ts'
+import { refuse } from '../deploy/plan-group.ts'
+import { linesOnlyIn } from '../deploy/plan-text.ts'
+import { type Deployment, hostsOf, parseDeployment } from '../deployment/deployment.ts'
+import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
+import { dataDirectoryOf, directoryOf } from '../deployment/host-set.ts'
+import { serverCommand } from '../program-path.ts'
+import {
+  buildsOn,
+  type DeploymentRecord,
+  isSameFile,
+  knownClusterIds,
+  newestOf,
+  RECORD_PATH,
+} from './deployment-record.ts'
+
+export interface Directory {
+  readonly path: string
+  /** The text of its deployment file. */
+  readonly file: string
+  /** The last record that it saw. */
+  readonly saved: DeploymentRecord | undefined
+  /** The names of its hosts' directories, which `init` and each deploy write. */
+  readonly hostDirectories: readonly string[]
+}
+
+/** By host, the records that were found. */
+export type Records = ReadonlyMap<string, DeploymentRecord>
+
+/**
+ * The newest record of the directory's deployment among `records`. Throws ILLEGAL_OPERATION if one of the `listed` hosts
+ * belongs to another deployment. A host that its deployment has replaced is free.
+ */
+export function ownRecord(
+  directory: Directory,
+  listed: readonly string[],
+  records: Records,
+): DeploymentRecord | undefined {
+  const claims = [...records].filter(
+    ([host, record]) => listed.includes(host) && hostsIn(record).includes(host),
+  )
+  const lineage =
+    (directory.saved ?? claims[0]?.[1])?.lineage ??
+    [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage
+  const foreign = claims.find(([, record]) => record.lineage !== lineage)
+  if (foreign !== undefined) {
+    const [host, record] = foreign
+    const own = directory.saved ?? claims[0]?.[1] ?? record
+    refuse(
+      `${host} belongs to ${clusterText(record)}, but ${directory.saved === undefined ? claims[0]?.[0] : directory.path} to another deployment, ${clusterText(own)}. Correct the hosts in ${fileIn(directory)}.`,
+    )
+  }
+  return newestOf([...records.values()].filter((record) => record.lineage === lineage))
+}
+
+/** Whether applying the directory's file would undo a revision that the directory has never seen. */
+export function isOutdated({ file, saved }: Directory, applied: DeploymentRecord): boolean {
+  return !isSameFile(file, applied.file) && (saved === undefined || !buildsOn(saved, applied))
+}
+
+/** Throws ILLEGAL_OPERATION, with the difference between the two files. */
+export function refuseOutdated(directory: Directory, applied: DeploymentRecord): never {
+  const { path, file, saved } = directory
+  const base =
+    saved === undefined
+      ? 'has no record of it'
+      : `last saw ${saved.revision < applied.revision ? '' : 'another '}revision ${saved.revision}`
+  refuse(
+    [
+      `the hosts have revision ${applied.revision} of ${clusterText(applied)}, but ${path} ${base}. Its ${DEPLOYMENT_FILE} would change these lines:`,
+      ...linesOnlyIn(applied.file, file).map((line) => `  - ${line}`),
+      ...linesOnlyIn(file, applied.file).map((line) => `  + ${line}`),
+      `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}.`,
+    ].join('\n'),
+  )
+}
+
+/**
+ * Throws ILLEGAL_OPERATION if a host has a member that the directory cannot have deployed. Only hosts without a record need
+ * this check: those that an earlier version deployed, and those that were set up by hand.
+ */
+export function checkUnrecordedHosts(
+  directory: Directory,
+  { sets }: Deployment,
+  facts: ReadonlyMap<string, HostFacts>,
+  records: Records,
+  known: DeploymentRecord | undefined,
+): void {
+  const hasFiles = (host: string): boolean => directory.hostDirectories.includes(directoryOf(host))
+  for (const set of sets) {
+    const members = set.hosts.flatMap((host) =>
+      [...(facts.get(host)?.identities.values() ?? [])].map((identity) => ({ host, ...identity })),
+    )
+    const isOurs = ({ host, clusterId }: (typeof members)[number]): boolean =>
+      known === undefined
+        ? directory.hostDirectories.length === 0 || hasFiles(host)
+        : records.get(host)?.lineage === known.lineage || knownClusterIds(known).includes(rootOf(clusterId))
+    const ownIds = members.filter(isOurs).map(({ clusterId }) => rootOf(clusterId))
+    // An earlier version may have added a whole host set, of which the record knows nothing.
+    const isNewToRecord = ({ host, group }: (typeof members)[number]): boolean =>
+      known?.groups[group] === undefined && hasFiles(host)
+    const foreign = members.find(
+      (member) => !ownIds.includes(rootOf(member.clusterId)) && !isNewToRecord(member),
+    )
+    if (foreign === undefined) continue
+    const { host, group, clusterId } = foreign
+    refuse(
+      `${host} has a member of ${group} with the cluster id ${clusterId}, which ${directory.path} did not deploy. Correct the hosts in ${fileIn(directory)}. To manage that cluster, run "${pullCommand('NEW_DIRECTORY')} --host ${host}". If it is obsolete, stop that member and run "dledger-cli data set-aside --data ${dataDirectoryOf(set, group)}" on ${host}.`,
+    )
+  }
+}
+
+/** The hosts that the record's file lists. */
+export function hostsIn(record: DeploymentRecord): string[] {
+  return hostsOf(deploymentIn(record))
+}
+
+export function deploymentIn({ file }: DeploymentRecord): Deployment {
+  return parseDeployment(file, RECORD_PATH)
+}
+
+/** Names a deployment by its cluster name and the cluster ids of its groups. */
+export function clusterText(record: DeploymentRecord): string {
+  const ids = Object.entries(record.groups).map(([name, { clusterId }]) => `${name}: ${clusterId}`)
+  return `cluster ${deploymentIn(record).sets[0].cluster}${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`
+}
+
+export function pullCommand(directory: string): string {
+  return `${serverCommand()} pull ${shellWord(directory)}`
+}
+
+function fileIn({ path }: Directory): string {
+  return `${path}/${DEPLOYMENT_FILE}`
+}

@@ -1,0 +1,269 @@
+/**
+ * The start of every command that changes hosts: it locks them, and compares the operator's directory with their records,
+ * their data and their mounts. Rule: no such command reaches a host in any other way.
+ */
+import { randomUUID } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { broken } from '../../base/assert.ts'
+import { BrokerError, messageOf } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
+import { type HostFacts, observeHosts } from '../deploy/observe.ts'
+import type { Deployment } from '../deployment/deployment.ts'
+import { allHostsOf, INSTALL_SCRIPT } from '../deployment/host-set.ts'
+import { onAll } from '../hosts/hosts.ts'
+import {
+  checkUnrecordedHosts,
+  deploymentIn,
+  type Directory,
+  isOutdated,
+  ownRecord,
+  pullCommand,
+  type Records,
+  refuseOutdated,
+} from './check-directory.ts'
+import { checkMounts, mountsOf } from './check-mounts.ts'
+import {
+  buildsOn,
+  type DeploymentRecord,
+  firstRecord,
+  parseRecord,
+  RECORD_FILE,
+  RECORD_PATH,
+  withFile,
+} from './deployment-record.ts'
+import { RecordKeeper } from './record-keeper.ts'
+
+type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
+
+/** The fields have the names and the meanings of the options of `dledger deploy`. */
+export interface ClaimRequest {
+  readonly dryRun?: boolean
+  readonly replaceRevision?: number
+  readonly allowNewMount?: boolean
+}
+
+/** What was read from the operator's directory. */
+interface Opened {
+  readonly directory: string
+  readonly file: string
+  readonly deployment: Deployment
+}
+
+export interface Scope {
+  /** The hosts that the command changes, or `'reachable'` if it works with those that answer. */
+  readonly required: readonly string[] | 'reachable'
+  /** The hosts of a deployment that the command may contact. */
+  readonly hostsIn: (deployment: Deployment) => readonly string[]
+  /** Whether the command applies the directory's file. Otherwise it follows the hosts' file, and accepts an older copy. */
+  readonly appliesFile: boolean
+  /** Follows the failure to reach a required host. */
+  readonly hint?: (unreachable: readonly string[]) => string
+}
+
+export interface Claim extends Disposable {
+  /** The deployment on which the command works. */
+  readonly deployment: Deployment
+  /** Holds the locks, except in a dry run. */
+  readonly agent: HostAgent
+  /** The hosts of the scope that answer, as they were once locked. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  /** The other hosts of the scope, each with its error. */
+  readonly unreachable: ReadonlyMap<string, string>
+  readonly keeper: RecordKeeper
+  /** The record as it is once the directory's file is applied. Nothing is written yet. */
+  readonly proposed: DeploymentRecord
+}
+
+/** Throws ILLEGAL_OPERATION if a required host does not answer, or the directory is foreign or outdated. */
+export async function claimHosts(
+  opened: Opened,
+  request: ClaimRequest,
+  scope: Scope,
+  ports: Ports,
+): Promise<Claim> {
+  const directory = readDirectory(opened, ports)
+  const listed = scope.hostsIn(opened.deployment)
+  const survey = await surveyRecords(directory, listed, scope, ports)
+  const required = scope.required === 'reachable' ? [] : scope.required
+  const missing = required.filter((host) => survey.unreachable.has(host))
+  const seen = ownRecord(directory, listed, survey.records)
+  // An older copy may list hosts that no longer exist, and its age is the more useful fact.
+  const deployment = deploymentToUse(directory, opened.deployment, seen, request, scope)
+  if (missing.length > 0) refuseUnreachable(missing, survey.unreachable, scope)
+
+  const present = scope.hostsIn(deployment).filter((host) => !survey.unreachable.has(host))
+  const locked = request.dryRun === true ? undefined : await ports.agent.lock(present)
+  try {
+    const agent = locked ?? ports.agent
+    // Another command may have ended between the first reading and the locks.
+    const held = new Map(await onAll(present, async (host) => [host, await readRecord(agent, host)] as const))
+    const records = new Map([
+      ...survey.records,
+      ...[...held].flatMap(([host, one]) => (one ? [[host, one] as const] : [])),
+    ])
+    const applied = ownRecord(directory, present, records)
+    deploymentToUse(directory, opened.deployment, applied, request, scope)
+    const isCurrent = applied === undefined || !isOutdated(directory, applied)
+    if (!isCurrent && !scope.appliesFile)
+      ports.operator.note(
+        `warning: ${directory.path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(directory.path)}" updates the directory.`,
+      )
+    const known = knownRecord(directory, applied)
+    const facts = await observeHosts(deployment.sets, agent, present)
+    checkUnrecordedHosts(directory, deployment, facts, records, known)
+    if (scope.appliesFile && request.allowNewMount !== true)
+      checkMounts(deployment.sets, facts, known?.mounts ?? {})
+    for (const line of unfinishedNotes(known)) ports.operator.note(line)
+
+    const saves = scope.appliesFile || (isCurrent && directory.saved !== undefined)
+    const options = { ...ports, agent, held, required, directory: saves ? directory.path : undefined }
+    return {
+      deployment,
+      agent,
+      facts,
+      unreachable: survey.unreachable,
+      keeper: new RecordKeeper(known, options),
+      proposed: proposedRecord(directory, deployment, facts, known),
+      [Symbol.dispose]: () => locked?.[Symbol.dispose](),
+    }
+  } catch (error) {
+    locked?.[Symbol.dispose]()
+    throw error
+  }
+}
+
+function readDirectory({ directory: path, file }: Opened, ports: Ports): Directory {
+  const recordPath = join(path, RECORD_FILE)
+  const saved = existsSync(recordPath)
+    ? parsed(readFileSync(recordPath, 'utf8'), recordPath, ports.operator)
+    : undefined
+  const hasFiles = (name: string): boolean => existsSync(join(path, name, INSTALL_SCRIPT))
+  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles) }
+}
+
+/** Also asks the hosts that only a record lists, because they may be the only ones that know of a newer revision. */
+async function surveyRecords(
+  directory: Directory,
+  listed: readonly string[],
+  scope: Scope,
+  ports: Ports,
+): Promise<{ readonly records: Records; readonly unreachable: ReadonlyMap<string, string> }> {
+  const [records, unreachable, asked] = [
+    new Map<string, DeploymentRecord>(),
+    new Map<string, string>(),
+    new Set<string>(),
+  ]
+  const named = (record: DeploymentRecord | undefined): readonly string[] =>
+    record ? scope.hostsIn(deploymentIn(record)) : []
+  let hosts = [...new Set([...listed, ...named(directory.saved)])]
+  while (hosts.length > 0) {
+    const texts = await Promise.allSettled(hosts.map((host) => ports.agent.readRecord(host)))
+    for (const [at, host] of hosts.entries()) {
+      const text = texts[at] ?? broken('each host has a result')
+      asked.add(host)
+      if (text.status === 'rejected') unreachable.set(host, messageOf(text.reason))
+      const record =
+        text.status === 'fulfilled' ? parsed(text.value, `${host}:${RECORD_PATH}`, ports.operator) : undefined
+      if (record !== undefined) records.set(host, record)
+    }
+    hosts = named(ownRecord(directory, listed, records)).filter((host) => !asked.has(host))
+  }
+  return { records, unreachable }
+}
+
+function deploymentToUse(
+  directory: Directory,
+  own: Deployment,
+  applied: DeploymentRecord | undefined,
+  request: ClaimRequest,
+  scope: Scope,
+): Deployment {
+  if (applied === undefined) return own
+  // Edits that were never deployed describe no host.
+  if (!scope.appliesFile) return deploymentIn(applied)
+  if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
+    refuseOutdated(directory, applied)
+  return own
+}
+
+/** The directory's copy stands in if every host is new, and adds the revisions that an interrupted command did not spread. */
+function knownRecord(
+  { saved }: Directory,
+  applied: DeploymentRecord | undefined,
+): DeploymentRecord | undefined {
+  if (saved === undefined || applied === undefined) return applied ?? saved
+  if (saved.revision <= applied.revision || !buildsOn(saved, applied)) return applied
+  return {
+    ...applied,
+    file: saved.file,
+    revision: saved.revision,
+    history: saved.history,
+    serial: Math.max(saved.serial, applied.serial) + 1,
+  }
+}
+
+/** Two sites that adopt one cluster while they cannot talk must agree, so an adopted cluster's id becomes the lineage. */
+function proposedRecord(
+  { file }: Directory,
+  deployment: Deployment,
+  facts: Claim['facts'],
+  known: DeploymentRecord | undefined,
+): DeploymentRecord {
+  const [{ hosts, groups }] = deployment.sets
+  const [adoptedId] = hosts.flatMap(
+    (host) => facts.get(host)?.identities.get(groups[0].name)?.clusterId ?? [],
+  )
+  const lineage = adoptedId === undefined ? randomUUID() : rootOf(adoptedId)
+  const record =
+    known === undefined ? firstRecord(lineage, randomUUID(), file) : withFile(known, randomUUID(), file)
+  const names = deployment.sets.flatMap((set) => set.groups.map(({ name }) => name))
+  return {
+    ...record,
+    groups: Object.fromEntries(Object.entries(record.groups).filter(([name]) => names.includes(name))),
+    mounts: mountsOf(deployment.sets.flatMap(allHostsOf), facts, record.mounts),
+  }
+}
+
+async function readRecord(agent: HostAgent, host: string): Promise<DeploymentRecord | undefined> {
+  return parsed(await agent.readRecord(host), `${host}:${RECORD_PATH}`)
+}
+
+/** A damaged copy counts as missing, because the other copies replace it. */
+function parsed(
+  text: string | undefined,
+  source: string,
+  operator?: Ports['operator'],
+): DeploymentRecord | undefined {
+  try {
+    return text === undefined ? undefined : parseRecord(text, source)
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code !== 'DATA_DAMAGED') throw error
+    operator?.note(`warning: ${error.message}, and is ignored`)
+    return undefined
+  }
+}
+
+function refuseUnreachable(
+  hosts: readonly string[],
+  errors: ReadonlyMap<string, string>,
+  { hint }: Scope,
+): never {
+  const lines = [
+    'nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).',
+    ...hosts.flatMap((host) => errors.get(host) ?? []),
+    ...(hint === undefined ? [] : [hint(hosts)]),
+  ]
+  throw new BrokerError('ILLEGAL_OPERATION', lines.join('\n').trimEnd())
+}
+
+function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
+  const { deploy, failover, return: isReturning } = record?.unfinished ?? {}
+  return [
+    ...(deploy === undefined ? [] : [`the deploy of revision ${record?.revision}`]),
+    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
+    ...(isReturning === undefined ? [] : ['the return of a site']),
+  ].map((operation) => `note: ${operation} was begun and has not finished`)
+}

@@ -1,0 +1,78 @@
+/** Keeps a restore from leaving a second cluster, on hosts that it does not touch. */
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
+import type { HostFacts } from '../deploy/observe.ts'
+import { installedConfig, refuse } from '../deploy/plan-group.ts'
+import { brokerUnitOf, memberConfigPathOf, neighborsOf } from '../deployment/host-set.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
+import { deploymentIn, pullCommand } from '../record/check-directory.ts'
+import type { DeploymentRecord } from '../record/deployment-record.ts'
+import type { Target } from './restore-plan.ts'
+
+export interface Evidence {
+  readonly directory: string
+  readonly record: DeploymentRecord | undefined
+  /** The hosts that the restore stops. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly verdicts: readonly GroupVerdict[]
+  /** The hosts that the operator has declared unreachable, and that are not contacted over ssh. */
+  readonly absent: readonly string[]
+}
+
+/**
+ * Throws ILLEGAL_OPERATION if the untouched hosts have enough members of the group to elect a leader, and one of them is up.
+ * If none is up, the result is a warning.
+ */
+export async function checkOtherMembers(
+  target: Target,
+  evidence: Evidence,
+  agent: HostAgent,
+): Promise<string | undefined> {
+  const { set, group } = target
+  const others = [
+    ...new Set(
+      voterLists(target, evidence).flatMap((voters) => {
+        const untouched = voters.filter((host) => !evidence.facts.has(host))
+        return untouched.length >= majorityOf(voters.length) ? untouched : []
+      }),
+    ),
+  ]
+  if (others.length === 0) return undefined
+  const answering = evidence.verdicts
+    .filter((verdict) => verdict.group === group.name)
+    .flatMap(({ members }) =>
+      members.filter(({ status, denied }) => status !== undefined || denied !== undefined),
+    )
+    .map(({ endpoint }) => hostOf(endpoint))
+  const canStart = async (host: string): Promise<boolean> => {
+    if (answering.includes(host)) return true
+    const facts = evidence.absent.includes(host)
+      ? undefined
+      : await agent.observe(set, host).catch(() => undefined)
+    const unit = brokerUnitOf(set, group.name)
+    return facts?.identities.has(group.name) === true && (facts.enabled.has(unit) || facts.active.has(unit))
+  }
+  const states = await Promise.all(others.map(canStart))
+  const up = others.filter((_, at) => states[at])
+  if (up.length === 0)
+    return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and disable their dledger units.`
+  refuse(
+    `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "systemctl disable --now ${brokerUnitOf(set, group.name)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
+  )
+}
+
+/** Every list of voters' hosts that the running members, the record or an installed configuration has. */
+function voterLists({ set, group }: Target, { record, facts, verdicts }: Evidence): (readonly string[])[] {
+  const live = verdicts
+    .filter((verdict) => verdict.group === group.name)
+    .map(({ members }) => quorumOf(members).voters.map(({ endpoint }) => hostOf(endpoint)))
+  const recorded = (record === undefined ? [] : deploymentIn(record).sets)
+    .filter(({ groups }) => groups.some(({ name }) => name === group.name))
+    .flatMap((old) => old.hosts.map((host) => neighborsOf(old, host)))
+  const configured = [...facts.values()].flatMap(({ files }) => {
+    const config = installedConfig(files.get(memberConfigPathOf(set, group.name)))
+    return config?.group === group.name ? [config.members.map(({ client }) => hostOf(client))] : []
+  })
+  return [...live, ...recorded, ...configured]
+}

@@ -1,0 +1,72 @@
+/** Decides which backup each group gets, and which hosts still need it. */
+import { messageOf } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
+import type { HostFacts, MemberIdentity } from '../deploy/observe.ts'
+import { refuse } from '../deploy/plan-group.ts'
+import { newClusterId } from '../deployment/groups.ts'
+import { onAll } from '../hosts/hosts.ts'
+import { type BackupSource, POINT } from './backup-source.ts'
+import type { Journal } from './restore-journal.ts'
+import type { Job } from './restore-members.ts'
+import { planRestore, type Survey, type Target } from './restore-plan.ts'
+import { optionsText, type RestoreRequest } from './restore-request.ts'
+
+export interface JobInputs {
+  readonly request: RestoreRequest
+  readonly agent: HostAgent
+  readonly source: BackupSource
+  /** The hosts that take part. */
+  readonly facts: ReadonlyMap<string, HostFacts>
+  readonly unfinished: Journal | undefined
+  readonly report: (line: string) => void
+}
+
+/** A repeat keeps the backups and the cluster ids of the unfinished restore. All else follows from the hosts as they are now. */
+export async function planJobs(targets: readonly Target[], inputs: JobInputs): Promise<Job[]> {
+  const { request, agent, source, unfinished } = inputs
+  const left = unfinished?.groups.find((plan) => !targets.some(({ group }) => group.name === plan.group))
+  if (left !== undefined)
+    refuse(`the restore of ${left.group} is unfinished: repeat it with ${unfinished?.options}`)
+  const continued = unfinished?.options === optionsText(request) ? unfinished.groups : []
+  if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
+  const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
+  for (const target of targets) {
+    const { name } = target.group
+    const earlier = continued.find(({ group }) => group === name)
+    const clusterId = earlier?.clusterId ?? newClusterId(name)
+    const point = earlier
+      ? POINT.parse(earlier)
+      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error)))
+    const { pending, restoredHosts } = hostsOf(target, clusterId, inputs.facts)
+    const rooms = await onAll(
+      pending,
+      async (host) => [host, await agent.measure({ ...target, host })] as const,
+    )
+    surveys.push({ ...target, point, clusterId, restoredHosts, rooms: new Map(rooms) })
+  }
+  return surveys.map((survey) => ({
+    ...survey,
+    plan: planRestore(survey, surveys, request.deletePresentData === true),
+  }))
+}
+
+/**
+ * Rule: once a restored member has run, no further one is restored. It would return under an id that may have voted and
+ * acknowledged entries since. `deploy` replaces such a member.
+ */
+function hostsOf(
+  { set, group, standbyHosts }: Target,
+  clusterId: string,
+  facts: JobInputs['facts'],
+): { readonly pending: string[]; readonly restoredHosts: string[] } {
+  const identityOn = (host: string): MemberIdentity | undefined => facts.get(host)?.identities.get(group.name)
+  const isRestored = (host: string): boolean => rootOf(identityOn(host)?.clusterId ?? '') === clusterId
+  const present = set.hosts.filter((host) => facts.has(host))
+  const hasRun = present.some((host) => isRestored(host) && (identityOn(host)?.startCount ?? 0) > 1)
+  if (hasRun) return { pending: [], restoredHosts: present.filter(isRestored) }
+  const pending = [...present, ...standbyHosts.filter((host) => facts.has(host))].filter(
+    (host) => !isRestored(host),
+  )
+  return { pending, restoredHosts: present }
+}
