@@ -8,6 +8,7 @@ const COMMANDS: CommandTable = [
   [['dev'], async () => (await import('./dev/dev-command.ts')).addDevCommand],
   [['init'], async () => (await import('./init/init-command.ts')).addInitCommand],
   [['deploy'], async () => (await import('./deploy/deploy-command.ts')).addDeployCommand],
+  [['pull'], async () => (await import('./deploy/pull-command.ts')).addPullCommand],
   [['restore'], async () => (await import('./deploy/restore-command.ts')).addRestoreCommand],
   [['cert'], async () => (await import('./cert/cert-command.ts')).addCertCommand],
   [['broker'], async () => (await import('./server/broker-command.ts')).addBrokerCommand],

@@ -53,6 +53,30 @@ export function generatedHostSet(directory: string): HostSet {
   )
 }
 
+/** The host set that the configurations on `host` describe; `undefined` if the host has none. */
+export function installedHostSet(host: string, { files }: HostFacts): HostSet | undefined {
+  const configs = [...files]
+    .filter(([path]) => /^\/etc\/dledger\/member(?:-.+)?\.yaml$/.test(path))
+    .map(([path, text]) => ({
+      isSingle: path === MEMBER_CONFIG_PATH,
+      config: parseBrokerConfig(text, `${host}:${path}`),
+    }))
+    .sort(
+      (a, b) =>
+        Number(b.isSingle) - Number(a.isSingle) ||
+        groupOf(a.config).ports.client - groupOf(b.config).ports.client,
+    )
+  const [first] = configs
+  if (first === undefined) return undefined
+  const hosts = first.config.members.map(({ client }) => parseHost(hostOf(client)))
+  return hostSetOf(
+    hosts,
+    configs.map(({ config }) => config),
+    first.isSingle,
+    undefined,
+  )
+}
+
 /** The text of the file. `facts` has the hosts that answer. Edits by hand become settings. */
 export function adoptedText(generated: HostSet, facts: ReadonlyMap<string, HostFacts>): string {
   const installed = (path: string): [string, string][] =>

@@ -33,10 +33,11 @@ export function refreshDirectory(
   sets: readonly HostSet[],
   secrets: ReadonlyMap<string, readonly HostFile[]>,
   nowMs: number,
+  write: typeof replaceFile = replaceFile,
 ): void {
   for (const set of sets) {
     for (const host of set.hosts)
-      refreshHost(join(directory, directoryOf(host)), set, host, secrets.get(host) ?? [])
+      refreshHost(join(directory, directoryOf(host)), set, host, secrets.get(host) ?? [], write)
   }
   const current = sets.flatMap(allHostsOf).map(directoryOf)
   for (const name of readdirSync(directory)) {
@@ -49,7 +50,7 @@ export function refreshDirectory(
   if (first === undefined || !existsSync(path)) return
   const profile = parseDocument(readFileSync(path, 'utf8'))
   profile.set('endpoints', endpointsOf(first, first.groups[0]))
-  replaceFile(path, profile.toString(), 0o600)
+  write(path, profile.toString(), 0o600)
 }
 
 /** Atomic and durable. A file that has the text already is not touched. */
@@ -65,14 +66,20 @@ export function replaceFile(path: string, text: string, mode: number): void {
   }
 }
 
-function refreshHost(directory: string, set: HostSet, host: string, secrets: readonly HostFile[]): void {
+function refreshHost(
+  directory: string,
+  set: HostSet,
+  host: string,
+  secrets: readonly HostFile[],
+  write: typeof replaceFile,
+): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const files = configurationFiles(set, host)
   for (const { path, text, access } of [...files, ...secrets])
-    replaceFile(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
+    write(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
   const kept = readdirSync(directory)
     .filter((name) => /\.(?:crt|key)$/.test(name) || name === SECRET_FILES.firstUser)
     .filter((name) => name !== SECRET_FILES.caKey || set.security === 'renewing')
     .map((name) => ({ path: secretPath(name), access: name.endsWith('.crt') ? 'public' : 'secret' }) as const)
-  replaceFile(join(directory, INSTALL_SCRIPT), installScript(set, host, [...files, ...kept]), 0o755)
+  write(join(directory, INSTALL_SCRIPT), installScript(set, host, [...files, ...kept]), 0o755)
 }

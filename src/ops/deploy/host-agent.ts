@@ -23,6 +23,8 @@ export interface HostAgent {
   readRecord(host: string): Promise<string | undefined>
   /** Atomic and durable. */
   writeRecord(host: string, text: string): Promise<void>
+  /** The installed certificates, keys and first user, by base name. */
+  readSecrets(host: string): Promise<ReadonlyMap<string, string>>
   observe(set: HostSet, host: string): Promise<HostFacts>
   upload(host: string, release: Release): Promise<void>
   run(step: HostStep): Promise<void>

@@ -4,7 +4,12 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { memberConfig } from '../deployment/host-files.ts'
-import { brokerUnitOf, dataDirectoryOf, memberConfigPathOf } from '../deployment/host-set.ts'
+import {
+  brokerUnitOf,
+  dataDirectoryOf,
+  memberConfigPathOf,
+  SECRETS_DIRECTORY,
+} from '../deployment/host-set.ts'
 import { INSTALL_OPTIONS } from '../deployment/install-script.ts'
 import { lockHosts } from '../hosts/host-locks.ts'
 import type { Hosts } from '../hosts/hosts.ts'
@@ -48,6 +53,18 @@ export function sshAgent(hosts: Hosts, clock: Pick<Clock, 'timer'>): HostAgent {
 echo ${Buffer.from(text).toString('base64')} | base64 -d >${RECORD_PATH}.new
 sync ${RECORD_PATH}.new; mv -f ${RECORD_PATH}.new ${RECORD_PATH}; sync /etc/dledger`,
       ),
+    async readSecrets(host) {
+      const output = await hosts.run(
+        host,
+        `echo; for path in ${SECRETS_DIRECTORY}/*; do if [ -f "$path" ]; then text=$(base64 -w0 "$path"); echo "secret \${path##*/} $text"; fi; done`,
+      )
+      return new Map(
+        Array.from(output.matchAll(/^secret (\S+) (\S+)$/gm), ([, name = '', text = '']) => [
+          name,
+          Buffer.from(text, 'base64').toString(),
+        ]),
+      )
+    },
     observe: async (set, host) => parseFacts(set, host, await hosts.run(host, factsScript(set, host))),
     upload: (host, release) => release.upload(hosts, host),
     // A replaced host may be gone, so its script gets the default limit.
