@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { switchSite } from '../../../src/ops/sites/switch-site.ts'
+
+const [A, B] = ['a', 'b'].map((name) => ({ name, members: [{ clientEndpoint: name }] }))
+
+/** The calls and results in order. `failures` has, for a call, the codes with which its first attempts fail. */
+async function eventsOf(failures: Record<string, string[]>): Promise<string[]> {
+  const events: string[] = []
+  const open = ([address]: readonly string[]): object => ({
+    async call(name, { checkOnly }) {
+      if (name === 'DescribeMember') return { group: 'a', members: A.members, brokerGroups: [A, B] }
+      const event = `${checkOnly ? 'check' : 'switch'} ${address}`
+      const code = failures[event]?.shift()
+      if (code !== undefined) throw new BrokerError(code, 'refused')
+      events.push(event)
+      return {}
+    },
+    [Symbol.dispose]() {},
+  })
+  try {
+    for await (const { group } of switchSite('west', ['a'], { open, clock: { sleep: async () => {} } }))
+      events.push(`done ${group}`)
+  } catch (error) {
+    events.push(error.message)
+  }
+  return events
+}
+
+test('all groups are checked before the first one switches, and a busy leader is asked again', async () => {
+  expect((await eventsOf({ 'switch a': ['BUSY', 'BUSY'] })).join(', ')).toBe(
+    'check a, check b, switch a, check a, done a, switch b, check b, done b',
+  )
+})
+
+test('a failure says how many groups have switched', async () => {
+  expect(await eventsOf({ 'check b': ['NO_LEADER'] })).toEqual([
+    'check a',
+    'group b: refused. Nothing was changed.',
+  ])
+  expect((await eventsOf({ 'switch b': ['NO_LEADER'] })).at(-1)).toContain('1 of 2 broker groups')
+})
