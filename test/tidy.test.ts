@@ -113,8 +113,10 @@ const LAYERS: Layers = {
   ],
 
   // It runs in a browser. Of every layer but `base` it imports types only.
-  'console/browser': ['base', 'rpc', 'broker/machine', 'health', 'console/server'],
+  'console/browser': ['base', 'rpc', 'broker', 'health', 'console/server'],
 }
+
+const BROKER_API = /^broker\/(?:api\/|machine\/levels\.ts$)/
 
 /** What the services may use of `rpc`: the plain types of dledger.v1, and the limits that they report. */
 const PROTOCOL_FREE_RPC = /^rpc\/(?:generated\/(?!apache-)|draft\.ts$|limits\/)/
@@ -242,6 +244,31 @@ describe('the import graph', () => {
     )
   })
 
+  test('other layers use the broker through its API', () => {
+    const faults = [...graph]
+      .filter(([file]) => !file.startsWith('broker/'))
+      .flatMap(([file, targets]) =>
+        [...targets]
+          .filter((target) => target.startsWith('broker/') && !BROKER_API.test(target))
+          .map((target) => `${file} imports ${target}`),
+      )
+    expect(faults).toEqual([])
+  })
+
+  test('the API of the broker has only what other layers use, and the broker does not use it', () => {
+    const faults = faultsOf((api, text) => {
+      if (!api.startsWith('broker/api/')) return []
+      const users = [...graph].filter(([, targets]) => targets.has(api)).map(([file]) => file)
+      const used = new Set(users.flatMap((file) => sources.get(file)?.match(/\w+/g) ?? []))
+      const names = [...text.matchAll(/\{([^}]*)\}/g)].flatMap(([, list]) => list.match(/\w+/g) ?? [])
+      return [
+        ...names.filter((name) => !used.has(name)).map((name) => `${api} exports the unused ${name}`),
+        ...users.filter((file) => file.startsWith('broker/')).map((file) => `${file} imports ${api}`),
+      ]
+    })
+    expect(faults).toEqual([])
+  })
+
   test('the services use no client protocol', () => {
     const faults = [...graph]
       .filter(([file]) => SERVICES.includes(layerOf(file, LAYERS) ?? ''))
@@ -266,7 +293,7 @@ describe('the import graph', () => {
   })
 
   test('MQTT and AMQP import nothing from the folders of each other', () => {
-    const protocolOf = (file: string): string | undefined => /(?:^|\/)(mqtt|amqp)\//.exec(file)?.[1]
+    const protocolOf = (file: string): string | undefined => /(?:^|\/)(mqtt|amqp)(?:\/|\.ts$)/.exec(file)?.[1]
     const faults = [...graph].flatMap(([file, targets]) =>
       [...targets]
         .filter((target) => protocolOf(file) && protocolOf(target) && protocolOf(file) !== protocolOf(target))

@@ -17,7 +17,7 @@ const START_MS_MAX = 60_000
 const SHARED_PACKAGES = ['@grpc/grpc-js', 'commander', 'pino', 'protobufjs', 'yaml', 'zod']
 /** The other commands, the console, MQTT and AMQP connections, and the parts of zod that nothing uses. */
 const UNNEEDED =
-  /(dev|init|cert)-command\.js$|mqtt\/(codec|session)\/|amqp\/(codec|endpoint)\/|(mqtt|amqp)\/listeners\.js$|http\/views\/|zod\/v4\/locales\/(?!en\.js)/
+  /(dev|init|cert)-command\.js$|mqtt\/(codec|session)\/|amqp\/(codec|endpoint)\/|(mqtt|amqp)\/listeners\.js$|console\/server\/views\/|zod\/v4\/locales\/(?!en\.js)/
 
 /** A preloaded module that records the URLs of all scripts, the .proto files, and the last argument of each child. */
 const PROBE = `const seen = { protos: [], children: [] }
