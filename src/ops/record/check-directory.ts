@@ -1,4 +1,4 @@
-/** Decides whether the operator's directory describes the deployment that the hosts have, and its newest revision. Pure. */
+/** Decides whether the operator's directory describes the deployment that the hosts have, and its newest revision. */
 import { shellWord } from '../../base/text/shell-word.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { HostFacts } from '../deploy/observe.ts'
@@ -118,8 +118,12 @@ export function hostsIn(record: DeploymentRecord): string[] {
   return hostsOf(deploymentIn(record))
 }
 
+let lastParsed: { readonly file: string; readonly deployment: Deployment } | undefined
+
+/** Parsing checks the configuration of every host, and most hosts have the same file, so the last result is kept. */
 export function deploymentIn({ file }: DeploymentRecord): Deployment {
-  return parseDeployment(file, RECORD_PATH)
+  if (lastParsed?.file !== file) lastParsed = { file, deployment: parseDeployment(file, RECORD_PATH) }
+  return lastParsed.deployment
 }
 
 /** Names a deployment by its cluster name and the cluster ids of its groups. */

@@ -51,6 +51,7 @@ export async function failOverDeployment(
   if (!result.done) return result
   await rejoin(deployed, request, ports.operator)
   await deployed.keeper.setUnfinished({ failover: undefined })
+  if (request.brokerGroup === undefined) await checkOtherGroups(deployed, request)
   return result
 }
 
@@ -93,6 +94,22 @@ async function rejoin(
     throw new BrokerError(
       'INCOMPLETE',
       `${obstacle}\nThe failover is unfinished. Fix the cause, and repeat the command.`,
+    )
+}
+
+/** Throws INCOMPLETE if the cluster has a group without a leader on hosts that the deployment does not list. */
+async function checkOtherGroups(
+  { members, cluster }: Deployed,
+  { to, directory }: DeployedFailoverRequest,
+): Promise<void> {
+  const left = (await cluster.check())
+    .filter(({ group }) => group !== '' && !members.some((member) => member.group === group))
+    .filter(({ verdict }) => verdict === 'no leader' || verdict === 'unreachable')
+    .map(({ group }) => group)
+  if (left.length > 0)
+    throw new BrokerError(
+      'INCOMPLETE',
+      `the groups of ${directory} are active at ${to}, but ${left.join(', ')} has no leader and is not on the hosts of that directory. Repeat the command with the directory that deployed it.`,
     )
 }
 

@@ -19,6 +19,7 @@ import { neededSecrets } from '../../../src/ops/deploy/certificates.ts'
 import { addDeployCommand } from '../../../src/cli/deploy/deploy-command.ts'
 import { scriptOf } from '../../../src/ops/deploy/host-scripts.ts'
 import { sshHosts } from '../../../src/ops/hosts/hosts.ts'
+import { sshAgent } from '../../../src/ops/deploy/ssh-agent.ts'
 import { observeHosts } from '../../../src/ops/deploy/observe.ts'
 import { installedConfig } from '../../../src/ops/deploy/plan-group.ts'
 import { refreshDirectory } from '../../../src/ops/deploy/deployment-directory.ts'
@@ -167,7 +168,8 @@ test('a data directory on another file system needs the directory of further gro
   // The other lines of the script need systemd.
   const run = (host, script) => shell.run(host, script.match(/^data=.*\n.*|^echo end.*/gm).join('\n'))
   const lacksDisk = async (dataDirectory: string) =>
-    (await observeHosts([{ ...deploymentOf('a').sets[0], dataDirectory }], { run })).get('a').lacksGroupsDisk
+    (await observeHosts([{ ...deploymentOf('a').sets[0], dataDirectory }], sshAgent({ run }))).get('a')
+      .lacksGroupsDisk
   const data = join(root, 'data')
   expect([await lacksDisk(root), await lacksDisk(data)]).toEqual([false, false])
   symlinkSync('/proc', data)
@@ -204,7 +206,7 @@ test.each([
       [`PATH=${bin}`, ...script.match(/.*type -P.*|^echo end.*/gm)].join('\n'),
     )
   const model = new DeploymentModel()
-  model.hosts.set('a', (await observeHosts(deployment.sets, { run })).get('a'))
+  model.hosts.set('a', (await observeHosts(deployment.sets, sshAgent({ run }))).get('a'))
   if (fault === undefined) await model.plan(deployment)
   else await expect(model.plan(deployment)).rejects.toThrow(fault)
 })

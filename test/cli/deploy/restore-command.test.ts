@@ -1,11 +1,11 @@
 /** What `restore` asks of a host, through an `--ssh` command that records each script and runs none. */
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { addRestoreCommand } from '../../../src/cli/deploy/restore-command.ts'
-import { RESUME_BACKUPS } from '../../../src/ops/restore/restore-hosts.ts'
+import { RESUME_BACKUPS } from '../../../src/ops/restore/data-scripts.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const TIME = '2020-01-01T00:00:00.000Z'
@@ -18,25 +18,22 @@ printf %s "$script" >>"$0.log"
 case $script in
   *'echo locked'*) echo locked; cat >/dev/null ;;
   *'echo end facts'*) printf 'program dledger\\nend facts\\n' ;;
-  *'df -Pk'*) echo 1 1 1 ;;
+  *'echo "record'*) echo 'record .' ;;
+  *release-present*) echo release-present ;;
+  *'df -Pk'*) echo 9999999999 1 ;;
   *'snapshot list'*) echo '{"groups": [{"backups": [{"id": "older"}, {"id": "newest"}]}]}' ;;
   *'snapshot inspect'*) echo '{"savedAtMs": ${Date.parse(TIME)}, "segmentBytes": ${2 ** 26}}' ;;
   *'snapshot verify'*g1*) echo 'damaged backup' >&2; exit 1 ;;
   *'systemctl stop dledger-broker'*) echo 'asked to stop' >&2; exit 1 ;;
 esac`
 
-async function restore(
-  flags: string[],
-  journal?: string,
-  file = FILE,
-): Promise<{ error: string; scripts: string }> {
+async function restore(flags: string[], file = FILE): Promise<{ error: string; scripts: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'dledger-restore-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const ssh = join(directory, 'ssh')
   writeFileSync(ssh, SSH)
   writeFileSync(join(directory, 'deployment.yaml'), file)
   writeFileSync(`${ssh}.log`, '')
-  if (journal) copyFileSync(journal, join(directory, 'unfinished-restore.json'))
   using _ = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   const program = new Command().exitOverride()
   addRestoreCommand(program)
@@ -65,17 +62,8 @@ test.each([
 test('with two sites, the operator chooses the one to restore, and the other stops unless it is left out', async () => {
   const file = FILE.replace('hosts: [a]', 'sites: { east: [b], west: [a] }')
   const errorOf = async (...flags: string[]): Promise<string> =>
-    (await restore(['--yes', '--broker-group', 'g0', ...flags], undefined, file)).error
+    (await restore(['--yes', '--broker-group', 'g0', ...flags], file)).error
   expect(await errorOf()).toContain('--site east or --site west')
   expect(await errorOf('--site', 'west')).toContain('a: asked to stop\nb: asked to stop')
   expect(await errorOf('--without-site', 'east')).toContain('a: asked to stop\nThe restore')
-})
-
-test('a journal of version 1 is continued with its own backup', async () => {
-  const { error, scripts } = await restore(
-    ['--dry-run', '--broker-group', 'g0'],
-    'test/formats/unfinished-restore-1.json',
-  )
-  expect(error).toBe('')
-  expect(scripts).toMatch(/snapshot verify.* --backup older/)
 })

@@ -1,10 +1,8 @@
 /** Ports without ssh, sockets, a terminal or real time, around a model of the hosts and their members. */
-import { once } from 'node:events'
-import type { Readable } from 'node:stream'
-import { assert } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import type { DeployedCluster } from '../../../src/ops/deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../../../src/ops/deploy/deployment-ports.ts'
-import type { Hosts } from '../../../src/ops/hosts/hosts.ts'
+import type { HostAgent } from '../../../src/ops/deploy/host-agent.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 const TICK_MS = 250
@@ -14,9 +12,14 @@ export class FakePorts implements DeploymentPorts {
   /** The reports, notes and questions, in order. */
   readonly lines: string[] = []
   readonly locked = new Set<string>()
+  readonly contacted = new Set<string>()
+  readonly off = new Set<string>()
+  /** The text of each host's record. */
+  readonly records = new Map<string, string>()
+  /** Called before each call to a host, with the method's name. */
+  beforeCall = (_method: string, _host: string): void => {}
   answer = true
-  readonly hosts: Hosts
-  readonly localShell: Hosts = { run: () => assert.fail('no script runs on this machine') }
+  readonly agent: HostAgent
   readonly openCluster: DeploymentPorts['openCluster']
   readonly operator: DeploymentPorts['operator'] = {
     report: (text) => void this.lines.push(text),
@@ -29,23 +32,45 @@ export class FakePorts implements DeploymentPorts {
     },
   }
 
-  /** `run` gets every script but those that hold a lock. */
-  constructor(run: Hosts['run'], cluster: DeployedCluster) {
-    this.hosts = {
-      run: async (host, script, options) => {
-        if (!script.includes('echo locked')) return run(host, script, options)
-        this.locked.add(host)
-        options?.output?.write('locked\n')
-        await once((options?.input as Readable).resume(), 'end')
-        this.locked.delete(host)
-        return ''
-      },
+  /** `methods` are those of `HostAgent` beyond the locks and the records. */
+  constructor(methods: Record<string, (...args) => unknown>, cluster: DeployedCluster) {
+    const all = {
+      readRecord: (host) => this.records.get(host),
+      writeRecord: (host, text) => void this.records.set(host, text),
+      ...methods,
     }
-    this.openCluster = () => Object.assign(cluster, { [Symbol.dispose]() {} })
+    const calls = Object.entries(all).map(([name, method]) => [
+      name,
+      async (...args) => {
+        const host = name === 'observe' ? args[1] : (args[0].host ?? args[0])
+        this.contacted.add(host)
+        if (this.off.has(host)) throw new BrokerError('INCOMPLETE', `${host}: no route to host`)
+        this.beforeCall(name, host)
+        return method(...args)
+      },
+    ])
+    const lock = async (hosts: readonly string[]) => {
+      for (const host of hosts) this.locked.add(host)
+      return { ...this.agent, [Symbol.dispose]: () => this.locked.clear() }
+    }
+    this.agent = { ...Object.fromEntries(calls), lock }
+    const bound = ['check', 'list', 'transfer', 'admit', 'place', 'promote', 'remove', 'join', 'rejoin']
+    this.openCluster = () => ({
+      ...Object.fromEntries(bound.map((name) => [name, (...args) => cluster[name](...args)])),
+      [Symbol.dispose]() {},
+    })
   }
 
   readRelease(): ReturnType<DeploymentPorts['readRelease']> {
     return { version: '1.0.0', program: '/opt/1.0.0/dledger', upload: async () => {} }
+  }
+
+  openBackups(): ReturnType<DeploymentPorts['openBackups']> {
+    return {
+      find: async (group) => ({ group, backup: 'newest', savedAtMs: 1, segmentBytes: 2 ** 26, bytes: 1 }),
+      verify: async () => {},
+      export: async () => {},
+    }
   }
 
   /** Moves the clock until `work` settles. `onTick` gets each advance in milliseconds. */

@@ -9,12 +9,12 @@ const [set] = parseDeployment(FILE, 'file').sets
 
 /** Each of the two groups has a backup of 10 GiB. */
 function plans(freeGib: number, usedGib: number, segmentBytes = GIB / 16, copies = []) {
-  const room = { freeBytes: freeGib * GIB, asideFreeBytes: freeGib * GIB, usedBytes: usedGib * GIB, copies }
+  const room = { freeBytes: freeGib * GIB, usedBytes: usedGib * GIB, copies }
   const surveys = set.groups.map((group) => {
     const point = { group: group.name, savedAtMs: 1, segmentBytes, bytes: 10 * GIB }
     return { set, group, point, clusterId: 'new', rooms: new Map([['a', room]]) }
   })
-  return planRestore(surveys)
+  return surveys.map((survey) => planRestore(survey, surveys, true))
 }
 
 function fates(...sizes: Parameters<typeof plans>): unknown[] {
@@ -31,10 +31,10 @@ test('a backup that a member could not take is refused', () => {
   expect(() => fates(30, 10, GIB)).toThrow(`log.segmentBytes: ${GIB}`)
 })
 
-test('the copies of earlier restores are named, and expired ones make room for the present data', () => {
-  const text = (freeGib: number, isExpired: boolean): string =>
-    planText(set, plans(freeGib, 5, undefined, [{ name: 'before-x', bytes: 5 * GIB, isExpired }])[0])
-  expect(text(21, true)).toMatch(/keeps its present data.*\n.*DELETES \S+g0.before-x/)
-  expect(text(21, false)).toMatch(/DELETES its present data.*\n.*keeps \S+g0.before-x/)
-  expect(() => text(5, false)).toThrow('g1/before-x')
+test('earlier copies are named and kept, and a refusal offers to delete them', () => {
+  const text = (freeGib: number): string =>
+    planText(set, plans(freeGib, 5, undefined, [{ name: 'before-x', bytes: 5 * GIB, isExpired: false }])[0])
+  expect(text(30)).toMatch(/keeps its present data.*\n.*keeps \S+g0.before-x/)
+  expect(text(21)).toMatch(/DELETES its present data.*\n.*keeps \S+g0.before-x/)
+  expect(() => text(5)).toThrow('"dledger-cli data delete /var/lib/dledger/g1/before-x" on a')
 })

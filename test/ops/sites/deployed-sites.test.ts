@@ -1,49 +1,100 @@
-/** The whole procedure of `site failover`, on a model that interprets the scripts for the hosts. */
-import { writeFileSync } from 'node:fs'
+/** The whole procedure of `site failover`, on a model of the hosts. */
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
+import { configurationFiles } from '../../../src/ops/deployment/host-files.ts'
+import { firstRecord, parseRecord, recordText } from '../../../src/ops/record/deployment-record.ts'
 import { failOverDeployment } from '../../../src/ops/sites/deployed-sites.ts'
+import { DeploymentModel } from '../deploy/deployment-model.ts'
 import { FakePorts } from '../deploy/fake-ports.ts'
 import { temporaryDirectory, TwoSites } from './two-sites.ts'
 
 const FILE = `{version: 1, cluster: c, security: open, joins: ["other:8081"],
-  hostSets: [{sites: {east: [h1, h2, h3], west: [h4, h5, h6]}, groups: [{name: g}]}]}`
+  hostSets: [{sites: {east: [h1, h2, h3], west: [h4, h5, h6]}, groups: [{name: g, layout: single}]}]}`
+const NEWER_FILE = FILE.replace('single}', 'single}, {name: g1}')
+const WEST = ['h4', 'h5', 'h6']
 
-test('a failover needs consent, contacts only the surviving site, and rejoins the group from there', async () => {
+/** The hosts have two groups. `names` are those that the members report. */
+function setUp(names = ['g']) {
   const directory = temporaryDirectory()
   writeFileSync(join(directory, 'deployment.yaml'), FILE)
-  const sites = new TwoSites([9, 9, 9], [4, 6, 5])
-  const contacted = new Set<string>()
-  const rejoined: unknown[] = []
-  const leader = { group: 'g', members: [{ endpoint: 'h5:8081', status: { role: 'leader' } }] }
+  const groups = { g: new TwoSites([9, 9, 9], [4, 6, 5]), g1: new TwoSites([9, 9, 9], [7, 7, 7]) }
+  const memberOf = ({ host, group }) => groups[group.name].members.find((one) => one.host === host)
+  const [model, rejoined] = [new DeploymentModel(), []]
+  const verdictOf = (group: string, port: number) =>
+    groups[group].moved.length > 1 && groups[group].stopped.length === 0
+      ? { group, verdict: 'degraded', members: [{ endpoint: `h5:${port}`, status: { role: 'leader' } }] }
+      : { group, verdict: 'no leader', members: [] }
   const ports = new FakePorts(
-    async (host, script, options) => {
-      contacted.add(host)
-      const [member] = sites.members.filter((one) => one.host === host)
-      const words = /dledger-cli (.*) -c /.exec(script)?.[1]
-      if (words !== undefined) return member.run(words.split(' '), options)
-      if (script.includes('systemctl stop')) await member.stop()
-      if (script.includes('systemctl start')) await member.start()
-      return ''
+    {
+      observe: (_set, host) => model.host(host),
+      stop: (member) => memberOf(member).stop(),
+      start: (member) => memberOf(member).start(),
+      runCli: (member, words, streams) => memberOf(member).run(words, streams),
     },
     {
-      check: async () => (sites.moved.length > 1 && sites.stopped.length === 0 ? [leader] : []),
-      async rejoin(groups) {
-        rejoined.push(groups)
+      check: async () => names.map((name, at) => verdictOf(name, 8081 + 10 * at)),
+      async rejoin(targets) {
+        rejoined.push(targets)
         return ['a warning']
       },
     },
   )
-  const request = { directory, to: 'west', waitMs: 60_000 }
+  const failOver = (flags = {}) =>
+    ports.finish(
+      failOverDeployment({ directory, to: 'west', waitMs: 2_000, acceptDataLoss: true, ...flags }, ports),
+    )
+  return { directory, groups, model, rejoined, ports, failOver }
+}
 
-  expect(await ports.finish(failOverDeployment(request, ports))).toMatchObject({ done: false })
-  expect([sites.moved, sites.stopped, rejoined]).toEqual([[], [], []])
+test('a failover needs consent, contacts only the surviving site, and rejoins the group from there', async () => {
+  const { groups, rejoined, ports, failOver } = setUp()
+  expect(await failOver({ acceptDataLoss: false })).toMatchObject({ done: false })
+  expect([groups.g.moved, groups.g.stopped, rejoined]).toEqual([[], [], []])
 
-  const result = await ports.finish(failOverDeployment({ ...request, acceptDataLoss: true }, ports))
-  expect(result).toMatchObject({ done: true, groups: [{ group: 'g', lastIndex: 6 }] })
-  expect(sites.moved).toEqual([4, 5, 6])
-  expect([...contacted]).toEqual(['h4', 'h5', 'h6'])
+  expect(await failOver()).toMatchObject({ done: true, groups: [{ group: 'g', lastIndex: 6 }] })
+  expect(groups.g.moved).toEqual([4, 5, 6])
+  expect([...ports.contacted]).toEqual(WEST)
   expect(rejoined).toEqual([[['other:8081'], ['h4:8081', 'h5:8081', 'h6:8081']]])
   expect(ports.lines.at(-1)).toBe('note: a warning')
-  expect([ports.locked.size, ports.clock.timers]).toEqual([0, 0])
+  expect([ports.locked.size, ports.clock.timers, ports.records.size]).toEqual([0, 0, 0])
+})
+
+test("a failover from an older copy takes its groups from the hosts' record, and does not make the copy current", async () => {
+  const { directory, groups, ports, failOver } = setUp(['g', 'g1'])
+  for (const host of WEST) ports.records.set(host, recordText(firstRecord('l', 'r', NEWER_FILE)))
+  const unfinished = () => parseRecord(ports.records.get('h4'), 'h4').unfinished
+  groups.g1.fail('follow', [4, 5, 6])
+  await expect(failOver()).rejects.toThrow('unfinished')
+  expect(unfinished()).toEqual({ failover: 'west' })
+  groups.g1.repair()
+  await failOver()
+  expect([groups.g.moved, groups.g1.moved, unfinished()]).toEqual([[4, 5, 6], [4, 5, 6], {}])
+  expect(ports.lines[0]).toContain('is older than the hosts, so their revision 1 is used')
+  expect(existsSync(join(directory, 'applied.json'))).toBe(false)
+})
+
+test.each([true, false])(
+  'without a record, a group that only the hosts have fails over: enabled %s',
+  async (isEnabled) => {
+    const { groups, model, failOver } = setUp(['g', 'g1'])
+    const [set] = parseDeployment(NEWER_FILE, 'file').sets
+    for (const host of WEST) {
+      for (const { path, text } of configurationFiles(set, host)) model.host(host).files.set(path, text)
+      if (isEnabled) model.host(host).enabled.add('dledger-broker@g1')
+    }
+    const outcome = await failOver().then(() => 'done', String)
+    expect(outcome).toMatch(isEnabled ? 'done' : 'g1 has no leader and is not on the hosts')
+    expect(groups.g1.moved).toEqual(isEnabled ? [4, 5, 6] : [])
+  },
+)
+
+test('a host of the site that is off is left out', async () => {
+  const { groups, ports, failOver } = setUp()
+  ports.off.add('h4')
+  expect(await failOver()).toMatchObject({
+    groups: [{ absent: [{ host: 'h4', reason: 'h4: no route to host' }] }],
+  })
+  expect(groups.g.moved).toEqual([5, 6])
 })
