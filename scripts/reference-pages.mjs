@@ -10,6 +10,7 @@ const DIRECTORIES = [
   'test/frontends/http',
   'test/broker/attributes',
   'test/frontends/admin',
+  'test/health/findings',
   'test/kubernetes',
   'test/manual',
 ]

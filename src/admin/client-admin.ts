@@ -3,6 +3,7 @@
  * each group have the same subscriptions, and warns if they differ.
  */
 import { z } from 'zod'
+import type { Problem } from '../base/health/problems.ts'
 import { clientPage, type ReplicatedClients } from './replicated-clients.ts'
 import { rethrowInvariant } from '../base/assert.ts'
 import { type NodeId, queueOffset } from '../base/brand.ts'
@@ -23,7 +24,7 @@ import {
   distinctClients,
   isListed,
   omittedCount,
-  subscriptionWarnings,
+  subscriptionProblems,
   withLiteTopics,
   deletionWarnings,
 } from './client-list.ts'
@@ -105,7 +106,7 @@ export interface ClientAdminOptions {
 
 export class ClientAdmin {
   readonly #options: ClientAdminOptions
-  #warnings: readonly string[] = []
+  #warnings: readonly Problem[] = []
   readonly #checks: Repeater
 
   constructor(options: ClientAdminOptions) {
@@ -128,7 +129,7 @@ export class ClientAdmin {
   }
 
   /** The warnings from the leader's last check of subscriptions; empty on a follower. */
-  get warnings(): readonly string[] {
+  get warnings(): readonly Problem[] {
     return this.#options.broker.log.leading ? this.#warnings : []
   }
 
@@ -162,6 +163,13 @@ export class ClientAdmin {
 
   /** The clients of all members that can be reached. */
   async list(request: ListClientsRequest): Promise<ClientList> {
+    const { problems, ...list } = await this.#survey(request)
+    return { ...list, warnings: problems.map(({ text }) => text) }
+  }
+
+  async #survey(
+    request: ListClientsRequest,
+  ): Promise<Omit<ClientList, 'warnings'> & { readonly problems: readonly Problem[] }> {
     const { members, broker, calls } = this.#options
     if (request.role !== undefined && !['producer', 'consumer', 'grouped'].includes(request.role))
       throw new BrokerError('BAD_REQUEST', 'the role must be producer, consumer or grouped')
@@ -192,8 +200,8 @@ export class ClientAdmin {
     const omitted = pages.flatMap((page) => page.omitted)
     listed.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
     const warned = clients.filter(({ group }) => request.group === '' || group === request.group)
-    const warnings = subscriptionWarnings(warned)
-    return { clients: listed, omitted, warnings, unreachable: unreachable.sort((a, b) => a - b) }
+    const problems = subscriptionProblems(warned)
+    return { clients: listed, omitted, problems, unreachable: unreachable.sort((a, b) => a - b) }
   }
 
   /** Deletes a consumer group with `remove`, then logs and returns the warnings if the group was in use. */
@@ -318,9 +326,10 @@ export class ClientAdmin {
   async #look(): Promise<void> {
     const { broker, logger } = this.#options
     if (!broker.log.leading) return
-    const { warnings } = await this.list({ ...EVERYBODY, role: 'grouped' })
-    for (const warning of warnings) {
-      if (!this.#warnings.includes(warning)) logger.warn({ warning }, 'subscriptions of a group differ')
+    const { problems: warnings } = await this.#survey({ ...EVERYBODY, role: 'grouped' })
+    for (const { text: warning } of warnings) {
+      if (!this.#warnings.some(({ text }) => text === warning))
+        logger.warn({ warning }, 'subscriptions of a group differ')
     }
     this.#warnings = warnings
   }

@@ -1,4 +1,5 @@
 /** Merges and filters the members' client lists, and derives warnings from them. Pure. */
+import { differingSubscriptionsText, type Problem } from '../base/health/problems.ts'
 import type { ClientList, ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
 const LITE_TOPICS_TOLD_MAX = 100
@@ -65,6 +66,11 @@ export function isListed(
  * filters out is lost to the others (RocketMQ: subscription consistency).
  */
 export function subscriptionWarnings(clients: readonly ConnectedClient[]): string[] {
+  return subscriptionProblems(clients).map(({ text }) => text)
+}
+
+/** `subscriptionWarnings` with their codes, for `status`. */
+export function subscriptionProblems(clients: readonly ConnectedClient[]): Problem[] {
   const groups = new Map<string, Map<string, string[]>>()
   for (const client of clients) {
     // A JMS selector leaves the other messages to the other consumers.
@@ -74,11 +80,12 @@ export function subscriptionWarnings(clients: readonly ConnectedClient[]): strin
     const text = subscriptionsText(client)
     clientsByText.set(text, [...(clientsByText.get(text) ?? []), client.clientId])
   }
-  const warnings: string[] = []
+  const warnings: Problem[] = []
   for (const [group, clientsByText] of [...groups].sort(([one], [other]) => (one < other ? -1 : 1))) {
     if (clientsByText.size < 2) continue
     const parts = [...clientsByText].map(([text, ids]) => `${ids[0] ?? ''}${more(ids)}: ${text}`)
-    warnings.push(`members of consumer group ${group} differ in what they subscribe to: ${parts.join('; ')}`)
+    const text = `${differingSubscriptionsText(group)}: ${parts.join('; ')}`
+    warnings.push({ code: 'subscriptions-differ', consumerGroup: group, text })
   }
   return warnings
 }

@@ -1,5 +1,6 @@
 /** What a member knows about the other members of its group, for `member list` and `status`. */
 import type { NodeId } from '../base/brand.ts'
+import { codeOf, type Problem } from '../base/health/problems.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
@@ -15,8 +16,8 @@ export interface MembershipFacts {
   /** How far a standby is behind; `undefined` if that is unknown here. */
   readonly behindMs: (standby: NodeId) => number | undefined
   readonly connected: (peer: NodeId) => boolean
-  /** Why a peer is refused or refuses this member; empty if neither. */
-  readonly refusalOf: (peer: NodeId, isConnected: boolean) => string
+  /** Why a peer is refused or refuses this member; `undefined` if neither. */
+  readonly refusalOf: (peer: NodeId, isConnected: boolean) => Problem | undefined
   readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
 }
 
@@ -29,10 +30,12 @@ export function peerStates(facts: MembershipFacts): PeerStatus[] {
       const known = progress.get(id)
       const behindMs = facts.behindMs(id)
       const tlsError = facts.peerTls.tlsFailure(id)
+      const refusal = facts.refusalOf(id, facts.connected(id))
       return {
         id,
         connected: facts.connected(id),
-        refusal: facts.refusalOf(id, facts.connected(id)),
+        refusal: refusal?.text ?? '',
+        ...(refusal !== undefined && { refusalCode: codeOf(refusal) }),
         usesTls: facts.peerTls.usesTls(id),
         ...(behindMs === undefined ? {} : { behindMs }),
         ...(tlsError === '' ? {} : { tlsError }),

@@ -270,13 +270,23 @@ export class AccessControl {
     if (principal.isSuper) return undefined
     const { name } = principal
     if (needs === 'superUser') {
-      return this.#refusal(new AccessRefusal('denied', `user "${name}" is not a super user`, name))
+      return this.#refusal(
+        new AccessRefusal(
+          'denied',
+          `user "${name}" is not a super user`,
+          name,
+          undefined,
+          'permission-missing',
+        ),
+      )
     }
     for (const permission of needs) {
       if (principal.may(permission)) continue
       const isHidden = permission.isLookedUp === true && !principal.may(lists(permission.resource))
       const message = `user "${name}" lacks the permission ${permissionText(permission, isHidden)}`
-      return this.#refusal(new AccessRefusal('denied', message, name, resourceText(permission.resource)))
+      return this.#refusal(
+        new AccessRefusal('denied', message, name, resourceText(permission.resource), 'permission-missing'),
+      )
     }
     return undefined
   }

@@ -28,9 +28,11 @@ const CODES: Readonly<Record<RefusalReason, readonly [GrpcCode, ErrorCode]>> = {
 }
 
 /** How a refused call ends. The outcome is `unknown` if its handler has already run. */
-export function failureOfRefusal({ reason, message }: AccessRefusal, hasRun = false): GrpcFailure {
+export function failureOfRefusal({ reason, message, detail }: AccessRefusal, hasRun = false): GrpcFailure {
   const [grpcCode, code] = CODES[reason]
-  const { metadata } = failureOf(new BrokerError(code, message, { outcome: hasRun ? 'unknown' : 'none' }))
+  const { metadata } = failureOf(
+    new BrokerError(code, message, { outcome: hasRun ? 'unknown' : 'none', detail }),
+  )
   return new GrpcFailure(grpcCode, message, { metadata })
 }
 

@@ -1,4 +1,5 @@
 /** Why access is refused, independent of any protocol. Pure. */
+import type { ErrorDetail } from '../base/errors.ts'
 
 /**
  * `unauthenticated`: no valid credentials. `denied`: the user lacks a permission. `malformed`: the request does not
@@ -18,11 +19,20 @@ export class AccessRefusal {
   readonly user: string | undefined
   /** For the audit log. */
   readonly resource: string | undefined
+  /** For the error that reports the refusal. */
+  readonly detail: ErrorDetail | undefined
 
-  constructor(reason: RefusalReason, message: string, user?: string, resource?: string) {
+  constructor(
+    reason: RefusalReason,
+    message: string,
+    user?: string,
+    resource?: string,
+    detail?: ErrorDetail,
+  ) {
     this.reason = reason
     this.message = message
     this.user = user
     this.resource = resource
+    this.detail = detail
   }
 }

@@ -55,16 +55,46 @@ export type ErrorCode =
 /** `none`: nothing happened and nothing will. `unknown`: it may have happened or may still commit. */
 export type Outcome = 'none' | 'unknown'
 
+/** Causes that share an `ErrorCode` with others, but that a caller must distinguish. Older members know no details. */
+const ERROR_DETAILS = [
+  'no-dead-letters',
+  'other-group-unavailable',
+  'permission-missing',
+  'tls-required',
+  'client-certificate-required',
+  'tls-handshake-closed',
+] as const
+
+export type ErrorDetail = (typeof ERROR_DETAILS)[number]
+
+/** Reads a detail from another process, whose version may know more details. */
+export function knownDetail(text: unknown): ErrorDetail | undefined {
+  return ERROR_DETAILS.find((detail) => detail === text)
+}
+
+interface ErrorOptions {
+  readonly outcome?: Outcome
+  readonly cause?: unknown
+  /** By default, that of a cause with the same code. */
+  readonly detail?: ErrorDetail | undefined
+}
+
 /** An error that a caller can act on. `message` is one clear sentence for a user. */
 export class BrokerError extends Error {
   readonly code: ErrorCode
   readonly outcome: Outcome
+  /** Read it with `detailOf`, which also covers the errors of older members. */
+  declare readonly detail?: ErrorDetail
 
-  constructor(code: ErrorCode, message: string, options: { outcome?: Outcome; cause?: unknown } = {}) {
+  constructor(code: ErrorCode, message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = 'BrokerError'
     this.code = code
     this.outcome = code === 'INTERNAL' ? 'unknown' : (options.outcome ?? 'none')
+    const { cause } = options
+    const detail =
+      options.detail ?? (cause instanceof BrokerError && cause.code === code ? cause.detail : undefined)
+    if (detail !== undefined) this.detail = detail
   }
 }
 

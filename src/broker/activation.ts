@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
+import { PHRASES } from '../base/health/event-phrases.ts'
 import type { BrokerContext } from './context.ts'
 import { LeaderJob } from './leader-job.ts'
 import { encodeCommand, levelOf } from './machine/index.ts'
@@ -69,6 +70,6 @@ export class Activation extends LeaderJob {
     const level = Math.min(NEWEST_LEVEL, ...known)
     if (level <= view.level) return
     await log.propose(encodeCommand({ type: 'activate', level }))
-    logger.info({ level }, 'level of formats raised')
+    logger.info({ level }, PHRASES.formatLevelRaised)
   }
 }

@@ -1,5 +1,6 @@
 /** Recognizes the failures that come from TLS or access control, which no retry with the same settings can fix. */
-import { messageOf } from '../base/errors.ts'
+import { knownDetail, messageOf } from '../base/errors.ts'
+import { legacyTlsDemand } from '../base/text/legacy-text.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import { GrpcCode } from '../rpc/service.ts'
 
@@ -16,10 +17,10 @@ export type AccessFailure = TlsFailure | 'unauthenticated' | 'denied'
 const CAUSES_MAX = 8
 
 /** grpc-js reports a failed handshake only as the text of Node's or OpenSSL's error. */
-const TLS_FAILURES: readonly (readonly [TlsFailure, RegExp, description: string])[] = [
+const TLS_FAILURES: readonly (readonly [TlsFailure, RegExp | undefined, description: string])[] = [
   [
     'clientCertificate',
-    /alert (?:certificate \w+|bad certificate|unknown ca|unsupported certificate)|requires TLS with a client certificate/,
+    /alert (?:certificate \w+|bad certificate|unknown ca|unsupported certificate)/,
     'the server requires a valid client certificate',
   ],
   [
@@ -34,7 +35,7 @@ const TLS_FAILURES: readonly (readonly [TlsFailure, RegExp, description: string]
   ],
   ['wrongName', /does not match certificate's altnames/, "the server's certificate is for another host name"],
   ['tlsNotOffered', /wrong version number|packet length too long/, 'the server does not offer TLS'],
-  ['tlsRequired', /requires TLS/, 'the server requires TLS'],
+  ['tlsRequired', undefined, 'the server requires TLS'],
 ]
 
 /** The failure behind an error or one of its causes; `undefined` for any other kind of error. */
@@ -47,9 +48,14 @@ export function accessFailureOf(error: unknown): AccessFailure | undefined {
     codes.includes(GrpcCode.UNAUTHENTICATED) ||
     codes.includes(Code.UNAUTHORIZED)
   ) {
-    const text = causes.map(messageOf).join('\n')
-    const [failure] = TLS_FAILURES.find(([, pattern]) => pattern.test(text)) ?? []
+    const message = causes.map(messageOf).join('\n')
+    const demand =
+      causes.flatMap((cause) => knownDetail(Reflect.get(cause, 'detail')) ?? [])[0] ??
+      legacyTlsDemand(message)
+    if (demand === 'client-certificate-required') return 'clientCertificate'
+    const [failure] = TLS_FAILURES.find(([, pattern]) => pattern?.test(message)) ?? []
     if (failure !== undefined) return failure
+    if (demand === 'tls-required') return 'tlsRequired'
   }
   if (codes.includes(GrpcCode.UNAUTHENTICATED) || codes.includes(Code.UNAUTHORIZED)) return 'unauthenticated'
   return codes.includes('FORBIDDEN') ? 'denied' : undefined

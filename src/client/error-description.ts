@@ -1,5 +1,6 @@
 /** Why a call failed, in words for a person who asks "why does it not answer?". Pure. */
 import { BrokerError } from '../base/errors.ts'
+import { detailOf } from '../base/text/legacy-text.ts'
 import { describeTlsFailure } from './access-failure.ts'
 
 export type NetworkFailure = 'refused' | 'unknownHost' | 'handshakeClosed' | 'reset' | 'unreachable'
@@ -18,13 +19,10 @@ const NETWORK_FAILURES: readonly (readonly [NetworkFailure, RegExp, description:
   ['unreachable', /EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, 'the host cannot be reached'],
 ]
 
-/** The member answered. A network error in its text is about its connection to the other group. */
-const OTHER_GROUP = /broker group "[^"]+" is unavailable/
-
 /** `waitedMs` is how long the caller was ready to wait. */
 export function describeError(error: BrokerError, waitedMs: number): string {
   if (error.code === 'TIMEOUT') return `no answer within ${waitedMs / 1_000} s`
-  if (OTHER_GROUP.test(error.message)) return error.message
+  if (isAboutOtherGroup(error)) return error.message
   return rowOf(error)?.[2] ?? describeTlsFailure(error) ?? error.message
 }
 
@@ -44,8 +42,19 @@ function rankOf(error: unknown): number {
 
 /** The failure of the caller's own connection behind an error or one of its causes. */
 export function networkFailureOf(error: unknown): NetworkFailure | undefined {
-  if (!(error instanceof BrokerError) || OTHER_GROUP.test(error.message)) return undefined
+  if (!(error instanceof BrokerError) || isAboutOtherGroup(error)) return undefined
   return rowOf(error)?.[0] ?? networkFailureOf(error.cause)
+}
+
+/** Whether grpc-js reports that no connection came about, without any cause that `describeError` could name. */
+export function lacksConnection(error: BrokerError): boolean {
+  const hasCause = error.code === 'TIMEOUT' || (rowOf(error) ?? describeTlsFailure(error)) !== undefined
+  return !hasCause && error.message.includes('No connection established')
+}
+
+/** The member answered. A network error in its text is about its connection to the other group. */
+function isAboutOtherGroup(error: BrokerError): boolean {
+  return detailOf(error) === 'other-group-unavailable'
 }
 
 function rowOf({ message }: BrokerError): (typeof NETWORK_FAILURES)[number] | undefined {

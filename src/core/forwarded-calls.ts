@@ -74,9 +74,9 @@ export class ForwardedCalls implements LinkServices {
     throw this.errorOf(refusal)
   }
 
-  errorOf({ reason, message }: AccessRefusal): BrokerError {
+  errorOf({ reason, message, detail }: AccessRefusal): BrokerError {
     const code = reason === 'unavailable' ? 'NO_LEADER' : reason === 'malformed' ? 'BAD_REQUEST' : 'FORBIDDEN'
-    return new BrokerError(code, `broker group "${this.#ownGroup}" refuses the call: ${message}`)
+    return new BrokerError(code, `broker group "${this.#ownGroup}" refuses the call: ${message}`, { detail })
   }
 
   contextOf(group: string, { user, address, proof }: WireCaller, signal: Signal): CallContext {

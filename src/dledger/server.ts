@@ -4,6 +4,7 @@
  */
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { BrokerError, messageOf, notLeader } from '../base/errors.ts'
+import { PHRASES } from '../base/health/event-phrases.ts'
 import type { Signal } from '../base/signal.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
@@ -284,7 +285,7 @@ export class DLedgerServer<Reply> {
     if (this.#refusal !== null) return
     this.#refusal = reason
     this.#leaveAll()
-    this.#options.logger.error({ reason }, 'member refused')
+    this.#options.logger.error({ reason }, PHRASES.memberRefused)
     this.#role = { role: 'follower', term: this.#role.term, leader: 0, reason }
     this.#options.events.roleChanged(this.#role)
   }
@@ -452,7 +453,7 @@ export class DLedgerServer<Reply> {
       // The term's no-op is now the last entry. Once it is applied, so are all entries of earlier terms.
       this.#serveFrom = (ready.write?.entries.at(-1)?.index ?? this.#log.lastIndex) as LogIndex
     }
-    this.#options.logger.info({ ...change }, 'role changed')
+    this.#options.logger.info({ ...change }, PHRASES.roleChanged)
     this.#options.events.roleChanged(change)
   }
 

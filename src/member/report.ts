@@ -1,5 +1,6 @@
 /** What an open member reports about itself: its status facts, its metrics page and its readiness. */
 import { backupWarnings } from '../admin/last-backup.ts'
+import { problemsWith } from '../base/health/problems.ts'
 import { writePermissionWarnings } from '../broker/groups/write-permission.ts'
 import { MetricsPage } from '../health/metrics/metrics-page.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
@@ -38,22 +39,23 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     links: parts.links,
     overload: parts.overload,
     refusalOf: (peer, isConnected) => parts.connections.refusalOf(peer, isConnected),
+    ownRefusalCode: parts.connections.ownRefusalCode,
     memoryRefusal: parts.memoryLimit.group.exhaustion()?.message,
     memoryProblems: parts.memoryLimit.problems(),
     foundingProblems: parts.founding.problems(),
     clientWarnings: parts.admin.clients.warnings,
     warnings: [
-      ...broker.unreadable.warnings,
-      ...budgetWarnings(broker.machine),
-      ...parts.forecaster.warnings(),
-      ...parts.monitoring.defects.warnings(),
-      ...quotaWarnings(parts.quotas, access.mode !== 'off'),
+      ...problemsWith('messages-unreadable', broker.unreadable.warnings),
+      ...problemsWith('memory-budget', budgetWarnings(broker.machine)),
+      ...problemsWith('disk-forecast', parts.forecaster.warnings()),
+      ...problemsWith('defect', parts.monitoring.defects.warnings()),
+      ...problemsWith('quota', quotaWarnings(parts.quotas, access.mode !== 'off')),
       // The counts and the time of the last backup are replicated, so one member reports them.
       ...(broker.log.leading
         ? [
-            ...parts.countLimits.warnings(),
-            ...backupWarnings(broker, parts.clock.wall()),
-            ...writePermissionWarnings(broker.machine),
+            ...problemsWith('count-limit', parts.countLimits.warnings()),
+            ...problemsWith('backup', backupWarnings(broker, parts.clock.wall())),
+            ...problemsWith('write-permission', writePermissionWarnings(broker.machine)),
           ]
         : []),
     ],
@@ -62,10 +64,12 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     peerTls: link.transport,
     firstUser: parts.memberAccess.firstUser,
     securityNotes: [
-      ...parts.memberAccess.notes(),
-      ...tls.certificates.warnings,
-      ...tls.peers.portNotes(config.listen.peer, access.mode),
-      ...parts.nameServers.securityNotes,
+      ...problemsWith('other', [
+        ...parts.memberAccess.notes(),
+        ...tls.certificates.warnings,
+        ...tls.peers.portNotes(config.listen.peer, access.mode),
+        ...parts.nameServers.securityNotes,
+      ]),
       ...frontEnds.securityNotes,
     ],
   }

@@ -283,8 +283,13 @@ export class NameServerClients {
 function connectionFailure(error: BrokerError): BrokerError {
   const [, cause = error.message] =
     /Last error: (?:Error: )?(.*?)\.? Resolution note:/s.exec(error.message) ?? []
-  const message = cause.includes('before secure TLS connection')
+  const isClosed = cause.includes('before secure TLS connection')
+  const message = isClosed
     ? 'the connection was closed during the TLS handshake; the name server may have no tls.cert'
     : cause
-  return new BrokerError(error.code, message, { outcome: error.outcome, cause: error.cause })
+  return new BrokerError(error.code, message, {
+    outcome: error.outcome,
+    cause: error.cause,
+    detail: isClosed ? 'tls-handshake-closed' : error.detail,
+  })
 }

@@ -112,6 +112,7 @@ export class NameServerSecurity implements RegistrationGuard {
     return new BrokerError(
       'FORBIDDEN',
       `this name server requires a member certificate to register: ${fault}`,
+      { detail: 'client-certificate-required' },
     )
   }
 }

@@ -50,8 +50,8 @@ export function endChange(core: Core, leading: Leading): void {
   if (core.isVoter) return
   const next = bestTarget(core, leading)
   if (next !== 0) core.out.send(next, { type: 'timeoutNow', term: core.term })
-  const reason = current.learners.includes(core.id) ? 'this node no longer votes' : 'this node was removed'
-  core.becomeFollower(core.term, 0, reason)
+  const cause = current.learners.includes(core.id) ? 'demoted' : 'removed'
+  core.becomeFollower(core.term, 0, cause)
 }
 
 function appendConfiguration(core: Core, leading: Leading, configuration: Configuration): void {

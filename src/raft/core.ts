@@ -12,6 +12,7 @@ import { founding, isVoterOf, Membership } from './membership.ts'
 import type { Progress } from './progress.ts'
 import type { Ballot } from './quorum.ts'
 import { ReadyBuilder } from './ready.ts'
+import { ROLE_REASONS, type RoleCause } from './role-causes.ts'
 import type { Rounds } from './rounds.ts'
 import type {
   ConfigurationAt,
@@ -220,7 +221,7 @@ export class Core {
   }
 
   /** Follows `leader` (0 if unknown) in `newTerm`. The vote is kept if the term is unchanged. */
-  becomeFollower(newTerm: Term, leader: NodeId | 0, reason: string): void {
+  becomeFollower(newTerm: Term, leader: NodeId | 0, cause: RoleCause): void {
     const led = this.leading !== null
     if (this.leading !== null) this.#endLeading(this.leading)
     const before = `${this.role} ${this.#term} ${this.leader}`
@@ -233,12 +234,18 @@ export class Core {
     this.ballot = null
     if (leader !== 0) this.votes = null
     if (led || leader !== 0) this.resetElection()
-    if (before !== `follower ${this.#term} ${leader}`) this.noteRole(reason)
+    if (before !== `follower ${this.#term} ${leader}`) this.noteRole(cause)
   }
 
   /** Reports a change of role, term or leader. */
-  noteRole(reason: string): void {
-    this.out.changeRole({ role: this.role, term: this.#term, leader: this.leader, reason })
+  noteRole(cause: RoleCause): void {
+    this.out.changeRole({
+      role: this.role,
+      term: this.#term,
+      leader: this.leader,
+      cause,
+      reason: ROLE_REASONS[cause],
+    })
   }
 
   /** Restarts the election timer with a new random timeout. */

@@ -16,7 +16,7 @@ import type { AppendIn } from './types.ts'
 /** Leaves a term whose leader may rely on lost acknowledgements. This makes `message` stale. */
 export function leaveLostTerm(core: Core, message: Pick<AppendIn, 'term'>): void {
   if (core.doubtTerm === null || message.term !== core.term || core.term > core.doubtTerm) return
-  core.becomeFollower(nextTerm(core.term), 0, 'what was acknowledged in this term may be lost')
+  core.becomeFollower(nextTerm(core.term), 0, 'inDoubt')
 }
 
 /** Ends the doubt if possible. Runs at the end of each step. */

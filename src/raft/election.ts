@@ -8,6 +8,7 @@ import { nextTerm, type Core } from './core.ts'
 import { becomeLeader } from './leader.ts'
 import { votersOf } from './membership.ts'
 import { Ballot } from './quorum.ts'
+import type { RoleCause } from './role-causes.ts'
 import { extendSlowElection, isElectionPending } from './slow-disks.ts'
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './types.ts'
 
@@ -22,7 +23,7 @@ export function tickElection(core: Core): void {
   if (!alone && core.electionElapsed < core.electionTicks) return
   if (core.isDiskStalled(core.options.electionTicksMin)) return
   if (core.mayCampaign && !core.isBehind) startPreVote(core)
-  else if (core.leader !== 0) core.becomeFollower(core.term, 0, 'no leader was heard')
+  else if (core.leader !== 0) core.becomeFollower(core.term, 0, 'leaderSilent')
 }
 
 function isOnlyVoter(core: Core): boolean {
@@ -42,7 +43,7 @@ export function isInContact(core: Core): boolean {
  */
 export function onGone(core: Core, peer: NodeId): void {
   if (core.role !== 'follower' || core.leader !== peer) return
-  core.becomeFollower(core.term, 0, 'the process of the leader is gone')
+  core.becomeFollower(core.term, 0, 'leaderGone')
   core.shortenElectionTimeout()
 }
 
@@ -66,7 +67,7 @@ export function onVote(core: Core, from: NodeId, message: Vote): void {
     message.term === core.term && free && core.log.isUpToDate(message.lastIndex, message.lastTerm)
   if (granted && core.votedFor === 0) {
     // A pre-candidate has not voted in this term, so it may vote. It then waits for the sender's election.
-    core.becomeFollower(core.term, 0, 'another node got the vote')
+    core.becomeFollower(core.term, 0, 'votedForOther')
     core.voteFor(from)
   }
   if (granted) core.electionElapsed = 0
@@ -101,11 +102,11 @@ export function onHardStateDurable(core: Core): void {
 
 /** Asks the voters whether this node could win. Changes neither term nor vote. */
 function startPreVote(core: Core): void {
-  core.becomeFollower(core.term, 0, 'no leader was heard')
+  core.becomeFollower(core.term, 0, 'leaderSilent')
   core.role = 'preCandidate'
   core.resetElection()
   core.ballot = new Ballot(core.membership.current)
-  core.noteRole('no leader was heard')
+  core.noteRole('leaderSilent')
   const { lastIndex, lastTerm } = core.log
   for (const peer of otherVoters(core)) {
     core.out.send(peer, { type: 'preVote', term: nextTerm(core.term), lastIndex, lastTerm })
@@ -116,17 +117,17 @@ function startPreVote(core: Core): void {
 /** Starts an election without a pre-vote, at the leader's request (thesis 3.10). */
 export function startTransferVote(core: Core): void {
   assert(core.role === 'follower' && core.leader !== 0, 'a follower accepts requests only from its leader')
-  startVote(core, true, 'the leader hands over to this node')
+  startVote(core, true, 'transfer')
 }
 
 /** Votes for itself in a new term. The requests, and its own vote, wait until that is durable (thesis 3.8). */
-function startVote(core: Core, transfer: boolean, reason: string): void {
+function startVote(core: Core, transfer: boolean, cause: RoleCause): void {
   core.enterTerm(nextTerm(core.term), core.id)
   core.role = 'candidate'
   core.resetElection()
   core.ballot = new Ballot(core.membership.current)
   core.votes = core.ballot
-  core.noteRole(reason)
+  core.noteRole(cause)
   const { lastIndex, lastTerm } = core.log
   for (const peer of otherVoters(core)) {
     const message = { type: 'vote', term: core.term, lastIndex, lastTerm, transfer } as const
@@ -148,7 +149,7 @@ function countVote(core: Core, voter: NodeId, vote: Pick<VoteReply, 'granted' | 
   assert(ballot !== null, 'a candidate has a ballot')
   ballot.count(voter, vote.granted, vote.inDoubt === true)
   if (ballot.tally === 'open') return
-  if (ballot.tally === 'lost') core.becomeFollower(core.term, 0, 'a majority refused')
-  else if (core.role === 'preCandidate') startVote(core, false, 'a majority would vote for this node')
+  if (ballot.tally === 'lost') core.becomeFollower(core.term, 0, 'electionLost')
+  else if (core.role === 'preCandidate') startVote(core, false, 'preVoteWon')
   else becomeLeader(core)
 }

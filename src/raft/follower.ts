@@ -89,8 +89,7 @@ function ackIndex(core: Core): Core['commitIndex'] {
 export function follow(core: Core, from: NodeId): void {
   assert(core.role !== 'leader', 'a term has one leader', { term: core.term, other: from })
   assert(core.leader === 0 || core.leader === from, 'a term has one leader', { term: core.term, other: from })
-  if (core.role !== 'follower' || core.leader === 0)
-    core.becomeFollower(core.term, from, 'a leader was heard')
+  if (core.role !== 'follower' || core.leader === 0) core.becomeFollower(core.term, from, 'leaderHeard')
   core.electionElapsed = 0
 }
 

@@ -27,7 +27,7 @@ export function becomeLeader(core: Core): void {
   core.votes = null
   core.leading = freshLeading(core)
   followMembership(core, core.leading)
-  core.noteRole('a majority voted for this node')
+  core.noteRole('elected')
   appendNext(core, NOOP, false)
 }
 
@@ -54,9 +54,9 @@ export function tickLeader(core: Core, leading: Leading): void {
     leading.recentIndex = core.log.lastIndex
   }
   if (!isQuorumActive(core, leading)) {
-    core.becomeFollower(core.term, 0, 'no majority was heard for an election timeout')
+    core.becomeFollower(core.term, 0, 'majoritySilent')
   } else if (isLeaderDiskTooSlow(core, leading)) {
-    core.becomeFollower(core.term, 0, 'the disk stood still for an election timeout')
+    core.becomeFollower(core.term, 0, 'diskStalled')
   }
 }
 
@@ -68,7 +68,7 @@ export function tickLeader(core: Core, leading: Leading): void {
 export function onDamaged(core: Core, term: Term, last: LogIndex): void {
   if (core.leading === null || term !== core.term || last <= core.commitIndex) return
   core.campaignBlockedUntil = core.ticks + CAMPAIGN_BLOCK_TIMEOUTS * core.options.electionTicksMax
-  core.becomeFollower(core.term, 0, 'entries that are not committed cannot be read')
+  core.becomeFollower(core.term, 0, 'entriesUnreadable')
 }
 
 /** Ignores a reply of another term, or one that cannot belong to an append of this term. */

@@ -165,7 +165,7 @@ function takeMessage(core: Core, from: NodeId, message: InMessage): void {
   if (message.type === 'installSnapshot' && !isPossible(message)) return
   if (message.term > core.term && showsTerm(message)) {
     if (message.type === 'vote' && !message.transfer && isInContact(core)) return
-    core.becomeFollower(message.term, 0, 'a later term was seen')
+    core.becomeFollower(message.term, 0, 'laterTerm')
   }
   switch (message.type) {
     case 'preVote':

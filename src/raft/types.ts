@@ -7,6 +7,7 @@
  * 10.2.1: the leader replicates in parallel with its own write, and counts itself only once that is durable).
  */
 import type { LogIndex, NodeId, Term } from '../base/brand.ts'
+import type { RoleCause } from './role-causes.ts'
 
 /** The group's voters and learners (thesis 4). `voters` and `learners` are disjoint. */
 export interface Configuration {
@@ -247,6 +248,8 @@ export interface RoleChange {
   readonly term: Term
   /** 0 while the leader is unknown. */
   readonly leader: NodeId | 0
+  /** Absent unless Raft itself changed the role. */
+  readonly cause?: RoleCause
   /** A human-readable reason, for logging. */
   readonly reason: string
 }

@@ -67,11 +67,11 @@ export async function retryAtLeader<Reply>(
       const place = leadership.leaderPlace()
       if (place === 'never') {
         // Fails fast, because the client is better off trying another member than waiting here.
-        throw failure(
-          attempts,
-          'NO_LEADER',
-          leadership.outage ?? 'the group rejects this node, try another one',
-        )
+        const { outage } = leadership
+        if (outage === undefined)
+          throw failure(attempts, 'NO_LEADER', 'the group rejects this node, try another one')
+        const cause = new BrokerError('NO_LEADER', outage, { detail: 'other-group-unavailable' })
+        throw failure(attempts, 'NO_LEADER', outage, cause)
       }
       if (place !== 'nobody') {
         try {

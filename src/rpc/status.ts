@@ -2,13 +2,15 @@
  * The only mapping between `BrokerError` and gRPC statuses for the dledger.v1 services. The trailer `dledger-code`
  * names the error, and `dledger-outcome` reports whether the operation may still have taken effect.
  */
-import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
+import { BrokerError, type ErrorCode, knownDetail, type Outcome } from '../base/errors.ts'
 import { GrpcCode, GrpcFailure } from './service.ts'
 
 /** Names the `ErrorCode` in the trailers of a failed call. */
 export const CODE_KEY = 'dledger-code'
 /** Holds the `Outcome` in the trailers of a failed call. */
 export const OUTCOME_KEY = 'dledger-outcome'
+/** Holds the `ErrorDetail`, if the error has one. */
+export const DETAIL_KEY = 'dledger-detail'
 
 const GRPC_CODES: Readonly<Record<ErrorCode, GrpcCode>> = {
   NOT_LEADER: GrpcCode.UNAVAILABLE,
@@ -75,7 +77,11 @@ const REFUSALS: ReadonlySet<number> = new Set([
 
 /** Converts a `BrokerError` to a gRPC status with trailers. */
 export function failureOf(error: BrokerError): GrpcFailure {
-  const metadata = { [CODE_KEY]: error.code, [OUTCOME_KEY]: error.outcome }
+  const metadata = {
+    [CODE_KEY]: error.code,
+    [OUTCOME_KEY]: error.outcome,
+    ...(error.detail !== undefined && { [DETAIL_KEY]: error.detail }),
+  }
   return new GrpcFailure(GRPC_CODES[error.code], error.message, { metadata, cause: error })
 }
 
@@ -92,7 +98,7 @@ export function brokerErrorOf(
   const named = metadata(CODE_KEY)
   if (named !== undefined && isErrorCode(named)) {
     const outcome = metadata(OUTCOME_KEY) === 'none' ? 'none' : 'unknown'
-    return new BrokerError(named, message, { outcome, cause })
+    return new BrokerError(named, message, { outcome, cause, detail: knownDetail(metadata(DETAIL_KEY)) })
   }
   // No library produces INVALID_ARGUMENT. Only a server's trailers-only response has a content type among its trailers.
   const isRefused =

@@ -93,7 +93,7 @@ export const RAFT_MUTANTS = [
     ['refuses its vote to who has it already', 'core.votedFor === from || (', '(', 6],
     [
       'votes while it asks for pre-votes, and goes on asking',
-      "core.becomeFollower(core.term, 0, 'another node got the vote')",
+      "core.becomeFollower(core.term, 0, 'votedForOther')",
       '',
     ],
     ['counts votes of older terms', '|| message.term !== core.term) return', ') return', 9],
@@ -249,7 +249,7 @@ export const RAFT_MUTANTS = [
       'if (!isJoint(current) || latest.index > core.commitIndex) return',
       'if (core.term > 0) return',
     ],
-    ['goes on leading a group that it left', 'core.becomeFollower(core.term, 0, reason)', '', 48],
+    ['goes on leading a group that it left', 'core.becomeFollower(core.term, 0, cause)', '', 48],
     [
       'makes two changes at a time',
       'if (isJoint(current) || latest.index > core.commitIndex)',

@@ -2,6 +2,7 @@
 import { rethrowInvariant } from '../assert.ts'
 import { BrokerError, type ErrorCode, messageOf } from '../errors.ts'
 import type { Clock, Logger } from '../ports.ts'
+import { failingJobText, type Problem } from './problems.ts'
 
 /** A job counts as failing after this many consecutive failures that span at least `FAILING_MS_MIN`. */
 const FAILURES_MIN = 3
@@ -51,11 +52,12 @@ export class JobHealth {
     return this.#failuresTotal
   }
 
-  /** A sentence for `status` while the job keeps failing; otherwise `undefined`. */
-  get problem(): string | undefined {
+  /** For `status`, while the job keeps failing; otherwise `undefined`. */
+  get problem(): Problem | undefined {
     const streak = this.#streak
     if (streak === undefined || !isFailing(streak)) return undefined
-    return `background job "${this.name}" failed ${streak.count} times in a row (${streak.error}): fix that cause or restart this member; the job is retried automatically`
+    const { count: failures, error } = streak
+    return { code: 'job-failing', job: this.name, failures, text: failingJobText(this.name, failures, error) }
   }
 
   /** The job succeeded, or no longer runs on this member. */

@@ -163,6 +163,7 @@ export class Destinations {
       throw new BrokerError(
         'FORBIDDEN',
         `user "${fields.user}" lacks the permission ${action} on Topic:${name}`,
+        { detail: 'permission-missing' },
       )
   }
 

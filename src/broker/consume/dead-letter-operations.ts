@@ -221,7 +221,9 @@ export class DeadLetters {
   #deadQueues(group: GroupView): readonly QueueNumber[] {
     const topic = this.#options.view.topic(DEAD_LETTER_PREFIX + group.name)
     if (topic === undefined) {
-      throw new BrokerError('BAD_REQUEST', `consumer group "${group.name}" has no dead letters`)
+      throw new BrokerError('BAD_REQUEST', `consumer group "${group.name}" has no dead letters`, {
+        detail: 'no-dead-letters',
+      })
     }
     return topic.queues
   }

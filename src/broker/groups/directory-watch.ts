@@ -58,13 +58,6 @@ export class DirectoryWatch implements WatchedGroupDirectory {
   }
 }
 
-const REJOIN_PENDING = 'was restored or recovered, and refuses sends until it has rejoined its cluster'
-
 export function rejoinReasonOf(group: string): string {
-  return `broker group ${group} ${REJOIN_PENDING}: run "dledger-cli cluster join -e" with one member of each group`
-}
-
-/** Whether a problem that a member reports is a `rejoinReason`. */
-export function isRejoinReason(problem: string): boolean {
-  return problem.includes(REJOIN_PENDING)
+  return `broker group ${group} was restored or recovered, and refuses sends until it has rejoined its cluster: run "dledger-cli cluster join -e" with one member of each group`
 }

@@ -6,6 +6,7 @@
  * Members on one file system each count an equal share of its size and free space, so their reserves and quotas add up.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
@@ -148,7 +149,7 @@ export class DiskGuard {
     } catch (error) {
       this.health.failed(error)
     }
-    if (this.low && !wasLow) this.#logger.warn({ freeBytes: this.#freeBytes }, 'disk is nearly full')
-    if (!this.low && wasLow) this.#logger.info({ freeBytes: this.#freeBytes }, 'disk has space again')
+    if (this.low && !wasLow) this.#logger.warn({ freeBytes: this.#freeBytes }, PHRASES.diskLow)
+    if (!this.low && wasLow) this.#logger.info({ freeBytes: this.#freeBytes }, PHRASES.diskFreed)
   }
 }

@@ -7,6 +7,7 @@
  * Kept messages (`kept-messages.ts`) are moved instead.
  */
 import { type LogPosition, millis, type Millis } from '../../base/brand.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { BrokerContext } from '../context.ts'
 import type { RetentionConfig } from '../../config/config.ts'
@@ -258,7 +259,7 @@ export class Retention extends LeaderJob {
         unacknowledged: losses.unacknowledged - known.unacknowledged,
         deadLetters: losses.deadLetters - known.deadLetters,
       }
-      if (id === ALL_GROUPS) logger.warn(counts, 'retention removed unconsumed messages')
+      if (id === ALL_GROUPS) logger.warn(counts, PHRASES.retentionLoss)
       else
         logger.warn(
           { consumerGroup: view.groupById(id)?.name, ...counts },

@@ -12,7 +12,7 @@ import {
 } from '../../health/status/status-facts.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { type Column, tableText } from '../output/text-table.ts'
-import { secondsText } from '../../health/status/standby-verdict.ts'
+import { secondsText } from '../../health/findings/standby-declarations.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
 
 const DIGEST_DIGITS = 8

@@ -1,6 +1,7 @@
 /** Consumer groups across broker groups: their settings, lag, offsets and dead letters. */
 import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { detailOf } from '../../base/text/legacy-text.ts'
 import { selectByName } from '../../base/text/name-selector.ts'
 import type {
   CreateGroupRequest,
@@ -239,7 +240,6 @@ function groupDifferences(copies: Copies<GroupSummary>): string[] {
   return differences(`consumer group "${copies[0].value.name}"`, copies, groupSettingsIn)
 }
 
-/** Recognizes the refusal by its text, because it has no error code of its own. Older leaders send the same text. */
-function isWithoutDeadLetters({ code, message }: BrokerError): boolean {
-  return code === 'BAD_REQUEST' && message.endsWith('has no dead letters')
+function isWithoutDeadLetters(error: BrokerError): boolean {
+  return detailOf(error) === 'no-dead-letters'
 }

@@ -3,7 +3,6 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
 import type { DirectoryWatch } from '../../broker/groups/directory-watch.ts'
-import { GROUP_REMOVED } from '../../dledger/peers/cluster-channel.ts'
 import type { GroupReachability } from '../../routing/groups/api.ts'
 
 const CHECK_MS = 250
@@ -12,7 +11,7 @@ export interface RemovalWatchOptions {
   readonly ownGroup: string
   readonly directory: Pick<DirectoryWatch, 'groups' | 'rejoinReason'>
   readonly isLeading: () => boolean
-  readonly reachability: () => readonly Pick<GroupReachability, 'leaderId' | 'cause'>[]
+  readonly reachability: () => readonly Pick<GroupReachability, 'leaderId' | 'cause' | 'reportsRemoval'>[]
   readonly changes: Pick<ClusterChanges, 'updateGroup'>
   readonly clock: Pick<Clock, 'sleep'>
   readonly logger: Pick<Logger, 'error'>
@@ -46,7 +45,7 @@ export async function drainIfRemoved(options: Omit<RemovalWatchOptions, 'clock'>
   // The others refuse an outdated group until it rejoins, and it refuses sends already.
   if (options.directory.rejoinReason !== undefined) return
   const others = options.reachability()
-  const refusing = others.find(({ cause }) => cause.includes(GROUP_REMOVED))
+  const refusing = others.find(({ reportsRemoval }) => reportsRemoval)
   if (refusing === undefined || others.some(({ leaderId }) => leaderId !== 0)) return
   await options.changes.updateGroup(own, { state: 'draining' })
   options.logger.error(

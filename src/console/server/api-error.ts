@@ -1,7 +1,8 @@
 /** The errors of the console's API, and their HTTP statuses. */
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { asBrokerError } from '../../base/health/defects.ts'
-import { type Outcome } from '../../base/errors.ts'
+import type { ErrorDetail, Outcome } from '../../base/errors.ts'
+import { detailOf } from '../../base/text/legacy-text.ts'
 import { GrpcCode } from '../../rpc/service.ts'
 import { failureOf } from '../../rpc/status.ts'
 import type { ApiErrorCode, ErrorBody } from './api.ts'
@@ -26,10 +27,16 @@ export class ApiError extends Error {
   readonly status: ContentfulStatusCode
   readonly body: ErrorBody
 
-  constructor(status: ContentfulStatusCode, code: ApiErrorCode, message: string, outcome: Outcome = 'none') {
+  constructor(
+    status: ContentfulStatusCode,
+    code: ApiErrorCode,
+    message: string,
+    outcome: Outcome = 'none',
+    detail?: ErrorDetail,
+  ) {
     super(message)
     this.status = status
-    this.body = { error: { code, message, outcome } }
+    this.body = { error: { code, message, outcome, ...(detail !== undefined && { detail }) } }
   }
 }
 
@@ -37,5 +44,11 @@ export class ApiError extends Error {
 export function apiErrorOf(thrown: unknown, path: string): ApiError {
   if (thrown instanceof ApiError) return thrown
   const error = asBrokerError(thrown, { path })
-  return new ApiError(STATUSES[failureOf(error).code] ?? 500, error.code, error.message, error.outcome)
+  return new ApiError(
+    STATUSES[failureOf(error).code] ?? 500,
+    error.code,
+    error.message,
+    error.outcome,
+    detailOf(error),
+  )
 }

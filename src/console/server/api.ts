@@ -9,7 +9,7 @@
  * Every request carries the header `x-dledger-console: 1`. Every status other than 200 has an `ErrorBody`.
  */
 import type { z } from 'zod'
-import type { ErrorCode, Outcome } from '../../base/errors.ts'
+import type { ErrorCode, ErrorDetail, Outcome } from '../../base/errors.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
@@ -137,5 +137,10 @@ export type ApiErrorCode = ErrorCode | 'UNAUTHENTICATED'
 
 /** The body of every failed request. */
 export interface ErrorBody {
-  readonly error: { readonly code: ApiErrorCode; readonly message: string; readonly outcome: Outcome }
+  readonly error: {
+    readonly code: ApiErrorCode
+    readonly message: string
+    readonly outcome: Outcome
+    readonly detail?: ErrorDetail
+  }
 }

@@ -25,6 +25,7 @@
 import { broken } from '../../base/assert.ts'
 import type { LogIndex, Term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Disk, DiskFile, Logger } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
 import type { DoubtFile } from '../repair/doubt-file.ts'
@@ -168,7 +169,7 @@ class Recovery {
       const what = `${file} is damaged at offset ${offset}, where index ${index} is expected: ${reason}`
       throw new BrokerError('DATA_DAMAGED', `${what}; ${damage}.`)
     }
-    logger.warn(facts, 'record damaged')
+    logger.warn(facts, PHRASES.recordDamaged)
     if (this.#filler === undefined) {
       repair.begins(this.#files, this.#index)
       this.#filler = new GapRepair({

@@ -8,8 +8,6 @@ import { assert } from '../../base/assert.ts'
 const RECOVERED_ID = /^(.+)\.r(\d{1,9})-[0-9a-f]{8}$/
 /** With the longest suffix an id has the 100 characters that a configuration allows. */
 const ROOT_CHARACTERS_MAX = 80
-/** Part of the peer protocol: a member that is refused with this prefix fences its data directory. */
-const SUPERSEDED = 'Superseded by a recovery'
 
 /** The cluster id after a recovery of `clusterId`. `random` is 8 hex digits. */
 export function successorOf(clusterId: string, random: string): string {
@@ -25,19 +23,12 @@ export function supersedes(clusterId: string, other: string): boolean {
   return own.root === its.root && own.generation > its.generation
 }
 
-/** The refusal sent to a member of the superseded cluster `other`. */
+/**
+ * The refusal sent to a member of the superseded cluster `other`. A fenced data directory stores this sentence, from which
+ * `storedSuccessor` reads `clusterId`, so its start is part of the storage format.
+ */
 export function supersededReason(clusterId: string, other: string): string {
-  return `${SUPERSEDED}: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
-}
-
-/** Whether a peer refused this member with `supersededReason`. */
-export function isSupersededReason(reason: string): boolean {
-  return reason.startsWith(SUPERSEDED)
-}
-
-/** The successor that a `supersededReason` names. */
-export function successorIn(reason: string): string | undefined {
-  return isSupersededReason(reason) ? /continues as "([^"]+)"/.exec(reason)?.[1] : undefined
+  return `Superseded by a recovery: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
 }
 
 function lineageOf(clusterId: string): { readonly root: string; readonly generation: number } {

@@ -2,8 +2,9 @@
 import { z } from 'zod'
 import { type LogIndex, logIndex, type NodeId, nodeId, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { storedSuccessor } from '../../base/text/legacy-text.ts'
 import { majorityOf } from '../../raft/quorum.ts'
-import { successorIn, successorOf, supersedes } from './cluster-lineage.ts'
+import { successorOf, supersedes } from './cluster-lineage.ts'
 import { FAILOVER, type Failover, GROUP_DETAILS, LOG_TERMS, type LogTerms } from './failover-history.ts'
 
 /** A standby needs a site, so members without one get this name. */
@@ -59,7 +60,7 @@ export function planFailover(surveys: readonly MemberSurvey[], random: string): 
   const { runs, lastIndex } = source.log
   const committedRuns = runs.filter(({ first }) => first <= source.appliedIndex).length
   // A fence names a successor at the lost site, which must be superseded too.
-  const known = [clusterId, ...surveys.flatMap(({ fenced = '' }) => successorIn(fenced) ?? [])]
+  const known = [clusterId, ...surveys.flatMap(({ fenced = '' }) => storedSuccessor(fenced) ?? [])]
   const fork: Failover = {
     formerClusterId: clusterId,
     clusterId: successorOf(newestOf(known), random),

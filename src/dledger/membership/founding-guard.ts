@@ -10,7 +10,6 @@
  */
 import type { NodeId } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
-import { isSupersededReason } from './cluster-lineage.ts'
 import type { IdentityStore } from './identity-store.ts'
 import type { ConnectionEvent } from '../peers/index.ts'
 
@@ -68,7 +67,7 @@ export class FoundingGuard {
     if (event.type !== 'refused' || event.refused !== 'own') return
     if (this.#pending.has(event.peer)) this.#pending.set(event.peer, 'refusing')
     const { identity, log } = this.#storage
-    if (event.folderRefused && (log.lastIndex === 0 || isSupersededReason(event.reason))) {
+    if (event.folderRefused && (log.lastIndex === 0 || event.code === 'superseded')) {
       identity.fence(event.reason).catch(this.#failed)
     }
   }

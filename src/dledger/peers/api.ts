@@ -3,6 +3,7 @@
  * message, which Raft tolerates. It never duplicates, reorders, truncates or merges messages, or misreports the sender.
  */
 import type { NodeId } from '../../base/brand.ts'
+import type { ProblemCode } from '../../base/health/problems.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { PeerTls } from './peer-tls.ts'
@@ -58,10 +59,20 @@ export interface PeerGreeting extends PeerIdentity {
   readonly version: string
 }
 
+/** Why a member refuses a peer. */
+export interface Refusal {
+  /** One sentence that says what to do. */
+  readonly reason: string
+  /** Absent for a refusal that no decision distinguishes. */
+  readonly code?: ProblemCode
+  /** With `misaddressed`: the member that was dialed. */
+  readonly meantFor?: NodeId
+}
+
 /** The reply to a greeting. `folderRefused`: the refusal is permanent, because the data directory is invalid. */
 export type Verdict =
   | { readonly accepted: true }
-  | { readonly accepted: false; readonly reason: string; readonly folderRefused: boolean }
+  | (Refusal & { readonly accepted: false; readonly folderRefused: boolean })
 
 /**
  * How a connection ended. `closed`: by the peer, or by its OS after the process died. `reset`: the OS reported an
@@ -94,16 +105,15 @@ export type ConnectionEvent =
       readonly direction: 'out'
       readonly ending: Ending
     }
-  | {
+  | (Refusal & {
       readonly type: 'refused'
       readonly peer: NodeId
       readonly channel: PeerChannel
       readonly direction: Direction
       /** `own`: the peer refused this member. `peer`: this member refused the peer. */
       readonly refused: 'own' | 'peer'
-      readonly reason: string
       readonly folderRefused: boolean
-    }
+    })
 
 /** The shell's handlers for incoming traffic. They are called from the event loop, never from inside a send. */
 export interface PeerHandlers {

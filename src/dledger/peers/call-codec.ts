@@ -5,11 +5,12 @@
  *
  *   call        u32 number, u16 kind, then the request
  *   callReply   u32 number, then the reply
- *   callError   u32 number, u8 outcome (0 none, 1 unknown), u16 length and code, u16 length and message
+ *   callError   u32 number, u8 outcome (0 none, 1 unknown), u16 length and code, u16 length and message,
+ *               and optionally u16 length and detail
  *   callCancel  u32 number
  */
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
-import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import { BrokerError, type ErrorCode, knownDetail } from '../../base/errors.ts'
 import { FrameError } from './frame-codec.ts'
 
 export const CALL_HEAD_BYTES = 6
@@ -71,13 +72,15 @@ export function numberHead(number: number): Uint8Array {
   return new Writer(REPLY_HEAD_BYTES).uint32(number).done()
 }
 
-export function errorBody(number: number, error: BrokerError): Uint8Array {
-  return new Writer()
+/** Older members refuse a frame with a detail, so it is sent only `withDetail`. */
+export function errorBody(number: number, error: BrokerError, withDetail = false): Uint8Array {
+  const writer = new Writer()
     .uint32(number)
     .uint8(error.outcome === 'unknown' ? 1 : 0)
     .text16(error.code)
     .text16(error.message.slice(0, MESSAGE_LENGTH_MAX))
-    .done()
+  if (withDetail && error.detail !== undefined) writer.text16(error.detail)
+  return writer.done()
 }
 
 /** Reads a call; the request is a view. Throws `FrameError`. */
@@ -114,12 +117,14 @@ export function readError(body: Uint8Array): { number: number; error: BrokerErro
     const outcome = reader.uint8() === 0 ? 'none' : 'unknown'
     const code = reader.text16()
     const message = reader.text16()
+    const detail = reader.left > 0 ? knownDetail(reader.text16()) : undefined
     reader.end()
     const known = isCode(code)
     return {
       number,
       error: new BrokerError(known ? code : 'NOT_IMPLEMENTED', known ? message : `${code}: ${message}`, {
         outcome,
+        detail,
       }),
     }
   })

@@ -6,15 +6,21 @@ import { Prng } from '../../base/prng.ts'
 import type { Signal } from '../../base/signal.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import { supersedes } from '../membership/cluster-lineage.ts'
-import type { CallOptions, GroupIdentity, PeerAddress, PeerHandlers, PeerTransportOptions } from './api.ts'
+import type {
+  CallOptions,
+  GroupIdentity,
+  PeerAddress,
+  PeerHandlers,
+  PeerTransportOptions,
+  Refusal,
+} from './api.ts'
 import { CallServer } from './call-server.ts'
 import type { Connection } from './connection.ts'
 import { Dialer } from './dialer.ts'
 import { type Hello, PEER_PROTOCOL_VERSION } from './greeting-codec.ts'
 import { TlsUpgrade } from './tls-upgrade.ts'
 
-/** The suffix of a refusal from a cluster that excludes the dialer's group. That group then stops accepting sends. */
-export const GROUP_REMOVED = 'it has not joined, or was removed'
+const GROUP_REMOVED = 'it has not joined, or was removed'
 
 /** Connections from one other group. A further one closes the oldest. */
 export const GROUP_CONNECTIONS_MAX = 32
@@ -32,7 +38,11 @@ export interface ClusterHandlers {
 /** `refused`: the member runs and does not admit this one. `down`: a connection ended. `unreached`: a dial failed. */
 export type GroupConnectionEvent =
   | { readonly type: 'up' }
-  | { readonly type: 'down' | 'unreached' | 'refused'; readonly reason: string }
+  | {
+      readonly type: 'down' | 'unreached' | 'refused'
+      readonly reason: string
+      readonly code?: Refusal['code']
+    }
 
 /** A connection to a member of another group. It is dialed again until it is closed. */
 export interface GroupConnection {
@@ -82,7 +92,7 @@ export class ClusterChannel {
   groupsChanged(): void {
     for (const [connection, origin] of this.#inbound) {
       const fault = this.#originFault(origin)
-      if (fault !== undefined) connection.end('local', fault)
+      if (fault !== undefined) connection.end('local', fault.reason)
     }
   }
 
@@ -101,7 +111,9 @@ export class ClusterChannel {
       onConnection: (event) => {
         if (!this.#outbound.has(dialer)) return
         if (event.type === 'up') onEvent({ type: 'up' })
-        else if (event.type !== 'unreached') onEvent({ type: event.type, reason: event.reason })
+        else if (event.type === 'down') onEvent({ type: 'down', reason: event.reason })
+        else if (event.type === 'refused')
+          onEvent({ type: 'refused', reason: event.reason, code: event.code })
         // A refusal first ends its connection locally, and is reported next.
         else if (event.ending !== 'local') onEvent({ type: 'unreached', reason: dialer.failure })
       },
@@ -126,10 +138,12 @@ export class ClusterChannel {
   }
 
   /** For the listener: why a greeting is refused, after TLS has authenticated its group. */
-  refusalOf(hello: Hello): string | undefined {
-    const reason = this.#targetFault(hello) ?? this.#originFault(originOf(hello))
-    if (reason !== undefined) this.#refusals.add({ brokerGroup: hello.fromGroup, peer: hello.fromId, reason })
-    return reason
+  refusalOf(hello: Hello): Refusal | undefined {
+    const reason = this.#targetFault(hello)
+    const refusal = reason === undefined ? this.#originFault(originOf(hello)) : { reason }
+    if (refusal !== undefined)
+      this.#refusals.add({ brokerGroup: hello.fromGroup, peer: hello.fromId, reason: refusal.reason })
+    return refusal
   }
 
   /** For the listener: takes over a connection whose greeting was accepted. */
@@ -142,7 +156,7 @@ export class ClusterChannel {
       others[0]?.end('replaced', 'its group has too many connections')
     const onCall: PeerHandlers['onCall'] = (_from, kind, body, signal) =>
       handlers.onCall(origin.name, kind, body, signal)
-    const server = new CallServer(hello.fromId, connection, { onCall })
+    const server = new CallServer(hello.fromId, connection, { onCall }, hello.readsErrorDetail)
     this.#inbound.set(connection, origin)
     connection.handTo({
       frame: (kind, body) => server.frame(kind, body),
@@ -200,17 +214,21 @@ export class ClusterChannel {
       : `This is member ${ownId} of "${group}", not member ${hello.toId}`
   }
 
-  #originFault({ name, clusterId }: GroupIdentity): string | undefined {
+  #originFault({ name, clusterId }: GroupIdentity): Refusal | undefined {
     const { group } = this.#options
-    if (this.#handlers === undefined) return `This member of "${group}" is still starting`
+    if (this.#handlers === undefined) return { reason: `This member of "${group}" is still starting` }
     const recorded = name === group ? undefined : this.#handlers.clusterIdOf(name)
     if (recorded === undefined) {
       const isJoined = this.#handlers.clusterIdOf(group) !== undefined
       const why = isJoined ? GROUP_REMOVED : `"${group}" has not joined a cluster`
-      return `Broker group "${quoted(name)}" is not in the cluster of "${group}": ${why}`
+      const reason = `Broker group "${quoted(name)}" is not in the cluster of "${group}": ${why}`
+      return { reason, code: isJoined ? 'group-removed' : 'other' }
     }
     if (isSameOrSuccessor(clusterId, recorded)) return undefined
-    return `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}": ${GROUP_REMOVED}`
+    return {
+      code: 'group-removed',
+      reason: `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}": ${GROUP_REMOVED}`,
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 /** Derives dead peers and refusals from connection events. */
 import type { NodeId } from '../../base/brand.ts'
+import type { Problem, ProblemCode } from '../../base/health/problems.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ConnectionEvent } from './index.ts'
 import { PeerFailureDetector } from './peer-failure-detector.ts'
@@ -15,22 +16,28 @@ export interface WatchedLog {
 }
 
 export class ConnectionMonitor {
-  readonly #refusals = new Map<NodeId, { readonly reason: string; readonly mono: number }>()
+  readonly #refusals = new Map<NodeId, { readonly problem: Problem; readonly mono: number }>()
   readonly #exited = new Set<NodeId>()
   readonly #watch = new PeerFailureDetector()
   readonly #log: WatchedLog
   readonly #clock: Clock
+  #ownRefusalCode: ProblemCode | undefined
 
   constructor(log: WatchedLog, clock: Clock) {
     this.#log = log
     this.#clock = clock
   }
 
-  /** Why this member and `peer` refuse each other, in one sentence; empty if they do not. */
-  refusalOf(peer: NodeId, isConnected: boolean): string {
+  /** The code of the first permanent refusal of this member, which is the one that the log keeps. */
+  get ownRefusalCode(): ProblemCode | undefined {
+    return this.#ownRefusalCode
+  }
+
+  /** Why this member and `peer` refuse each other; `undefined` if they do not. */
+  refusalOf(peer: NodeId, isConnected: boolean): Problem | undefined {
     const refusal = this.#refusals.get(peer)
-    if (refusal === undefined) return ''
-    return isConnected && this.#clock.mono() - refusal.mono > REFUSAL_STALE_MS ? '' : refusal.reason
+    if (refusal === undefined) return undefined
+    return isConnected && this.#clock.mono() - refusal.mono > REFUSAL_STALE_MS ? undefined : refusal.problem
   }
 
   /** Whether the peer's process was seen to exit, and has not connected since. Silence does not count. */
@@ -49,8 +56,12 @@ export class ConnectionMonitor {
       return
     }
     if (event.type === 'refused') {
-      this.#refusals.set(event.peer, { reason: event.reason, mono: this.#clock.mono() })
-      if (event.refused === 'own' && event.folderRefused) this.#log.refuse(event.reason)
+      const { code = 'other', reason: text, meantFor } = event
+      const problem = { code, text, ...(meantFor !== undefined && { memberId: meantFor }) }
+      this.#refusals.set(event.peer, { problem, mono: this.#clock.mono() })
+      if (event.refused !== 'own' || !event.folderRefused) return
+      this.#ownRefusalCode ??= code
+      this.#log.refuse(event.reason)
       return
     }
     const lost = event.type === 'down' && event.channel === 'raft' && event.direction === 'out'

@@ -5,6 +5,7 @@
  */
 import { connect, type Socket } from 'node:net'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Prng } from '../../base/prng.ts'
 import {
@@ -16,6 +17,7 @@ import {
   type PeerChannel,
   type PeerHandlers,
   type PeerTransportOptions,
+  type Refusal,
 } from './api.ts'
 import { CallClient } from './call-client.ts'
 import { Connection } from './connection.ts'
@@ -27,7 +29,7 @@ import {
   type HelloReply,
   PEER_PROTOCOL_VERSION,
 } from './greeting-codec.ts'
-import { CERTIFICATE_REFUSED, connectTls, tlsErrorText } from './peer-tls.ts'
+import { connectTls, tlsErrorText } from './peer-tls.ts'
 import type { ReachabilityLog } from './reachability-log.ts'
 import { sharedLookup } from './shared-lookup.ts'
 
@@ -206,6 +208,7 @@ export class Dialer {
       group,
       fromId: ownId,
       toId: this.#peer.id,
+      readsErrorDetail: true,
       channel: this.#channel,
       folderId: identity.folderId,
       startCount: identity.startCount,
@@ -255,14 +258,19 @@ export class Dialer {
   #answered(connection: Connection, kind: number, body: Uint8Array): void {
     if (kind !== FrameKind.helloReply) throw new FrameError('the first frame is not a handshake reply')
     const reply = decodeHelloReply(body)
-    if (!reply.accepted && connection.isTls && reply.reason.startsWith(CERTIFICATE_REFUSED)) {
-      const fault = reply.reason.slice(CERTIFICATE_REFUSED.length)
-      this.#handshakeFailed('broken', `the peer refuses this member's certificate: ${fault}`)
+    if (connection.isTls && reply.refusalCode === 'certificate-refused') {
+      this.#handshakeFailed('broken', `the peer refuses this member's certificate: ${reply.certificateFault}`)
       return
     }
     if (connection.isTls) this.tlsFailure = ''
     if (!reply.accepted) {
-      this.#refused(connection, 'own', reply.reason, reply.folderRefused)
+      const { reason, refusalCode: code = 'other', folderRefused } = reply
+      const refusal = {
+        reason,
+        ...(code !== 'other' && { code }),
+        ...(code === 'misaddressed' && { meantFor: this.#peer.id }),
+      }
+      this.#refused(connection, 'own', refusal, folderRefused)
       return
     }
     connection.handTo({
@@ -281,7 +289,7 @@ export class Dialer {
     const verdict = await this.#handlers.judgePeer({ ...about, folderId, startCount, processId, level })
     if (connection.ended) return
     if (verdict.accepted) this.#onEstablished(connection)
-    else this.#refused(connection, 'peer', verdict.reason, verdict.folderRefused)
+    else this.#refused(connection, 'peer', { reason: verdict.reason }, verdict.folderRefused)
   }
 
   #onEstablished(connection: Connection): void {
@@ -306,12 +314,13 @@ export class Dialer {
     const about = { peer: this.#peer.id, channel: this.#channel, direction: 'out' } as const
     this.#options.logger.info(
       { ...about, address: addressText(this.#address), tls: connection.isTls },
-      'peer connected',
+      PHRASES.peerBack,
     )
     this.#handlers.onConnection({ type: 'up', ...about })
   }
 
-  #refused(connection: Connection, refused: 'own' | 'peer', reason: string, folderRefused: boolean): void {
+  #refused(connection: Connection, refused: 'own' | 'peer', refusal: Refusal, folderRefused: boolean): void {
+    const { reason } = refusal
     if (this.#address !== this.#trusted) {
       connection.end('local', reason)
       return
@@ -321,7 +330,7 @@ export class Dialer {
       this.#options.logger.warn({ ...about, reason, folderRefused }, 'peer refused')
     this.#refusedBefore = reason
     connection.end('local', reason)
-    this.#handlers.onConnection({ type: 'refused', ...about, reason, folderRefused })
+    this.#handlers.onConnection({ type: 'refused', ...about, ...refusal, folderRefused })
   }
 
   #ended(ending: Ending, reason: string): void {
@@ -351,7 +360,7 @@ export class Dialer {
       this.#handlers.onConnection({ type: 'unreached', ...about, ending })
       return
     }
-    this.#options.logger.info({ ...about, ending, reason }, 'peer disconnected')
+    this.#options.logger.info({ ...about, ending, reason }, PHRASES.peerLost)
     calls?.ended(this.#lostCall())
     this.#handlers.onConnection({ type: 'down', ...about, ending, reason })
   }

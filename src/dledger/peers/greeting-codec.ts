@@ -6,8 +6,10 @@
 import { bufferOf, Reader, Writer } from '../../base/bytes.ts'
 import { nodeId, type NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
+import { type ProblemCode, problemCodeOf } from '../../base/health/problems.ts'
+import { legacyCertificateFault, legacyRefusal } from '../../base/text/legacy-text.ts'
 import { codecOf, type MessageCodec } from '../../rpc/protos.ts'
-import { PEER_CHANNELS, type PeerChannel, type PeerGreeting, type PeerIdentity } from './api.ts'
+import { PEER_CHANNELS, type PeerChannel, type PeerGreeting, type PeerIdentity, type Refusal } from './api.ts'
 import { FrameError } from './frame-codec.ts'
 
 /** A larger greeting is refused unread. */
@@ -30,6 +32,8 @@ export interface Hello extends PeerIdentity {
   /** The dialing member's own group, on the `cluster` channel only. */
   readonly fromGroup?: string
   readonly fromClusterId?: string
+  /** Whether the dialer reads the detail of a call's error. */
+  readonly readsErrorDetail?: boolean
 }
 
 /** The listener's reply, with the identity of its own data directory. */
@@ -37,6 +41,10 @@ export interface HelloReply extends PeerIdentity {
   readonly accepted: boolean
   readonly reason: string
   readonly folderRefused: boolean
+  /** Present in every refusal. */
+  readonly refusalCode?: ProblemCode
+  /** With `certificate-refused`. */
+  readonly certificateFault?: string
 }
 
 export function encodeHello(hello: Hello): Uint8Array {
@@ -53,6 +61,7 @@ export function decodeHello(body: Uint8Array): Hello {
   const origin = { fromGroup: textIn(fields, 'fromGroup'), fromClusterId: textIn(fields, 'fromClusterId') }
   return {
     ...(origin.fromGroup !== '' && origin),
+    ...(fields['readsErrorDetail'] === true && { readsErrorDetail: true }),
     processId,
     protocolVersion: wholeIn(fields, 'protocolVersion'),
     clusterId: textIn(fields, 'clusterId'),
@@ -74,10 +83,23 @@ export function decodeHelloReply(body: Uint8Array): HelloReply {
     processId,
     accepted: fields['accepted'] === true,
     reason: textIn(fields, 'reason'),
+    ...(fields['accepted'] !== true && refusalIn(fields)),
     folderRefused: fields['folderRefused'] === true,
     folderId: textIn(fields, 'folderId'),
     startCount: wholeIn(fields, 'startCount'),
     level: levelIn(fields),
+  }
+}
+
+function refusalIn(
+  fields: Readonly<Record<string, unknown>>,
+): Pick<HelloReply, 'refusalCode' | 'certificateFault'> {
+  const [code, reason] = [textIn(fields, 'refusalCode'), textIn(fields, 'reason')]
+  const refusalCode = code === '' ? legacyRefusal(reason).code : problemCodeOf(code)
+  if (refusalCode !== 'certificate-refused') return { refusalCode }
+  return {
+    refusalCode,
+    certificateFault: textIn(fields, 'certificateFault') || legacyCertificateFault(reason),
   }
 }
 
@@ -89,28 +111,41 @@ export interface GreetingRules {
   readonly isMember: (id: NodeId) => boolean
 }
 
-/** Validates all of a greeting except its data directory. Returns it for admission, or a one-sentence refusal. */
-export function checkHello(hello: Hello, rules: GreetingRules): PeerGreeting | string {
+/** Validates all of a greeting except its data directory. Returns it for admission, or the refusal. */
+export function checkHello(hello: Hello, rules: GreetingRules): PeerGreeting | Refusal {
   if (hello.protocolVersion !== PEER_PROTOCOL_VERSION) {
-    return `Peer protocol version ${hello.protocolVersion} is not known here, only ${PEER_PROTOCOL_VERSION}: run versions of the program that are at most one apart`
+    return {
+      reason: `Peer protocol version ${hello.protocolVersion} is not known here, only ${PEER_PROTOCOL_VERSION}: run versions of the program that are at most one apart`,
+    }
   }
   if (hello.clusterId !== rules.clusterId) {
-    return `This is cluster "${rules.clusterId}", not "${hello.clusterId}": check cluster id and addresses in the configuration`
+    return {
+      reason: `This is cluster "${rules.clusterId}", not "${hello.clusterId}": check cluster id and addresses in the configuration`,
+    }
   }
   if (hello.group !== rules.group) {
-    return `This is group "${rules.group}", not "${hello.group}": check group and addresses in the configuration`
+    return {
+      reason: `This is group "${rules.group}", not "${hello.group}": check group and addresses in the configuration`,
+    }
   }
   if (hello.toId !== rules.ownId) {
-    return `This is member ${rules.ownId}, not ${hello.toId}: check the addresses of the members in the configuration`
+    return {
+      reason: `This is member ${rules.ownId}, not ${hello.toId}: check the addresses of the members in the configuration`,
+      code: 'misaddressed',
+      meantFor: hello.toId,
+    }
   }
   if (hello.fromId === rules.ownId) {
-    return `Member ${rules.ownId} is this one: two members were given the same id, or one dials itself`
+    return {
+      reason: `Member ${rules.ownId} is this one: two members were given the same id, or one dials itself`,
+    }
   }
-  if (hello.fromId === 0) return '0 is no member id'
-  if (!rules.isMember(hello.fromId)) return `Member ${hello.fromId} does not belong to group "${rules.group}"`
-  if (!isChannel(hello.channel)) return `Channel "${hello.channel}" is not known here`
+  if (hello.fromId === 0) return { reason: '0 is no member id' }
+  if (!rules.isMember(hello.fromId))
+    return { reason: `Member ${hello.fromId} does not belong to group "${rules.group}"` }
+  if (!isChannel(hello.channel)) return { reason: `Channel "${hello.channel}" is not known here` }
   if (hello.folderId === '' || hello.startCount === 0 || hello.processId === '') {
-    return `Member ${hello.fromId} does not say which data folder it runs on`
+    return { reason: `Member ${hello.fromId} does not say which data folder it runs on` }
   }
   const { fromId, channel, folderId, startCount, processId, version, level } = hello
   return { fromId, channel, folderId, startCount, processId, version, level }

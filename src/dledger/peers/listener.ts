@@ -15,13 +15,14 @@ import {
   type PeerGreeting,
   type PeerHandlers,
   type PeerTransportOptions,
+  type Refusal,
   type Verdict,
 } from './api.ts'
 import type { ClusterChannel } from './cluster-channel.ts'
 import { Connection } from './connection.ts'
 import { FrameError, FrameKind, linkHash } from './frame-codec.ts'
 import { checkHello, decodeHello, encodeHelloReply, type Hello } from './greeting-codec.ts'
-import { CERTIFICATE_REFUSED, clientFault, detectTls, TlsAcceptor } from './peer-tls.ts'
+import { clientFault, detectTls, TlsAcceptor } from './peer-tls.ts'
 
 /** The time for an incoming socket to greet, or to close after a refusal. */
 export const GREETING_MS = 3000
@@ -32,7 +33,7 @@ const REFUSAL_LOGS_MAX = 64
 export interface ListenerOwner {
   isMember(id: NodeId): boolean
   /** Takes over an accepted connection. `serial` increases with each incoming socket. */
-  accepted(connection: Connection, greeting: PeerGreeting, serial: number): void
+  accepted(connection: Connection, greeting: PeerGreeting, serial: number, readsErrorDetail: boolean): void
   /** Admits members of other groups, and takes over their connections. */
   readonly cluster: Pick<ClusterChannel, 'refusalOf' | 'accepted'>
 }
@@ -127,9 +128,13 @@ export class Listener {
     })
   }
 
-  #plaintextRefusal(): string | undefined {
+  #plaintextRefusal(): AnonymousRefusal | undefined {
     if (this.#options.tls?.()?.mode !== 'required') return undefined
-    return 'This member requires TLS on its peer port: set peerTls.mode to "prefer" or "required" on the member that dials it'
+    return {
+      code: 'tls-required',
+      reason:
+        'This member requires TLS on its peer port: set peerTls.mode to "prefer" or "required" on the member that dials it',
+    }
   }
 
   #secure(pendingSocket: PendingSocket): void {
@@ -146,7 +151,12 @@ export class Listener {
     this.#acceptor.accept(pendingSocket.socket, (socket) =>
       this.#awaitGreeting(pendingSocket, socket, (group) => {
         const fault = clientFault(socket, tls, group)
-        return fault === undefined ? undefined : CERTIFICATE_REFUSED + fault
+        if (fault === undefined) return undefined
+        return {
+          code: 'certificate-refused',
+          reason: `Certificate refused: ${fault}`,
+          certificateFault: fault,
+        }
       }),
     )
   }
@@ -155,7 +165,7 @@ export class Listener {
   #awaitGreeting(
     pendingSocket: PendingSocket,
     socket: Socket,
-    refusalAs: (group?: string) => string | undefined,
+    refusalAs: (group?: string) => AnonymousRefusal | undefined,
   ): void {
     const from = socket.remoteAddress
     // Logged only if no greeting follows, because a greeting can show that the client is of another group.
@@ -166,13 +176,13 @@ export class Listener {
         const isOfOtherGroup = hello.channel === CLUSTER_CHANNEL
         const refusal = refusalAs(isOfOtherGroup ? (hello.fromGroup ?? '') : undefined)
         if (refusal !== undefined) {
-          this.#tlsRefusals.add({ from, reason: refusal })
+          this.#tlsRefusals.add({ from, reason: refusal.reason })
           answerAnonymously(connection, refusal)
         } else if (isOfOtherGroup) this.#greetedByOtherGroup(pendingSocket, connection, hello)
         else this.#greeted(pendingSocket, connection, hello)
       },
       ended: (ending, reason) => {
-        if (ownRefusal !== undefined) this.#tlsRefusals.add({ from, reason: ownRefusal })
+        if (ownRefusal !== undefined) this.#tlsRefusals.add({ from, reason: ownRefusal.reason })
         this.#pendingSockets.delete(pendingSocket)
         this.#options.logger.debug({ from, ending, reason }, 'stranger went')
       },
@@ -204,20 +214,20 @@ export class Listener {
     const { clusterId, group, ownId } = this.#options
     if (hello.group === group && supersedes(clusterId, hello.clusterId)) {
       const reason = supersededReason(clusterId, hello.clusterId)
-      this.#refuse(connection, hello, { accepted: false, reason, folderRefused: true })
+      this.#refuse(connection, hello, { accepted: false, code: 'superseded', reason, folderRefused: true })
       return
     }
     const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
     // A successor's member is checked like any other before its greeting fences this one.
     const expectedId = supersedes(hello.clusterId, clusterId) ? hello.clusterId : clusterId
     const greeting = checkHello(hello, { clusterId: expectedId, group, ownId, isMember })
-    if (typeof greeting === 'string') {
+    if ('reason' in greeting) {
       const isMismatch = hello.toId === ownId && (hello.group !== group || hello.clusterId !== clusterId)
       const reason =
         (isMismatch
           ? this.#options.onMismatch?.({ name: hello.group, clusterId: hello.clusterId })
-          : undefined) ?? greeting
-      this.#refuse(connection, hello, { accepted: false, reason, folderRefused: false })
+          : undefined) ?? greeting.reason
+      this.#refuse(connection, hello, { ...greeting, accepted: false, reason, folderRefused: false })
       return
     }
     connection.handTo({
@@ -248,7 +258,7 @@ export class Listener {
     this.#answer(connection, verdict)
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
     this.#pendingSockets.delete(pendingSocket)
-    this.#owner.accepted(connection, greeting, pendingSocket.serial)
+    this.#owner.accepted(connection, greeting, pendingSocket.serial, hello.readsErrorDetail === true)
   }
 
   /** Fences this member even if it cannot dial the successor. A superseded member's verdict must not stop the successor. */
@@ -259,18 +269,25 @@ export class Listener {
     if (!accepted || !this.#owner.isMember(hello.fromId)) return
     const about = { peer: hello.fromId, channel: 'raft', direction: 'in', refused: 'own' } as const
     const reason = supersededReason(hello.clusterId, clusterId)
-    this.#handlers.onConnection({ type: 'refused', ...about, reason, folderRefused: true })
+    this.#handlers.onConnection({
+      type: 'refused',
+      ...about,
+      code: 'superseded',
+      reason,
+      folderRefused: true,
+    })
   }
 
   #refuse(connection: Connection, hello: Hello, verdict: Verdict & { readonly accepted: false }): void {
-    const { reason, folderRefused } = verdict
+    const { accepted: _accepted, ...refusal } = verdict
+    const { reason, folderRefused } = refusal
     this.#refusalLogOf(`${hello.fromId} ${reason}`).add({ peer: hello.fromId, reason, folderRefused })
     this.#answer(connection, verdict)
     connection.endAfterSending()
     if (!this.#owner.isMember(hello.fromId)) return
     const channel = PEER_CHANNELS.find((known) => known === hello.channel) ?? 'raft'
     const about = { peer: hello.fromId, channel, direction: 'in', refused: 'peer' } as const
-    const event: ConnectionEvent = { type: 'refused', ...about, reason, folderRefused }
+    const event: ConnectionEvent = { type: 'refused', ...about, ...refusal }
     this.#handlers.onConnection(event)
   }
 
@@ -289,13 +306,18 @@ export class Listener {
     const reason = verdict.accepted ? '' : verdict.reason
     const folderRefused = !verdict.accepted && verdict.folderRefused
     const reply = { accepted, reason, folderRefused, folderId, startCount, processId, level }
-    connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
+    const code = !verdict.accepted && { refusalCode: verdict.code ?? 'other' }
+    connection.send(FrameKind.helloReply, [encodeHelloReply({ ...reply, ...code })], 1)
   }
 }
 
+type AnonymousRefusal = Refusal & { readonly certificateFault?: string }
+
 /** Accepts, or refuses with `refusal` and closes, without revealing this member's identity. */
-function answerAnonymously(connection: Connection, refusal: string | undefined): void {
-  const reply = { accepted: refusal === undefined, reason: refusal ?? '', folderRefused: false, ...ANONYMOUS }
+function answerAnonymously(connection: Connection, refusal: AnonymousRefusal | undefined): void {
+  const { reason = '', code = 'other', certificateFault = '' } = refusal ?? {}
+  const cause = refusal !== undefined && { refusalCode: code, certificateFault }
+  const reply = { accepted: refusal === undefined, reason, ...cause, folderRefused: false, ...ANONYMOUS }
   connection.send(FrameKind.helloReply, [encodeHelloReply(reply)], 1)
   if (refusal !== undefined) connection.endAfterSending()
 }

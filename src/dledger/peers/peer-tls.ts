@@ -11,9 +11,6 @@ import { HARDENED_TLS_OPTIONS } from '../../rpc/tls/tls-options.ts'
 const PROTOCOL = { ...HARDENED_TLS_OPTIONS, minVersion: 'TLSv1.3' } as const
 const TLS_HANDSHAKE_RECORD = 0x16
 
-/** Begins the reason in a `helloReply` that refuses the dialer's certificate. */
-export const CERTIFICATE_REFUSED = 'Certificate refused: '
-
 /** PEM texts. */
 export interface PeerCredentials {
   readonly cert: string

@@ -69,7 +69,7 @@ export class PeerTransport {
     this.#listener = new Listener(options, handlers, {
       cluster: this.cluster,
       isMember: (id) => this.#dialers.raft.has(id),
-      accepted: (connection, greeting, serial) => this.#accepted(connection, greeting, serial),
+      accepted: (...accepted) => this.#accepted(...accepted),
     })
     this.setMembers(options.members)
     this.#ticks = repeat(options.clock, this.#tickMs, () => this.#tick())
@@ -243,7 +243,7 @@ export class PeerTransport {
   }
 
   /** A newer connection replaces an older one, never the reverse. */
-  #accepted(connection: Connection, greeting: PeerGreeting, serial: number): void {
+  #accepted(connection: Connection, greeting: PeerGreeting, serial: number, readsErrorDetail: boolean): void {
     const { fromId: peer, channel } = greeting
     const locations = this.#inbound[channel]
     const older = locations.get(peer)
@@ -255,7 +255,9 @@ export class PeerTransport {
     older?.connection.end('replaced', 'the peer opened a newer connection')
     locations.set(peer, { connection, serial })
     const carriesRaft = channel === 'raft' || channel === 'beat'
-    const user = carriesRaft ? this.#raftUser(peer, channel) : this.#callUser(peer, channel, connection)
+    const user = carriesRaft
+      ? this.#raftUser(peer, channel)
+      : this.#callUser(peer, channel, connection, readsErrorDetail)
     connection.handTo(user)
     if (channel === 'raft' && this.#paused.has(peer)) connection.pause()
     this.#handlers.onConnection({ type: 'up', peer, channel, direction: 'in' })
@@ -273,8 +275,13 @@ export class PeerTransport {
     }
   }
 
-  #callUser(peer: NodeId, channel: PeerChannel, connection: Connection): ConnectionUser {
-    const server = new CallServer(peer, connection, this.#handlers)
+  #callUser(
+    peer: NodeId,
+    channel: PeerChannel,
+    connection: Connection,
+    readsErrorDetail: boolean,
+  ): ConnectionUser {
+    const server = new CallServer(peer, connection, this.#handlers, readsErrorDetail)
     return {
       frame: (kind, body) => server.frame(kind, body),
       ended: (ending, reason) => {

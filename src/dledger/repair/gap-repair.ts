@@ -19,6 +19,7 @@
 import type { LogIndex, NodeId, Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, DiskFile, Logger } from '../../base/ports.ts'
 import { readIfReadable } from '../../store/read-fully.ts'
@@ -179,7 +180,7 @@ export class GapRepair {
     if (accepted.records[0]?.position !== index.end) await this.#options.files.trim(index.end)
     await this.#write(records)
     this.#lastFilled = records.at(-1)?.index ?? this.#lastFilled
-    logger.info({ peer, firstIndex: first, count: records.length }, 'log repaired')
+    logger.info({ peer, firstIndex: first, count: records.length }, PHRASES.logRepaired)
     return 'filled'
   }
 

@@ -9,6 +9,7 @@
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { FailStop } from '../log/fail-stop.ts'
 import type { RecordIndex, RecordLocation } from '../log/log-index.ts'
@@ -122,7 +123,7 @@ export class RecordRepair {
     }
     this.#repaired++
     this.#open.delete(index)
-    this.#options.logger.info({ peer, firstIndex: index, count: 1 }, 'log repaired')
+    this.#options.logger.info({ peer, firstIndex: index, count: 1 }, PHRASES.logRepaired)
     return true
   }
 
@@ -133,7 +134,7 @@ export class RecordRepair {
     this.#found++
     this.#options.logger.warn(
       { index, file: segmentPath(position - offset), offset, reason },
-      'record damaged',
+      PHRASES.recordDamaged,
     )
     return true
   }
@@ -144,7 +145,7 @@ export class RecordRepair {
     isGoneThere: boolean,
   ): Promise<void> {
     const file = segmentPath(segmentStart(position, this.#options.segmentBytes))
-    if (isNew) this.#options.logger.error({ index, file }, 'record not repaired')
+    if (isNew) this.#options.logger.error({ index, file }, PHRASES.recordNotRepaired)
     this.#open.set(index, term)
     if (isGoneThere) await this.#deferToStartup(position)
   }

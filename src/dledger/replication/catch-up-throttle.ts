@@ -4,6 +4,7 @@
  * it does. Standbys, unresponsive members and small lags are ignored.
  */
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { CATCH_UP_BYTES_PER_SECOND } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
 import { MIB } from '../../base/units.ts'
@@ -87,8 +88,8 @@ export class CatchUpThrottle {
     if (Number.isFinite(before) === Number.isFinite(this.#allowed)) return
     const { logger } = this.#options
     const peers = [...this.#gaps.keys()]
-    if (Number.isFinite(before)) logger.info({}, 'appends are not slowed any more')
-    else logger.warn({ peers }, 'appends are slowed for members that are far behind')
+    if (Number.isFinite(before)) logger.info({}, PHRASES.appendsResumed)
+    else logger.warn({ peers }, PHRASES.appendsThrottled)
   }
 
   #adjust(now: number, elapsed: number): void {

@@ -3,6 +3,7 @@
  * when a configuration is appended or committed.
  */
 import type { LogIndex } from '../../base/brand.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Logger } from '../../base/ports.ts'
 import { describeConfiguration, type Raft } from '../../raft/index.ts'
 import type { Ready } from '../../raft/types.ts'
@@ -53,7 +54,7 @@ export class CommitObserver {
     if (!isNew && this.#isChanging === wasChanging) return
     const { index, configuration } = members.latest
     const text = describeConfiguration(configuration)
-    logger.info({ index, members: text, committed: !this.#isChanging }, 'members changed')
+    logger.info({ index, members: text, committed: !this.#isChanging }, PHRASES.membershipChanged)
     events.membersChanged?.(members)
   }
 }

@@ -1,5 +1,6 @@
 /** Logs once when this member's disk or one of this leader's peers becomes slow, and once when it recovers. */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { RaftStatus } from '../../raft/types.ts'
 
@@ -29,11 +30,11 @@ export class LatencyMonitor {
   /** Records the duration of a log write. */
   wrote(ms: number): void {
     if (ms >= SLOW_WRITE_MS) {
-      if (this.#slowWriteAt === null) this.#logger.warn({ ms: Math.round(ms) }, 'disk is slow')
+      if (this.#slowWriteAt === null) this.#logger.warn({ ms: Math.round(ms) }, PHRASES.diskSlow)
       this.#slowWriteAt = this.#clock.mono()
     } else if (this.#slowWriteAt !== null && this.#clock.mono() - this.#slowWriteAt >= RECOVERY_MS) {
       this.#slowWriteAt = null
-      this.#logger.info({}, 'disk is not slow any more')
+      this.#logger.info({}, PHRASES.diskRecovered)
     }
   }
 
@@ -50,11 +51,11 @@ export class LatencyMonitor {
     const slow = peers.filter(({ matchIndex }) => isFull && before !== undefined && matchIndex < before)
     for (const { peer, matchIndex } of slow) {
       if (!this.#slowPeers.has(peer))
-        this.#logger.warn({ peer, behind: lastIndex - matchIndex }, 'peer is slow')
+        this.#logger.warn({ peer, behind: lastIndex - matchIndex }, PHRASES.peerSlow)
     }
     const names = new Set(slow.map(({ peer }) => peer))
     for (const peer of this.#slowPeers) {
-      if (!names.has(peer) && isFull) this.#logger.info({ peer }, 'peer is not slow any more')
+      if (!names.has(peer) && isFull) this.#logger.info({ peer }, PHRASES.peerCaughtUp)
     }
     this.#slowPeers = names
     this.#ends = [...this.#ends, lastIndex].slice(-SAMPLES_BEHIND)

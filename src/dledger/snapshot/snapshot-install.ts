@@ -9,6 +9,7 @@
  * Term, vote and doubt are unchanged.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Disk, Kv, KvWrite, Logger } from '../../base/ports.ts'
 import { removeCheckpoint } from '../tables/checkpoint-file.ts'
 import { LOG_FOLDER, segmentStartOf } from '../log/files/segment.ts'
@@ -32,7 +33,7 @@ export async function installSnapshot(disk: Disk, kv: Kv, logger: Logger): Promi
     return
   }
   await moveIn(disk)
-  logger.info({}, 'state of the group installed')
+  logger.info({}, PHRASES.snapshotInstalled)
 }
 
 /** Whether `installSnapshot` will replace the tables. */

@@ -7,6 +7,7 @@ import { assert, rethrowInvariant } from '../../base/assert.ts'
 import type { LogIndex, LogPosition, NodeId } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { SnapshotMark } from '../../raft/index.ts'
@@ -157,7 +158,7 @@ export class SnapshotReceiver {
     if (isNew)
       logger.info(
         { from: this.#from, index, end, at: incoming.isSealed ? end : incoming.log.end },
-        'state is received',
+        PHRASES.snapshotReceiving,
       )
     this.#progress = progressOf(head, incoming.isSealed ? end : incoming.log.end)
     await this.#fetchRows(incoming, head)
@@ -259,7 +260,7 @@ export class SnapshotReceiver {
     const { logger, signal } = this.#options
     if (signal.aborted) return
     const isOfLink = error instanceof BrokerError && LINK_CODES.has(error.code)
-    logger.warn({ error: messageOf(error), again: !isOfLink }, 'state could not be received')
+    logger.warn({ error: messageOf(error), again: !isOfLink }, PHRASES.snapshotFailed)
     if (isOfLink) return
     try {
       await this.#discard()

@@ -7,6 +7,7 @@
  */
 import { type LogIndex, logIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Disk, Kv, Logger } from '../../base/ports.ts'
 import { CHECKPOINT_PATH, readCheckpointIndex, readCheckpointRows } from './checkpoint-file.ts'
 import { readLogBase } from '../log/log-base.ts'
@@ -61,7 +62,7 @@ export async function recoverTables<Loaded extends WithMachine>(
   const base = await readLogBase(disk)
   const checkpoint = await usableCheckpoint(options, base.index)
   if (checkpoint !== undefined || base.index === 0) {
-    logger.warn({ reason, from: checkpoint ?? 0 }, 'tables are rebuilt from the log')
+    logger.warn({ reason, from: checkpoint ?? 0 }, PHRASES.tablesRebuilding)
     options.rebuilding?.()
     await options.destroy()
     const rebuilt = await attempt(options, (kv) => (checkpoint === undefined ? kv.sync() : fill(kv, disk)))
@@ -69,7 +70,7 @@ export async function recoverTables<Loaded extends WithMachine>(
     reason = rebuilt
   }
   if (options.hasPeers()) {
-    logger.warn({ reason, needed: base.index }, 'tables are rebuilt from the state of a peer')
+    logger.warn({ reason, needed: base.index }, PHRASES.tablesRebuildingFromPeer)
     options.rebuilding?.()
     throw new RecordsGone(logIndex(Math.max(base.index, 1)))
   }

@@ -1,6 +1,7 @@
 /** The entry point of the front end for `apache.rocketmq.v2`: the messaging service and the admin service. */
 import { lookup } from 'node:dns/promises'
 import { assert } from '../../base/assert.ts'
+import { problemsWith } from '../../base/health/problems.ts'
 import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts'
 import { clusterOf } from '../../core/cluster-wide.ts'
 import type { Core } from '../../core/core.ts'
@@ -62,7 +63,7 @@ export function proxyFrontEnd(core: Core): FrontEnd {
     clients: localClients(proxy, core.ownId, clock),
     // Takes every transaction that no later front end claims.
     checkRelay: () => relay,
-    facts: () => ({ securityNotes: sharedNames.notes() }),
+    facts: () => ({ securityNotes: problemsWith('shared-names', sharedNames.notes()) }),
     catalogChanged: () => proxy.catalogChanged(),
     disconnect: () => proxy.endPolls(),
     close: () => proxy.close(),

@@ -1,5 +1,6 @@
 /** The samples, events and terms of this process. It outlives the reopening of the member, and is bounded. */
 import type { Clock } from '../../base/ports.ts'
+import type { RoleCause } from '../../raft/role-causes.ts'
 import type { RoleChange } from '../../raft/types.ts'
 import { type ElectionCause, EVENT_TYPES, type EventType, fillEventText } from './event-types.ts'
 import {
@@ -15,13 +16,13 @@ import {
 
 const FIELD_LENGTH_MAX = 300
 
-/** Values of `RoleChange.reason`. */
-export const TRANSFER_REASON = 'the leader hands over to this node'
-export const SUCCEEDED_REASONS: readonly string[] = ['a later term was seen', 'a leader was heard']
+/** A leader that steps down for these causes has a successor, which is the event. */
+const SUPERSEDED_CAUSES: readonly RoleFacts['cause'][] = ['laterTerm', 'leaderHeard']
 
 export interface RoleFacts extends Pick<RoleChange, 'role' | 'reason'> {
   readonly term: number
   readonly leader: number
+  readonly cause?: RoleCause | undefined
 }
 
 export class Journal {
@@ -66,11 +67,11 @@ export class Journal {
   roleChanged(change: RoleFacts): void {
     const before = this.#role
     this.#role = change
-    const { term, leader, role, reason } = change
+    const { term, leader, role } = change
     const isSameLeader = term === before.term && leader === before.leader
     if (!isSameLeader && before.leader !== 0) this.#leadershipEnded(before, change)
     if (role === 'candidate' && term !== before.term) {
-      const cause = reason === TRANSFER_REASON ? 'transfer' : this.#hasKnownLeader ? 'timeout' : 'startup'
+      const cause = change.cause === 'transfer' ? 'transfer' : this.#hasKnownLeader ? 'timeout' : 'startup'
       this.#enterTerm(term, cause)
       if (cause !== 'transfer') this.addEvent('electionStarted', { term })
     }
@@ -94,7 +95,7 @@ export class Journal {
     if (record?.term === term) record.endMs ??= this.#clock.wall()
     if (role !== 'leader') {
       if (next.term === term) this.addEvent('leaderLost', { leader, term })
-    } else if (!SUCCEEDED_REASONS.includes(next.reason)) {
+    } else if (!SUPERSEDED_CAUSES.includes(next.cause)) {
       this.addEvent('leaderSteppedDown', { term, reason: next.reason })
     }
   }

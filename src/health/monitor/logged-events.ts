@@ -1,9 +1,11 @@
 /**
- * Derives a member's events from its log lines, whose messages are fixed phrases. The layers below therefore need no
+ * Derives a member's events from its log lines, whose messages come from `PHRASES`. The layers below therefore need no
  * second reporting path, and every event has a line with more detail. The log level does not matter.
  */
 import { z } from 'zod'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import { ROLE_REASONS, type RoleCause } from '../../raft/role-causes.ts'
 import { EVENT_TYPES, type EventType } from './event-types.ts'
 import type { Journal } from './journal.ts'
 
@@ -11,37 +13,36 @@ type Facts = Readonly<Record<string, unknown>>
 
 /** An event takes from its line only the fields that its text names. */
 export const EVENT_OF_PHRASE: ReadonlyMap<string, EventType> = new Map([
-  ['member refused', 'memberRefused'],
-  ['peer disconnected', 'peerLost'],
-  ['peer connected', 'peerBack'],
-  ['peer is slow', 'peerSlow'],
-  ['peer is not slow any more', 'peerCaughtUp'],
-  ['members changed', 'membershipChanged'],
-  ['broker group unavailable', 'groupUnavailable'],
-  ['broker group available', 'groupAvailable'],
-  ['state is received', 'snapshotReceiving'],
-  ['state of the group installed', 'snapshotInstalled'],
-  ['state could not be received', 'snapshotFailed'],
-  ['disk is slow', 'diskSlow'],
-  ['disk is not slow any more', 'diskRecovered'],
-  ['disk is nearly full', 'diskLow'],
-  ['disk has space again', 'diskFreed'],
-  ['record damaged', 'recordDamaged'],
-  ['record not repaired', 'recordNotRepaired'],
-  ['log repaired', 'logRepaired'],
-  ['tables are rebuilt from the log', 'tablesRebuilding'],
-  ['tables are rebuilt from the state of a peer', 'tablesRebuilding'],
-  ['retention removed unconsumed messages', 'retentionLoss'],
-  ['level of formats raised', 'formatLevelRaised'],
-  ['client connection refused', 'connectionsRefused'],
-  ['call refused: client memory is exhausted', 'memoryExhausted'],
-  ['stalled call evicted: client memory is exhausted', 'memoryExhausted'],
-  ['send refused: the rate exceeds what the memory limit allows', 'sendsOverMemoryRate'],
-  ['send refused: the memory of a member is exhausted', 'sendsNearMemoryLimit'],
-  ['appends are slowed for members that are far behind', 'appendsThrottled'],
-  ['appends are not slowed any more', 'appendsResumed'],
+  [PHRASES.memberRefused, 'memberRefused'],
+  [PHRASES.peerLost, 'peerLost'],
+  [PHRASES.peerBack, 'peerBack'],
+  [PHRASES.peerSlow, 'peerSlow'],
+  [PHRASES.peerCaughtUp, 'peerCaughtUp'],
+  [PHRASES.membershipChanged, 'membershipChanged'],
+  [PHRASES.groupUnavailable, 'groupUnavailable'],
+  [PHRASES.groupAvailable, 'groupAvailable'],
+  [PHRASES.snapshotReceiving, 'snapshotReceiving'],
+  [PHRASES.snapshotInstalled, 'snapshotInstalled'],
+  [PHRASES.snapshotFailed, 'snapshotFailed'],
+  [PHRASES.diskSlow, 'diskSlow'],
+  [PHRASES.diskRecovered, 'diskRecovered'],
+  [PHRASES.diskLow, 'diskLow'],
+  [PHRASES.diskFreed, 'diskFreed'],
+  [PHRASES.recordDamaged, 'recordDamaged'],
+  [PHRASES.recordNotRepaired, 'recordNotRepaired'],
+  [PHRASES.logRepaired, 'logRepaired'],
+  [PHRASES.tablesRebuilding, 'tablesRebuilding'],
+  [PHRASES.tablesRebuildingFromPeer, 'tablesRebuilding'],
+  [PHRASES.retentionLoss, 'retentionLoss'],
+  [PHRASES.formatLevelRaised, 'formatLevelRaised'],
+  [PHRASES.connectionsRefused, 'connectionsRefused'],
+  [PHRASES.memoryExhausted, 'memoryExhausted'],
+  [PHRASES.callEvicted, 'memoryExhausted'],
+  [PHRASES.sendsOverMemoryRate, 'sendsOverMemoryRate'],
+  [PHRASES.sendsNearMemoryLimit, 'sendsNearMemoryLimit'],
+  [PHRASES.appendsThrottled, 'appendsThrottled'],
+  [PHRASES.appendsResumed, 'appendsResumed'],
 ])
-export const ROLE_PHRASE = 'role changed'
 
 /** These events come in bursts, which would push all other events out of the journal. Each is recorded once in `BURST_MS`. */
 const BURSTS: ReadonlySet<EventType> = new Set([
@@ -61,6 +62,7 @@ const roleSchema = z.object({
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader']),
   term: z.number(),
   leader: z.number(),
+  cause: z.custom<RoleCause>((cause) => typeof cause === 'string' && cause in ROLE_REASONS).optional(),
   reason: z.string(),
 })
 
@@ -75,7 +77,7 @@ export function recordingLogger(logger: Logger, journal: Journal, clock: Pick<Cl
     return !BURSTS.has(type) || clock.mono() - (recordedMono.get(type) ?? -BURST_MS) >= BURST_MS
   }
   return tee(logger, (facts, phrase) => {
-    if (phrase === ROLE_PHRASE) return journal.roleChanged(roleSchema.parse(facts))
+    if (phrase === PHRASES.roleChanged) return journal.roleChanged(roleSchema.parse(facts))
     const type = EVENT_OF_PHRASE.get(phrase)
     if (type === undefined || !isEvent(type, facts)) return
     if (type === 'peerLost') lostPeers.add(facts['peer'])

@@ -1,6 +1,12 @@
 /** Judges gathered facts for one caller, as `dledger-cli status` would with that caller's permissions. Pure. */
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
-import type { BrokerGroupStatus, ClusterStatus, MemberLink } from '../../rpc/generated/monitor-types.ts'
+import type {
+  BrokerGroupStatus,
+  ClusterStatus,
+  MemberLink,
+  StatusFinding,
+} from '../../rpc/generated/monitor-types.ts'
+import type { ReportedFinding } from '../findings/finding.ts'
 import { judgeCluster } from '../status/cluster-verdict.ts'
 import {
   committedBy,
@@ -34,6 +40,7 @@ function groupStatus(group: GroupVerdict): BrokerGroupStatus {
   return {
     ...verdict,
     state,
+    findings: group.findings.map(statusFinding),
     members: members.map((member) => {
       const { id, endpoint, error, status } = member
       const lag = lagOf(member, committed)
@@ -41,6 +48,17 @@ function groupStatus(group: GroupVerdict): BrokerGroupStatus {
       return { id, endpoint, error, lag, status: { ...status, catalog: null } }
     }),
     links: members.flatMap((from) => members.filter((to) => to !== from).map(({ id }) => linkOf(from, id))),
+  }
+}
+
+function statusFinding({ code, severity, text, advice = '', ...fields }: ReportedFinding): StatusFinding {
+  const present = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return {
+    code,
+    severity,
+    fields: Object.fromEntries(present.map(([name, value]) => [name, String(value)])),
+    text,
+    advice,
   }
 }
 

@@ -1,8 +1,10 @@
 /** Judges every broker group by itself and, where groups have joined, against the others. Pure. */
+import type { Commands } from '../findings/declaration.ts'
+import { adviceOf, type Finding, reported, textsOf } from '../findings/finding.ts'
 import { awaitsRejoin, clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
 import { removedAmong } from './removed-groups.ts'
-import { type GroupFacts, type GroupVerdict, runbook } from './status-facts.ts'
-import { type Commands, judgeGroup } from './status-verdict.ts'
+import type { GroupFacts, GroupVerdict } from './status-facts.ts'
+import { judgeGroup } from './status-verdict.ts'
 
 /**
  * The verdicts over what `gather` has found. A group that has not joined gets the verdict of `judgeGroup`,
@@ -21,23 +23,23 @@ export function judgeCluster(
     const recorders = recordersOf(group, all)
     const recorder = recorders.includes(group) ? group : recorders[0]
     if (recorder === undefined) return group
-    const { faults, warnings: own } = clusterFindings(group, all, commands.cli)
+    const { faults, warnings: own } = clusterFindings(group, all)
     const leftovers = removed
       .filter(({ brokerGroups }) => brokerGroups.some(({ name }) => name === group.group))
-      .map(({ group: name }) => ({
-        reason: `group ${name} was removed from the cluster and still runs`,
-        advice: `take ${name} out of all endpoint lists and stop its members (${runbook('draining-group')})`,
-      }))
-    const warnings = [...own, ...leftovers]
+      .map(({ group: otherGroup }): Finding => ({ code: 'removed-group-runs', otherGroup }))
+    const findings = [
+      ...group.findings,
+      ...reported('fault', faults, commands),
+      ...reported('warning', [...own, ...leftovers], commands),
+    ]
     return {
       ...group,
       state: newestState(recorder)?.brokerGroups.find(({ name }) => name === group.group)?.state ?? 'active',
       verdict: group.verdict === 'healthy' && faults.length > 0 ? 'degraded' : group.verdict,
-      reasons: [...group.reasons, ...faults.map(({ reason }) => reason)],
-      warnings: [...group.warnings, ...warnings.map(({ reason }) => reason)],
-      advice: [
-        ...new Set([...group.advice, ...[...faults, ...warnings].flatMap(({ advice }) => advice ?? [])]),
-      ],
+      findings,
+      reasons: textsOf(findings, 'fault'),
+      warnings: textsOf(findings, 'warning'),
+      advice: adviceOf(findings.filter(({ severity }) => severity !== 'standby')),
     }
   })
 }

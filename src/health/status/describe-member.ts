@@ -1,5 +1,6 @@
 /** A member's own state in one answer, for `dledger-cli status` and tests. */
 import type { NodeId } from '../../base/brand.ts'
+import { type Problem, type ProblemCode, problemsWith } from '../../base/health/problems.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { AuthMode, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
@@ -22,14 +23,15 @@ import type {
 import type { Draft } from '../../rpc/draft.ts'
 import { type MembershipFacts, peerStates } from '../../admin/peer-states.ts'
 import { lastBackupMs } from '../../admin/last-backup.ts'
+import { runbook } from '../findings/declaration.ts'
 import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
+import { sentenceFields } from './member-problems.ts'
 import { fallbackNotes } from './peer-notes.ts'
 import type { Overload } from './overload.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
-import { runbook } from './status-facts.ts'
 
 /** How a member serves classic clients. */
 export interface ClassicFacts {
@@ -70,10 +72,12 @@ export interface MemberFacts extends MembershipFacts {
   readonly memoryRefusal?: string | undefined
   /** Why this member does not found its group yet, in sentences. */
   readonly foundingProblems: readonly string[]
-  /** Warnings about the clients, as sentences. Only the leader has any. */
-  readonly clientWarnings: readonly string[]
-  /** Sentences about what needs attention but does not affect the verdict. */
-  readonly warnings: readonly string[]
+  /** The code of the log's `refusal`, if it has one. */
+  readonly ownRefusalCode?: ProblemCode | undefined
+  /** Warnings about the clients. Only the leader has any. */
+  readonly clientWarnings: readonly Problem[]
+  /** What needs attention but does not affect the verdict. */
+  readonly warnings: readonly Problem[]
   readonly nameServerFailures: readonly NameServerFailure[]
   /** The modes that are in effect, which a reload can change. */
   readonly securityModes: {
@@ -81,8 +85,8 @@ export interface MemberFacts extends MembershipFacts {
     readonly clientTlsMode: TlsMode
     readonly authMode: AuthMode
   }
-  /** Sentences that do not affect the verdict. Members that report the same sentence are listed together. */
-  readonly securityNotes: readonly string[]
+  /** Notes that do not affect the verdict. Members that report the same sentence are listed together. */
+  readonly securityNotes: readonly Problem[]
   readonly firstUser: 'stored' | 'pending' | ''
 }
 
@@ -128,8 +132,14 @@ export function describeMember(
     logBytes: storage.log.end,
     version: PROGRAM_VERSION,
     processId: process.pid,
-    problems: problemsOf(facts),
-    warnings: facts.warnings,
+    ...sentenceFields({
+      problems: problemsOf(facts),
+      warnings: facts.warnings,
+      securityNotes: [
+        ...facts.securityNotes,
+        ...problemsWith('other', fallbackNotes(facts.securityModes.peerTlsMode, peers)),
+      ],
+    }),
     dedupeIds: dedupe.ids,
     dedupeWindowMs: dedupe.reachMs,
     dedupeConflicts: dedupe.conflicts,
@@ -148,7 +158,6 @@ export function describeMember(
     retention: retentionStatus(broker),
     ...(backupMs === undefined ? {} : { lastBackupMs: backupMs }),
     nameServerFailures: facts.nameServerFailures,
-    securityNotes: [...facts.securityNotes, ...fallbackNotes(facts.securityModes.peerTlsMode, peers)],
     ...facts.securityModes,
     // The first user is not reported as pending below `ACCESS_LEVEL`, because older members can delay that level indefinitely.
     firstUser: broker.machine.level < ACCESS_LEVEL ? '' : facts.firstUser,
@@ -189,100 +198,140 @@ export function memberAddresses({ members }: MemberFacts): MemberAddress[] {
   }))
 }
 
-function problemsOf(facts: MemberFacts): string[] {
-  const problems: string[] = []
+function problemsOf(facts: MemberFacts): Problem[] {
+  const problems: Problem[] = []
   const { failure, loadFailure } = facts.broker.log.retained.checkpoint
   if (loadFailure !== null) {
-    problems.push(
-      `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
-    )
+    problems.push({
+      code: 'state-not-loaded',
+      text: `the state of this member does not load (${loadFailure}), so it keeps its log and its disk fills: report this defect, and do not delete its log`,
+    })
   }
   if (failure !== null) {
-    problems.push(
-      `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
-    )
+    problems.push({
+      code: 'checkpoint-failed',
+      text: `no checkpoint could be written (${failure}), so this member cannot rebuild its tables from its own log: free space on its disk; it is retried automatically`,
+    })
   }
   const { refusal } = facts.broker.log
-  problems.push(...(refusal === null ? facts.foundingProblems : [refusal]))
+  problems.push(
+    ...(refusal === null
+      ? problemsWith('founding', facts.foundingProblems)
+      : problemsWith(facts.ownRefusalCode ?? 'other', [refusal])),
+  )
   const { rejoinReason } = facts.broker.brokerGroups
   const { open } = facts.storage.log.integrity.damage
   if (open > 0)
-    problems.push(`${open} records of the log are damaged and no other member could supply them yet`)
+    problems.push({
+      code: 'log-damaged',
+      text: `${open} records of the log are damaged and no other member could supply them yet`,
+    })
   if (facts.broker.log.status.doubtTerm !== null) {
-    problems.push('the end of the log was damaged: its vote counts only where all members vote')
+    problems.push({
+      code: 'vote-in-doubt',
+      text: 'the end of the log was damaged: its vote counts only where all members vote',
+    })
   }
   problems.push(
     ...ownStanding(facts),
-    ...(rejoinReason === undefined ? [] : [rejoinReason]),
+    ...problemsWith('rejoin-pending', [rejoinReason]),
     ...facts.clientWarnings,
-    ...facts.overload.problems(),
-    ...facts.memoryProblems,
-    ...(facts.broker.log.leading && facts.memoryRefusal !== undefined ? [facts.memoryRefusal] : []),
+    ...problemsWith('overloaded', facts.overload.problems()),
+    ...problemsWith('memory-limit', facts.memoryProblems),
+    ...problemsWith('memory-exhausted', facts.broker.log.leading ? [facts.memoryRefusal] : []),
   )
   const { lagging } = facts.broker.activation
-  if (lagging !== null) problems.push(lagging)
+  if (lagging !== null) problems.push({ code: 'upgrade-pending', text: lagging })
   if (facts.broker.retention.isHeldByLedgers) {
-    problems.push(
-      'old entries of ledgers keep segments of the log that retention would let go, until all members run a version of the program that moves them up',
-    )
+    problems.push({
+      code: 'upgrade-pending',
+      text: 'old entries of ledgers keep segments of the log that retention would let go, until all members run a version of the program that moves them up',
+    })
   }
   const { parked } = facts.broker.machine.transactionCounts
   if (parked > 0 && facts.broker.log.leading) {
-    problems.push(
-      `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
-    )
+    problems.push({
+      code: 'transactions-parked',
+      text: `${parked} transactions were not ended by their producers: dledger-cli transaction list --parked`,
+    })
   }
   if (facts.broker.log.leading) {
     for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
-      problems.push(
-        `no producer of topic "${topic}" is there to be asked about its transactions: dledger-cli transaction list --topic ${shellWord(topic)}`,
-      )
+      problems.push({
+        code: 'transactions-unasked',
+        topic,
+        text: `no producer of topic "${topic}" is there to be asked about its transactions: dledger-cli transaction list --topic ${shellWord(topic)}`,
+      })
     }
   }
-  problems.push(...facts.broker.unreadable.problems, ...facts.broker.time.problems)
+  problems.push(
+    ...problemsWith('messages-unreadable', facts.broker.unreadable.problems),
+    ...problemsWith('log-time-skewed', facts.broker.time.problems),
+  )
   const { isOff, offsetMs } = facts.broker.clocks.state
   if (isOff) {
-    problems.push(`the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`)
+    problems.push({
+      code: 'clock-ignored',
+      text: `the clock of this member differs from the majority's by ${offsetMs} ms and is ignored`,
+    })
   }
-  problems.push(...diskProblems(facts), ...diskHealthProblems(facts.broker.log.diskHealth))
+  const { diskHealth } = facts.broker.log
+  const diskCode = diskHealth.condition.type === 'slow' ? 'disk-slow' : 'disk-hung'
+  problems.push(...diskProblems(facts), ...problemsWith(diskCode, diskHealthProblems(diskHealth)))
   problems.push(...facts.jobs.flatMap(({ problem }) => problem ?? []))
   return problems
 }
 
 /** The problems of disk space. A follower reports only its own disk; the leader also reports refused sends and full followers. */
-function diskProblems({ broker, members }: MemberFacts): string[] {
+function diskProblems({ broker, members }: MemberFacts): Problem[] {
   const { diskGuard, groupSpace, log } = broker
   if (!log.leading) {
     if (!diskGuard.low) return []
-    return ['the disk is nearly full: this member stops replicating before it fills up']
+    return [
+      { code: 'disk-low', text: 'the disk is nearly full: this member stops replicating before it fills up' },
+    ]
   }
-  const problems: string[] = []
-  if (diskGuard.low) problems.push('the disk is nearly full: sends are refused')
-  if (groupSpace.refusal !== null) problems.push(`sends are refused: ${groupSpace.refusal}`)
+  const problems: Problem[] = []
+  if (diskGuard.low)
+    problems.push({ code: 'disk-refuses-sends', text: 'the disk is nearly full: sends are refused' })
+  if (groupSpace.refusal !== null)
+    problems.push({ code: 'disk-refuses-sends', text: `sends are refused: ${groupSpace.refusal}` })
   if (problems.length > 0) {
-    problems.push(
-      `to free disk space: dledger-cli topic purge, then dledger-cli log compact (${runbook('the-disks-are-full')})`,
-    )
+    problems.push({
+      code: 'disk-remedy',
+      text: `to free disk space: dledger-cli topic purge, then dledger-cli log compact (${runbook('the-disks-are-full')})`,
+    })
   }
   if (groupSpace.isReserveExhausted) {
-    problems.push(
-      'nothing is received or acknowledged either: the remaining disk space is reserved for retention',
-    )
+    problems.push({
+      code: 'disk-reserve-exhausted',
+      text: 'nothing is received or acknowledged either: the remaining disk space is reserved for retention',
+    })
   }
   for (const id of groupSpace.spared) {
     if (members.members.some((member) => member.id === id && isStandby(member))) continue
-    problems.push(`member ${id} receives no log entries until its disk has free space`)
+    problems.push({
+      code: 'follower-disk-full',
+      memberId: id,
+      text: `member ${id} receives no log entries until its disk has free space`,
+    })
   }
   return problems
 }
 
 /** The problem to report if this member was removed from the group or has not been added yet. */
-function ownStanding({ members, config, storage }: MemberFacts): string[] {
+function ownStanding({ members, config, storage }: MemberFacts): Problem[] {
   const id = config.id as NodeId
-  if (members.isRemoved(id)) return ['this member was removed from the group: stop it permanently']
+  if (members.isRemoved(id))
+    return [{ code: 'removed', text: 'this member was removed from the group: stop it permanently' }]
   const isMember = members.members.some((member) => member.id === id)
   if (isMember || storage.identity.identity.members.length > 0) return []
-  return ['this member is waiting to be added to the group: dledger-cli member add, or member replace']
+  return [
+    {
+      code: 'not-added',
+      text: 'this member is waiting to be added to the group: dledger-cli member add, or member replace',
+    },
+  ]
 }
 
 const GROUPS_NAMED_MAX = 5

@@ -1,17 +1,29 @@
 /** Remembers with which name servers this member currently fails to register, for `status`. */
-import { BrokerError } from '../../base/errors.ts'
+import { BrokerError, type ErrorDetail } from '../../base/errors.ts'
+import type { ProblemCode } from '../../base/health/problems.ts'
 import type { Clock } from '../../base/ports.ts'
-import { describeError } from '../../client/error-description.ts'
+import { legacyRegistrationFailure } from '../../base/text/legacy-text.ts'
+import { describeTlsFailure } from '../../client/access-failure.ts'
+import { describeError, networkFailureOf } from '../../client/error-description.ts'
 import type { NameServerFailure } from '../../rpc/generated/admin-types.ts'
 import type { RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
 
 /** A failed registration is retried every few seconds, so an older failure is of a name server that is no longer configured. */
 export const FAILURE_AGE_MS_MAX = 20_000
 
+const TLS_DETAILS: ReadonlySet<ErrorDetail> = new Set([
+  'tls-required',
+  'client-certificate-required',
+  'tls-handshake-closed',
+])
+
 type Register = (address: string, request: RegisterRequest, signal: AbortSignal) => Promise<void>
 
 export class NameServerFailures {
-  readonly #failures = new Map<string, { readonly error: string; readonly mono: number }>()
+  readonly #failures = new Map<
+    string,
+    { readonly error: string; readonly code: ProblemCode; readonly mono: number }
+  >()
   readonly #clock: Pick<Clock, 'mono'>
 
   constructor(clock: Pick<Clock, 'mono'>) {
@@ -27,10 +39,8 @@ export class NameServerFailures {
         this.#failures.delete(address)
       } catch (error) {
         if (error instanceof BrokerError) {
-          this.#failures.set(address, {
-            error: describeError(error, Math.round((this.#clock.mono() - startMono) / 1_000) * 1_000),
-            mono: this.#clock.mono(),
-          })
+          const text = describeError(error, Math.round((this.#clock.mono() - startMono) / 1_000) * 1_000)
+          this.#failures.set(address, { error: text, code: codeOf(error), mono: this.#clock.mono() })
         }
         throw error
       }
@@ -41,6 +51,21 @@ export class NameServerFailures {
   get current(): NameServerFailure[] {
     return [...this.#failures]
       .filter(([, { mono }]) => this.#clock.mono() - mono <= FAILURE_AGE_MS_MAX)
-      .map(([address, { error }]) => ({ address, error }))
+      .map(([address, { error, code }]) => ({ address, error, code }))
   }
+}
+
+function codeOf(error: BrokerError): ProblemCode {
+  if (error.code === 'TIMEOUT') return 'other'
+  const network = networkFailureOf(error)
+  if (network !== undefined && network !== 'handshakeClosed')
+    return network === 'refused' ? 'connection-refused' : 'other'
+  if (
+    network === 'handshakeClosed' ||
+    describeTlsFailure(error) !== undefined ||
+    (error.detail !== undefined && TLS_DETAILS.has(error.detail))
+  )
+    return 'tls-failed'
+  // An older name server, and OpenSSL for its rarer failures, give only a sentence.
+  return legacyRegistrationFailure(error.message)
 }

@@ -1,6 +1,8 @@
 /** Explains why members cannot register with a name server, for `status` and `doctor`. Pure. */
+import type { ProblemCode } from '../../base/health/problems.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
-import { type Finding, runbook } from './status-facts.ts'
+import { type Finding, type FindingOf, sentencesOf } from '../findings/finding.ts'
+import { registrationCodeOf } from './member-problems.ts'
 import { isConnected } from './status-quorum.ts'
 
 /** One finding for each name server at which any of these members of one group fails. */
@@ -11,20 +13,30 @@ export function nameServerFindings(states: readonly MemberStatus[]): Finding[] {
   return [...new Set(addresses)].sort().map((address) => nameServerFinding(address, states))
 }
 
-/** The finding for a name server at which at least one of these members of one group fails. */
-export function nameServerFinding(address: string, states: readonly MemberStatus[]): Required<Finding> {
+/** The advice for a name server at which at least one of these members of one group fails. */
+export function nameServerAdvice(address: string, states: readonly MemberStatus[]): string {
+  return sentencesOf(nameServerFinding(address, states)).advice ?? ''
+}
+
+function nameServerFinding(
+  address: string,
+  states: readonly MemberStatus[],
+): FindingOf<'registration-failed'> {
   const failures = states.flatMap(({ id, nameServerFailures }) =>
-    nameServerFailures.filter((failure) => failure.address === address).map(({ error }) => ({ id, error })),
+    nameServerFailures.filter((failure) => failure.address === address).map((failure) => ({ id, failure })),
   )
-  const who = `member${failures.length === 1 ? '' : 's'} ${failures.map(({ id }) => id).join(', ')}`
-  const error = failures[0]?.error ?? ''
+  const first = failures[0]?.failure
+  const isTls = first !== undefined && registrationCodeOf(first) === 'tls-failed'
   return {
-    reason: `${who} cannot register with name server ${address}: ${error}`,
-    advice: /certificate|TLS|SSL/.test(error)
-      ? `correct peerTls.mode or the certificates of name server ${address} and of the members (${runbook('peer-tls-fails')})`
+    code: 'registration-failed',
+    memberIds: failures.map(({ id }) => id),
+    address,
+    error: first?.error ?? '',
+    remedy: isTls
+      ? 'correct-tls'
       : isNameServerRunning(address, states)
-        ? `restore the network from ${who} to name server ${address}, which the other members reach (${runbook('network-partition')})`
-        : `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
+        ? 'restore-network'
+        : 'start-name-server',
   }
 }
 
@@ -33,12 +45,12 @@ export function nameServerFinding(address: string, states: readonly MemberStatus
  * not have tried yet, so a refused connection outweighs it, unless the refused member is cut off from a running peer too.
  */
 function isNameServerRunning(address: string, states: readonly MemberStatus[]): boolean {
-  const errorAt = ({ nameServerFailures }: MemberStatus): string | undefined =>
-    nameServerFailures.find((failure) => failure.address === address)?.error
+  const codeAt = ({ nameServerFailures }: MemberStatus): ProblemCode | undefined =>
+    nameServerFailures.filter((failure) => failure.address === address).map(registrationCodeOf)[0]
   const isCutOff = (state: MemberStatus): boolean =>
     states.some(({ id }) => id !== state.id && !isConnected(state, id))
   return (
-    states.some((state) => errorAt(state) === undefined) &&
-    states.every((state) => errorAt(state)?.startsWith('connection refused') !== true || isCutOff(state))
+    states.some((state) => codeAt(state) === undefined) &&
+    states.every((state) => codeAt(state) !== 'connection-refused' || isCutOff(state))
   )
 }

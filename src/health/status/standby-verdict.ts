@@ -1,9 +1,8 @@
 /** Judges the standbys of a broker group apart from the group, whose service does not depend on them. */
 import type { MemberAddress, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import type { StandbySite, StandbyStatus } from '../../rpc/generated/monitor-types.ts'
-import { type Finding, type MemberFacts, memberName, runbook } from './status-facts.ts'
-
-const LAG_ADVICE = `check the standbys' disks and the link between the sites (${runbook('standby-behind')})`
+import { adviceOf, type Finding, type ReportedFinding, textsOf } from '../findings/finding.ts'
+import { type MemberFacts, subjectOf } from './status-facts.ts'
 
 /** A failover continues from the longest log of a site, so the site is as far behind as its most advanced member. */
 export function standbySites(
@@ -18,51 +17,48 @@ export function standbySites(
   })
 }
 
-/** `faults` are the findings that concern only standbys. `leader` is `undefined` if no leader answers. */
+/** The findings about the recovery point of each site. `leader` is `undefined` if no leader answers. */
+export function recoveryFindings(
+  listed: readonly MemberAddress[],
+  standbys: readonly MemberFacts[],
+  leader: MemberStatus | undefined,
+): Finding[] {
+  const objectiveMs = objectiveMsOf(standbys, leader)
+  return standbySites(listed, leader?.peers ?? []).flatMap(
+    ({ name: site, memberIds, recoveryPointMs }): Finding[] => {
+      const own = standbys.filter(({ id }) => memberIds.includes(id))
+      if (leader === undefined) {
+        const logTimeMs = Math.max(0, ...own.map(({ status }) => status?.logTimeMs ?? 0))
+        return [{ code: 'site-without-leader', site, logTimeMs }]
+      }
+      if (recoveryPointMs === undefined) return [{ code: 'site-absent', site }]
+      if (recoveryPointMs > objectiveMs) return [{ code: 'site-behind', site, recoveryPointMs, objectiveMs }]
+      return own.flatMap((member): Finding[] => {
+        const behindMs = leader.peers.find(({ id }) => id === member.id)?.behindMs
+        if (member.status === undefined || (behindMs ?? Infinity) <= objectiveMs) return []
+        return [{ code: 'standby-behind', ...subjectOf(member), behindMs }]
+      })
+    },
+  )
+}
+
+/** `findings` are those that concern only standbys. */
 export function judgeStandby(
   listed: readonly MemberAddress[],
   standbys: readonly MemberFacts[],
   leader: MemberStatus | undefined,
-  faults: readonly Finding[],
+  findings: readonly ReportedFinding[],
 ): StandbyStatus {
-  const sites = standbySites(listed, leader?.peers ?? [])
-  const objectiveMs = (leader ?? standbys.find(({ status }) => status)?.status)?.recoveryPointMsMax ?? 0
-  const lags = sites.flatMap(({ name, memberIds, recoveryPointMs }): Finding[] => {
-    const subject = `the recovery point of site ${name}`
-    const own = standbys.filter(({ id }) => memberIds.includes(id))
-    if (leader === undefined)
-      return [{ reason: `${subject} is unknown without the leader${lastEntryText(own)}` }]
-    if (recoveryPointMs === undefined) {
-      const reason = `${subject} is unknown: its members are absent, or have not caught up with the retained log`
-      return [{ reason, advice: LAG_ADVICE }]
-    }
-    if (recoveryPointMs > objectiveMs) {
-      const reason = `${subject} is ${secondsText(recoveryPointMs)}, above the objective of ${secondsText(objectiveMs)} (standby.recoveryPointMsMax)`
-      return [{ reason, advice: LAG_ADVICE }]
-    }
-    return own.flatMap((member) => {
-      const { behindMs = Infinity } = leader.peers.find(({ id }) => id === member.id) ?? {}
-      if (member.status === undefined || behindMs <= objectiveMs) return []
-      const lag = behindMs === Infinity ? 'catching up' : `${secondsText(behindMs)} behind`
-      return [{ reason: `${memberName(member)} is ${lag}`, advice: LAG_ADVICE }]
-    })
-  })
-  const findings = [...lags, ...faults]
   return {
     verdict: findings.length === 0 ? 'healthy' : 'degraded',
     activeSites: [...new Set(listed.flatMap(({ role, site }) => (role === 'voter' && site ? site : [])))],
-    sites,
-    objectiveMs,
-    reasons: findings.map(({ reason }) => reason),
-    advice: [...new Set(findings.flatMap(({ advice }) => advice ?? []))],
+    sites: standbySites(listed, leader?.peers ?? []),
+    objectiveMs: objectiveMsOf(standbys, leader),
+    reasons: textsOf(findings, 'standby'),
+    advice: adviceOf(findings),
   }
 }
 
-export function secondsText(ms: number): string {
-  return `${Math.ceil(ms / 100) / 10} s`
-}
-
-function lastEntryText(members: readonly MemberFacts[]): string {
-  const lastMs = Math.max(0, ...members.map(({ status }) => status?.logTimeMs ?? 0))
-  return lastMs === 0 ? '' : `; the site has the log up to ${new Date(lastMs).toISOString()}`
+function objectiveMsOf(standbys: readonly MemberFacts[], leader: MemberStatus | undefined): number {
+  return (leader ?? standbys.find(({ status }) => status)?.status)?.recoveryPointMsMax ?? 0
 }

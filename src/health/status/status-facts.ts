@@ -1,6 +1,8 @@
 /** The plain data that `status` passes between its stages: gathering, judging and printing. */
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { StandbyStatus } from '../../rpc/generated/monitor-types.ts'
+import { who } from '../findings/declaration.ts'
+import type { ReportedFinding } from '../findings/finding.ts'
 
 /** A member that is further behind than this is catching up or stuck. */
 export const LAG_ENTRIES_MAX = 1_000
@@ -40,12 +42,6 @@ export interface BrokenLink {
   readonly to: number
 }
 
-/** A problem and its remedy. */
-export interface Finding {
-  readonly reason: string
-  readonly advice?: string
-}
-
 /** The verdicts, from best to worst. */
 export const VERDICTS = ['healthy', 'degraded', 'refusing sends', 'no leader', 'unreachable'] as const
 
@@ -64,6 +60,8 @@ export interface GroupVerdict {
   readonly verdict: Verdict
   /** One line: how many members, how many may fail, who leads. */
   readonly summary: string
+  /** Decisions read these. The sentences of `reasons`, `warnings`, `advice` and `standby` are derived from them. */
+  readonly findings: readonly ReportedFinding[]
   /** Why the group is not healthy, in sentences. */
   readonly reasons: readonly string[]
   /** Problems that do not affect the verdict, such as a name server that is down. */
@@ -90,6 +88,21 @@ export function activeMembers({ members, standby }: GroupVerdict): MemberFacts[]
   return members.filter(({ id }) => !standby?.sites.some(({ memberIds }) => memberIds.includes(id)))
 }
 
+/** The sentences of the problems that member `id` reports about itself, and that make its group unhealthy. */
+export function reportedProblems({ findings }: GroupVerdict, id: number): string[] {
+  return findings
+    .filter((one) => one.code === 'member-problem' && one.severity === 'fault' && one.memberId === id)
+    .map(({ text }) => text)
+}
+
+/** Why the last member of an unreachable group does not answer. */
+export function silenceCause({ findings }: GroupVerdict): string | undefined {
+  return findings.findLast(
+    ({ code, severity }) =>
+      severity === 'fault' && (code === 'member-unreachable' || code === 'access-denied'),
+  )?.text
+}
+
 /** The worst of the verdicts; `unreachable` for an empty list. */
 export function worstOf(verdicts: readonly Verdict[]): Verdict {
   if (verdicts.length === 0) return 'unreachable'
@@ -106,12 +119,12 @@ export function committedBy(members: readonly MemberFacts[]): number {
   return Math.max(0, ...members.map((member) => member.status?.commitIndex ?? 0))
 }
 
-/** A section of the runbook, for advice. */
-export function runbook(anchor: string): string {
-  return `docs/operating/runbook.md#${anchor}`
+/** The fields by which a finding names a member. */
+export function subjectOf({ id, endpoint }: MemberFacts): { memberId: number; endpoint: string } {
+  return { memberId: id, endpoint }
 }
 
 /** The name of a member in messages. */
 export function memberName(member: MemberFacts): string {
-  return member.id === 0 ? `the member at ${member.endpoint}` : `member ${member.id} (${member.endpoint})`
+  return who(subjectOf(member))
 }

@@ -12,8 +12,8 @@ export interface Quorum {
   /** 0 without a leader that a majority follows. */
   readonly leaderId: number
   readonly term: number
-  /** Why the group cannot commit; empty when it can. */
-  readonly missing: string
+  /** Why the group cannot commit; `undefined` when it can. */
+  readonly missing: MissingLeader | undefined
   /** The newest configuration that a member reports. */
   readonly listed: readonly MemberAddress[]
   readonly standbys: readonly MemberFacts[]
@@ -23,6 +23,12 @@ export interface Quorum {
   readonly brokenLinks: readonly BrokenLink[]
   /** How many more voters can fail, whichever they are, while the rest can elect a leader and commit. */
   readonly margin: number
+}
+
+/** The last leader that a member reports, or 0, and how many voters follow it. */
+export interface MissingLeader {
+  readonly leaderId: number
+  readonly following: number
 }
 
 /** A leader that some member reports. */
@@ -70,7 +76,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
   return {
     leaderId: claim.leaderId,
     term: claim.term,
-    missing: '',
+    missing: undefined,
     listed,
     standbys,
     voters,
@@ -154,11 +160,10 @@ function whyNoLeader(
   claim: Claim | undefined,
   voters: readonly MemberFacts[],
   members: readonly MemberFacts[],
-): string {
-  if (claim === undefined) return 'no member leads'
+): MissingLeader {
+  if (claim === undefined) return { leaderId: 0, following: 0 }
   const following = followersOf(claim, members).filter((member) => voters.includes(member)).length
-  if (following === 0) return `member ${claim.leaderId}, the last leader, is gone`
-  return `member ${claim.leaderId} leads, but only ${following} of the ${majorityOf(voters.length)} members that it needs follow it`
+  return { leaderId: claim.leaderId, following }
 }
 
 function brokenLinksOf(members: readonly MemberFacts[], states: readonly MemberStatus[]): BrokenLink[] {

@@ -1,7 +1,7 @@
 /** What `status` reports about the security of a group. Pure. */
 import type { BrokerError } from '../../base/errors.ts'
 import { accessFailureOf } from '../../client/access-failure.ts'
-import { type Denial, type Finding, type MemberFacts, runbook } from './status-facts.ts'
+import type { Denial, MemberFacts } from './status-facts.ts'
 
 /** Each distinct note once, with the members that report it. `cli` is the command that starts the CLI. */
 export function securityNotesOf(members: readonly MemberFacts[], cli: string): string[] {
@@ -17,19 +17,4 @@ export function denialOf(error: BrokerError): Denial | undefined {
   const failure = accessFailureOf(error)
   if (failure === undefined) return undefined
   return failure === 'unauthenticated' || failure === 'denied' ? 'credentials' : 'tls'
-}
-
-/** The finding about a server `who` that is running but did not serve `status`. */
-export function denialFinding(who: string, denied: Denial, error: string): Finding {
-  const section = runbook('status-is-denied')
-  if (denied === 'tls') {
-    return {
-      reason: `TLS between this command and ${who} failed: ${error}`,
-      advice: `give the cluster's CA with --ca FILE or DLEDGER_CA, and --cert and --key-file if a client certificate is required; or use --profile FILE (${section})`,
-    }
-  }
-  return {
-    reason: `${who} is running, but refuses this command's credentials: ${error}`,
-    advice: `set DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY, or use --profile FILE, for a user that may read the cluster (${section})`,
-  }
 }

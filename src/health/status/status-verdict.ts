@@ -1,27 +1,20 @@
 /** Derives a broker group's verdict, reasons and advice from the statuses of its members. Pure. */
+import type { Commands } from '../findings/declaration.ts'
+import { adviceOf, type Finding, reported, sentencesOf, textsOf } from '../findings/finding.ts'
 import {
   committedBy,
-  type Finding,
   type GroupFacts,
   type GroupVerdict,
   LAG_ENTRIES_MAX,
   lagOf,
   type MemberFacts,
-  memberName,
-  runbook,
+  subjectOf,
   type Verdict,
 } from './status-facts.ts'
 import { availabilityFindings, warningsOf } from './status-findings.ts'
 import { isDiskFull, majorityOf, type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
-import { denialFinding, securityNotesOf } from './status-security.ts'
-import { judgeStandby } from './standby-verdict.ts'
-
-/** The commands that advice names. */
-export interface Commands {
-  readonly cli: string
-  /** Starts the development cluster. Set only when the user named no endpoints. */
-  readonly dev?: string
-}
+import { securityNotesOf } from './status-security.ts'
+import { judgeStandby, recoveryFindings } from './standby-verdict.ts'
 
 /** The verdict over one group. */
 export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledger-cli' }): GroupVerdict {
@@ -29,42 +22,50 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
   const quorum = quorumOf(facts.members)
   const { listed, standbys } = quorum
   const active = facts.members.filter((member) => !standbys.includes(member))
-  const findings =
+  const faults =
     answering.length === 0
-      ? nobody(facts, commands)
+      ? nobody(facts)
       : [
-          ...availabilityFindings({ ...facts, members: active }, quorum, commands.cli),
+          ...availabilityFindings({ ...facts, members: active }, quorum),
           ...laggards(active, quorum),
           ...digests(active),
         ]
-  // A finding that appears only when the standbys are included is theirs.
-  const standbyFaults = (): Finding[] =>
-    [...availabilityFindings(facts, quorum, commands.cli), ...digests(answering)].filter(
-      ({ reason }) => !findings.some((one) => one.reason === reason),
-    )
+  const own = [
+    ...reported('fault', faults, commands),
+    ...reported('warning', warningsOf(facts, quorum), commands),
+  ]
+  const reasons = textsOf(own, 'fault')
   const leader = answering.find(({ id }) => id === quorum.leaderId)?.status
-  const warnings = warningsOf(facts)
+  // A finding that appears only when the standbys are included is theirs. The remedy of the same fault may differ.
+  const standbyFaults = (): Finding[] => [
+    ...recoveryFindings(listed, standbys, leader),
+    ...[...availabilityFindings(facts, quorum), ...digests(answering)].filter(
+      (finding) => !reasons.includes(sentencesOf(finding, commands).text),
+    ),
+  ]
+  const ofStandbys = reported('standby', standbys.length > 0 ? standbyFaults() : [], commands)
   return {
     group: facts.group,
     clusterId: answering[0]?.status?.clusterId ?? '',
-    verdict: verdictOf(answering, quorum, findings),
+    verdict: verdictOf(answering, quorum, faults),
     summary: summaryOf(active, quorum),
-    reasons: findings.map((finding) => finding.reason),
-    warnings: warnings.map((warning) => warning.reason),
+    findings: [...own, ...ofStandbys],
+    reasons,
+    warnings: textsOf(own, 'warning'),
     securityNotes: securityNotesOf(facts.members, commands.cli),
-    advice: [...new Set([...findings, ...warnings].flatMap((finding) => finding.advice ?? []))],
+    advice: adviceOf(own),
     leaderId: quorum.leaderId,
     term: quorum.term,
     margin: quorum.margin,
     brokenLinks: quorum.brokenLinks,
     members: facts.members,
-    ...(standbys.length > 0 && { standby: judgeStandby(listed, standbys, leader, standbyFaults()) }),
+    ...(standbys.length > 0 && { standby: judgeStandby(listed, standbys, leader, ofStandbys) }),
   }
 }
 
 function verdictOf(answering: readonly MemberFacts[], quorum: Quorum, findings: readonly Finding[]): Verdict {
   if (answering.length === 0) return 'unreachable'
-  if (quorum.missing !== '') return 'no leader'
+  if (quorum.missing !== undefined) return 'no leader'
   if (refusesSends(quorum)) return 'refusing sends'
   return findings.length === 0 ? 'healthy' : 'degraded'
 }
@@ -80,48 +81,39 @@ function refusesSends({ voters, leaderId, replicating }: Quorum): boolean {
   return voters.some(({ status }) => isDiskFull(status)) && storing.length < majorityOf(voters.length)
 }
 
-function nobody(facts: GroupFacts, { dev }: Commands): Finding[] {
-  const reasons = facts.members.map((member) =>
-    member.denied === undefined
-      ? { reason: `${memberName(member)}: ${member.error}` }
-      : denialFinding(memberName(member), member.denied, member.error),
-  )
-  if (facts.members.some(({ denied }) => denied !== undefined)) return reasons
-  const advice =
-    dev !== undefined && facts.group === ''
-      ? `name a member or a name server with --endpoints HOST:PORT or DLEDGER_ENDPOINTS. For a local development cluster, run: ${dev}`
-      : `start the members, or check the addresses and the network from this host (${runbook('no-member-answers')})`
-  return [{ reason: 'no member answers', advice }, ...reasons]
+function nobody({ group, members }: GroupFacts): Finding[] {
+  const causes = members.map((member): Finding => {
+    const { denied, error } = member
+    return denied === undefined
+      ? { code: 'member-unreachable', ...subjectOf(member), error }
+      : { code: 'access-denied', ...subjectOf(member), denied, error }
+  })
+  if (members.some(({ denied }) => denied !== undefined)) return causes
+  return [{ code: 'no-member-answers', isGroupKnown: group !== '' }, ...causes]
 }
 
 function laggards(members: readonly MemberFacts[], quorum: Quorum): Finding[] {
   const committed = committedBy(members)
   const leader = members.find(({ id }) => id === quorum.leaderId)?.status
-  return members.flatMap((member) => {
+  return members.flatMap((member): Finding[] => {
     const isReplicating = quorum.replicating.includes(member)
     const lag = Math.max(
       lagOf(member, committed) ?? 0,
       isReplicating ? replicationLagOf(member.id, leader) : 0,
     )
     if (lag <= LAG_ENTRIES_MAX) return []
-    const reason = `${memberName(member)} is ${lag} entries behind`
-    const advice = `check again in a few seconds: a lag that does not shrink means a slow disk or network (${runbook('replication-lag')})`
-    return [isReplicating ? { reason, advice } : { reason }]
+    return [{ code: 'member-lagging', ...subjectOf(member), lag, isReplicating }]
   })
 }
 
 function digests(answering: readonly MemberFacts[]): Finding[] {
   const fault = digestFault(answering)
   if (fault === undefined) return []
-  const names = fault.differing.map(memberName)
-  if (!fault.majority) {
-    const reason = `the digests of ${names.join(' and ')} differ at index ${fault.index}, and no majority tells which is right`
-    return [{ reason, advice: 'bring the other members back: the majority tells which one is damaged' }]
-  }
-  return names.map((who) => ({
-    reason: `the state of ${who} differs from the majority at index ${fault.index}: its data is damaged`,
-    advice: `stop ${who} and move "tables" and "log/checkpoint" out of its data folder: at its next start it rebuilds them from its log or from another member. If it knows only format level 4 or lower, upgrade it before that start`,
-  }))
+  const { differing, index } = fault
+  if (fault.majority)
+    return differing.map((member) => ({ code: 'member-diverged', ...subjectOf(member), index }))
+  const endpoints = differing.map(({ endpoint }) => endpoint)
+  return [{ code: 'digests-differ', memberIds: differing.map(({ id }) => id), endpoints, index }]
 }
 
 function summaryOf(members: readonly MemberFacts[], quorum: Quorum): string {
@@ -133,7 +125,7 @@ function summaryOf(members: readonly MemberFacts[], quorum: Quorum): string {
     return `this command has no access to ${denied} ${ofAll}, so the state is unknown`
   const noAccess = denied === 0 ? '' : `, ${denied} den${denied === 1 ? 'ies' : 'y'} access`
   const answers = `${answering} ${ofAll} answer${answering === 1 ? 's' : ''}${noAccess}`
-  if (quorum.missing !== '') return `${answers}, no leader is known`
+  if (quorum.missing !== undefined) return `${answers}, no leader is known`
   return `${answers}, ${quorum.margin} more may fail, member ${quorum.leaderId} leads in term ${quorum.term}`
 }
 

@@ -1,26 +1,25 @@
 /** Removes from a member's status the names of topics and consumer groups that a caller may not list. Pure. */
 import { hideNames, type Visibility } from '../../base/access/hidden-names.ts'
+import { differingSubscriptionsText, failingJobText, type Problem } from '../../base/health/problems.ts'
 import type { MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
+import { problemsIn, sentenceFields, type SentenceList } from './member-problems.ts'
 
 export interface StatusReader extends Visibility {
   readonly seesEveryTopic: boolean
 }
 
-/** The sentences that `hideNames` alone would not clear. They are recognized by their text, which members of older versions send too. */
-const UNASKED_TOPIC = /^no producer of topic "(.*)" is there to be asked about its transactions/s
-const DIFFERING_GROUP = /^members of consumer group (\S+) differ in what they subscribe to/
-const SHARED_NAMES = /^clients of different namespaces share /
-const FAILING_JOB = /^(background job "\w+" failed \d+ times in a row) \(.*\)/s
-
 /** Redacts a status for one caller. Problems lose their names but are never dropped, so every caller gets the same verdict. */
 export function visibleStatus(status: MemberStatus, caller: StatusReader): MemberStatus {
-  const { catalog, retention, problems, warnings, securityNotes } = status
-  const visible = (sentence: string): string => visibleSentence(sentence, caller)
+  const { catalog, retention } = status
+  const visible = (list: SentenceList): Problem[] =>
+    problemsIn(status, list).map((one) => visibleProblem(one, caller))
   return {
     ...status,
-    problems: problems.map(visible),
-    warnings: warnings.map(visible),
-    securityNotes: securityNotes.map(visible),
+    ...sentenceFields({
+      problems: visible('problems'),
+      warnings: visible('warnings'),
+      securityNotes: visible('securityNotes'),
+    }),
     retention: retention && {
       ...retention,
       groups: retention.groups.filter((name) => caller.seesGroup(name)),
@@ -40,24 +39,32 @@ function visibleTopic(topic: TopicPlacementSummary, caller: StatusReader): Topic
   return { ...topic, forwards: { topics: topic.forwards.topics.filter((name) => caller.seesTopic(name)) } }
 }
 
-function visibleSentence(sentence: string, caller: StatusReader): string {
-  // The error of a job is arbitrary text.
-  const known = caller.seesEveryTopic ? sentence : sentence.replace(FAILING_JOB, '$1')
-  const visible = hideNames(visibleProblem(known, caller), caller)
-  if (visible === sentence || !SHARED_NAMES.test(sentence)) return visible
+function visibleProblem(problem: Problem, caller: StatusReader): Problem {
+  const cleared = withoutUnquotedNames(problem, caller)
+  const text = hideNames(cleared.text, caller)
+  if (text === problem.text || problem.code !== 'shared-names') return { ...cleared, text }
   // The note also names the namespaces.
-  return 'clients of different namespaces share names that you may not list, because namespaces.isolate is off'
+  return {
+    code: problem.code,
+    text: 'clients of different namespaces share names that you may not list, because namespaces.isolate is off',
+  }
 }
 
-function visibleProblem(problem: string, caller: StatusReader): string {
-  const topic = UNASKED_TOPIC.exec(problem)?.[1]
+/** Clears the fields, and the sentences that `hideNames` alone would not clear. */
+function withoutUnquotedNames(problem: Problem, caller: StatusReader): Problem {
+  const { code, topic, consumerGroup, job, failures = 0 } = problem
   if (topic !== undefined && !caller.seesTopic(topic)) {
-    return 'a topic that you may not list has open transactions and no producer to ask about them'
+    const text = 'a topic that you may not list has open transactions and no producer to ask about them'
+    return { code, text: code === 'transactions-unasked' ? text : problem.text }
   }
-  const [sentence, group] = DIFFERING_GROUP.exec(problem) ?? []
-  if (sentence === undefined || group === undefined) return problem
-  if (!caller.seesGroup(group))
-    return 'members of a consumer group that you may not list differ in what they subscribe to'
-  // The rest of the problem names topics.
-  return caller.seesEveryTopic ? problem : sentence
+  if (consumerGroup !== undefined && !caller.seesGroup(consumerGroup)) {
+    const text = 'members of a consumer group that you may not list differ in what they subscribe to'
+    return { code, text: code === 'subscriptions-differ' ? text : problem.text }
+  }
+  if (caller.seesEveryTopic) return problem
+  // The error of a job is arbitrary text, and the subscriptions name topics.
+  if (code === 'job-failing') return { ...problem, text: failingJobText(job ?? '', failures) }
+  if (code === 'subscriptions-differ' && consumerGroup !== undefined)
+    return { ...problem, text: differingSubscriptionsText(consumerGroup) }
+  return problem
 }

@@ -6,6 +6,7 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { mebibytes, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
@@ -56,12 +57,8 @@ export class GroupMemory {
   constructor(options: GroupMemoryOptions) {
     const { clock, logger } = options
     this.#options = options
-    this.throttled = new RefusalLog(
-      clock,
-      logger,
-      'send refused: the rate exceeds what the memory limit allows',
-    )
-    this.refused = new RefusalLog(clock, logger, 'send refused: the memory of a member is exhausted')
+    this.throttled = new RefusalLog(clock, logger, PHRASES.sendsOverMemoryRate)
+    this.refused = new RefusalLog(clock, logger, PHRASES.sendsNearMemoryLimit)
     this.#rounds = repeat(options.clock, ASK_EVERY_MS, (isCurrent) => this.#round(isCurrent))
   }
 

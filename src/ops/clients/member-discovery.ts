@@ -1,7 +1,7 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
 import { withoutRemoved } from '../../health/status/removed-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { describeError } from '../../client/error-description.ts'
+import { describeError, lacksConnection } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
@@ -151,7 +151,7 @@ function causeText(error: unknown): string {
   if (error.code === 'NOT_IMPLEMENTED') return 'not a dledger name server; name a member with --endpoints'
   const description = describeError(error, NAME_SERVER_MS_MAX)
   // RocketMQ's name server closes a gRPC connection, which leaves no cause to describe.
-  if (!description.includes('No connection established')) return description
+  if (!lacksConnection(error)) return description
   return `check that it is a dledger name server, not one of Apache RocketMQ: ${description}`
 }
 

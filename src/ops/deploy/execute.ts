@@ -6,6 +6,8 @@ import {
   lagOf,
   type MemberFacts,
   memberName,
+  reportedProblems,
+  silenceCause,
 } from '../../health/status/status-facts.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
 import { digestFault } from '../../health/status/status-verdict.ts'
@@ -181,9 +183,8 @@ function obstacleToSpread(
   outdated: readonly Member[],
   set: HostSet,
 ): Obstacle {
-  const { group, members, reasons } = verdict
-  const problemsOf = (member: MemberFacts): string[] =>
-    reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
+  const { group, members } = verdict
+  const problemsOf = (member: MemberFacts): string[] => reportedProblems(verdict, member.id)
   const own = members.find((member) => member.id === id)
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
   const isUpdated = (member: MemberFacts): boolean =>
@@ -295,7 +296,7 @@ async function awaitGroups(
     checkCredentials(all)
     for (const name of names) {
       const group = all.find((one) => one.group === name)
-      const causes = all.filter((one) => one.group === '').flatMap(({ reasons }) => reasons.slice(-1))
+      const causes = all.filter((one) => one.group === '').flatMap((one) => silenceCause(one) ?? [])
       const obstacle =
         group === undefined
           ? [`no member of ${name} answers this machine`, ...causes].join('; ')

@@ -1,6 +1,6 @@
 /** `doctor -e`: checks running members through what they report. Contacts only the given addresses and broker id 0. */
 import { isIP } from 'node:net'
-import { nameServerFinding } from '../../health/status/name-server-findings.ts'
+import { nameServerAdvice } from '../../health/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkResolution, resolveAll } from './address-checks.ts'
@@ -71,7 +71,7 @@ function checkMember(endpoint: string, status: MemberStatus, all: readonly Membe
     ...status.nameServerFailures.map(({ address, error }) =>
       about('nameServer', address).failure(
         `${name} cannot register: ${error}`,
-        nameServerFinding(address, group).advice,
+        nameServerAdvice(address, group),
       ),
     ),
     checkSpace(name, status.diskFreeBytes, log),

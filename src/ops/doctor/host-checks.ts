@@ -1,5 +1,5 @@
 /** `doctor -c`: checks the host of one member, before or after it starts. Contacts only addresses in its configuration. */
-import { nameServerFinding } from '../../health/status/name-server-findings.ts'
+import { nameServerAdvice } from '../../health/status/name-server-findings.ts'
 import type { BrokerConfig, MemberEndpoints } from '../../config/config.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
@@ -123,7 +123,7 @@ function checkNameServer(
   const finding = unreachable('nameServer', address, 'the name server', answer)
   const isMemberFailing = running?.nameServerFailures.some((failure) => failure.address === address) === true
   if (!isMemberFailing || answer.access !== undefined) return finding
-  return { ...finding, advice: nameServerFinding(address, [running, ...peers]).advice }
+  return { ...finding, advice: nameServerAdvice(address, [running, ...peers]) }
 }
 
 /** A refusal shows that the host is reachable, and is normal before the servers start. */

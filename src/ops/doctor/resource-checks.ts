@@ -1,5 +1,5 @@
 /** The checks of a member's data directory, descriptor limit and memory limit. */
-import { runbook } from '../../health/status/status-facts.ts'
+import { runbook } from '../../health/findings/declaration.ts'
 import { MEMORY_LIMIT_BYTES_MIN } from '../../base/limits.ts'
 import { mebibytes, memoryFault, planMemory } from '../../base/memory/memory-plan.ts'
 import type { BrokerConfig } from '../../config/config.ts'

@@ -56,6 +56,8 @@ export interface GroupReachability {
   readonly leaderlessMs: number
   /** Why there is no leader connection; empty while there is one. */
   readonly cause: string
+  /** Whether the cause is that the other group does not record this one. */
+  readonly reportsRemoval: boolean
   /** Whether the leader connection uses TLS. */
   readonly usesTls: boolean
 }

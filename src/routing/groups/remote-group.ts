@@ -6,6 +6,7 @@ import { nodeId } from '../../base/brand.ts'
 import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
@@ -39,6 +40,8 @@ interface MemberLink extends MemberAddress {
   readonly connection: GroupConnection
   state: 'dialing' | GroupConnectionEvent['type']
   failure: string
+  /** Whether the member refused the last dial because its group does not record this one. */
+  reportsRemoval: boolean
   report: GroupReport | undefined
   /** Counts the connection's events, so that a watch notices that its connection has ended. */
   epoch: number
@@ -95,6 +98,10 @@ export class RemoteGroup {
       term: Math.max(0, ...this.#links.map(({ report }) => report?.term ?? 0)),
       leaderlessMs: leader === undefined ? Math.round(this.#options.clock.mono() - this.#leaderlessMono) : 0,
       cause: leader === undefined ? this.#cause() : '',
+      reportsRemoval:
+        leader === undefined &&
+        this.#closedReason === undefined &&
+        this.#failedLink()?.reportsRemoval === true,
       usesTls: leader?.connection.isTls === true,
     }
   }
@@ -181,7 +188,8 @@ export class RemoteGroup {
     body: readonly Uint8Array[],
     options: CallOptions,
   ): Promise<Uint8Array> {
-    if (link === undefined) throw new BrokerError('NO_LEADER', this.outage)
+    if (link === undefined)
+      throw new BrokerError('NO_LEADER', this.outage, { detail: 'other-group-unavailable' })
     link.calls++
     try {
       return await link.connection.call(kind, body, options)
@@ -213,6 +221,7 @@ export class RemoteGroup {
       connection,
       state: 'dialing',
       failure: '',
+      reportsRemoval: false,
       report: undefined,
       epoch: 0,
       calls: 0,
@@ -233,6 +242,7 @@ export class RemoteGroup {
   #connectionChanged(link: MemberLink, event: GroupConnectionEvent): void {
     link.state = event.type
     link.failure = event.type === 'up' ? '' : event.reason
+    link.reportsRemoval = event.type === 'refused' && event.code === 'group-removed'
     link.report = undefined
     link.epoch++
     if (event.type === 'up') void this.#watch(link)
@@ -313,18 +323,23 @@ export class RemoteGroup {
   #logOutage(): void {
     const { logger } = this.#options
     if (this.#place === 'never' && !this.#isOutageLogged) {
-      logger.warn({ brokerGroup: this.name, cause: this.#cause() }, 'broker group unavailable')
+      logger.warn({ brokerGroup: this.name, cause: this.#cause() }, PHRASES.groupUnavailable)
     } else if (this.#place === 'elsewhere' && this.#isOutageLogged) {
-      logger.info({ brokerGroup: this.name }, 'broker group available')
+      logger.info({ brokerGroup: this.name }, PHRASES.groupAvailable)
     }
     if (this.#place !== 'nobody') this.#isOutageLogged = this.#place === 'never'
   }
 
-  #cause(): string {
-    if (this.#closedReason !== undefined) return this.#closedReason
-    const failed =
+  #failedLink(): MemberLink | undefined {
+    return (
       this.#links.find(({ state }) => state === 'refused') ??
       this.#links.find(({ failure }) => failure !== '')
+    )
+  }
+
+  #cause(): string {
+    if (this.#closedReason !== undefined) return this.#closedReason
+    const failed = this.#failedLink()
     const detail = failed === undefined ? '' : ` (member ${failed.id} at ${failed.peer}: ${failed.failure})`
     return `${this.#links.some(isUp) ? 'no reachable member leads' : 'no member is connected'}${detail}`
   }

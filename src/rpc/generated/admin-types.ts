@@ -119,6 +119,27 @@ export interface PeerStatus {
   readonly tlsError?: string
   /** On the leader, for a standby: the age of the oldest committed command that it lacks, or 0. Absent if unknown. */
   readonly behindMs?: number
+  /** The code of `refusal`. Absent without a refusal, and from a member of an older version. */
+  readonly refusalCode?: SentenceCode
+}
+
+/** What a sentence of a member means. docs/reference/findings.md lists the codes and their fields. */
+export interface SentenceCode {
+  /** Treat an unknown code as "other". */
+  readonly code: string
+  readonly memberId?: number
+  /** A name is absent if the caller may not list it. */
+  readonly topic?: string
+  readonly consumerGroup?: string
+  readonly job?: string
+  readonly failures?: number
+}
+
+/** One code for each sentence in the MemberStatus field of the same name, in the same order. */
+export interface StatusCodes {
+  readonly problems: readonly SentenceCode[]
+  readonly warnings: readonly SentenceCode[]
+  readonly securityNotes: readonly SentenceCode[]
 }
 
 export interface MemberStatus {
@@ -150,6 +171,8 @@ export interface MemberStatus {
   readonly problems: readonly string[]
   /** Sentences about what needs attention but does not affect the verdict of `status`, such as a nearly exhausted limit. */
   readonly warnings: readonly string[]
+  /** Absent from a member of an older version. */
+  readonly codes?: StatusCodes
   readonly dedupeIds: number
   /** A message that is sent again within this time is surely known. */
   readonly dedupeWindowMs: number
@@ -274,6 +297,8 @@ export interface NameServerFailure {
   readonly address: string
   /** Why the latest registration failed. */
   readonly error: string
+  /** connection-refused, tls-failed or other. Absent from a member of an older version. */
+  readonly code?: string
 }
 
 export interface RetentionStatus {

@@ -57,6 +57,20 @@ export interface BrokerGroupStatus {
   readonly links: readonly MemberLink[]
   /** Absent unless the group has a standby. It does not affect the group's verdict. */
   readonly standby?: StandbyStatus
+  /** What the reasons, warnings and advice of the group and its standby are derived from. Empty from an older version. */
+  readonly findings: readonly StatusFinding[]
+}
+
+/** docs/reference/findings.md lists the codes and their fields. */
+export interface StatusFinding {
+  readonly code: string
+  /** fault, warning or standby. */
+  readonly severity: string
+  /** The items of a list are separated by commas. */
+  readonly fields: Readonly<Record<string, string>>
+  readonly text: string
+  /** Empty if there is none. */
+  readonly advice: string
 }
 
 export interface StandbyStatus {

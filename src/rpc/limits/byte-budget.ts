@@ -8,6 +8,7 @@
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -72,8 +73,8 @@ export class ByteBudget {
     this.limitBytes = limitBytes
     this.#clock = clock
     this.#ring = new ClientBytes(this, { evict: () => undefined })
-    this.refused = new RefusalLog(clock, logger, 'call refused: client memory is exhausted')
-    this.evicted = new RefusalLog(clock, logger, 'stalled call evicted: client memory is exhausted')
+    this.refused = new RefusalLog(clock, logger, PHRASES.memoryExhausted)
+    this.evicted = new RefusalLog(clock, logger, PHRASES.callEvicted)
   }
 
   get usedBytes(): number {

@@ -4,6 +4,7 @@
  * open between two measurements, and clients get the rest. A protocol with a limit of its own takes a share of that rest.
  */
 import { Holdings, overShare } from '../../base/access/fair-share.ts'
+import { PHRASES } from '../../base/health/event-phrases.ts'
 import { MEMBERS_MAX } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
@@ -69,7 +70,7 @@ export class ConnectionLimit {
 
   constructor(options: ConnectionLimitOptions) {
     this.#options = options
-    this.refused = new RefusalLog(options.clock, options.logger, 'client connection refused')
+    this.refused = new RefusalLog(options.clock, options.logger, PHRASES.connectionsRefused)
     this.#measurements = repeat(options.clock, MEASURE_EVERY_MS, () => this.#measure())
   }
 

@@ -1,5 +1,6 @@
 /** One accepted socket, from the accept until it closes: which calls it may make, and under which budgets. */
 import type { Socket } from 'node:net'
+import type { ErrorDetail } from '../../base/errors.ts'
 import type { ConnectionLimit } from '../limits/connection-limit.ts'
 import {
   type BudgetedConnection,
@@ -9,7 +10,7 @@ import {
   type UnauthenticatedConnections,
 } from '../limits/unauthenticated.ts'
 import { type Admit, type Assign, type CallContext, GrpcCode, GrpcFailure } from '../service.ts'
-import { CODE_KEY, OUTCOME_KEY } from '../status.ts'
+import { CODE_KEY, DETAIL_KEY, OUTCOME_KEY } from '../status.ts'
 import type { TlsMode } from './port-gate.ts'
 import { RequestRefused } from './request-refused.ts'
 import type { CallGate, Ends, RestrictedCall, TransportConnection } from './transport.ts'
@@ -141,7 +142,8 @@ function tlsRefusalOf(mode: TlsMode, { isTls, clientCertificate }: TlsEnds): Grp
     return undefined
   }
   const needed = mode === 'required' ? 'TLS' : 'TLS with a client certificate'
+  const detail: ErrorDetail = mode === 'required' ? 'tls-required' : 'client-certificate-required'
   return new GrpcFailure(GrpcCode.UNAVAILABLE, `this port requires ${needed} (tls.mode: ${mode})`, {
-    metadata: { [CODE_KEY]: 'FORBIDDEN', [OUTCOME_KEY]: 'none' },
+    metadata: { [CODE_KEY]: 'FORBIDDEN', [OUTCOME_KEY]: 'none', [DETAIL_KEY]: detail },
   })
 }

@@ -319,7 +319,7 @@ describe('the message index', () => {
     reader.unreadable = queuesOf('other')[0]
     const index = await started()
     await sim.run(8_000)
-    expect([index.behind, index.health.problem]).toEqual([1, expect.stringContaining('disk')])
+    expect([index.behind, index.health.problem?.text]).toEqual([1, expect.stringContaining('disk')])
     reader.unreadable = undefined
     await sim.run(4_000)
     expect([index.behind, index.health.problem]).toEqual([0, undefined])
@@ -485,6 +485,6 @@ describe('a damaged message index', () => {
     }
     expect(rebuildCount).toBeGreaterThan(3)
     expect(rebuildCount).toBeLessThan(9)
-    expect(index.health.problem).toContain('The message index is damaged')
+    expect(index.health.problem?.text).toContain('The message index is damaged')
   })
 })

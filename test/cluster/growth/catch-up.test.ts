@@ -8,7 +8,6 @@ import {
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_NORMAL,
 } from '../../../src/broker/machine/index.ts'
-import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
 import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
@@ -81,7 +80,7 @@ test.each([
   )
   await expect(extend(world, 'f')).rejects.toThrow('cannot extend')
   const { brokerGroups: directory, clusterChanges: changes } = sim.broker
-  const reachability = () => [{ leaderId: 0, cause: GROUP_REMOVED }]
+  const reachability = () => [{ leaderId: 0, cause: 'removed', reportsRemoval: true }]
   await world.finish(
     drainIfRemoved({
       ownGroup: 'b',

@@ -3,7 +3,6 @@ import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-
 import { drainIfRemoved } from '../../../src/cluster/growth/removal-watch.ts'
 import { policyUpdateOf } from '../../../src/broker/catalog/policy-update.ts'
 import { encodeCommand, MESSAGE_TYPE_FIFO, plainPolicy } from '../../../src/broker/machine/index.ts'
-import { GROUP_REMOVED } from '../../../src/dledger/peers/cluster-channel.ts'
 import type {
   DrainGroupRequest,
   ExtendTopicsRequest,
@@ -227,10 +226,11 @@ describe('drain and remove', () => {
       await world.finish(drainIfRemoved({ ...options, isLeading: () => true, reachability: () => others }))
       return broker.brokerGroups.groups.get('b')?.state
     }
-    const [refusing, silent] = [GROUP_REMOVED, 'timeout'].map((cause) => ({ leaderId: 0, cause })) as [
-      never,
-      never,
-    ]
+    const [refusing, silent] = [true, false].map((reportsRemoval) => ({
+      leaderId: 0,
+      cause: 'any wording',
+      reportsRemoval,
+    })) as [never, never]
     expect(await stateAfter(silent, silent)).toBe('active')
     expect(await stateAfter(refusing, { leaderId: 1, cause: '' })).toBe('active')
     expect(await stateAfter(refusing, silent)).toBe('draining')

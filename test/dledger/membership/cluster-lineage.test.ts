@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest'
-import {
-  isSupersededReason,
-  successorOf,
-  supersededReason,
-  supersedes,
-} from '../../../src/dledger/membership/cluster-lineage.ts'
+import { storedSuccessor } from '../../../src/base/text/legacy-text.ts'
+import { successorOf, supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 
 test.each(['prod', 'a.r1', 'x'.repeat(100)])(
   'each successor of %s supersedes all earlier ones and fits a configuration',
@@ -24,7 +20,7 @@ test('neither another cluster nor a second recovery of the same one is supersede
   expect(supersedes(successor, successorOf('prod', '11111111'))).toBe(false)
 })
 
-test('the refusal of a superseded member is told from other refusals', () => {
-  expect(isSupersededReason(supersededReason('prod.r1-00000000', 'prod'))).toBe(true)
-  expect(isSupersededReason('Member 2 was removed from this group')).toBe(false)
+test('the fence of a superseded member names its successor', () => {
+  expect(storedSuccessor(supersededReason('prod.r1-00000000', 'prod'))).toBe('prod.r1-00000000')
+  expect(storedSuccessor('Member 2 was removed from this group')).toBeUndefined()
 })

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
-import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { IDENTITY_PATH } from '../../../src/base/identity-path.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import type { ConnectionEvent } from '../../../src/dledger/peers/index.ts'
@@ -82,7 +81,12 @@ test('a member with a log takes part at once', async () => {
 
 test.each([
   ['an empty log that is refused for good', 0, refused(3, true), true],
-  ['a log of a superseded cluster', 9, refused(3, true, supersededReason('prod.r1-00000000', 'prod')), true],
+  [
+    'a log of a superseded cluster',
+    9,
+    { ...refused(3, true, 'any wording'), code: 'superseded' as const },
+    true,
+  ],
   ['an empty log that is refused for now', 0, refused(3, false), false],
   ['a log that is refused for another reason', 9, refused(3, true), false],
 ])('only a final refusal fences the directory: %s', async (_, lastIndex, event, isFenced) => {

@@ -28,7 +28,8 @@ const rules = { clusterId: 'c', group: 'g', ownId: nodeId(2), isMember: (id: num
 
 /** The sentence that a changed greeting is refused with. */
 function refusal(change: Partial<Hello>): unknown {
-  return checkHello({ ...hello, ...change }, rules)
+  const checked = checkHello({ ...hello, ...change }, rules)
+  return 'reason' in checked ? checked.reason : checked
 }
 
 describe('the greeting', () => {
@@ -37,6 +38,7 @@ describe('the greeting', () => {
     const reply = {
       accepted: false,
       reason: 'no',
+      refusalCode: 'superseded' as const,
       folderRefused: true,
       folderId: 'f',
       startCount: 3,
@@ -44,6 +46,22 @@ describe('the greeting', () => {
       level: 7,
     }
     expect(decodeHelloReply(encodeHelloReply(reply))).toEqual(reply)
+  })
+
+  test('the refusal of an older member gets its code from the sentence, and a sent code wins', () => {
+    const identity = { folderId: 'f', startCount: 3, processId: 'p', level: 7 }
+    const old = {
+      accepted: false,
+      reason: 'Certificate refused: it has expired',
+      folderRefused: false,
+      ...identity,
+    }
+    const decoded = (changes: object) => decodeHelloReply(encodeHelloReply({ ...old, ...changes }))
+    const expired = { refusalCode: 'certificate-refused', certificateFault: 'it has expired' }
+    expect(decoded({})).toMatchObject(expired)
+    expect(decoded({ ...expired, reason: 'reworded' })).toMatchObject(expired)
+    expect(decoded({ reason: 'Superseded by a recovery: cluster "c" lost' }).refusalCode).toBe('superseded')
+    expect(decoded({ refusalCode: 'of-a-later-version' }).refusalCode).toBe('other')
   })
 
   test('a right greeting is handed on to be judged', () => {

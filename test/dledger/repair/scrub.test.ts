@@ -256,7 +256,7 @@ test('a scrub that keeps failing is reported', async () => {
   const scrub = failingScrub(clock, new Error('EIO'))
   void scrub.run(new AbortController().signal)
   await run(clock, 10_000)
-  expect(scrub.health.problem).toContain('EIO')
+  expect(scrub.health.problem?.text).toContain('EIO')
 })
 
 test('a broken invariant ends the scrub', async () => {

@@ -122,7 +122,7 @@ test.each([true, false])(
     expect(sim.log.start.span.start).toBeLessThan(sim.broker.machine.floor)
     expect((await rebuildFrom(sim.disk)).index).toBe(index)
     expect(checkpoint.loadFailure).toContain('digest')
-    expect(checkpoint.writeHealth.problem).toContain('"checkpoint"')
+    expect(checkpoint.writeHealth.problem?.text).toContain('"checkpoint"')
     isBroken = false
     await sim.run(20_000, 500)
     expect(sim.log.start.span.start).toBe(sim.broker.machine.floor)

@@ -1,9 +1,11 @@
 /** Which log lines become events. */
 import { expect, test } from 'vitest'
+import { PHRASES } from '../../../src/base/health/event-phrases.ts'
 import { EVENT_TYPES } from '../../../src/health/monitor/event-types.ts'
-import { Journal, SUCCEEDED_REASONS, TRANSFER_REASON } from '../../../src/health/monitor/journal.ts'
-import { EVENT_OF_PHRASE, recordingLogger, ROLE_PHRASE } from '../../../src/health/monitor/logged-events.ts'
+import { Journal } from '../../../src/health/monitor/journal.ts'
+import { EVENT_OF_PHRASE, recordingLogger } from '../../../src/health/monitor/logged-events.ts'
 import { EVENTS_MAX } from '../../../src/health/monitor/records.ts'
+import type { RoleCause } from '../../../src/raft/role-causes.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { filesBelow, textOf } from '../../support/tree.ts'
 
@@ -12,18 +14,18 @@ function setUp() {
   const journal = new Journal('id', clock)
   const logger = recordingLogger(target, journal, clock).child({ part: 'any' })
   const texts = (): string[] => journal.after(undefined).events.map(({ text }) => text)
-  const role = (role: string, term: number, leader: number, reason = ''): void =>
-    logger.info({ role, term, leader, reason }, ROLE_PHRASE)
+  const role = (role: string, term: number, leader: number, cause?: RoleCause): void =>
+    logger.info({ role, term, leader, cause, reason: 'any wording' }, PHRASES.roleChanged)
   return { clock, target, journal, logger, texts, role }
 }
 
-test('every phrase and reason that an event depends on is still in the source', () => {
+test('every phrase is logged somewhere, and is an event', () => {
   const source = filesBelow(['src'])
     .filter((path) => path.endsWith('.ts') && !path.startsWith('src/health/monitor/'))
     .map((path) => textOf(path))
     .join('')
-  const phrases = [...EVENT_OF_PHRASE.keys(), ROLE_PHRASE, TRANSFER_REASON, ...SUCCEEDED_REASONS]
-  expect(phrases.filter((phrase) => !source.includes(`'${phrase}'`))).toEqual([])
+  expect(Object.keys(PHRASES).filter((key) => !source.includes(`PHRASES.${key}`))).toEqual([])
+  expect([...EVENT_OF_PHRASE.keys(), PHRASES.roleChanged]).toEqual(Object.values(PHRASES))
 })
 
 test('the reference names every type', () => {
@@ -68,19 +70,19 @@ test('a burst is one event a minute, and the journal keeps the newest events', (
 test('role changes tell a transfer from a failure', () => {
   const { role, texts, journal } = setUp()
   role('follower', 1, 2)
-  role('follower', 1, 0, 'no leader was heard')
+  role('follower', 1, 0, 'leaderSilent')
   role('follower', 1, 2)
-  role('candidate', 2, 0, TRANSFER_REASON)
+  role('candidate', 2, 0, 'transfer')
   role('leader', 2, 1)
-  role('follower', 2, 0, 'no majority was heard for an election timeout')
+  role('follower', 2, 0, 'majoritySilent')
   role('candidate', 3, 0)
   role('leader', 3, 1)
-  role('follower', 4, 0, 'a later term was seen')
+  role('follower', 4, 0, 'laterTerm')
   expect(texts()).toEqual([
     'member 2 was elected leader in term 1',
     'lost contact with member 2, the leader of term 1',
     'leadership was transferred to member 1 in term 2',
-    'stepped down as leader of term 2: no majority was heard for an election timeout',
+    'stepped down as leader of term 2: any wording',
     'started an election for term 3',
     'member 1 was elected leader in term 3',
   ])

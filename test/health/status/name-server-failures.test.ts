@@ -20,7 +20,7 @@ test('a failure is reported until a registration succeeds, or until the name ser
   for (const address of dead) await expect(register(address)).rejects.toThrow('deadline exceeded')
   dead.delete('a:1')
   await register('a:1')
-  expect(failures.current).toEqual([{ address: 'b:1', error: 'no answer within 3 s' }])
+  expect(failures.current).toEqual([{ address: 'b:1', error: 'no answer within 3 s', code: 'other' }])
   nowMs += FAILURE_AGE_MS_MAX + 1
   expect(failures.current).toEqual([])
 })

@@ -112,8 +112,8 @@ describe('degraded', () => {
       [
         up(1, {
           peers: [
-            { id: 2, connected: true },
-            { id: 3, connected: true, silentMs: 9_000 },
+            { id: 2, connected: true, refusal: '' },
+            { id: 3, connected: true, refusal: '', silentMs: 9_000 },
           ],
         }),
         up(2),
@@ -300,7 +300,9 @@ describe('advice', () => {
 
   test('every runbook section that advice names exists', () => {
     const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
-    const source = ['findings', 'verdict'].map((name) => read(`src/health/status/status-${name}.ts`)).join()
+    const source = ['group', 'member', 'cluster', 'standby']
+      .map((name) => read(`src/health/findings/${name}-declarations.ts`))
+      .join()
     const named = [...source.matchAll(/runbook\('(.+?)'\)/g)].map(([, anchor]) => anchor)
     const headings = [...read('docs/operating/runbook.md').matchAll(/^#+ (.+)$/gm)]
     expect(named).not.toEqual([])

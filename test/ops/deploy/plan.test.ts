@@ -147,7 +147,7 @@ test('a downgrade, a dropped group, a changed address and a renamed machine are 
 test('refused credentials end a run at once, during the steps and before them', async () => {
   const model = await deployed()
   const members = [{ endpoint: 'a:8081', error: 'wrong signature', denied: 'credentials' }]
-  const check = vi.fn(async () => [{ group: '', members, reasons: [] }])
+  const check = vi.fn(async () => [{ group: '', members, findings: [] }])
   model.onUpload = () => Object.assign(model, { check })
   await expect(model.deploy(ONE, '2.0.0')).rejects.toThrow('a:8081 refuses the credentials')
   expect(check).toHaveBeenCalledOnce()

@@ -14,7 +14,7 @@ import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
-import { isAboutUnreadable, statusOf } from './status.ts'
+import { faultsOf, isAboutUnreadable, statusOf } from './status.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
@@ -182,11 +182,11 @@ async function checkIdle(cluster: Cluster): Promise<void> {
   const entries = newestOf(cluster).index - before
   assert(entries <= IDLE.entriesMax, 'the log of an idle group stops growing', { entries })
   await cluster.until('a group without faults is healthy', CONVERGE_LIMIT_MS, () => {
-    const { verdict, reasons } = statusOf(cluster)
+    const { verdict, findings } = statusOf(cluster)
     // Unreadable messages degrade the verdict for longer than a run lasts. The audits allow them only with `lostBytes`.
     return (
       verdict === 'healthy' ||
-      (cluster.lostBelow > 0 && verdict === 'degraded' && reasons.every(isAboutUnreadable))
+      (cluster.lostBelow > 0 && verdict === 'degraded' && faultsOf(findings).every(isAboutUnreadable))
     )
   })
 }

@@ -1,4 +1,6 @@
 /** Computes the `dledger-cli status` verdict on the simulated group with the production code. */
+import { problemsWith } from '../../../src/base/health/problems.ts'
+import type { ReportedFinding } from '../../../src/health/findings/finding.ts'
 import { describeMember, type MemberFacts } from '../../../src/health/status/describe-member.ts'
 import type { GroupVerdict } from '../../../src/health/status/status-facts.ts'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
@@ -27,9 +29,14 @@ export function promisesWrites({ verdict }: GroupVerdict): boolean {
   return verdict === 'healthy' || verdict === 'degraded'
 }
 
-/** Whether a reason of the verdict is a member's report of unreadable messages. */
-export function isAboutUnreadable(reason: string): boolean {
-  return reason.includes('unreadable messages found')
+/** The findings that are reasons of the verdict. */
+export function faultsOf(findings: readonly ReportedFinding[]): ReportedFinding[] {
+  return findings.filter(({ severity }) => severity === 'fault')
+}
+
+/** Whether a finding is a member's report of unreadable messages. */
+export function isAboutUnreadable(finding: ReportedFinding): boolean {
+  return finding.code === 'member-problem' && finding.problem === 'messages-unreadable'
 }
 
 /** The inputs of a member's status report. Components that are not simulated report no problems. */
@@ -60,12 +67,12 @@ function factsOf({ ids, members, links }: Cluster, id: NodeId, service: Service)
     scrub: { passes: 0, bytes: 0 },
     indexBehind: () => 0,
     behindMs: () => undefined,
-    refusalOf: () => '',
+    refusalOf: () => undefined,
     memoryProblems: service.core.memory.problems(),
     memoryRefusal: service.core.memory.group.exhaustion()?.message,
     foundingProblems: [],
     clientWarnings: [],
-    warnings: broker.unreadable.warnings,
+    warnings: problemsWith('messages-unreadable', broker.unreadable.warnings),
     nameServerFailures: [],
     securityModes: { peerTlsMode: 'off', clientTlsMode: 'optional', authMode: 'off' },
     peerTls: { usesTls: () => false, tlsFailure: () => '' },

@@ -1,21 +1,23 @@
 /** The one error type that pages handle. */
-import { BrokerError, messageOf, type Outcome } from '../../../base/errors.ts'
+import { BrokerError, type ErrorDetail, messageOf, type Outcome } from '../../../base/errors.ts'
 
 /** A failed request, or invalid input. `code` is the server's, or UNREACHABLE if no response of the server arrived. */
 export class ApiError extends Error {
   readonly code: string
   readonly outcome: Outcome
+  readonly detail: ErrorDetail | undefined
 
-  constructor(code: string, message: string, outcome: Outcome = 'none') {
+  constructor(code: string, message: string, outcome: Outcome = 'none', detail?: ErrorDetail) {
     super(message)
     this.name = 'ApiError'
     this.code = code
     this.outcome = outcome
+    this.detail = detail
   }
 
-  /** Whether a policy could allow the request. The refusal crosses members, which report its reason only as text. */
+  /** Whether a policy could allow the request. */
   get lacksPermission(): boolean {
-    return this.code === 'FORBIDDEN' && /lacks the permission|super user/.test(this.message)
+    return this.detail === 'permission-missing'
   }
 
   /** The resource is gone or forbidden, so data from an earlier response must not stay on the page. */
@@ -27,6 +29,7 @@ export class ApiError extends Error {
 /** Converts anything that was thrown. */
 export function apiErrorOf(error: unknown): ApiError {
   if (error instanceof ApiError) return error
-  if (error instanceof BrokerError) return new ApiError(error.code, error.message, error.outcome)
+  if (error instanceof BrokerError)
+    return new ApiError(error.code, error.message, error.outcome, error.detail)
   return new ApiError('', messageOf(error))
 }

@@ -126,5 +126,5 @@ async function send<Result>(
   if (response?.ok || error === undefined) return displayedResponse(path, json) as Result
   // A failure here shows as `isOffline`, and the periodic session check repeats the request.
   if (error.code === 'UNAUTHENTICATED' && path !== 'session') await loadSession().catch(() => undefined)
-  throw new ApiError(error.code, withDisplayNames(error.message), error.outcome)
+  throw new ApiError(error.code, withDisplayNames(error.message), error.outcome, error.detail)
 }

@@ -107,7 +107,7 @@ test('two groups with MQTT state cannot join; if they get it during the join, on
     'both a (1 session, 1 retained message) and b (1 session, 0 retained messages) have MQTT state',
   )
   await mqtt.world.record('a', 'b')
-  const problem = () => mqtt.member('b').groups.relay.health.problem
+  const problem = () => mqtt.member('b').groups.relay.health.problem?.text
   await mqtt.until('b reports its state', () => problem() !== undefined)
   expect(problem()).toContain('a is the home group')
   await mqtt.world.finish((await adminAt(mqtt, 'b')).run('DeleteSession', { clientId: 'device' }))

@@ -1,0 +1,36 @@
+/**
+ * The messages of the log lines that are also events (src/health/monitor/logged-events.ts). The code that logs and the
+ * journal both name a line by its key here, so a new wording changes no event.
+ */
+export const PHRASES = {
+  memberRefused: 'member refused',
+  peerLost: 'peer disconnected',
+  peerBack: 'peer connected',
+  peerSlow: 'peer is slow',
+  peerCaughtUp: 'peer is not slow any more',
+  membershipChanged: 'members changed',
+  groupUnavailable: 'broker group unavailable',
+  groupAvailable: 'broker group available',
+  snapshotReceiving: 'state is received',
+  snapshotInstalled: 'state of the group installed',
+  snapshotFailed: 'state could not be received',
+  diskSlow: 'disk is slow',
+  diskRecovered: 'disk is not slow any more',
+  diskLow: 'disk is nearly full',
+  diskFreed: 'disk has space again',
+  recordDamaged: 'record damaged',
+  recordNotRepaired: 'record not repaired',
+  logRepaired: 'log repaired',
+  tablesRebuilding: 'tables are rebuilt from the log',
+  tablesRebuildingFromPeer: 'tables are rebuilt from the state of a peer',
+  retentionLoss: 'retention removed unconsumed messages',
+  formatLevelRaised: 'level of formats raised',
+  connectionsRefused: 'client connection refused',
+  memoryExhausted: 'call refused: client memory is exhausted',
+  callEvicted: 'stalled call evicted: client memory is exhausted',
+  sendsOverMemoryRate: 'send refused: the rate exceeds what the memory limit allows',
+  sendsNearMemoryLimit: 'send refused: the memory of a member is exhausted',
+  appendsThrottled: 'appends are slowed for members that are far behind',
+  appendsResumed: 'appends are not slowed any more',
+  roleChanged: 'role changed',
+} as const

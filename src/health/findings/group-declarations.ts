@@ -1,0 +1,160 @@
+/** The findings about a broker group as a whole, its links and its name servers. Pure. */
+import { unreachable } from '../../base/assert.ts'
+import {
+  declared,
+  FLAG,
+  MEMBER,
+  membersText,
+  NUMBER,
+  NUMBERS,
+  oneOf,
+  optional,
+  runbook,
+  TEXT,
+  TEXTS,
+  who,
+  whoAll,
+} from './declaration.ts'
+
+export const SITES_PAGE = 'docs/operating/second-site.md'
+
+const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
+
+export const GROUP_DECLARATIONS = {
+  'no-member-answers': declared({
+    meaning: 'No member answers. `isGroupKnown` is false if nothing names the group either.',
+    fields: { isGroupKnown: FLAG },
+    text: () => 'no member answers',
+    advice: ({ isGroupKnown }, { dev }) =>
+      dev !== undefined && !isGroupKnown
+        ? `name a member or a name server with --endpoints HOST:PORT or DLEDGER_ENDPOINTS. For a local development cluster, run: ${dev}`
+        : `start the members, or check the addresses and the network from this host (${runbook('no-member-answers')})`,
+  }),
+  'no-leader': declared({
+    meaning:
+      'No leader has a majority. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared.',
+    fields: {
+      leaderId: NUMBER,
+      following: NUMBER,
+      voters: NUMBER,
+      needed: NUMBER,
+      running: NUMBER,
+      remedy: oneOf(
+        'use-successor',
+        'check-addresses',
+        'get-access',
+        'start-active-site',
+        'start-members',
+        'correct-tls',
+        'restore-network',
+        'wait',
+        'clear-doubt',
+      ),
+      absentIds: optional(NUMBERS),
+      absentEndpoints: optional(TEXTS),
+      doubtIds: optional(NUMBERS),
+      doubtEndpoints: optional(TEXTS),
+    },
+    text: ({ leaderId, following, needed }) => {
+      const cause =
+        leaderId === 0
+          ? 'no member leads'
+          : following === 0
+            ? `member ${leaderId}, the last leader, is gone`
+            : `member ${leaderId} leads, but only ${following} of the ${needed} members that it needs follow it`
+      return `${cause}: writes are unavailable`
+    },
+    advice: ({ remedy, voters, needed, running, ...members }, { cli }) => {
+      switch (remedy) {
+        case 'use-successor':
+          return `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
+        case 'check-addresses':
+          return `another cluster answers at addresses of this one: check the cluster id and the addresses in each configuration (${runbook('wrong-process-at-an-address')})`
+        case 'get-access':
+          return 'first get access to all members that are running: without their answers, this verdict may be wrong'
+        case 'start-active-site':
+          return `start the members of the active site, or restore the network to them. Only if that site is lost, see what a failover may lose: ${cli} site failover (${SITES_PAGE}#failing-over)`
+        case 'start-members':
+          return `start at least ${needed - running} more of the ${voters} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
+        case 'correct-tls':
+          return TLS_LINK_ADVICE
+        case 'restore-network':
+          return `restore the network between the members: enough of them are running, but none reaches a majority (${runbook('network-partition')})`
+        case 'wait':
+          return 'wait: an election takes about a second; if it takes longer, read the logs of the members'
+        case 'clear-doubt': {
+          const { absentIds = [], absentEndpoints = [], doubtIds = [], doubtEndpoints = [] } = members
+          return `a vote in doubt counts only when all members vote, so the election needs ${whoAll(absentIds, absentEndpoints)}. If that member is lost, or keeps logging "repair waits for a peer that has the record", stop ${whoAll(doubtIds, doubtEndpoints)} and run there: ${cli} member clear-doubt -c FILE. It first reports what may be lost (docs/operating/recovery.md)`
+        }
+        default:
+          return unreachable(remedy)
+      }
+    },
+  }),
+  'link-down': declared({
+    meaning: 'A member cannot reach running members.',
+    fields: { memberId: NUMBER, peerIds: NUMBERS, peerEndpoints: TEXTS },
+    text: ({ memberId, peerIds, peerEndpoints }) =>
+      `member ${memberId} cannot reach ${peerIds.map((id, index) => `member ${id} at ${peerEndpoints[index]}`).join(' or ')}`,
+    advice: () =>
+      `check firewalls, routes and name resolution between these peer addresses, in both directions; members reconnect automatically (${runbook('network-partition')})`,
+  }),
+  'link-tls-failed': declared({
+    meaning: 'TLS keeps a member from connecting to a peer.',
+    fields: { memberId: NUMBER, peerId: NUMBER, error: TEXT },
+    text: ({ memberId, peerId, error }) => `member ${memberId} cannot connect to member ${peerId}: ${error}`,
+    advice: () => TLS_LINK_ADVICE,
+  }),
+  'link-refused': declared({
+    meaning:
+      'A member refuses a peer, or the peer refuses it. `problem` is a [problem code](#problem-codes).',
+    fields: { ...MEMBER, peerId: NUMBER, problem: TEXT, detail: TEXT },
+    text: (link) => `${who(link)} and member ${link.peerId}: ${link.detail}`,
+  }),
+  'digests-differ': declared({
+    meaning: 'The states of members differ, and no majority agrees.',
+    fields: { memberIds: NUMBERS, endpoints: TEXTS, index: NUMBER },
+    text: ({ memberIds, endpoints, index }) =>
+      `the digests of ${whoAll(memberIds, endpoints)} differ at index ${index}, and no majority tells which is right`,
+    advice: () => 'bring the other members back: the majority tells which one is damaged',
+  }),
+  'registration-failed': declared({
+    meaning: 'Members cannot register with a name server.',
+    fields: {
+      memberIds: NUMBERS,
+      address: TEXT,
+      error: TEXT,
+      remedy: oneOf('correct-tls', 'restore-network', 'start-name-server'),
+    },
+    text: ({ memberIds, address, error }) =>
+      `${membersText(memberIds)} cannot register with name server ${address}: ${error}`,
+    advice: ({ memberIds, address, remedy }) =>
+      ({
+        'correct-tls': `correct peerTls.mode or the certificates of name server ${address} and of the members (${runbook('peer-tls-fails')})`,
+        'restore-network': `restore the network from ${membersText(memberIds)} to name server ${address}, which the other members reach (${runbook('network-partition')})`,
+        'start-name-server': `start name server ${address}, or restore the network to it (${runbook('name-server-down')})`,
+      })[remedy],
+  }),
+  'endpoint-unreachable': declared({
+    meaning: 'An endpoint that is no member does not answer.',
+    fields: { endpoint: TEXT, error: TEXT },
+    text: ({ endpoint, error }) => `endpoint ${endpoint} does not answer: ${error}`,
+    advice: ({ endpoint }) =>
+      `if ${endpoint} is a name server, start it; if it was a member, remove it from the list of endpoints`,
+  }),
+  'access-denied': declared({
+    meaning:
+      'A server runs, but does not serve `status`. `memberId` is absent for an endpoint that is no member.',
+    fields: { memberId: optional(NUMBER), endpoint: TEXT, denied: oneOf('credentials', 'tls'), error: TEXT },
+    text: ({ memberId, endpoint, denied, error }) => {
+      const server = memberId === undefined ? `endpoint ${endpoint}` : who({ memberId, endpoint })
+      return denied === 'tls'
+        ? `TLS between this command and ${server} failed: ${error}`
+        : `${server} is running, but refuses this command's credentials: ${error}`
+    },
+    advice: ({ denied }) =>
+      denied === 'tls'
+        ? `give the cluster's CA with --ca FILE or DLEDGER_CA, and --cert and --key-file if a client certificate is required; or use --profile FILE (${runbook('status-is-denied')})`
+        : `set DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY, or use --profile FILE, for a user that may read the cluster (${runbook('status-is-denied')})`,
+  }),
+}

@@ -1,0 +1,160 @@
+/** The findings about one member of a broker group. Pure. */
+import { unreachable } from '../../base/assert.ts'
+import type { ProblemCode } from '../../base/health/problems.ts'
+import { withCliCommand } from '../../base/text/legacy-text.ts'
+import {
+  declared,
+  type Field,
+  type FieldsOf,
+  FLAG,
+  MEMBER,
+  NUMBER,
+  oneOf,
+  optional,
+  runbook,
+  TEXT,
+  who,
+} from './declaration.ts'
+import { SITES_PAGE } from './group-declarations.ts'
+
+const PROBLEM: Field<ProblemCode> = {}
+
+/**
+ * What advice to change the membership depends on. The change needs a quorum. The groups of a cluster have the same member
+ * ids, so there the command must name its `brokerGroup`.
+ */
+const CHANGE = { ...MEMBER, hasQuorum: FLAG, brokerGroup: optional(TEXT) }
+type Change = FieldsOf<typeof CHANGE>
+
+export const MEMBER_DECLARATIONS = {
+  'member-unreachable': declared({
+    meaning: 'A member does not answer, and neither does any other.',
+    fields: { ...MEMBER, error: TEXT },
+    text: (member) => `${who(member)}: ${member.error}`,
+  }),
+  'member-absent': declared({
+    meaning:
+      'A member does not answer, but others do. `occupantId` is another member that answers at its address.',
+    fields: {
+      ...CHANGE,
+      error: TEXT,
+      remedy: oneOf(
+        'check-client-network',
+        'read-log',
+        'start-standby',
+        'start-member',
+        'stop-occupant',
+        'replace-by-occupant',
+      ),
+      occupantId: optional(NUMBER),
+    },
+    text: (member) =>
+      `${who(member)} does not answer: ${member.error}${member.remedy === 'check-client-network' ? '. It still replicates, and counts toward the quorum' : ''}`,
+    advice: (member, { cli }) => {
+      const { memberId, endpoint, remedy } = member
+      switch (remedy) {
+        case 'check-client-network':
+          return `check the network from this host to ${endpoint}: clients may be affected too (${runbook('client-port-unreachable')})`
+        case 'read-log':
+          return `${who(member)} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
+        case 'start-standby':
+          return `after a failover, bring the old site back with: ${cli} site return (${SITES_PAGE}#returning-the-old-site). Otherwise start the standby, or restore the network to it (${runbook('standby-behind')})`
+        case 'start-member': {
+          const moved = member.hasQuorum
+            ? ` If it already runs at a new address, run: ${cli} member update ${memberId}${groupFlag(member)} --peer HOST:PORT --client HOST:PORT.`
+            : ''
+          return `start ${who(member)}, or restore the network to it; it catches up automatically.${moved} If its data directory is lost, ${replaceAdvice(member, cli)}`
+        }
+        case 'stop-occupant':
+          return `stop the process at ${endpoint}, and start member ${memberId} there with its own configuration and data directory (${runbook('wrong-process-at-an-address')})`
+        case 'replace-by-occupant':
+          return `if member ${member.occupantId} is to take the place of member ${memberId}, ${replaceAdvice(member, cli)}`
+        default:
+          return unreachable(remedy)
+      }
+    },
+  }),
+  'member-problem': declared({
+    meaning:
+      "A member reports a problem. `problem` is a [problem code](#problem-codes), and `detail` the member's sentence. With `free-disk-space`, `remedyDetail` is the member's advice.",
+    fields: {
+      ...CHANGE,
+      problem: PROBLEM,
+      detail: TEXT,
+      remedy: oneOf('see-runbook', 'rejoin', 'free-disk-space', 'upgrade', 'stop', 'restore-data-directory'),
+      remedyDetail: optional(TEXT),
+    },
+    text: (member, { cli }) => `${who(member)}: ${withCliCommand(member.detail, cli)}`,
+    advice: (member, { cli }) =>
+      ({
+        'see-runbook': `see ${runbook('member-reports-a-problem')}`,
+        rejoin: `see ${runbook('restored-group')}`,
+        'free-disk-space': withCliCommand(member.remedyDetail ?? '', cli),
+        upgrade: 'upgrade the remaining members, one at a time (docs/operating/upgrade.md)',
+        stop: `stop ${who(member)}`,
+        'restore-data-directory': refusedAdvice(member, cli),
+      })[member.remedy],
+  }),
+  'member-warning': declared({
+    meaning: 'A member reports something that needs attention. The fields are as in `member-problem`.',
+    fields: { ...MEMBER, problem: PROBLEM, detail: TEXT },
+    text: (member) => `${who(member)}: ${member.detail}`,
+  }),
+  'member-refused': declared({
+    meaning: 'The group refuses a member that does not report why.',
+    fields: CHANGE,
+    text: (member) => `${who(member)} is refused by its group`,
+    advice: (member, { cli }) => refusedAdvice(member, cli),
+  }),
+  'member-not-replicating': declared({
+    meaning:
+      'A member answers, but does not replicate from the leader. `ownLeaderId` and `ownTerm` are its own view.',
+    fields: { ...MEMBER, leaderId: NUMBER, term: NUMBER, ownLeaderId: NUMBER, ownTerm: NUMBER },
+    text: ({ leaderId, term, ownLeaderId, ownTerm, ...member }) => {
+      const view = ownLeaderId === 0 ? 'knows no leader' : `follows member ${ownLeaderId}`
+      const agrees = ownLeaderId === leaderId && ownTerm === term
+      const cause = agrees ? 'the leader has no recent response from it' : `it ${view} in term ${ownTerm}`
+      return `${who(member)} does not replicate from member ${leaderId}, the leader of term ${term}: ${cause}`
+    },
+    advice: (member) =>
+      `if this persists, read the log of ${who(member)}, and check its disk and its peer port`,
+  }),
+  'member-lagging': declared({
+    meaning: 'A member is `lag` entries behind.',
+    fields: { ...MEMBER, lag: NUMBER, isReplicating: FLAG },
+    text: (member) => `${who(member)} is ${member.lag} entries behind`,
+    advice: ({ isReplicating }) =>
+      isReplicating
+        ? `check again in a few seconds: a lag that does not shrink means a slow disk or network (${runbook('replication-lag')})`
+        : undefined,
+  }),
+  'member-diverged': declared({
+    meaning: 'The state of a member differs from that of the majority.',
+    fields: { ...MEMBER, index: NUMBER },
+    text: (member) =>
+      `the state of ${who(member)} differs from the majority at index ${member.index}: its data is damaged`,
+    advice: (member) =>
+      `stop ${who(member)} and move "tables" and "log/checkpoint" out of its data folder: at its next start it rebuilds them from its log or from another member. If it knows only format level 4 or lower, upgrade it before that start`,
+  }),
+  'member-superseded': declared({
+    meaning: 'A member of a superseded cluster still runs.',
+    fields: { ...MEMBER, clusterId: TEXT, isFenced: FLAG },
+    text: (member) =>
+      `${who(member)} belongs to cluster "${member.clusterId}", which a recovery has superseded, and ${member.isFenced ? 'is fenced' : 'is NOT fenced and may still serve clients'}`,
+    advice: ({ endpoint }) =>
+      `stop the process at ${endpoint} and disable its service, or run "site return" after a site failover (${runbook('fenced-member')})`,
+  }),
+}
+
+function refusedAdvice(member: Change, cli: string): string {
+  return `stop ${who(member)}, and start it with its own, most recent data directory. If that is lost, ${replaceAdvice(member, cli)}`
+}
+
+function replaceAdvice(member: Change, cli: string): string {
+  if (!member.hasQuorum) return 'restore the quorum first: membership changes need a leader'
+  return `start a new member and run: ${cli} member replace ${member.memberId}${groupFlag(member)} --peer HOST:PORT --client HOST:PORT (${runbook('lost-data-directory')})`
+}
+
+function groupFlag({ brokerGroup }: Change): string {
+  return brokerGroup === undefined ? '' : ` --broker-group ${brokerGroup}`
+}
