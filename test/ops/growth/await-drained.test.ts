@@ -16,7 +16,8 @@ function poll(answers: object[], pauses: number[] = []): Promise<unknown> {
 
 test('the polls are dry runs, and become rarer up to a limit', async () => {
   const pauses: number[] = []
-  expect(await poll([...Array(6).fill(DRAINING), { drained: true }], pauses)).toEqual({ drained: true })
+  const answers = [...Array.from({ length: 6 }, () => DRAINING), { drained: true }]
+  expect(await poll(answers, pauses)).toEqual({ drained: true })
   expect(pauses).toEqual([250, 500, 1_000, 2_000, 4_000, 5_000, 5_000])
 })
 
