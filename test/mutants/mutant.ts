@@ -1,6 +1,6 @@
 /**
- * A deliberate one-line bug: a text of one source file and what stands there instead. Tests that have never seen
- * a bug prove nothing, so each mutant must make a test fail that names the promise it breaks.
+ * A deliberate one-line bug: a text of one source file and what stands there instead. A simulator or checker that has
+ * never seen a bug proves nothing, so each mutant must make one fail.
  */
 import type { SourceEdit } from '../../jepsen-like/builds/sources.ts'
 import type { Kind } from '../sim/campaign.ts'
@@ -10,7 +10,7 @@ export interface Mutant extends SourceEdit {
   readonly bug: string
   /** The pitfall of test/pitfalls.md that the bug is an example of. */
   readonly pitfall: number | null
-  /** The machine with which the simulator runs the file; `null` for a file that it does not run. */
+  /** The seeds that must find the bug; `null` if the test in `killers.json` must. */
   readonly simulated: Kind | null
 }
 

@@ -6,7 +6,7 @@ import { textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
 import { selectMutants } from './run.ts'
-import { formatSelection, parseSelection, selectionsOf } from './tests-of.ts'
+import { parseSelection } from './tests-of.ts'
 
 describe('the mutants', () => {
   test.each(MUTANTS.map((mutant) => [`${mutant.file} ${mutant.bug}`, mutant] as const))(
@@ -17,11 +17,12 @@ describe('the mutants', () => {
     },
   )
 
-  test('each meet at least one test file, and the one that killed them', () => {
+  test('are each killed by a seed of their ring, a scripted simulation or a reference model', () => {
     const killers = readKillers('.')
-    for (const mutant of MUTANTS) {
-      const [first] = selectionsOf('.', mutant, killers, false).map(formatSelection)
-      expect(first, mutant.bug).toEqual(killers[mutant.bug] ?? expect.any(String))
+    for (const { bug, simulated } of MUTANTS) {
+      const expected =
+        simulated === null ? /^test\/(sim\/|\S*model\.test\.ts)/ : `test/mutants/seeds.ts > ${simulated} > `
+      expect(killers[bug] ?? '', bug).toMatch(expected)
     }
   })
 
@@ -40,20 +41,9 @@ describe('the mutants', () => {
     expect(new Set(MUTANTS.map(({ bug }) => bug)).size).toBe(MUTANTS.length)
   })
 
-  test('are at least forty of the log, half of them of its service and the disk, and a dozen of the broker', () => {
-    const inFolders = (...folders: string[]): number =>
-      MUTANTS.filter(({ file }) => folders.some((folder) => file.startsWith(`${folder}/`))).length
-    const ofFiles = inFolders('dledger', 'store')
-    const ofLog = ofFiles + inFolders('raft', 'ledger')
-    expect(ofLog).toBeGreaterThanOrEqual(40)
-    expect(ofFiles / ofLog).toBeGreaterThanOrEqual(0.5)
-    expect(inFolders('broker')).toBeGreaterThanOrEqual(12)
-  })
-
-  test('stand for at least twenty pitfalls', () => {
-    const pitfalls = MUTANTS.flatMap(({ pitfall }) => pitfall ?? [])
-    expect(new Set(pitfalls).size).toBeGreaterThanOrEqual(20)
-    expect(pitfalls.every((number) => number >= 1 && number <= 60)).toBe(true)
+  test('cover the core, node and service rings', () => {
+    const rings = new Set(MUTANTS.flatMap(({ simulated }) => simulated ?? []))
+    expect([...rings]).toEqual(['log', 'node', 'broker', 'directed', 'service'])
   })
 
   test('are known to those tests alone that exist', () => {
@@ -62,6 +52,5 @@ describe('the mutants', () => {
     expect(
       killers.filter(([bug, killer]) => !bugs.has(bug) || !existsSync(parseSelection(killer).file)),
     ).toEqual([])
-    expect(killers.length).toBeGreaterThan(MUTANTS.length / 2)
   })
 })

@@ -14,14 +14,13 @@ const HELP = `npm run mutants -- [options]
 
   --only TEXT    only the mutants with this text in "FILE: BUG"; can be repeated
   --shard I/N    only part I of N of the selected mutants (1/1)
-  --simulator    only the simulator's seeds, against the mutants of the code that it runs
+  --simulator    only the mutants that the simulator's seeds must kill
   --note         records each killing test in test/mutants/killers.json, so that later runs need only that test
   --workers W    how many mutants at a time (one per processor)
   --seconds S    starts no mutant after this time; the remaining mutants fail`
 
 interface Options {
   readonly root: string
-  readonly simulator: boolean
   readonly note: boolean
   readonly workers: number
   readonly seconds: number
@@ -81,7 +80,7 @@ async function runAll(mutants: readonly Mutant[], options: Options): Promise<num
   const judge = async (tester: Tester, mutant: Mutant): Promise<Outcome> => {
     if (faults.has(mutant)) return { type: 'survived', reason: `does not compile: ${faults.get(mutant)}` }
     return trial(
-      selectionsOf(root, mutant, noted, options.simulator),
+      selectionsOf(mutant, noted),
       (selection) => tester.run({ edit: mutant, selection }),
       (selection) => {
         const baseline = baselines.get(formatSelection(selection)) ?? tester.run({ edit: null, selection })
