@@ -35,6 +35,7 @@ const SLOW = [
   'dledger/{server,log/{log-recovery,page-loader}}',
   'jepsen-like/scripts',
   'member/{old-folder,own-certificate}',
+  'mutate/tester',
   'namesrv/security',
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/deployment/cert-files',
