@@ -1,0 +1,369 @@
+/** How the HTTP API translates requests into gRPC calls, and their responses into JSON. */
+import { gzipSync } from 'node:zlib'
+import { describe, expect, test } from 'vitest'
+import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { RECEIVE_BYTES_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
+import { restHandler } from '../../../src/frontends/http/handler.ts'
+import { grpcPathOf, SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
+import { RequestMeter } from '../../../src/observe/request-meter.ts'
+import { Code, Encoding, FilterType, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import { GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
+import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+
+const NOW_SECONDS = 1_700_000_000
+const OK = { code: Code.OK }
+const statusOf = (code: number) => ({ code, message: 'why' })
+const ANSWERS = {
+  SendMessage: ({ messages }) => ({
+    status: OK,
+    entries: messages.map(({ systemProperties }) => ({ messageId: systemProperties.messageId })),
+  }),
+  QueryRoute: () => ({ status: OK }),
+  ReceiveMessage: () => [{ status: statusOf(Code.MESSAGE_NOT_FOUND) }],
+  AckMessage: ({ entries }) => ({ status: OK, entries: entries.map(() => ({ status: OK })) }),
+  ChangeInvisibleDuration: ({ receiptHandle }) => ({ status: OK, receiptHandle: `${receiptHandle}+` }),
+}
+
+/** One request to an API whose methods answer with `answers`. A target without a slash at its start is below topic `t`. */
+async function call(
+  target: string,
+  body: unknown = '',
+  { answers = {}, headers = {}, method = 'POST' } = {},
+) {
+  const [calls, lost, refusals] = [[], [], []]
+  const methods = Object.entries({ ...ANSWERS, ...answers }).map(([name, answer]) => {
+    const responses = codecOf(`apache.rocketmq.v2.${name}Response`)
+    const handle = async (context, bytes) => {
+      const request = codecOf(`apache.rocketmq.v2.${name}Request`).decode(Buffer.from(bytes))
+      calls.push({
+        name,
+        clientId: context.metadata('x-mq-client-id'),
+        user: context.metadata('user'),
+        ...request,
+      })
+      const reply = answer(request, calls.length)
+      if (!Array.isArray(reply)) return responses.encode(reply)
+      return { items: reply.map((item) => responses.encode(item)), onLost: (at) => lost.push(at) }
+    }
+    const notTaken = (reason) => (refusals.push([name, reason]), Buffer.alloc(0))
+    return {
+      type: name === 'ReceiveMessage' ? 'serverStream' : 'unary',
+      path: SERVICE_PATH + name,
+      handle,
+      notTaken,
+    }
+  })
+  const context = {
+    peer: '10.0.0.7:4000',
+    signal: new AbortController().signal,
+    metadata: (name) => headers[name],
+  }
+  const isRaw = body instanceof Error || Buffer.isBuffer(body)
+  const reply = await restHandler(
+    methods,
+    new RequestMeter(),
+    new ManualClock(),
+  )(
+    { method, target: target.startsWith('/') ? target : `/v1/topics/t/${target}`, context },
+    isRaw ? body : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)),
+  )
+  const json = reply.body.length === 0 ? undefined : JSON.parse(reply.body.toString())
+  return { ...reply, json, calls, lost, refusals, sent: calls[0]?.messages }
+}
+
+async function expectRefused(reply: ReturnType<typeof call>, cause: string, status = 400): Promise<void> {
+  const error = { message: expect.stringContaining(cause), outcome: 'none' }
+  expect(await reply).toMatchObject({ status, json: { error }, calls: [] })
+}
+
+describe('routing', () => {
+  test('names are percent-decoded, also from raw UTF-8, and the caller stays the same', async () => {
+    const target = `/v1/topics/a%2Fb/groups/${Buffer.from('é').toString('latin1')}/ack`
+    const { calls } = await call(target, { receipts: ['r'] }, { headers: { user: 'ann' } })
+    expect(calls).toMatchObject([
+      { topic: { name: 'a/b' }, group: { name: 'é' }, user: 'ann', clientId: HTTP_CLIENT_ID },
+    ])
+    await expectRefused(call('/v1/topics/100%/messages', 'x'), 'write % as %25')
+    expect([grpcPathOf(target), grpcPathOf('/v1/x')]).toEqual([`${SERVICE_PATH}AckMessage`, ''])
+  })
+
+  test('only POST changes state, and only GET and HEAD read the description', async () => {
+    const description = '/v1/openapi.json'
+    const get = await call(description, '', { method: 'GET' })
+    expect(get.json.openapi).toBe('3.1.0')
+    expect(get.headers).toEqual({
+      'content-type': 'application/json',
+      'content-length': `${get.body.length}`,
+    })
+    expect(await call(description, '', { method: 'HEAD' })).toMatchObject({
+      headers: get.headers,
+      json: undefined,
+    })
+    expect(await call(description)).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } })
+    const receive = await call('groups/g/receive', '', { method: 'GET' })
+    expect(receive).toMatchObject({ status: 405, headers: { allow: 'POST' }, calls: [] })
+  })
+
+  test('a request from a web page, or with an encoded body, reaches no method', async () => {
+    await expectRefused(call('messages', 'x', { headers: { origin: 'null' } }), 'Origin header', 403)
+    await expectRefused(
+      call('messages', 'x', { headers: { 'content-encoding': 'gzip' } }),
+      'Content-Encoding',
+    )
+    expect((await call('messages', 'x', { headers: { 'content-encoding': 'identity' } })).status).toBe(200)
+  })
+
+  test("a refusal by the port is counted for the route's method, and 401 has a challenge", async () => {
+    const refused = new RequestRefused('unauthenticated', 'who?')
+    const { status, headers, refusals } = await call('groups/g/ack', refused)
+    expect([status, refusals]).toEqual([401, [['AckMessage', 'unauthenticated']]])
+    expect(headers['www-authenticate']).toMatch(/^Basic realm/)
+    expect(await call('/other', refused)).toMatchObject({ status: 401, refusals: [] })
+  })
+
+  test.each([
+    [new BrokerError('FORBIDDEN', 'why'), 403, 'none'],
+    [new BrokerError('NO_LEADER', 'why'), 503, 'none'],
+    [new BrokerError('NO_LEADER', 'why', { outcome: 'unknown' }), 504, 'unknown'],
+    [new GrpcFailure(GrpcCode.UNAVAILABLE, 'why'), 504, 'unknown'],
+    [new GrpcFailure(GrpcCode.INVALID_ARGUMENT, 'why'), 503, 'none'],
+  ])('the failure %# of a method keeps its outcome', async (error, status, outcome) => {
+    const SendMessage = () => {
+      throw error
+    }
+    const reply = await call('messages', 'x', { answers: { SendMessage } })
+    expect(reply).toMatchObject({ status, json: { error: { outcome, message: 'why' } } })
+  })
+})
+
+describe('a send', () => {
+  test('carries its body, attributes, origin and trace', async () => {
+    const headers = { traceparent: 'p', 'idempotency-key': 'k' }
+    const { sent, json, calls } = await call('messages?tag=a+b=c&&key=1&key=2', 'x', { headers })
+    expect([json, calls.length, calls[0].clientId]).toEqual([{ messageId: 'k' }, 1, KEYED_CLIENT_ID])
+    expect([String(sent[0].body), { ...sent[0].userProperties }]).toEqual(['x', { traceparent: 'p' }])
+    expect(sent[0].systemProperties).toMatchObject({
+      tag: 'a b=c',
+      keys: ['1', '2'],
+      messageType: MessageType.NORMAL,
+      bornHost: '10.0.0.7',
+      bornTimestamp: { seconds: NOW_SECONDS },
+    })
+    expect(sent[0].systemProperties.deliveryTimestamp).toBeUndefined()
+  })
+
+  test('without a key gets a new id, and is not deduplicated by it', async () => {
+    const [one, other] = [await call('messages', 'x'), await call('messages', 'x')]
+    expect(one.json.messageId).not.toBe(other.json.messageId)
+    expect(one.calls[0].clientId).toBe(HTTP_CLIENT_ID)
+  })
+
+  test.each([
+    ['messageGroup=7', { messageType: MessageType.FIFO, messageGroup: '7' }],
+    ['priority=3', { messageType: MessageType.PRIORITY, priority: 3 }],
+    [
+      'delay=2.5',
+      { messageType: MessageType.DELAY, deliveryTimestamp: { seconds: NOW_SECONDS + 2, nanos: 5e8 } },
+    ],
+    [
+      'deliverAt=1970-01-01T00:01:00Z',
+      { messageType: MessageType.DELAY, deliveryTimestamp: { seconds: 60 } },
+    ],
+    ['deliverAt=1960-01-01T00:00:00Z', { messageType: MessageType.DELAY, deliveryTimestamp: { seconds: 0 } }],
+  ])('with %s has that type', async (query, system) => {
+    expect((await call(`messages?${query}`, 'x')).sent[0].systemProperties).toMatchObject(system)
+  })
+
+  test.each([
+    ['messages?delay=1&priority=1', 'at most one of'],
+    ['messages?tag=a&tag=b', 'tag is given twice'],
+    ['messages?delay=0x10', 'query.delay'],
+    ['messages?delay=', 'query.delay'],
+    ['messages?colour=red', 'colour'],
+    ['batch?tag=a', 'tag'],
+    ['groups/g/ack?max=1', 'max'],
+    ['groups/g/extend?invisible=1', 'query'],
+  ])('or another request to %s is refused', (target, cause) => expectRefused(call(target, '{}'), cause))
+
+  test('to a missing topic asks for the route, which may create the topic, and is repeated once', async () => {
+    const missing = { status: statusOf(Code.TOPIC_NOT_FOUND) }
+    const SendMessage = (request, count) => (count === 1 ? missing : ANSWERS.SendMessage(request))
+    const created = await call('messages', 'x', { answers: { SendMessage } })
+    expect(created.calls.map(({ name }) => name)).toEqual(['SendMessage', 'QueryRoute', 'SendMessage'])
+    expect(created.json).toEqual({ messageId: created.sent[0].systemProperties.messageId })
+    const refused = await call('messages', 'x', { answers: { SendMessage, QueryRoute: () => missing } })
+    expect([refused.status, refused.json.error.code, refused.calls.length]).toEqual([
+      404,
+      'TOPIC_NOT_FOUND',
+      2,
+    ])
+  })
+})
+
+describe('a batch', () => {
+  test("numbers the request's key, decodes bodies, and keeps a message's own trace", async () => {
+    const messages = [
+      { body: 'é' },
+      { bodyBase64: 'AP8=', idempotencyKey: 'own', properties: { traceparent: 'q' } },
+    ]
+    const headers = { 'idempotency-key': 'k', traceparent: 'p', tracestate: 's' }
+    const { json, sent } = await call('batch', { messages }, { headers })
+    expect(json).toEqual({ results: [{ messageId: 'k#0' }, { messageId: 'own' }] })
+    expect(
+      sent.map(({ body, userProperties }) => [Buffer.from(body).toString('hex'), { ...userProperties }]),
+    ).toEqual([
+      ['c3a9', { traceparent: 'p', tracestate: 's' }],
+      ['00ff', { traceparent: 'q' }],
+    ])
+  })
+
+  test.each([
+    [{ messages: [{ body: 'x', idempotencyKey: 'k' }, { body: 'x' }] }, 'either all messages'],
+    [{ messages: [{ body: 'x', bodyBase64: 'AA' }] }, 'either body or bodyBase64'],
+    [{ messages: [{}] }, 'either body or bodyBase64'],
+    [{ messages: [{ bodyBase64: 'AAAAB=' }] }, 'truncated base64'],
+    ['{"messages":[{"body":"x","properties":{"\\ud83d":"v"}}]}', 'surrogate'],
+    ['{"messages":', 'not JSON'],
+    [Buffer.of(0x22, 0xff, 0x22), 'not UTF-8'],
+  ])('%# is refused whole', (body, cause) => expectRefused(call('batch', body), cause))
+
+  test('is limited in its JSON values, but not in the punctuation of its strings', async () => {
+    const commas = ','.repeat(REQUEST_FIELDS_MAX + 1)
+    expect((await call('batch', { messages: [{ body: `"${commas}` }] })).status).toBe(200)
+    for (const mark of ',[{')
+      await expectRefused(call('batch', `"a"${mark.repeat(REQUEST_FIELDS_MAX + 1)}`), 'JSON values', 413)
+    await expectRefused(call('batch', `"abc"${commas.slice(1)}`), 'not JSON')
+    await expectRefused(call('batch', commas.slice(2) + ',,'), 'JSON values', 413)
+  })
+})
+
+describe('a receive', () => {
+  const delivering = (...messages: object[]) => ({
+    answers: { ReceiveMessage: () => [{ status: OK }, ...messages.map((message) => ({ message }))] },
+  })
+
+  test.each([
+    [
+      '',
+      {
+        batchSize: 1,
+        longPollingTimeout: { seconds: 20 },
+        invisibleDuration: { seconds: 30 },
+        autoRenew: false,
+      },
+    ],
+    ['', { filterExpression: { type: FilterType.TAG, expression: '*' } }],
+    ['tag=a&max=5', { filterExpression: { type: FilterType.TAG, expression: 'a' }, batchSize: 5 }],
+    ['sql=a>1', { filterExpression: { type: FilterType.SQL, expression: 'a>1' } }],
+    [
+      'wait=0&invisible=10',
+      { longPollingTimeout: { seconds: 0, nanos: 5e8 }, invisibleDuration: { seconds: 10 } },
+    ],
+  ])('passes on the query "%s", and finding nothing is no error', async (query, request) => {
+    const reply = await call(`groups/g/receive?${query}`, '{}')
+    expect(reply).toMatchObject({ json: { messages: [] }, calls: [{ ...request, clientId: HTTP_CLIENT_ID }] })
+  })
+
+  test('with two filters, a body or a time out of range is refused', async () => {
+    await expectRefused(call('groups/g/receive?tag=a&sql=b'), 'not both')
+    await expectRefused(call('groups/g/receive', { max: 2 }), 'has no body')
+    await expectRefused(call('groups/g/receive?invisible=9'), 'query.invisible')
+    await expectRefused(call('groups/g/receive?wait=301'), 'query.wait')
+  })
+
+  test('fails with the status of the stream', async () => {
+    const ReceiveMessage = () => [{ status: statusOf(Code.UNAUTHORIZED) }]
+    expect((await call('groups/g/receive', '', { answers: { ReceiveMessage } })).status).toBe(403)
+  })
+
+  test('shows the attributes of a message', async () => {
+    const same = { messageId: 'm', tag: 'a', keys: ['k'], messageGroup: 'g', priority: 2, queueId: 3 }
+    const systemProperties = {
+      ...same,
+      receiptHandle: 'r',
+      deliveryAttempt: 4,
+      queueOffset: 5,
+      storeTimestamp: { seconds: 60 },
+    }
+    const message = { body: Buffer.from('é\n'), userProperties: { a: 'b' }, systemProperties }
+    expect((await call('groups/g/receive', '', delivering(message))).json.messages).toEqual([
+      {
+        ...same,
+        receipt: 'r',
+        attempt: 4,
+        offset: '5',
+        storedAt: '1970-01-01T00:01:00.000Z',
+        body: 'é\n',
+        properties: { a: 'b' },
+      },
+    ])
+  })
+
+  test('encodes a body that is no plain text, and marks one that cannot be decompressed', async () => {
+    const corrupt = { body: Buffer.from('raw'), systemProperties: { bodyEncoding: Encoding.GZIP } }
+    const { json } = await call(
+      'groups/g/receive',
+      '',
+      delivering({ body: Buffer.of(255) }, { body: Buffer.of(0) }, corrupt),
+    )
+    expect(json.messages).toMatchObject([
+      { bodyBase64: '/w==' },
+      { bodyBase64: 'AA==' },
+      { body: 'raw', properties: { DLEDGER_BODY_ENCODING: 'gzip' } },
+    ])
+  })
+
+  test('releases the messages that follow a full reply of decompressed bodies', async () => {
+    const body = gzipSync(Buffer.alloc(RECEIVE_BYTES_MAX / 2, 'x'), { level: 1 })
+    const message = { body, systemProperties: { bodyEncoding: Encoding.GZIP } }
+    const { json, lost } = await call('groups/g/receive', '', delivering(message, message, message, message))
+    expect([json.messages.length, lost]).toEqual([2, [3]])
+  })
+})
+
+describe('receipts', () => {
+  const INVALID = statusOf(Code.INVALID_RECEIPT_HANDLE)
+  const acking = (status: object, ...statuses: object[]) =>
+    call(
+      'groups/g/ack',
+      { receipts: ['a', 'b'] },
+      {
+        answers: { AckMessage: () => ({ status, entries: statuses.map((one) => ({ status: one })) }) },
+      },
+    )
+
+  test('are acknowledged in one call, and none in no call', async () => {
+    const { json, calls } = await call('groups/g/ack', { receipts: ['a', 'b'] })
+    expect(json).toEqual({ results: [{ receipt: 'a' }, { receipt: 'b' }] })
+    expect(calls).toMatchObject([{ entries: [{ receiptHandle: 'a' }, { receiptHandle: 'b' }] }])
+    expect(await call('groups/g/ack', { receipts: [] })).toMatchObject({ json: { results: [] }, calls: [] })
+  })
+
+  test('fail one by one, unless all share a failure that is not about a receipt', async () => {
+    const busy = statusOf(Code.TOO_MANY_REQUESTS)
+    const codes = async (...statuses: object[]) =>
+      (await acking(INVALID, ...statuses)).json.results.map(({ error }) => error?.code)
+    expect(await codes(busy, OK)).toEqual(['TOO_MANY_REQUESTS', undefined])
+    expect(await codes(INVALID, INVALID)).toEqual(['INVALID_RECEIPT_HANDLE', 'INVALID_RECEIPT_HANDLE'])
+    expect((await acking(INVALID, busy, busy)).status).toBe(429)
+    expect((await acking(statusOf(Code.CONSUMER_GROUP_NOT_FOUND))).status).toBe(404)
+  })
+
+  test('are replaced by an extension, and invalid ones do not stop it', async () => {
+    const receipts = [...Array(32).fill('old'), ...Array(32).fill('r')]
+    const ChangeInvisibleDuration = (request) =>
+      request.receiptHandle === 'old' ? { status: INVALID } : ANSWERS.ChangeInvisibleDuration(request)
+    const { json, calls } = await call(
+      'groups/g/extend',
+      { receipts, invisible: 12 },
+      { answers: { ChangeInvisibleDuration } },
+    )
+    expect(json.results.map(({ receipt }) => receipt)).toEqual(
+      receipts.map((one) => (one === 'r' ? 'r+' : one)),
+    )
+    expect(calls).toMatchObject(receipts.map(() => ({ invisibleDuration: { seconds: 12 } })))
+  })
+})
