@@ -5,6 +5,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
+import { PassThrough } from 'node:stream'
 import { createVitest, type Vitest } from 'vitest/node'
 
 export interface TestRequest {
@@ -76,6 +77,8 @@ export class Tester {
           { name: 'no-source-maps', enforce: 'post', transform: (code) => ({ code, map: { mappings: '' } }) },
         ],
       },
+      // The output of the tests would hide the report.
+      { stdout: discarding(), stderr: discarding() },
     )
     return new Tester(vitest, createServer().listen(path), folder)
   }
@@ -152,4 +155,8 @@ async function nextMessage(
   clearTimeout(timer)
   if (line === 'timeout') return line
   return line === null || line.done === true ? 'crash' : (JSON.parse(line.value) as StartedTest | TestRun)
+}
+
+function discarding(): PassThrough {
+  return new PassThrough().resume()
 }

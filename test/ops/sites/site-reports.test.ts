@@ -1,0 +1,204 @@
+/** What a failover and a return refuse, and what they tell the operator. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/deployed-sites.ts'
+import { failOver } from '../../../src/ops/sites/fail-over.ts'
+import { isPrefixOfAny, LostFiles, termEndsOf } from '../../../src/ops/sites/lost-files.ts'
+import { returnSite } from '../../../src/ops/sites/return-site.ts'
+import { FakePorts } from '../deploy/fake-ports.ts'
+import { temporaryDirectory, TwoSites } from './two-sites.ts'
+
+const CONSENT = { to: 'west', acceptDataLoss: true }
+
+async function failedOver(east = [9, 9, 9]): Promise<TwoSites> {
+  const sites = new TwoSites(east, [4, 6, 5])
+  await failOver(sites, CONSENT)
+  sites.leaderSite = 'west'
+  sites.lines.length = 0
+  return sites
+}
+
+/** Makes the results of `step` on these members pass through `change`. */
+function tamper(sites: TwoSites, ids: number[], step: string, change: (result) => object): void {
+  for (const member of sites.members.filter(({ id }) => ids.includes(id))) {
+    const { run } = member
+    member.run = async (words, streams) => {
+      const text = await run(words, streams)
+      return words[2] === step ? JSON.stringify(change(JSON.parse(text))) : text
+    }
+  }
+}
+
+describe('a failover', () => {
+  test('reports its source, its voters, the absent members and what is at stake', async () => {
+    const sites = new TwoSites([9, 9, 9], [4, 6, 5])
+    sites.fail('all', [6])
+    tamper(sites, [5], 'survey', (survey) => ({ ...survey, lastEntryTimeMs: 60_000 }))
+    const absent = [{ host: 'h6', reason: 'stop failed on h6' }]
+    expect(await failOver(sites, CONSENT)).toEqual({
+      done: true,
+      groups: [{ group: 'g', lastIndex: 6, lastEntryTimeMs: 60_000, absent }],
+    })
+    expect(sites.lines).toEqual([
+      'g continues from entry 6 of member 5, written at 1970-01-01T00:01:00.000Z. Voters: 4, 5.\n' +
+        '  The member on h6 is left out until "site return": stop failed on h6',
+      expect.stringMatching(/^What may be lost/),
+      'warning: a member on h6 was not started: start failed on h6',
+    ])
+  })
+
+  test('that is done needs no consent to be repeated, with or without a leader', async () => {
+    const sites = await failedOver()
+    expect(await failOver(sites, { to: 'west' })).toEqual({ done: true, groups: [] })
+    sites.leaderSite = undefined
+    expect(await failOver(sites, { to: 'west' })).toMatchObject({ done: true })
+    expect(sites.lines).toEqual([
+      'g is already active at west.',
+      expect.stringContaining('needs no new failover'),
+    ])
+  })
+
+  test('without any member names the group and why each is absent', async () => {
+    const sites = new TwoSites([9, 9, 9], [4, 6, 5])
+    sites.fail('survey', [4, 5, 6])
+    await expect(failOver(sites, CONSENT)).rejects.toThrow(
+      /^g: no member of the site is present\nsurvey failed on h4/,
+    )
+  })
+})
+
+describe('a return', () => {
+  const returned = (sites: TwoSites, output = temporaryDirectory()) => returnSite(sites, { output })
+
+  test('reports the saved messages, and who is back or left out', async () => {
+    const sites = await failedOver()
+    sites.fail('follow', [3])
+    await returned(sites)
+    expect(sites.lines.splice(0)).toEqual([
+      expect.stringMatching(/^g: messages that only the old site had: 3, saved in .*g-prod-1\.jsonl$/),
+      'g: the members on h1, h2 are back.',
+      expect.stringMatching(/^warning: g on h3 is left out.*follow failed on h3$/),
+    ])
+  })
+
+  test('starts members that an earlier run left stopped, but none of the active site or without a failover', async () => {
+    const sites = await failedOver()
+    await returned(sites)
+    for (const at of [0, 3]) await sites.members[at].stop()
+    await returned(sites)
+    expect([sites.stopped, sites.lines.at(-1)]).toEqual([[4], 'g: no member was brought back.'])
+    const untouched = Object.assign(new TwoSites([9, 9, 9], [9, 9, 9]), { leaderSite: 'east' })
+    await untouched.members[3].stop()
+    await returned(untouched)
+    expect(untouched.stopped).toEqual([4])
+  })
+
+  test('passes on the warnings of an export', async () => {
+    const sites = await failedOver([9, 6, 6])
+    const { run } = sites.members[0]
+    sites.members[0].run = async (words, streams) =>
+      words[2] === 'export'
+        ? streams.output.end('7\n{"messages":1,"warnings":["gaps"]}\n')
+        : run(words, streams)
+    await returned(sites)
+    expect(sites.lines).toContain('warning: gaps')
+  })
+
+  test.each([
+    ['unrelated clusters', [6], (history) => ({ ...history, clusterId: 'other' })],
+    ['took part in its failover', [4, 5, 6], (history) => ({ ...history, failovers: [] })],
+  ])('stops no member if it finds: %s', async (reason, ids, change) => {
+    const sites = await failedOver()
+    tamper(sites, ids, 'history', change)
+    await expect(returned(sites)).rejects.toThrow(reason)
+    expect(sites.stopped).toEqual([])
+  })
+})
+
+describe('the files of lost messages', () => {
+  test('cover the prefixes of a saved log, term by term', () => {
+    const logOf = (term: number, lastIndex: number) => ({ runs: [{ first: 1, term }], lastIndex })
+    const ends = termEndsOf({
+      runs: [
+        { first: 1, term: 1 },
+        { first: 5, term: 3 },
+      ],
+      lastIndex: 8,
+    })
+    expect(ends).toEqual(['1/4', '3/8'])
+    const logs = [logOf(1, 4), logOf(1, 5), logOf(2, 4), logOf(3, 8), logOf(3, 9)]
+    expect(logs.map((log) => isPrefixOfAny(log, ends))).toEqual([true, false, false, true, false])
+  })
+
+  test('count equal lines, and the first file is written even without messages', async () => {
+    const files = new LostFiles(join(temporaryDirectory(), 'new/LOST'), 'g')
+    const add = async (lines: string) =>
+      (await files.add(async (output) => output.write(`${lines}{"messages":0,"warnings":[]}\n`)))?.messages
+    expect([await add(''), await add('a\na\n'), await add('a\na\n'), await add('a\na\na\n')]).toEqual([
+      0,
+      2,
+      undefined,
+      1,
+    ])
+  })
+})
+
+describe('on a deployment', () => {
+  /** `leader` is the endpoint of the leader once the group has failed over. */
+  function setUp(hosts: string, leader = 'h5:8081', sites = new TwoSites([9, 9, 9], [4, 6, 5])) {
+    const [directory, scripts] = [temporaryDirectory(), [] as string[]]
+    const file = `{version: 1, cluster: c, security: open, hostSets: [{${hosts}, groups: [{name: g}]}]}`
+    writeFileSync(join(directory, 'deployment.yaml'), file)
+    const members = [
+      { endpoint: leader, status: { role: 'leader' } },
+      { endpoint: 'h1:8081', status: { role: 'follower' } },
+    ]
+    const run = async (host: string, script: string, options) => {
+      scripts.push(`${host} ${script}`)
+      const member = sites.members.find((one) => one.host === host)
+      if (member.failing === 'all') throw new Error('no route')
+      const words = /dledger-cli (.*) -c /.exec(script)?.[1]
+      if (words !== undefined) return member.run(words.split(' '), options)
+      if (script !== 'true') await (script.includes('systemctl stop') ? member.stop() : member.start())
+      return ''
+    }
+    const ports = new FakePorts(run, {
+      check: async () => (sites.moved.length > 1 ? [{ group: 'g', members }] : []),
+    })
+    const failover = (request = {}) =>
+      ports.finish(failOverDeployment({ directory, waitMs: 1_000, ...CONSENT, ...request }, ports))
+    return { directory, sites, ports, scripts, failover }
+  }
+  const SITES = 'sites: {east: [h1, h2, h3], west: [h4, h5, h6]}'
+
+  test('an unknown site or group is a usage error', async () => {
+    await expect(setUp('hosts: [h1]').failover()).rejects.toThrow('has no sites')
+    for (const request of [{ to: 'north' }, { brokerGroup: 'other' }])
+      await expect(setUp(SITES).failover(request)).rejects.toThrow('has only g at east, g at west')
+  })
+
+  test('a host that does not answer is tried once, and a single group needs no rejoin', async () => {
+    const { sites, scripts, ports, failover } = setUp(SITES)
+    sites.fail('all', [4])
+    expect(await failover()).toMatchObject({
+      done: true,
+      groups: [{ absent: [{ host: 'h4', reason: 'no route' }] }],
+    })
+    expect(scripts.filter((script) => script.startsWith('h4'))).toEqual(['h4 true'])
+    expect(ports.lines[0]).toMatch(/^g continues/)
+  })
+
+  test('a failover is unfinished until the site has the leader', async () => {
+    await expect(setUp(SITES, 'h2:8081').failover()).rejects.toThrow(
+      'g has no leader at west\nThe failover is unfinished',
+    )
+  })
+
+  test('a return saves the messages in LOST, and releases the hosts', async () => {
+    const { directory, sites, ports } = setUp(SITES, 'h5:8081', await failedOver())
+    const [{ returned, files }] = await ports.finish(returnDeployment({ directory }, ports))
+    expect([returned, files[0].path]).toEqual([['h1', 'h2', 'h3'], join(directory, 'LOST/g-prod-1.jsonl')])
+    expect([sites.stopped, ports.locked.size]).toEqual([[], 0])
+  })
+})
