@@ -12,7 +12,7 @@
 /** Real processes run on the newest long-term release of Node. All else runs on the host's Node. */
 const LTS = '.ci/with-tools node26'
 const RECOMMENDED_NODES = [22, 24, 26]
-const MUTANT_SHARDS = 6
+const MUTANT_SHARDS = 2
 const LAB_SHARDS = 4
 
 const VITEST = 'npx vitest run --project'
