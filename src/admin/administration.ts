@@ -1,10 +1,9 @@
 /** The administration operations of one member. */
 import type { NodeId } from '../base/brand.ts'
 import type { Clock, Logger } from '../base/ports.ts'
-import type { Broker } from '../broker/broker.ts'
-import type { CatalogAdmin } from '../broker/catalog/catalog-admin.ts'
-import { SettingsOperations } from '../broker/settings/settings-operations.ts'
-import { TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
+import { type CatalogAdmin, SettingsOperations } from '../broker/api/catalog.ts'
+import { TransactionAdmin } from '../broker/api/delivery.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { AccessAdmin } from './access/access-admin.ts'
 import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'

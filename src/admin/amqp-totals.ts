@@ -1,10 +1,9 @@
 /** The backlog of JMS queues and subscriptions, and the totals that the summary and the metrics report. */
 import { addressOfTopic, queueGroupName } from '../base/amqp/names.ts'
 import type { Scheduler } from '../base/scheduler.ts'
-import { queueBacklog, topicsReadBy } from '../broker/consume/group-lags.ts'
-import type { Link, Temporary } from '../broker/machine/amqp/amqp-rows.ts'
-import type { MachineView } from '../broker/machine/machine-view.ts'
-import type { GroupView } from '../broker/machine/view.ts'
+import type { Link, Temporary } from '../broker/api/amqp.ts'
+import { queueBacklog, topicsReadBy } from '../broker/api/delivery.ts'
+import type { GroupView, MachineView } from '../broker/api/state.ts'
 import type { AmqpQueue, AmqpSummary } from '../rpc/generated/amqp-types.ts'
 import { visitRows } from './visit-rows.ts'
 

@@ -10,12 +10,17 @@ import { BrokerError, type ErrorCode } from '../base/errors.ts'
 import type { NameSelector } from '../base/text/name-selector.ts'
 import { checkValues } from '../base/text/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
-import type { CatalogAdmin, GroupSummary, TopicSummary } from '../broker/catalog/catalog-admin.ts'
-import { requireGroupLevel, requireTopicLevel } from '../broker/catalog/level-checks.ts'
-import type { Broker } from '../broker/broker.ts'
-import { isWritable } from '../broker/catalog/topic-rules.ts'
-import { withBacklog } from '../broker/catalog/queue-backlog.ts'
-import { ForwardAdmin } from '../broker/forward/forward-admin.ts'
+import {
+  type CatalogAdmin,
+  ForwardAdmin,
+  type GroupSummary,
+  isWritable,
+  requireGroupLevel,
+  requireTopicLevel,
+  type TopicSummary,
+  withBacklog,
+} from '../broker/api/catalog.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
 import type {
   CreateGroupRequest,
   CreateTopicRequest,

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { type LogIndex, logIndex } from '../base/brand.ts'
 import { Reader, Writer } from '../base/bytes.ts'
-import type { RedriveRequest } from '../broker/consume/dead-letter-operations.ts'
+import type { RedriveRequest } from '../broker/api/delivery.ts'
 import type { Call } from '../routing/calls/call.ts'
 import { BYTES, EMPTY, EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {

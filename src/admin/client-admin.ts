@@ -10,9 +10,10 @@ import { type NodeId, queueOffset } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import { clientHash } from '../broker/consume/client-liveness.ts'
-import type { MachineView } from '../broker/machine/machine-view.ts'
-import type { LiteTaken } from '../broker/machine/view.ts'
+import { queueOf } from '../broker/api/catalog.ts'
+import { clientHash } from '../broker/api/delivery.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
+import type { LiteTaken, MachineView } from '../broker/api/state.ts'
 import type {
   ClientList,
   ConnectedClient,
@@ -32,8 +33,6 @@ import type { Call } from '../routing/calls/call.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import { memberCall } from './admin-call.ts'
-import type { Broker } from '../broker/broker.ts'
-import { queueOf } from '../broker/catalog/topic-queues.ts'
 
 /** The timeout of a client command that another member relays. It slightly exceeds that member's timeout for the client. */
 const ASK_MS_MAX = 7_000

@@ -1,7 +1,7 @@
 /** What the administration of MQTT and of AMQP share on the leader of the home group. */
 import { BrokerError } from '../base/errors.ts'
 import { HOME_CALLS_MAX } from '../base/limits.ts'
-import { readBarrier, type ReplicatedLog } from '../broker/replicated-log.ts'
+import { readBarrier, type ReplicatedLog } from '../broker/api/lifecycle.ts'
 import type { Draft } from '../rpc/draft.ts'
 
 export type ServiceCalls = Readonly<Record<string, { readonly request: object; readonly response: object }>>

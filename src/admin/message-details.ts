@@ -1,15 +1,17 @@
 /** Decodes a stored message for display. The log stores every message in the encoding of `apache.rocketmq.v2.Message`. */
 import { BrokerError } from '../base/errors.ts'
-import { isDeadLetterTopic } from '../broker/machine/catalog/topics.ts'
-import { readStoredHeader } from '../broker/machine/queue/stored-message.ts'
-import { ENCODED_BODY_PROPERTY } from '../broker/message/compression.ts'
-import { classicCompressionOf } from '../broker/message/plain-message.ts'
+import { isDeadLetterTopic } from '../broker/api/catalog.ts'
+import {
+  classicCompressionOf,
+  ENCODED_BODY_PROPERTY,
+  readStoredHeader,
+  REASON_PROPERTY,
+} from '../broker/api/messages.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationMs } from '../rpc/durations.ts'
 import type { Message } from '../rpc/generated/apache-definition.ts'
 import type { StoredMessage } from '../rpc/generated/query-types.ts'
 import { codecOf } from '../rpc/protos.ts'
-import { REASON_PROPERTY } from '../broker/message/amqp-dead-letter.ts'
 
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
 

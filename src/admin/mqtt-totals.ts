@@ -1,7 +1,6 @@
 /** The backlog of MQTT subscriptions, and the totals that the summary and the metrics report. */
 import type { Scheduler } from '../base/scheduler.ts'
-import type { Session, Share, Subscription } from '../broker/machine/mqtt/mqtt-rows.ts'
-import type { MqttView } from '../broker/machine/mqtt/mqtt-state.ts'
+import type { MqttView, Session, Share, Subscription } from '../broker/api/mqtt.ts'
 import type { MqttSummary } from '../rpc/generated/mqtt-types.ts'
 import { visitRows } from './visit-rows.ts'
 

@@ -1,7 +1,7 @@
 /** What a member knows about the other members of its group, for `member list` and `status`. */
 import type { NodeId } from '../base/brand.ts'
 import { codeOf, type Problem } from '../base/health/problems.ts'
-import type { Broker } from '../broker/broker.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
 import type { KnownMembers } from '../dledger/membership/known-members.ts'

@@ -1,8 +1,8 @@
 /** Creates a topic together with its placement, on the leader. */
 import type { LogIndex } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { Broker } from '../broker/broker.ts'
-import { clusterCommandFault } from '../broker/machine/cluster/cluster-rules.ts'
+import { clusterCommandFault } from '../broker/api/cluster.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
 import type { TopicPlacement } from '../rpc/generated/admin-types.ts'
 
 /**

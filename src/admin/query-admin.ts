@@ -5,29 +5,34 @@
 import type { LogIndex, LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { DEDUPE_MS, QUERIES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../base/limits.ts'
-import { readStoredHeader, type StoredHeader } from '../broker/machine/queue/stored-message.ts'
-import { expiresAtOf } from '../broker/consume/time-to-live.ts'
-import type { MachineView } from '../broker/machine/machine-view.ts'
-import type { MessageFilter } from '../broker/filter/message-filter.ts'
-import type { MessageReader } from '../broker/queue/message-reader.ts'
-import type { MessageLocation } from '../broker/query/message-location.ts'
-import { positionByTime } from '../broker/query/position-by-time.ts'
-import type { BrowseStart, FoundMessage, Queries } from '../broker/query/queries.ts'
+import { holdsOldMessages, MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../broker/api/catalog.ts'
+import { expiresAtOf } from '../broker/api/delivery.ts'
 import {
-  holdsOldMessages,
-  MESSAGE_TYPE_DELAY,
-  MESSAGE_TYPE_TRANSACTION,
-} from '../broker/machine/catalog/topics.ts'
+  DecompressionBudget,
+  type MessageFilter,
+  type MessageReader,
+  parseFilter,
+  plainMessage,
+  readStoredHeader,
+  type StoredHeader,
+} from '../broker/api/messages.ts'
 import {
+  type BrowseStart,
   currentDeliveryStatesOf,
   entriesUntil,
+  type FoundMessage,
   type LogTrace,
+  type MessageLocation,
+  positionByTime,
+  type Queries,
   retryTopicsOf,
   traceLog,
   unloggedReadersOf,
+  type WaitingAnswer,
+  type WaitingMessages,
   withClassicRetries,
-} from '../broker/query/trace.ts'
-import type { WaitingAnswer, WaitingMessages } from '../broker/query/waiting-messages.ts'
+} from '../broker/api/queries.ts'
+import type { MachineView } from '../broker/api/state.ts'
 import { Admission } from '../routing/admission.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type {
@@ -43,9 +48,6 @@ import type {
   TraceMessageRequest,
   TraceMessageResponse,
 } from '../rpc/generated/query-types.ts'
-import { parseFilter } from '../broker/filter/parse-filter.ts'
-import { DecompressionBudget } from '../broker/message/compression.ts'
-import { plainMessage } from '../broker/message/plain-message.ts'
 import { type Shown, storedMessage } from './message-details.ts'
 import { TextSearch } from './text-search.ts'
 

@@ -1,8 +1,8 @@
 /** Purges, restores of topics and compaction, on any member. Every operation runs on the leader. */
 import { z } from 'zod'
 import { unless } from '../base/tasks/unless.ts'
-import type { Broker } from '../broker/broker.ts'
-import { type RestoreBatch, type Scan, type ScanPage, TopicRestore } from '../broker/restore/topic-restore.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
+import { type RestoreBatch, type Scan, type ScanPage, TopicRestore } from '../broker/api/queries.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {

@@ -1,9 +1,8 @@
 /** Finds a text in the bodies, tags, keys and properties of messages, within the limits of one response. */
 import { bufferOf } from '../base/bytes.ts'
 import { SEARCH_BYTES_MAX, SEARCH_MS_MAX } from '../base/limits.ts'
-import { DecompressionBudget, gunzipBody } from '../broker/message/compression.ts'
-import { plainMessage } from '../broker/message/plain-message.ts'
-import type { FoundMessage, MessageSearch } from '../broker/query/queries.ts'
+import { DecompressionBudget, gunzipBody, plainMessage } from '../broker/api/messages.ts'
+import type { FoundMessage, MessageSearch } from '../broker/api/queries.ts'
 import { storedMessage } from './message-details.ts'
 
 /** `apache.rocketmq.v2.Encoding.GZIP`. */

@@ -1,6 +1,6 @@
 /** Administration of open transactions, on any member. Every operation runs on the leader. */
 import { z } from 'zod'
-import type { HalfMessage, TransactionAdmin } from '../broker/transaction/transaction-admin.ts'
+import type { HalfMessage, TransactionAdmin } from '../broker/api/delivery.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type { EndOpenTransactionRequest, TransactionRequest } from '../rpc/generated/transactions-types.ts'

@@ -2,7 +2,7 @@
 import { unreachable } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { UnknownVersionError } from '../base/state-machine.ts'
-import { MACHINE_ROWS_START } from '../broker/machine/index.ts'
+import { MACHINE_ROWS_START } from '../broker/api/state.ts'
 import { segmentStart } from '../dledger/log/files/segment.ts'
 import { type BackupFrame, type BackupManifest, tailOf } from '../dledger/snapshot/backup-frames.ts'
 

@@ -1,9 +1,7 @@
 /** Proves that a backup restores: restores it into a spare directory, opens that as a member does, and applies its log. */
 import { logIndex, term } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { loadVerifiedMachine } from '../broker/load-machine.ts'
-import type { Pointer } from '../broker/machine/commands.ts'
-import type { MachineView } from '../broker/machine/machine-view.ts'
+import { loadVerifiedMachine, type MachineView, type Pointer } from '../broker/api/state.ts'
 import { EntryBodies } from '../dledger/log/entry-bodies.ts'
 import { LogStore } from '../dledger/log/log-store.ts'
 import type { LogShape } from '../dledger/log/files/segment.ts'

@@ -22,7 +22,7 @@ import {
 import { type BackupFrame, type BackupManifest, tailOf } from '../dledger/snapshot/backup-frames.ts'
 import { SyncedMark } from '../dledger/log/files/synced-mark.ts'
 import { writeRestoreRecord } from '../dledger/membership/restore-record.ts'
-import { loadMachine } from '../broker/load-machine.ts'
+import { loadMachine } from '../broker/api/state.ts'
 import { lastStampIn } from './record-chain.ts'
 import { checkedFrames, rowsError } from './backup-check.ts'
 

@@ -5,7 +5,7 @@
 import { logPosition } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
-import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/machine/index.ts'
+import { examineRows, MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/api/state.ts'
 import { readCheckpointIndex, readCheckpointRows } from '../dledger/tables/checkpoint-file.ts'
 import { refusePartial } from '../dledger/log/partial-marker.ts'
 import { membersOf } from '../dledger/membership/forced-recovery.ts'
@@ -15,7 +15,6 @@ import { openOfflineLog } from '../dledger/log/offline-log.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from '../dledger/log/files/segment.ts'
 import { BackupEncoder, type BackupManifest, tailFields } from '../dledger/snapshot/backup-frames.ts'
 import { readFully } from '../store/read-fully.ts'
-import { examineRows } from '../broker/load-machine.ts'
 import { savedPeers } from './restored-members.ts'
 
 /** How much of the log a frame holds. */

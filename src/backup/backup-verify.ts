@@ -2,7 +2,7 @@
 import { BrokerError } from '../base/errors.ts'
 import type { KvRows } from '../base/ports.ts'
 import type { BackupFrame, BackupManifest } from '../dledger/snapshot/backup-frames.ts'
-import { examineRows } from '../broker/load-machine.ts'
+import { examineRows } from '../broker/api/state.ts'
 import { checkedFrames, rowsError } from './backup-check.ts'
 
 /** Reads every frame and returns the manifest. Throws DATA_DAMAGED unless the rows give the digest that it names. */

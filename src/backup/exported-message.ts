@@ -1,9 +1,8 @@
 /** One line of the file that `site return` writes. Lines are independent, so an operator can filter and concatenate files. */
 import { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
-import { liteTopicOf, messageIdOf } from '../broker/queue/stored-field.ts'
-import { headerOf } from '../broker/restore/restored-message.ts'
-import { requireWellFormed } from '../broker/restore/well-formed.ts'
+import { liteTopicOf, messageIdOf } from '../broker/api/messages.ts'
+import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
 import type { SavedMessage } from './saved-topic.ts'
 
 const PREVIEW_BYTES_MAX = 256

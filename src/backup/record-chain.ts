@@ -1,6 +1,6 @@
 /** Splits the raw log bytes of a backup into records, verifies that they continue a log, and reads their times. */
 import { BrokerError } from '../base/errors.ts'
-import { timesOf } from '../broker/machine/codec/entry-codec.ts'
+import { timesOf } from '../broker/api/state.ts'
 import {
   checkParsed,
   parseHeader,

@@ -2,10 +2,9 @@
 import type { ReplayedState } from './backup-replay.ts'
 import { millis, type QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { Pointer, QueueNumber } from '../broker/machine/commands.ts'
-import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/machine/index.ts'
-import type { GroupView, TopicView } from '../broker/machine/view.ts'
-import { HeldOffsets } from '../broker/restore/held-offsets.ts'
+import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.ts'
+import { HeldOffsets } from '../broker/api/queries.ts'
+import type { GroupView, Pointer, QueueNumber, TopicView } from '../broker/api/state.ts'
 
 export interface SavedMessage {
   readonly stored: Uint8Array

@@ -2,7 +2,7 @@
 import type { ClientSource } from '../admin/client-admin.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
 import type { AccessRules } from '../auth/rule.ts'
-import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import type { CheckRelay } from '../broker/api/delivery.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { CheckOptions } from '../rpc/checks/checked-methods.ts'
 import type { HttpService, Method } from '../rpc/service.ts'

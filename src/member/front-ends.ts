@@ -1,7 +1,7 @@
 /** The open front ends of a member. Passes each event to all of them in list order, and merges what they report. */
 import type { ClientSource } from '../admin/client-admin.ts'
 import { assert } from '../base/assert.ts'
-import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import type { CheckRelay } from '../broker/api/delivery.ts'
 import type { FrontEnd, FrontEndFacts, GrpcServices } from '../core/front-end.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { OtherProtocol } from '../rpc/transport/server.ts'

@@ -1,14 +1,14 @@
 /** What an open member reports about itself: its status facts, its metrics page and its readiness. */
 import { backupWarnings } from '../admin/last-backup.ts'
 import { problemsWith } from '../base/health/problems.ts'
-import { writePermissionWarnings } from '../broker/groups/write-permission.ts'
+import { writePermissionWarnings } from '../broker/api/cluster.ts'
+import { budgetWarnings } from '../broker/api/lifecycle.ts'
 import { MetricsPage } from '../health/metrics/metrics-page.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
 import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
 import type { MemberParts } from './assemble.ts'
-import { budgetWarnings } from '../broker/memory-budgets.ts'
 import { standbyNotice } from '../routing/standby-clients.ts'
 
 export function memberFacts(parts: MemberParts): MemberFacts {

@@ -15,7 +15,15 @@ import { BrokerError } from '../base/errors.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
-import type { BrokerMachine } from '../broker/machine/index.ts'
+import type { LedgerMachine } from '../broker/api/ledger.ts'
+import {
+  type BrokerMachine,
+  examineRows,
+  type LoadedMachine,
+  loadVerifiedMachine,
+  resumeMachine,
+  withPageSummaries,
+} from '../broker/api/state.ts'
 import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
@@ -23,10 +31,7 @@ import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts
 import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { recoverTables } from '../dledger/tables/table-recovery.ts'
-import type { LedgerMachine } from '../broker/machine/ledger/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
-import { examineRows, type LoadedMachine, loadVerifiedMachine } from '../broker/load-machine.ts'
-import { resumeMachine, withPageSummaries } from '../broker/resume-machine.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'

@@ -1,7 +1,7 @@
 /** Relays a transaction check to a producer, on whichever member has its telemetry stream. */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { CheckRelay } from '../broker/transaction/transaction-checker.ts'
+import type { CheckRelay } from '../broker/api/delivery.ts'
 import { Reader, Writer } from '../base/bytes.ts'
 import type { Call } from './calls/call.ts'
 import type { Calls } from './calls/calls.ts'

@@ -1,7 +1,7 @@
 /** The calls of the replicated log and its broker, which lie below this layer. */
 import { type LogIndex, logIndex, millis, type Millis } from '../base/brand.ts'
 import { Reader, Writer } from '../base/bytes.ts'
-import type { DiskSpace } from '../broker/retention/group-disk-space.ts'
+import type { DiskSpace } from '../broker/api/lifecycle.ts'
 import { decodeConfiguration, encodeConfiguration } from '../dledger/membership/configuration-codec.ts'
 import {
   decodeFetch,

@@ -3,9 +3,8 @@ import { createHash } from 'node:crypto'
 import type { PolicyEntry } from '../../base/access/access.ts'
 import { parseActions, parseDecision, parseSelector, parseUserType } from '../../base/access/access-text.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
-import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
-import { accessCommandFault } from '../../broker/machine/index.ts'
+import { type AccessCommand, accessCommandFault, type SecretChange } from '../../broker/api/catalog.ts'
+import { REQUEST_KEY_BYTES } from '../../broker/api/state.ts'
 import type {
   AclEntry,
   CreateUserRequest,

@@ -4,8 +4,7 @@ import { collect, entriesOf, withDefaults } from '../../base/attributes/attribut
 import { GROUP_NAMED_OPTIONS, GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
-import { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
-import { policyFault } from '../../broker/machine/catalog/catalog-commands.ts'
+import { groupPolicy, policyFault, type PolicyUpdate, policyUpdateOf } from '../../broker/api/catalog.ts'
 import { parseSettings } from './parse-shape.ts'
 
 const OPTION_NAMES = Object.values(GROUP_NAMED_OPTIONS).map(({ name }) => name)

@@ -9,7 +9,7 @@ import { z } from 'zod'
 import type { UserType } from '../../base/access/access.ts'
 import { secretFault, selectorFault, userNameFault } from '../../base/access/access-limits.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/api/catalog.ts'
 import type { AclEntry } from '../../rpc/generated/access-types.ts'
 import { parseSettings } from './parse-shape.ts'
 

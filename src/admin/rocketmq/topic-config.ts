@@ -10,7 +10,7 @@ import {
   PERMISSION_READ,
   PERMISSION_READ_WRITE,
   PERMISSION_WRITE,
-} from '../../broker/machine/catalog/topics.ts'
+} from '../../broker/api/catalog.ts'
 import { parseSettings } from './parse-shape.ts'
 
 const READ_BIT = 4

@@ -1,6 +1,6 @@
 /** The ids of connected clients by what the log records of them: a hash, or the id of an AMQP connection. */
 import { BrokerError } from '../../base/errors.ts'
-import { clientHash } from '../../broker/consume/client-liveness.ts'
+import { clientHash } from '../../broker/api/delivery.ts'
 import { openFailoverClient } from '../../ops/clients/connections.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'

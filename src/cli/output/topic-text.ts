@@ -6,7 +6,7 @@ import {
   LITE_SUBSCRIPTION_QUOTA,
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../base/limits.ts'
-import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/api/catalog.ts'
 import type { QueueStatus, TopicDescription, TopicUsage } from '../../rpc/generated/admin-types.ts'
 import { attributeSentences } from '../options/attribute-options.ts'
 import { binaryText, countText, durationText, listText, rateText } from '../../ops/format.ts'

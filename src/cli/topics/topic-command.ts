@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic.ts'
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
-import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'

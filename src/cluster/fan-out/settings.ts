@@ -1,7 +1,7 @@
 /** Settings and quotas across broker groups. Each group stores its own copy, and enforces it alone. */
 import { deletesData, settingName } from '../../base/attributes/setting-values.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { unconfirmed } from '../../broker/settings/settings-operations.ts'
+import { unconfirmed } from '../../broker/api/catalog.ts'
 import type {
   ChangeSettingsRequest,
   ChangeSettingsResponse,

@@ -7,8 +7,7 @@ import { changes, settingsIn } from '../../base/attributes/attribute.ts'
 import { defaultQueueCount, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { displayName } from '../../base/text/display-names.ts'
-import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
-import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_NORMAL, messageTypeName, staticTopicText } from '../../broker/api/catalog.ts'
 import type {
   CreateTopicRequest,
   CreateTopicResponse,

@@ -1,7 +1,7 @@
 /** Open transactions across broker groups. A transaction id without a group name belongs to this member's group. */
 import { BrokerError } from '../../base/errors.ts'
 import { groupOfHandle, withGroup, withoutGroup } from '../../base/cluster/group-handle.ts'
-import { LIST_DEFAULT, LIST_MAX } from '../../broker/transaction/transaction-admin.ts'
+import { LIST_DEFAULT, LIST_MAX } from '../../broker/api/delivery.ts'
 import type {
   EndOpenTransactionRequest,
   ListTransactionsRequest,

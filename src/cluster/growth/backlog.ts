@@ -1,11 +1,9 @@
 /** What a group still holds for the consumer groups of the whole cluster, and would be lost with it. */
 import { BACKLOGS_LISTED_MAX } from '../../base/cluster/broker-groups.ts'
-import { readersByTopic } from '../../broker/groups/backlog.ts'
-import { drainProgress } from '../../broker/groups/drain-progress.ts'
-import { groupGraceMs } from '../../broker/machine/cluster/route-grace.ts'
-import { isDeadLetterTopic } from '../../broker/machine/index.ts'
-import { relayBacklog } from '../../broker/machine/mqtt/addressed-sends.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import { isDeadLetterTopic } from '../../broker/api/catalog.ts'
+import { drainProgress, groupGraceMs, readersByTopic } from '../../broker/api/cluster.ts'
+import { relayBacklog } from '../../broker/api/mqtt.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { GroupBacklog, TopicBacklog } from '../../rpc/generated/cluster-types.ts'
 import type { TopicReaders } from './steps.ts'
 

@@ -1,8 +1,7 @@
 /** Copies users and consumer groups from one group to another. */
 import type { User } from '../../base/access/access.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { policyLevelOf } from '../../broker/machine/access/policy-levels.ts'
-import { isAdministrator } from '../../broker/machine/access/users.ts'
+import { isAdministrator, policyLevelOf } from '../../broker/api/catalog.ts'
 import type { GroupInventory } from '../../rpc/generated/cluster-types.ts'
 import { type ClusterAccess, ownOf } from './survey.ts'
 

@@ -1,7 +1,6 @@
 /** Extends topics to further groups: first the consumer groups, then the topic and its forwards, then the placement of ordered keys. */
 import { BrokerError } from '../../base/errors.ts'
-import { topicMissing } from '../../broker/catalog/name-resolver.ts'
-import { messageTypeName, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
+import { messageTypeName, TOPIC_TYPE_MIXED, topicMissing } from '../../broker/api/catalog.ts'
 import type { ClusterChanges, ExtendTopicsRequest } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement } from '../placement/change-placement.ts'
 import { copyConsumerGroups, namesText } from './catalog-copy.ts'

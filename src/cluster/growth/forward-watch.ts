@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import { type ClusterAccess, isOutdated, settle, takeSurvey } from './survey.ts'
 import { forwardsFrom, forwardsIn, TopicCopier } from './topic-copy.ts'
 

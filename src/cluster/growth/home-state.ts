@@ -1,5 +1,5 @@
 /** The MQTT and AMQP state of a broker group. Only the home group of a cluster may have any, and it cannot move. */
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { GroupInventory } from '../../rpc/generated/cluster-types.ts'
 
 type HomeInventory = Pick<GroupInventory, 'mqtt' | 'amqp'>

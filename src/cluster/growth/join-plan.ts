@@ -1,6 +1,6 @@
 /** Decides from their inventories whether groups can join, and what the join does. It makes no calls. */
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { messageTypeName } from '../../broker/machine/index.ts'
+import { messageTypeName } from '../../broker/api/catalog.ts'
 import { CLUSTER_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
 import { homeStatesIn } from './home-state.ts'

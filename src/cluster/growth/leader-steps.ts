@@ -8,28 +8,34 @@ import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
 import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { CatalogAdmin, GroupRequest } from '../../broker/catalog/catalog-admin.ts'
-import { expectReply } from '../../broker/catalog/name-resolver.ts'
-import { policyUpdateOf } from '../../broker/catalog/policy-update.ts'
-import { allQueuesOf } from '../../broker/catalog/topic-queues.ts'
-import { ForwardAdmin } from '../../broker/forward/forward-admin.ts'
-import type { WritePermission } from '../../broker/groups/write-permission.ts'
-import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
-import type { PlacementProgress } from '../../broker/groups/placement-progress.ts'
-import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
-import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
-import type { Command, Reply } from '../../broker/machine/commands.ts'
 import {
-  clusterCommandFault,
-  encodeCommand,
+  allQueuesOf,
+  type CatalogAdmin,
+  expectReply,
+  ForwardAdmin,
+  type GroupRequest,
+  holdsOldMessages,
   isDeadLetterTopic,
+  missingOwner,
   PERMISSION_READ,
-} from '../../broker/machine/index.ts'
-import { missingOwner } from '../../broker/machine/settings/change-settings.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
-import type { TopicView } from '../../broker/machine/view.ts'
-import { readBarrier, type ReplicatedLog } from '../../broker/replicated-log.ts'
-import type { SettingsOperations } from '../../broker/settings/settings-operations.ts'
+  policyUpdateOf,
+  type SettingsOperations,
+} from '../../broker/api/catalog.ts'
+import {
+  type ClusterChanges,
+  clusterCommandFault,
+  type PlacementProgress,
+  type WritePermission,
+} from '../../broker/api/cluster.ts'
+import { readBarrier, type ReplicatedLog } from '../../broker/api/lifecycle.ts'
+import {
+  type Command,
+  encodeCommand,
+  type MachineView,
+  type Reply,
+  REQUEST_KEY_BYTES,
+  type TopicView,
+} from '../../broker/api/state.ts'
 import type {
   ForwardInventory,
   GroupBacklog,

@@ -1,8 +1,7 @@
 /** Stops sends to a group that was removed while it was down, once it hears of that from the other groups. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
-import type { DirectoryWatch } from '../../broker/groups/directory-watch.ts'
+import type { ClusterChanges, DirectoryWatch } from '../../broker/api/cluster.ts'
 import type { GroupReachability } from '../../routing/groups/api.ts'
 
 const CHECK_MS = 250

@@ -2,7 +2,7 @@
 import type { User } from '../../base/access/access.ts'
 import type { SettingChange } from '../../base/attributes/settings.ts'
 import type { GroupState, KnownGroup, Placement, ShardProgress } from '../../base/cluster/broker-groups.ts'
-import type { GroupRequest } from '../../broker/catalog/catalog-admin.ts'
+import type { GroupRequest } from '../../broker/api/catalog.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
 import { type Codec, EMPTY_JSON, json } from '../../routing/calls/codecs.ts'

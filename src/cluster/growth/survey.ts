@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/machine/index.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/api/catalog.ts'
 import type { GroupInventory, GroupRecord, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { PlacementPort } from '../placement/change-placement.ts'

@@ -5,8 +5,7 @@ import type {
   GroupInventory,
   TopicInventory,
 } from '../../rpc/generated/cluster-types.ts'
-import { staticTopicText } from '../../broker/catalog/topic-rules.ts'
-import { PERMISSION_READ } from '../../broker/machine/index.ts'
+import { PERMISSION_READ, staticTopicText } from '../../broker/api/catalog.ts'
 import { syncPlacement } from '../placement/change-placement.ts'
 import { mergeReaders } from './backlog.ts'
 import { applySettings, settingsOfTopic } from './settings-copy.ts'

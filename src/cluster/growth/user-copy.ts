@@ -1,9 +1,8 @@
 /** Compares a user between groups, and turns one group's copy into another's. */
 import { createHmac, randomBytes } from 'node:crypto'
 import type { Decision, PreviousSecret, User } from '../../base/access/access.ts'
-import type { AccessCommand, SecretChange } from '../../broker/machine/access/access-commands.ts'
-import { entryKey } from '../../broker/machine/access/apply-access.ts'
-import { REQUEST_KEY_BYTES } from '../../broker/machine/codec/command-encode.ts'
+import { type AccessCommand, entryKey, type SecretChange } from '../../broker/api/catalog.ts'
+import { REQUEST_KEY_BYTES } from '../../broker/api/state.ts'
 
 /** Equal for users with the same type, state, valid secrets and policy. */
 export function userDigest(user: User, salt: string, nowMs: number): string {

@@ -8,7 +8,7 @@ import { asBrokerError } from '../../base/health/defects.ts'
 import { HOLDER_LEASE_MS } from '../../base/limits.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
-import type { HolderBatch } from '../../broker/machine/lease/holders.ts'
+import type { HolderBatch } from '../../broker/api/holders.ts'
 import { isRetryable } from '../../routing/retry.ts'
 
 const BATCH_OPERATIONS_MAX = 1_024

@@ -1,8 +1,8 @@
 /** Finds the home group of the cluster, and holds an election if there is none. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { Broker } from '../../broker/broker.ts'
-import { hasHomeState } from '../../broker/machine/lease/home-group.ts'
+import { hasHomeState } from '../../broker/api/holders.ts'
+import type { Broker } from '../../broker/api/lifecycle.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import { ELECTION, type ElectionRequest, servesAsHome, type Standing } from './election-calls.ts'
 

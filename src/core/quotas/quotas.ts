@@ -6,7 +6,7 @@ import { unreachable } from '../../base/assert.ts'
 import { QUOTA_SETTINGS, type QuotaKey } from '../../base/attributes/settings.ts'
 import type { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
 import {
   type ClientConnection,

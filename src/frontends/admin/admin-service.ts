@@ -1,7 +1,7 @@
 /** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
 import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
-import { skipMessage } from '../../broker/consume/skip-message.ts'
+import { skipMessage } from '../../broker/api/delivery.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'

@@ -6,9 +6,9 @@ import { watchRemoval } from '../../cluster/growth/removal-watch.ts'
 import { clusterService } from './cluster-service.ts'
 import type { MemberFacts } from '../../health/status/describe-member.ts'
 import { readRestoredStateTime } from '../../dledger/membership/restore-record.ts'
-import type { LedgersView } from '../../broker/machine/ledger/view.ts'
+import { SettingsOperations } from '../../broker/api/catalog.ts'
+import type { LedgersView } from '../../broker/api/ledger.ts'
 import type { Core } from '../../core/core.ts'
-import { SettingsOperations } from '../../broker/settings/settings-operations.ts'
 
 export interface MemberGrowth {
   readonly service: ReturnType<typeof clusterService>

@@ -1,7 +1,7 @@
 /** The methods of `dledger.v1.Settings`: settings and quotas that change online. */
 import { settingName } from '../../base/attributes/setting-values.ts'
 import { SETTINGS } from '../../base/attributes/settings.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { EffectiveValue } from '../../config/effective-config.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'

@@ -1,9 +1,8 @@
 /** The methods of `dledger.v1.Transactions`: open transactions. */
 import { onEvery, onSome, onTopic, lookedUp, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { parseTransactionId } from '../../broker/machine/index.ts'
-import { readStoredHeader } from '../../broker/machine/queue/stored-message.ts'
-import type { HalfMessage } from '../../broker/transaction/transaction-admin.ts'
+import { type HalfMessage, parseTransactionId } from '../../broker/api/delivery.ts'
+import { readStoredHeader } from '../../broker/api/messages.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import type { Message } from '../../rpc/generated/apache-definition.ts'

@@ -1,9 +1,9 @@
 /** The part of the front end that holds connections. Only a member with an `amqp` section loads it. */
-import { holderName } from '../../broker/machine/lease/holders.ts'
+import type { AmqpStore } from '../../broker/api/amqp.ts'
+import { holderName } from '../../broker/api/holders.ts'
 import { randomInt } from 'node:crypto'
 import { APPLICATION_PROPERTIES_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import { MESSAGE_BODY_BYTES_MAX, MESSAGE_OVERHEAD_BYTES_MAX } from '../../base/limits.ts'
-import type { AmqpStore } from '../../broker/amqp/amqp-store.ts'
 import { AMQP_LEVEL } from '../../broker/machine/levels.ts'
 import type { AmqpConfig } from '../../config/config.ts'
 import type { Core } from '../../core/core.ts'

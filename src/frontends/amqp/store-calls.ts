@@ -1,10 +1,19 @@
 /** `AmqpStore` as calls between members, so that a member of any broker group can hold connections. */
 import { BYTES, FLAG, list, NUMBER, optional, struct, TEXT } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { AmqpStore, Changes, Outgoing, ScanPage, Submitted } from '../../broker/amqp/amqp-store.ts'
-import { CHANGES_WAIT_MS } from '../../broker/lease/change-journal.ts'
-import { CURSOR, RECEIPT, REQUEST_BATCH, RESULTS } from '../../broker/machine/amqp/amqp-codec.ts'
-import type { Request } from '../../broker/machine/amqp/operations.ts'
+import {
+  type AmqpStore,
+  type Changes,
+  CURSOR,
+  type Outgoing,
+  RECEIPT,
+  type Request,
+  REQUEST_BATCH,
+  RESULTS,
+  type ScanPage,
+  type Submitted,
+} from '../../broker/api/amqp.ts'
+import { CHANGES_WAIT_MS } from '../../broker/api/holders.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeStore, STORE_CALL_MS, storeCalls } from '../../core/holder/store-calls.ts'
 import type { Calls } from '../../routing/calls/calls.ts'

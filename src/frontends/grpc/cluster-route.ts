@@ -5,9 +5,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { checkTopic } from '../../base/text/request-rules.ts'
-import { autoTopicRefusal } from '../../broker/catalog/auto-creation.ts'
-import { topicMissing } from '../../broker/catalog/name-resolver.ts'
-import { acceptedTypes } from '../../broker/machine/index.ts'
+import { acceptedTypes, autoTopicRefusal, topicMissing } from '../../broker/api/catalog.ts'
 import { Deadline } from '../../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../../routing/groups/api.ts'
 import type { GroupRouters } from '../../routing/groups/group-routers.ts'

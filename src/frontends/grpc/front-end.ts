@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises'
 import { assert } from '../../base/assert.ts'
 import { problemsWith } from '../../base/health/problems.ts'
-import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts'
+import type { CheckRelay } from '../../broker/api/delivery.ts'
 import { clusterOf } from '../../core/cluster-wide.ts'
 import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'

@@ -2,13 +2,15 @@
 import type { Millis } from '../../base/brand.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
-import type { DeadLetters } from '../../broker/consume/dead-letter-operations.ts'
-import type { DeliveryMask } from '../../broker/consume/delivery-mask.ts'
-import type { LeaderOperations } from '../../broker/leader-port.ts'
-import type { LiteOperations } from '../../broker/lite/lite-operations.ts'
-import type { OffsetOperations } from '../../broker/consume/offset-operations.ts'
-import type { Watchers } from '../../broker/consume/watchers.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type {
+  DeadLetters,
+  DeliveryMask,
+  LeaderOperations,
+  LiteOperations,
+  OffsetOperations,
+  Watchers,
+} from '../../broker/api/delivery.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { Endpoints } from '../../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../../rpc/limits/byte-budget.ts'
 import type { CallHead } from '../../routing/call-head.ts'

@@ -15,7 +15,8 @@ import type {
   ServerStreamMethod,
   UnaryMethod,
 } from '../../rpc/service.ts'
-import { readsLite } from '../../broker/catalog/topic-rules.ts'
+import { readsLite } from '../../broker/api/catalog.ts'
+import type { ConsumerGroupPeers } from '../../broker/api/delivery.ts'
 import { MULTI_TOPIC_SENDS_LEVEL } from '../../broker/machine/levels.ts'
 import { Admission } from '../../routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../../routing/call-head.ts'
@@ -35,7 +36,6 @@ import { metricsExportMethod } from './session/metrics-export.ts'
 import { ParkedPolls } from './receive/parked-polls.ts'
 import { Deadline, dueMonoOf } from '../../routing/deadline.ts'
 import { pullMethod } from './receive/pull.ts'
-import type { ConsumerGroupPeers } from '../../broker/consume/cluster-start.ts'
 import { ClusterConsumers } from '../../routing/groups/cluster-consumers.ts'
 import { routeConsumerCall } from './receive/consumer-routing.ts'
 import { assignmentHere, clusterAssignment } from './query-assignment.ts'

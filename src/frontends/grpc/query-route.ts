@@ -4,11 +4,8 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { checkTopic } from '../../base/text/request-rules.ts'
-import { autoTopicRefusal, isDraining } from '../../broker/catalog/auto-creation.ts'
-import { acceptedTypes } from '../../broker/machine/index.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
-import type { TopicView } from '../../broker/machine/view.ts'
-import { topicMissing } from '../../broker/catalog/name-resolver.ts'
+import { acceptedTypes, autoTopicRefusal, isDraining, topicMissing } from '../../broker/api/catalog.ts'
+import type { MachineView, TopicView } from '../../broker/api/state.ts'
 import type { Broker, Endpoints } from '../../rpc/generated/apache-definition.ts'
 import type { QueryRouteRequest } from '../../rpc/generated/apache-service.ts'
 import { routeRequests, routeResponses } from './codecs.ts'

@@ -1,7 +1,7 @@
 /** Receives, acknowledges and extends. A receipt names no connection, so each request can go to any member. */
 import { isUtf8 } from 'node:buffer'
 import { bufferOf } from '../../base/bytes.ts'
-import { DecompressionBudget, ENCODED_BODY_PROPERTY, gunzipBody } from '../../broker/message/compression.ts'
+import { DecompressionBudget, ENCODED_BODY_PROPERTY, gunzipBody } from '../../broker/api/messages.ts'
 import { durationMs, durationOf } from '../../rpc/durations.ts'
 import type { Message, Timestamp } from '../../rpc/generated/apache-definition.ts'
 import { Code, Encoding, FilterType } from '../../rpc/generated/apache-enums.ts'

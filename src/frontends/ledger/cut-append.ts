@@ -11,11 +11,7 @@ import {
   NAME_BYTES_MAX,
 } from '../../base/limits.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../base/encoding/wire.ts'
-import {
-  type AppendBody,
-  encodeAppendBody,
-  KEY_HASH_BYTES,
-} from '../../broker/machine/ledger/append-codec.ts'
+import { type AppendBody, encodeAppendBody, KEY_HASH_BYTES } from '../../broker/api/ledger.ts'
 
 /** The calls whose request limits `cutAppend` enforces. */
 export const APPEND_PATHS = ['/dledger.v1.Ledger/Append', '/dledger.v1.Ledger/AppendStream']

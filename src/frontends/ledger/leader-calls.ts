@@ -15,10 +15,14 @@
 import type { LogIndex, Millis } from '../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import { unreachable } from '../../base/assert.ts'
-import { COMMAND_HEADER_BYTES } from '../../broker/machine/codec/command-encode.ts'
-import { APPEND_HEADER_BYTES, type AppendBody } from '../../broker/machine/ledger/append-codec.ts'
-import { decodeLedgerCommand, encodeLedgerCommand } from '../../broker/machine/ledger/command-codec.ts'
-import type { LedgerCommand } from '../../broker/machine/ledger/commands.ts'
+import {
+  APPEND_HEADER_BYTES,
+  type AppendBody,
+  decodeLedgerCommand,
+  encodeLedgerCommand,
+  type LedgerCommand,
+} from '../../broker/api/ledger.ts'
+import { COMMAND_HEADER_BYTES } from '../../broker/api/state.ts'
 
 const VERSION = 1
 const METHODS = { append: 1, command: 2, confirm: 3 } as const

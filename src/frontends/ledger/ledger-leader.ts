@@ -3,16 +3,19 @@ import { unreachable } from '../../base/assert.ts'
 import type { LogIndex, Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
-import type { DroppedRepeats } from '../../broker/dedupe/dropped-repeats.ts'
-import type { RetainedBudget } from '../../broker/retention/retained-budget.ts'
-import type { EncodedCommand } from '../../broker/machine/index.ts'
+import {
+  encodeAppend,
+  encodeLedgerCommand,
+  isLedgerReply,
+  type LedgerCommand,
+  type LedgerReply,
+  type LedgersView,
+} from '../../broker/api/ledger.ts'
+import type { ReplicatedLog, RetainedBudget } from '../../broker/api/lifecycle.ts'
+import type { DroppedRepeats } from '../../broker/api/messages.ts'
+import type { EncodedCommand } from '../../broker/api/state.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
 import type { LedgerAnswer, LedgerRequest } from './leader-calls.ts'
-import { encodeAppend } from '../../broker/machine/ledger/append-codec.ts'
-import { encodeLedgerCommand } from '../../broker/machine/ledger/command-codec.ts'
-import { isLedgerReply, type LedgerCommand, type LedgerReply } from '../../broker/machine/ledger/commands.ts'
-import type { LedgersView } from '../../broker/machine/ledger/view.ts'
-import type { ReplicatedLog } from '../../broker/replicated-log.ts'
 
 export interface LedgerLeaderOptions {
   readonly view: LedgersView

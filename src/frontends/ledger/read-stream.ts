@@ -5,9 +5,8 @@ import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { ReadRequest, ReadResponse } from '../../rpc/generated/ledger-types.ts'
 import type { MessageCodec } from '../../rpc/protos.ts'
 import type { Flow } from '../../rpc/service.ts'
-import type { EntryReader } from '../../broker/ledger/entry-reader.ts'
+import type { EntryReader, LedgersView, LedgerView } from '../../broker/api/ledger.ts'
 import { ledgerMissing } from './ledger-leader.ts'
-import type { LedgersView, LedgerView } from '../../broker/machine/ledger/view.ts'
 import type { TailWatch } from './tail-watch.ts'
 
 /** The target size of the entries in one response message. A larger entry is sent alone. */

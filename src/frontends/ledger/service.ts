@@ -39,12 +39,17 @@ import { type TypedHandlers, unaryMethod } from '../../rpc/typed-service.ts'
 import type { AppendQuotas } from './append-quotas.ts'
 import { type AppendOutcome, AppendStream, type RemoteAppends } from './append-stream.ts'
 import { bodyOf, cutAppend } from './cut-append.ts'
-import { EntryReader } from '../../broker/ledger/entry-reader.ts'
+import {
+  EntryReader,
+  type LedgerCommand,
+  type LedgerId,
+  type LedgersView,
+  type LedgerView,
+  type Retention,
+} from '../../broker/api/ledger.ts'
+import type { ReplicatedLog } from '../../broker/api/lifecycle.ts'
 import type { LedgerAnswer, LedgerHead, LedgerRequest } from './leader-calls.ts'
 import { ledgerMissing, type LedgerLeader } from './ledger-leader.ts'
-import type { LedgerCommand, LedgerId, Retention } from '../../broker/machine/ledger/commands.ts'
-import type { LedgersView, LedgerView } from '../../broker/machine/ledger/view.ts'
-import type { ReplicatedLog } from '../../broker/replicated-log.ts'
 import { readStream } from './read-stream.ts'
 import { TailWatch } from './tail-watch.ts'
 

@@ -4,9 +4,8 @@ import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
-import { encodeLedgerCommand } from '../../broker/machine/ledger/index.ts'
-import type { LedgersView } from '../../broker/machine/ledger/view.ts'
-import type { ReplicatedLog } from '../../broker/replicated-log.ts'
+import { encodeLedgerCommand, type LedgersView } from '../../broker/api/ledger.ts'
+import type { ReplicatedLog } from '../../broker/api/lifecycle.ts'
 
 const CHECK_INTERVAL_MS = 1_000
 

@@ -1,5 +1,5 @@
 /** Tracks the readers that wait at the end of a ledger for its next change. */
-import type { LedgerId } from '../../broker/machine/ledger/commands.ts'
+import type { LedgerId } from '../../broker/api/ledger.ts'
 
 export class TailWatch {
   readonly #waiting = new Map<LedgerId, Set<() => void>>()

@@ -1,8 +1,8 @@
 /** The part of the front end that holds connections. Only a member with an `mqtt` section loads it. */
-import { holderName } from '../../broker/machine/lease/holders.ts'
+import { holderName } from '../../broker/api/holders.ts'
+import type { MqttStore } from '../../broker/api/mqtt.ts'
 import { randomInt } from 'node:crypto'
 import { MQTT_LEVEL } from '../../broker/machine/levels.ts'
-import type { MqttStore } from '../../broker/mqtt/mqtt-store.ts'
 import type { MqttConfig } from '../../config/config.ts'
 import type { Core } from '../../core/core.ts'
 import { authenticator } from './access/authenticate.ts'

@@ -12,22 +12,26 @@ import {
   TEXT,
 } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { CHANGES_WAIT_MS } from '../../broker/lease/change-journal.ts'
-import { MQTT_LEVEL } from '../../broker/machine/levels.ts'
-import { batchLayout, CURSOR, DELIVERY, OPTIONS, RESULTS } from '../../broker/machine/mqtt/mqtt-codec.ts'
-import { EVICTIONS } from '../../broker/machine/mqtt/mqtt-rows.ts'
-import { PART_FIELDS, type Publication, type UserProperty } from '../../broker/message/mqtt-message.ts'
+import { CHANGES_WAIT_MS } from '../../broker/api/holders.ts'
+import { PART_FIELDS, type Publication, type UserProperty } from '../../broker/api/messages.ts'
 import {
+  batchLayout,
   type Changes,
+  CURSOR,
+  DELIVERY,
+  EVICTIONS,
   type FeedMessage,
   type FeedPage,
   type MqttStore,
+  OPTIONS,
   PAGE_MESSAGES_MAX,
+  RESULTS,
   type StoredReceipt,
   type StoredSession,
   type StoredSubscription,
   type Submitted,
-} from '../../broker/mqtt/mqtt-store.ts'
+} from '../../broker/api/mqtt.ts'
+import { MQTT_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupLocator } from '../../core/holder/group-locator.ts'
 import { homeStore, STORE_CALL_MS, storeCalls } from '../../core/holder/store-calls.ts'
 import type { Calls } from '../../routing/calls/calls.ts'

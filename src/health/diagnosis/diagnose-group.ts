@@ -1,6 +1,6 @@
 /** Derives the causes of a consumer group's backlog from the facts of the leaders and the list of its clients. Pure. */
 import { displayName } from '../../base/text/display-names.ts'
-import { isRetryTopic, RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
 import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
 import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import { isRocketMqClient, subscriptionWarnings } from '../../admin/client-list.ts'

@@ -2,17 +2,19 @@
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { queueOffset } from '../../base/brand.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
-import type { Broker } from '../../broker/broker.ts'
-import type { CatalogAdmin, GroupQueueStatus } from '../../broker/catalog/catalog-admin.ts'
-import { withBacklog } from '../../broker/catalog/queue-backlog.ts'
-import { queueOf } from '../../broker/catalog/topic-queues.ts'
-import { isReadable, isWritable } from '../../broker/catalog/topic-rules.ts'
-import { reconsumeTimesOf } from '../../broker/classic/retry-message.ts'
-import { queueBacklog, topicsReadBy } from '../../broker/consume/group-lags.ts'
-import { RETRY_PREFIX } from '../../broker/machine/catalog/topics.ts'
-import type { QueueNumber } from '../../broker/machine/commands.ts'
-import type { ClaimDetail, GroupView, TopicView } from '../../broker/machine/view.ts'
-import { readBarrier } from '../../broker/replicated-log.ts'
+import {
+  type CatalogAdmin,
+  type GroupQueueStatus,
+  isReadable,
+  isWritable,
+  queueOf,
+  RETRY_PREFIX,
+  withBacklog,
+} from '../../broker/api/catalog.ts'
+import { reconsumeTimesOf } from '../../broker/api/classic.ts'
+import { queueBacklog, topicsReadBy } from '../../broker/api/delivery.ts'
+import { type Broker, readBarrier } from '../../broker/api/lifecycle.ts'
+import type { ClaimDetail, GroupView, QueueNumber, TopicView } from '../../broker/api/state.ts'
 import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
 import { receiversOf } from '../../admin/client-admin.ts'
 

@@ -1,9 +1,8 @@
 /** RocketMQ's metrics of the catalog, of the member's role, and of what its topics hold. */
-import type { Broker } from '../../broker/broker.ts'
-import { isGroupClosed } from '../../broker/machine/cluster/route-grace.ts'
-import type { TopicId } from '../../broker/machine/commands.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
-import type { CreationTimes } from '../../broker/traffic/creation-times.ts'
+import { isGroupClosed } from '../../broker/api/cluster.ts'
+import type { Broker } from '../../broker/api/lifecycle.ts'
+import type { CreationTimes } from '../../broker/api/queries.ts'
+import type { MachineView, TopicId } from '../../broker/api/state.ts'
 import type { Family, Sample } from '../../observe/prometheus.ts'
 import { OTHER } from './labels.ts'
 

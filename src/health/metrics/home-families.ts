@@ -1,7 +1,7 @@
 /** The replicated state of MQTT and AMQP as metrics. */
 import type { Scheduler } from '../../base/scheduler.ts'
-import type { MqttView } from '../../broker/machine/mqtt/mqtt-state.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MqttView } from '../../broker/api/mqtt.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import { type AmqpTotals, amqpTotals } from '../../admin/amqp-totals.ts'
 import { type MqttTotals, mqttTotals } from '../../admin/mqtt-totals.ts'

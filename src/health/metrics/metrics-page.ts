@@ -2,7 +2,7 @@
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 import { ADMINISTRATION } from '../../base/scheduler.ts'
-import type { Broker } from '../../broker/broker.ts'
+import type { Broker } from '../../broker/api/lifecycle.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { processMetrics } from '../../observe/process-metrics.ts'
 import { exposition, type Family } from '../../observe/prometheus.ts'

@@ -1,7 +1,7 @@
 /** RocketMQ's storage gauges, for this member's copy of the log. */
 import { logIndex } from '../../base/brand.ts'
-import type { Broker } from '../../broker/broker.ts'
-import { timesOf } from '../../broker/machine/codec/entry-codec.ts'
+import type { Broker } from '../../broker/api/lifecycle.ts'
+import { timesOf } from '../../broker/api/state.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { Family } from '../../observe/prometheus.ts'
 

@@ -4,16 +4,21 @@
  */
 import type { Histogram } from '../../base/health/metrics.ts'
 import { isSystemTopic } from '../../base/text/system-names.ts'
-import { topicsReadBy } from '../../broker/consume/group-lags.ts'
 import {
   holdsOldMessages,
   MESSAGE_TYPE_NORMAL,
   messageTypeName,
   TOPIC_TYPE_MIXED,
-} from '../../broker/machine/catalog/topics.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
-import { SubscriptionCounts, TopicCounts, type Volume } from '../../broker/traffic/counts.ts'
-import { subscribedTopic, type Traffic } from '../../broker/traffic/traffic.ts'
+} from '../../broker/api/catalog.ts'
+import { topicsReadBy } from '../../broker/api/delivery.ts'
+import {
+  subscribedTopic,
+  SubscriptionCounts,
+  TopicCounts,
+  type Traffic,
+  type Volume,
+} from '../../broker/api/queries.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { Family, Labels, Sample } from '../../observe/prometheus.ts'
 import { OTHER, subscriptionLabels } from './labels.ts'
 

@@ -1,7 +1,7 @@
 /** The lag of all consumer groups together, summed in slices so that a large catalog takes little CPU time per second. */
 import { ADMINISTRATION, type Scheduler } from '../../base/scheduler.ts'
-import { queueLag, topicsReadBy } from '../../broker/consume/group-lags.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import { queueLag, topicsReadBy } from '../../broker/api/delivery.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 
 /** Pairs of a consumer group and a queue that one slice reads. */
 export const SLICE_QUEUES = 2_000

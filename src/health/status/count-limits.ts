@@ -6,10 +6,9 @@ import * as limits from '../../base/limits.ts'
 import * as mqtt from '../../base/mqtt/mqtt-limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
-import { tokenOffsetsEnd } from '../../broker/classic/message-token.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
-import type { MachineCounts } from '../../broker/machine/view.ts'
-import type { RetainedBudget } from '../../broker/retention/retained-budget.ts'
+import { tokenOffsetsEnd } from '../../broker/api/classic.ts'
+import type { RetainedBudget } from '../../broker/api/lifecycle.ts'
+import type { MachineCounts, MachineView } from '../../broker/api/state.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import {
   amqpHolder,

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import type { Setting } from '../../base/attributes/settings.ts'
 import { appendTo } from '../../base/collections.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import type { CatalogSummary, RecordedGroup } from '../../rpc/generated/admin-types.ts'

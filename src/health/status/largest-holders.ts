@@ -1,7 +1,6 @@
 /** Finds the largest holder of each limit that has shares. A search visits every owner, so it runs only near the limit. */
 import { largestOf, ownerText } from '../../base/access/fair-share.ts'
-import type { TopicId } from '../../broker/machine/primitives.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView, TopicId } from '../../broker/api/state.ts'
 
 /** Names the largest holder of one limit; empty if no holder has a name. */
 export type FindHolder = (view: MachineView, keptBytes?: ReadonlyMap<TopicId, number>) => string

@@ -1,7 +1,7 @@
 /** A member's own metrics, with the prefix `rocketmq_dledger_`. */
 import { logIndex } from '../../base/brand.ts'
 import type { Counter } from '../../base/health/metrics.ts'
-import { ALL_GROUPS, NO_LOSSES } from '../../broker/machine/retention/losses.ts'
+import { ALL_GROUPS, NO_LOSSES } from '../../broker/api/state.ts'
 import type { Family, Sample } from '../../observe/prometheus.ts'
 import { backupWarnings, lastBackupMs } from '../../admin/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'

@@ -1,5 +1,5 @@
 /** What a member tells the name servers. */
-import { isGroupClosed } from '../../broker/machine/cluster/route-grace.ts'
+import { isGroupClosed } from '../../broker/api/cluster.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type { ClassicRegistration, RegisterRequest } from '../../rpc/generated/namesrv-types.ts'
 import { directoryDigest } from './describe-cluster.ts'

@@ -2,7 +2,7 @@
 import { nodeId, type NodeId } from '../../base/brand.ts'
 import { memoryFault, type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { BrokerMachine } from '../../broker/machine/index.ts'
+import type { BrokerMachine } from '../../broker/api/state.ts'
 import { LEADER_DEDUPE_LEVEL } from '../../broker/machine/levels.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'

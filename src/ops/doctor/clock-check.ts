@@ -1,5 +1,5 @@
 /** The comparison of the members' clocks with this host's and with each other. */
-import { CLOCKS_AGREE_MS } from '../../broker/clock/agreed-time.ts'
+import { CLOCKS_AGREE_MS } from '../../broker/api/lifecycle.ts'
 import { about, type Finding } from './finding.ts'
 import type { MemberAnswer } from './probes.ts'
 

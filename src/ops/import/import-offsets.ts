@@ -3,7 +3,7 @@
  * and are never stored. What carries over is that the group reads the topic: it starts at the oldest message.
  */
 import { isBuiltInGroup } from '../../base/text/system-names.ts'
-import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import { holdsOldMessages } from '../../broker/api/catalog.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import type { Catalog, ImportStep } from './import-plan.ts'
 import type { Metadata } from './metadata-file.ts'

@@ -10,13 +10,14 @@ import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
 import { checkGroup, checkNewTopic } from '../../base/text/request-rules.ts'
 import { isBuiltInGroup, isBuiltInTopic, isSystemTopic } from '../../base/text/system-names.ts'
-import { groupPolicy, policyUpdateOf } from '../../broker/catalog/policy-update.ts'
 import {
+  groupPolicy,
   holdsOldMessages,
   MESSAGE_TYPE_LITE,
   messageTypeName,
+  policyUpdateOf,
   TOPIC_TYPE_MIXED,
-} from '../../broker/machine/catalog/topics.ts'
+} from '../../broker/api/catalog.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AdminCalls, GroupSummary, TopicSummary } from '../../rpc/generated/admin-types.ts'
 import type { Metadata } from './metadata-file.ts'

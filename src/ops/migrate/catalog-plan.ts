@@ -1,6 +1,6 @@
 /** The topics and consumer groups that `migrate` creates. It never changes one that exists, which `import` can. */
 import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
-import { holdsOldMessages } from '../../broker/machine/catalog/topics.ts'
+import { holdsOldMessages } from '../../broker/api/catalog.ts'
 import { type Catalog, type ImportStep, planImport } from '../import/import-plan.ts'
 import type { Metadata } from '../import/metadata-file.ts'
 import type { Obstacle } from './obstacles.ts'

@@ -3,7 +3,7 @@
  * message that was in no queue yet. The marks in the new cluster are the only record of a migration's progress.
  */
 import { createHash } from 'node:crypto'
-import { isReservedKey } from '../../broker/message/reserved-keys.ts'
+import { isReservedKey } from '../../broker/api/messages.ts'
 import { SYS_FLAG_COMPRESSED } from '../../frontends/classic/message/format.ts'
 import { offsetMessageId } from '../../frontends/classic/message/address.ts'
 import {

@@ -1,8 +1,8 @@
 /** One run of `migrate`: surveys the old cluster, creates its topics and groups, and migrates each topic. */
 import { appendTo } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { ownerOf } from '../../broker/classic/message-copies.ts'
-import { holdsOldMessages, isRetryTopic } from '../../broker/machine/catalog/topics.ts'
+import { holdsOldMessages, isRetryTopic } from '../../broker/api/catalog.ts'
+import { ownerOf } from '../../broker/api/classic.ts'
 import { applyStep, readCatalog } from '../import/catalog-calls.ts'
 import type { ImportStep } from '../import/import-plan.ts'
 import type { AdminClient } from '../clients/admin-client.ts'

@@ -3,10 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
-import { expiresAtOf } from '../../broker/consume/time-to-live.ts'
-import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/machine/index.ts'
-import { fingerprintOf, headerOf } from '../../broker/restore/restored-message.ts'
-import type { ScanPosition, TopicRestore } from '../../broker/restore/topic-restore.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/api/catalog.ts'
+import { expiresAtOf } from '../../broker/api/delivery.ts'
+import { fingerprintOf, headerOf, type ScanPosition, type TopicRestore } from '../../broker/api/queries.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
 
 export interface Copying {

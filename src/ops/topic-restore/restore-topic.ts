@@ -2,7 +2,7 @@
 import { tmpdir } from 'node:os'
 import type { ReplayedState } from '../../backup/backup-replay.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { TopicView } from '../../broker/machine/view.ts'
+import type { TopicView } from '../../broker/api/state.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { failed, openSources, type SourceOptions, type BackupIo } from '../backup/backup-io.ts'
 import { listBackupGroups } from '../clients/snapshot-client.ts'

@@ -2,7 +2,7 @@
 import { Reader } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { withGroup } from '../../base/cluster/group-handle.ts'
-import type { CheckRelay } from '../../broker/transaction/transaction-checker.ts'
+import type { CheckRelay } from '../../broker/api/delivery.ts'
 import type { Call } from '../calls/call.ts'
 import { FLAG } from '../calls/codecs.ts'
 import { CHECK_CALL, type TransactionCheck } from '../producer-relay.ts'

@@ -13,16 +13,16 @@ import { Reader, Writer } from '../../base/bytes.ts'
 import { FLAG, struct, TEXT } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
+import { VERSIONED_GROUP } from '../../broker/api/catalog.ts'
 import {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
   localCopy,
   type PeerCopies,
   type Withdrawal,
-} from '../../broker/consume/cluster-start.ts'
-import { VERSIONED_GROUP } from '../../broker/machine/catalog/catalog-declarations.ts'
+} from '../../broker/api/delivery.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import { TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
 import { codecOf } from '../calls/codecs.ts'

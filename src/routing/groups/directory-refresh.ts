@@ -5,7 +5,7 @@
 import type { GroupMember, KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
-import type { ClusterChanges } from '../../broker/groups/cluster-changes.ts'
+import type { ClusterChanges } from '../../broker/api/cluster.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { GroupReport, MemberAddress } from './link-calls.ts'
 import type { Links } from './links.ts'

@@ -7,7 +7,7 @@
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { MachineView } from '../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../broker/api/state.ts'
 import type { Call } from '../calls/call.ts'
 import type { GroupLinks } from './api.ts'
 

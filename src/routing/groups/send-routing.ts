@@ -4,7 +4,7 @@
  */
 import { KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { topicMissing } from '../../broker/catalog/name-resolver.ts'
+import { topicMissing } from '../../broker/api/catalog.ts'
 import { isTransientRefusal, isRetryable } from '../retry.ts'
 import type { RoutedCall, Router } from '../router.ts'
 import type { GroupCallHead } from './api.ts'

@@ -2,7 +2,7 @@
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import type { Principal } from '../../../auth/principal.ts'
 import { isTemporaryAddress, subscriptionGroupName, topicOfAddress } from '../../../base/amqp/names.ts'
-import type { Source } from '../../../broker/machine/amqp/operations.ts'
+import type { Source } from '../../../broker/api/amqp.ts'
 import { type AccessContext, type AccessFault, ClientAccess } from '../../../core/holder/client-access.ts'
 import type { Fault, Permissions } from '../endpoint/ports.ts'
 

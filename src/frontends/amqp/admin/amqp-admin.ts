@@ -9,10 +9,9 @@ import {
 import { checkMember, describeMembers, HomeAdmin, type Operations } from '../../../admin/home-admin.ts'
 import { type Place, selectPage } from '../../../admin/list-page.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { proposeSteps } from '../../../broker/amqp/amqp-maintenance.ts'
-import type { Broker } from '../../../broker/broker.ts'
-import type { Connection, Link, Subscription } from '../../../broker/machine/amqp/amqp-rows.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import { type Connection, type Link, proposeSteps, type Subscription } from '../../../broker/api/amqp.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 import type {
   AmqpCalls,
   AmqpConnection,

@@ -1,7 +1,7 @@
 /** The AMQP connections in the list of all clients. A connection is listed once for each of its consumer groups. */
 import { type ReplicatedClients, replicatedClient } from '../../../admin/replicated-clients.ts'
-import type { Connection } from '../../../broker/machine/amqp/amqp-rows.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import type { Connection } from '../../../broker/api/amqp.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 import { FilterType } from '../../../rpc/generated/apache-enums.ts'
 import type { ClientSubscription } from '../../../rpc/generated/clients-types.ts'
 

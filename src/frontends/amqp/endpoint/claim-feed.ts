@@ -1,7 +1,7 @@
 /** The feed of a queue or a named subscription. The feed claims messages in the log, up to the link's credit, and then reads them. */
 import { TAKE_COUNT_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { assert } from '../../../base/assert.ts'
-import { isReturn, type Receipt, type Result } from '../../../broker/machine/amqp/operations.ts'
+import { isReturn, type Receipt, type Result } from '../../../broker/api/amqp.ts'
 import { faultOfResult } from './faults.ts'
 import { Feed } from './feed.ts'
 import type { Outcome } from './settlements.ts'

@@ -1,12 +1,7 @@
 /** A link on which the client receives messages. The link is recorded in the log from its `attach` to its `detach`. */
 import { type Address, isTopicQueue } from '../../../base/amqp/address.ts'
 import { assert } from '../../../base/assert.ts'
-import type {
-  Attach as AttachRequest,
-  Lookup,
-  Result,
-  Source,
-} from '../../../broker/machine/amqp/operations.ts'
+import type { Attach as AttachRequest, Lookup, Result, Source } from '../../../broker/api/amqp.ts'
 import {
   type Attach,
   type Flow,

@@ -3,7 +3,7 @@
  * log. Messages that a subscriber returns are redelivered in order, before any new message, until their attempts are used up.
  */
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../../base/limits.ts'
-import { type Cursor, isReturn, type Receipt } from '../../../broker/machine/amqp/operations.ts'
+import { type Cursor, isReturn, type Receipt } from '../../../broker/api/amqp.ts'
 import { Feed, type Sink } from './feed.ts'
 import type { Host } from './host.ts'
 import type { Outcome } from './settlements.ts'

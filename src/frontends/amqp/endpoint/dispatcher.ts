@@ -1,7 +1,6 @@
 /** Passes the messages of a feed to one link, as its credit allows, and answers `drain` (AMQP 1.0, section 2.6.7). */
 import { assert } from '../../../base/assert.ts'
-import type { Outgoing } from '../../../broker/amqp/amqp-store.ts'
-import type { Receipt } from '../../../broker/machine/amqp/operations.ts'
+import type { Outgoing, Receipt } from '../../../broker/api/amqp.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'
 import type { Flow, Outcome } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfError } from './faults.ts'

@@ -1,6 +1,6 @@
 /** The errors that the endpoint reports to clients. */
 import { asBrokerError } from '../../../base/health/defects.ts'
-import type { Refusal, Result } from '../../../broker/machine/amqp/operations.ts'
+import type { Refusal, Result } from '../../../broker/api/amqp.ts'
 import { ProtocolFault } from '../codec/performatives.ts'
 import type { Fault } from './ports.ts'
 

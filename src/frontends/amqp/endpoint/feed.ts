@@ -1,8 +1,7 @@
 /** Supplies one link with messages in two steps: a fetch gets receipts from the source, and a read gets their messages. */
 import { TAKE_COUNT_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { assert } from '../../../base/assert.ts'
-import type { Outgoing } from '../../../broker/amqp/amqp-store.ts'
-import type { Receipt } from '../../../broker/machine/amqp/operations.ts'
+import type { Outgoing, Receipt } from '../../../broker/api/amqp.ts'
 import { faultOfError } from './faults.ts'
 import type { Host } from './host.ts'
 import type { Fault } from './ports.ts'

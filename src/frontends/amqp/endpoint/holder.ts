@@ -1,7 +1,6 @@
 /** The part of the holder that is specific to AMQP: the reads of links, their retries, and the changes that concern them. */
 import { IDLE_TIMEOUT_MS_DEFAULT } from '../../../base/amqp/amqp-limits.ts'
-import type { AmqpStore } from '../../../broker/amqp/amqp-store.ts'
-import { DONE, type Request, type Result, refusedAs } from '../../../broker/machine/amqp/operations.ts'
+import { type AmqpStore, DONE, refusedAs, type Request, type Result } from '../../../broker/api/amqp.ts'
 import { Holder, type HolderOptions, type HolderProtocol } from '../../../core/holder/holder.ts'
 import type { Transport } from '../../../core/holder/ports.ts'
 import { Connection } from './connection.ts'

@@ -1,5 +1,5 @@
 /** An open connection, as its sessions and links use it. */
-import type { Source } from '../../../broker/machine/amqp/operations.ts'
+import type { Source } from '../../../broker/api/amqp.ts'
 import type { ConnectionMemory } from '../../../core/holder/connection-memory.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'
 import type { FrameWriter } from './frame-writer.ts'

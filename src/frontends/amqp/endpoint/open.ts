@@ -1,7 +1,7 @@
 /** What the server reads from a client's `open`, and the `open` that answers it. */
 import { FRAME_BYTES_MAX, SESSIONS_PER_CONNECTION_MAX } from '../../../base/amqp/amqp-limits.ts'
 import type { Value } from '../../../base/amqp/types.ts'
-import type { Result } from '../../../broker/machine/amqp/operations.ts'
+import type { Result } from '../../../broker/api/amqp.ts'
 import { type AmqpError, type Open, ProtocolFault } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfResult } from './faults.ts'
 import { FRAME_BYTES_MIN } from './frame-writer.ts'

@@ -1,8 +1,7 @@
 /** Cuts the deliveries of one session into transfer frames, and writes them as the client's window allows. */
 import { assert } from '../../../base/assert.ts'
 import { putUint32 } from '../../../base/bytes.ts'
-import type { Outgoing } from '../../../broker/amqp/amqp-store.ts'
-import type { Receipt } from '../../../broker/machine/amqp/operations.ts'
+import type { Outgoing, Receipt } from '../../../broker/api/amqp.ts'
 import { TRANSFER_HEAD_BYTES_MAX } from '../codec/encode.ts'
 import type { Flow } from '../codec/performatives.ts'
 import type { FrameWriter } from './frame-writer.ts'

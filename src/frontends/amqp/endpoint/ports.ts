@@ -1,5 +1,5 @@
 /** What a connection needs of access control. The simulator supplies its own. */
-import type { Source } from '../../../broker/machine/amqp/operations.ts'
+import type { Source } from '../../../broker/api/amqp.ts'
 import type { StreamPeer } from '../../../rpc/streams/client-stream.ts'
 
 /** An AMQP `error`, for example with the condition `amqp:unauthorized-access`. */

@@ -1,6 +1,6 @@
 /** A link on which the client sends messages: to a fixed address, to a new temporary destination, or to each message's `to`. */
 import { isPlainAddress, type Kind } from '../../../base/amqp/address.ts'
-import { destinationKindOf, destinationOf } from '../../../broker/message/amqp-sections.ts'
+import { destinationKindOf, destinationOf } from '../../../broker/api/messages.ts'
 import type { Attach, Target } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfResult, NO_MEMORY } from './faults.ts'
 import { type Inbound, InboundLink } from './inbound-link.ts'

@@ -1,6 +1,6 @@
 /** The requests of one connection that await their results, which come in order. */
 import { assert } from '../../../base/assert.ts'
-import { DONE, type Request, type Result, type Transfer } from '../../../broker/machine/amqp/operations.ts'
+import { DONE, type Request, type Result, type Transfer } from '../../../broker/api/amqp.ts'
 import type { Shared } from './shared.ts'
 
 const PENDING_MAX = 4_096

@@ -1,5 +1,5 @@
 /** Gathers the outcomes of one connection's claims, so that a turn of the event loop makes one `settle`. */
-import type { Receipt, Settlement } from '../../../broker/machine/amqp/operations.ts'
+import type { Receipt, Settlement } from '../../../broker/api/amqp.ts'
 import type { Task, WorkQueue } from '../../../core/holder/work-queue.ts'
 import { faultOfResult } from './faults.ts'
 import type { Fault } from './ports.ts'

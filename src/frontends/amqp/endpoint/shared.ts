@@ -1,7 +1,6 @@
 /** What the connections of one member share. `holder.ts` builds it. */
 import type { Clock } from '../../../base/ports.ts'
-import type { Outgoing, ScanPage, ScanRequest } from '../../../broker/amqp/amqp-store.ts'
-import type { Receipt, Request, Result } from '../../../broker/machine/amqp/operations.ts'
+import type { Outgoing, Receipt, Request, Result, ScanPage, ScanRequest } from '../../../broker/api/amqp.ts'
 import type { HolderParts } from '../../../core/holder/holder.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'
 import type { Authenticate, Fault } from './ports.ts'

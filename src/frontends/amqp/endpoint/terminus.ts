@@ -1,7 +1,7 @@
 /** Translates between the termini of an `attach` and the sources of the store, by the conventions of Qpid JMS. */
 import { type Address, type Kind, topicQueueName } from '../../../base/amqp/address.ts'
 import { DESCRIPTOR } from '../../../base/amqp/descriptors.ts'
-import type { Source, SubscriptionKey } from '../../../broker/machine/amqp/operations.ts'
+import type { Source, SubscriptionKey } from '../../../broker/api/amqp.ts'
 import type { Attach, Filter, Source as WireSource } from '../codec/performatives.ts'
 
 /** The terminus durability `unsettled-state`. */

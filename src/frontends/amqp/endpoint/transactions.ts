@@ -6,7 +6,7 @@ import {
 } from '../../../base/amqp/amqp-limits.ts'
 import { assert } from '../../../base/assert.ts'
 import { putUint32, uint32At } from '../../../base/bytes.ts'
-import type { Receipt, Result, Transfer } from '../../../broker/machine/amqp/operations.ts'
+import type { Receipt, Result, Transfer } from '../../../broker/api/amqp.ts'
 import type { ConnectionMemory } from '../../../core/holder/connection-memory.ts'
 import type { DeliveryState } from '../codec/performatives.ts'
 import { CONDITION, faultOf, faultOfResult, NO_MEMORY } from './faults.ts'

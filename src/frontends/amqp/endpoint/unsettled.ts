@@ -1,8 +1,8 @@
 /** The deliveries of one session that the client has not settled, and what its dispositions do to them. */
 import { REASON_BYTES_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { assert } from '../../../base/assert.ts'
-import type { Receipt } from '../../../broker/machine/amqp/operations.ts'
-import { attemptOf } from '../../../broker/machine/consume/delivery-number.ts'
+import type { Receipt } from '../../../broker/api/amqp.ts'
+import { attemptOf } from '../../../broker/api/delivery.ts'
 import type { AmqpError, Disposition, Outcome as WireOutcome } from '../codec/performatives.ts'
 import { CONDITION, faultOf } from './faults.ts'
 import type { Feed } from './feed.ts'

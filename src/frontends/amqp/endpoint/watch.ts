@@ -1,7 +1,7 @@
 /** Follows the store's changes while the member has connections, and passes them to the connections and links concerned. */
 import type { Clock } from '../../../base/ports.ts'
 import type { Aborter } from '../../../base/signal.ts'
-import type { AmqpStore, Changes } from '../../../broker/amqp/amqp-store.ts'
+import type { AmqpStore, Changes } from '../../../broker/api/amqp.ts'
 
 const RETRY_MS = 100
 

@@ -7,8 +7,8 @@ import {
   type GroupSettingKey,
 } from '../../../base/attributes/settings.ts'
 import { BrokerError, messageOf } from '../../../base/errors.ts'
-import { isWriteWiped } from '../../../broker/machine/cluster/route-grace.ts'
-import { unconfirmed } from '../../../broker/settings/settings-operations.ts'
+import { unconfirmed } from '../../../broker/api/catalog.ts'
+import { isWriteWiped } from '../../../broker/api/cluster.ts'
 import { BROKER_CONF_DIRECT_KEYS } from '../../../config/broker-conf.ts'
 import { parseProperties } from '../../../config/properties.ts'
 import type { SettingUpdate } from '../../../rpc/generated/settings-types.ts'

@@ -13,9 +13,12 @@ import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { LIST_ITEMS_MAX } from '../../../base/limits.ts'
 import { checkGroup, checkNewTopic } from '../../../base/text/request-rules.ts'
-import { requireGroupLevel, requireTopicLevel } from '../../../broker/catalog/level-checks.ts'
-import { policyUpdateOf } from '../../../broker/catalog/policy-update.ts'
-import { TOPIC_TYPE_MIXED } from '../../../broker/machine/catalog/topics.ts'
+import {
+  policyUpdateOf,
+  requireGroupLevel,
+  requireTopicLevel,
+  TOPIC_TYPE_MIXED,
+} from '../../../broker/api/catalog.ts'
 import { TAGGED_ATTRIBUTES_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'

@@ -1,5 +1,5 @@
 /** The counters that this member keeps for its metrics, under the keys by which `Rates` samples them. */
-import type { Broker } from '../../../broker/broker.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
 import type { RequestMeter } from '../../../observe/request-meter.ts'
 
 export const ALL_PULLS = 'pulls all'

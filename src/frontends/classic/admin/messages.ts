@@ -3,20 +3,21 @@ import { onTopic } from '../../../auth/permission.ts'
 import type { LogPosition } from '../../../base/brand.ts'
 import { QUERY_BYTES_MAX } from '../../../base/limits.ts'
 import { unless } from '../../../base/tasks/unless.ts'
+import { MESSAGE_TYPE_TRANSACTION } from '../../../broker/api/catalog.ts'
 import {
   offsetOfToken,
   parseToken,
   positionToken,
   type QueueToken,
   queueToken,
-} from '../../../broker/classic/message-token.ts'
-import { MESSAGE_TYPE_TRANSACTION } from '../../../broker/machine/index.ts'
-import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
-import { DecompressionBudget } from '../../../broker/message/compression.ts'
-import type { MessageMatch } from '../../../broker/query/message-location.ts'
-import type { FoundMessage } from '../../../broker/query/queries.ts'
-import { type SentMessage, sentMessageAt } from '../../../broker/query/sent-message.ts'
-import { messageIdOf } from '../../../broker/queue/stored-field.ts'
+} from '../../../broker/api/classic.ts'
+import { DecompressionBudget, messageIdOf, readStoredHeader } from '../../../broker/api/messages.ts'
+import {
+  type FoundMessage,
+  type MessageMatch,
+  type SentMessage,
+  sentMessageAt,
+} from '../../../broker/api/queries.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { bigintField, booleanField, integerField, textField } from '../codec/fields.ts'

@@ -1,8 +1,8 @@
 /** The offsets of topics and consumer groups, their rates, and resets. */
 import { onGroup, onSome, onTopic } from '../../../auth/permission.ts'
 import { HALF_TOPIC, SCHEDULE_TOPIC } from '../../../base/text/system-names.ts'
-import { topicsReadBy } from '../../../broker/consume/group-lags.ts'
-import type { GroupView, TopicView } from '../../../broker/machine/view.ts'
+import { topicsReadBy } from '../../../broker/api/delivery.ts'
+import type { GroupView, TopicView } from '../../../broker/api/state.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'

@@ -6,10 +6,8 @@
 import { rethrowInvariant } from '../../../base/assert.ts'
 import type { Clock } from '../../../base/ports.ts'
 import { repeat, type Repeater } from '../../../base/tasks/repeat.ts'
-import { topicsReadBy } from '../../../broker/consume/group-lags.ts'
-import type { QueueNumber } from '../../../broker/machine/commands.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
-import type { GroupView } from '../../../broker/machine/view.ts'
+import { topicsReadBy } from '../../../broker/api/delivery.ts'
+import type { GroupView, MachineView, QueueNumber } from '../../../broker/api/state.ts'
 
 const SAMPLE_MS = 10_000
 const RETRY_MS = 1_000

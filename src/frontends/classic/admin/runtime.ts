@@ -2,7 +2,7 @@
 import { onCluster } from '../../../auth/permission.ts'
 import { logIndex } from '../../../base/brand.ts'
 import { GIB } from '../../../base/units.ts'
-import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
+import { readStoredHeader } from '../../../broker/api/messages.ts'
 import { PROGRAM_VERSION } from '../../../observe/version.ts'
 import type { Handler } from '../api.ts'
 import { SERVER_VERSION } from '../codec/command.ts'

@@ -1,8 +1,8 @@
 /** Replication, consume queues and clean-up, as RocketMQ's storage commands see them. */
 import { onCluster, onTopic } from '../../../auth/permission.ts'
 import { queueOffset } from '../../../base/brand.ts'
-import { queueToken } from '../../../broker/classic/message-token.ts'
-import { readBarrier } from '../../../broker/replicated-log.ts'
+import { queueToken } from '../../../broker/api/classic.ts'
+import { readBarrier } from '../../../broker/api/lifecycle.ts'
 import type { Command, Handler, Reply } from '../api.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'

@@ -1,8 +1,7 @@
 /** QUERY_ASSIGNMENT and SET_MESSAGE_REQUEST_MODE: the broker tells a consumer which queues to read, and how. */
 import { onGroup, onTopic } from '../../../auth/permission.ts'
-import { isReadable } from '../../../broker/catalog/topic-rules.ts'
-import type { ConsumeMode } from '../../../broker/classic/classic-operations.ts'
-import { isRetryTopic, RETRY_PREFIX } from '../../../broker/machine/catalog/topics.ts'
+import { isReadable, isRetryTopic, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
+import type { ConsumeMode } from '../../../broker/api/classic.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

@@ -1,8 +1,7 @@
 /** The tag and SQL92 filters of classic subscriptions. */
 import { onGroup, onTopic } from '../../../auth/permission.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import type { MessageFilter } from '../../../broker/filter/message-filter.ts'
-import { parseFilter } from '../../../broker/filter/parse-filter.ts'
+import { type MessageFilter, parseFilter } from '../../../broker/api/messages.ts'
 import type { Handler } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

@@ -1,7 +1,7 @@
 /** LOCK_BATCH_MQ and UNLOCK_BATCH_MQ: the queue locks of orderly consumers. */
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
-import type { Broker } from '../../../broker/broker.ts'
-import type { QueueName } from '../../../broker/consume/offset-operations.ts'
+import type { QueueName } from '../../../broker/api/delivery.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

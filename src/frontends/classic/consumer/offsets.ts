@@ -1,8 +1,8 @@
 /** The offsets of consumer groups, and the offsets of a queue by position and by time. */
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import { millis, queueOffset } from '../../../base/brand.ts'
-import type { Broker } from '../../../broker/broker.ts'
-import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
+import { readStoredHeader } from '../../../broker/api/messages.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

@@ -2,7 +2,7 @@
  * Tells push consumers about a reset with RESET_CONSUMER_CLIENT_OFFSET. A reset normally reaches a consumer in the answer
  * to a pull, but one whose buffer is full sends none, such as an orderly consumer that is stuck on a message.
  */
-import type { StalledReset } from '../../../broker/classic/classic-operations.ts'
+import type { StalledReset } from '../../../broker/api/classic.ts'
 import type { Request } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode } from '../codes.ts'

@@ -9,7 +9,7 @@ import {
   MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
   TOPIC_TYPE_MIXED,
-} from '../../../broker/machine/index.ts'
+} from '../../../broker/api/catalog.ts'
 import { IllegalMessage } from './illegal-message.ts'
 import type { KnownProperty, PropertyScan } from './property-scan.ts'
 

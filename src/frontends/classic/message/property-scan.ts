@@ -1,7 +1,7 @@
 /** Finds the properties of a classic message in their wire form, without making strings of them. Pure. */
 import { rangeEquals, utf8, utf8Text } from '../../../base/bytes.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../broker/consume/time-to-live.ts'
-import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../../broker/machine/mqtt/addressed-name.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../broker/api/delivery.ts'
+import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../../broker/api/mqtt.ts'
 import { NAME_END, VALUE_END } from './format.ts'
 
 /** The properties that the broker interprets. */

@@ -1,19 +1,24 @@
 /** Writes the properties of a record from a stored message, and collects the other facts that the record needs. */
 import { putAscii, rangeEquals, utf8 } from '../../../base/bytes.ts'
 import { timestampMs, WireReader } from '../../../base/encoding/wire.ts'
-import { originTokenOf } from '../../../broker/classic/retry-message.ts'
-import { holdsOldMessages, isRetryTopic } from '../../../broker/machine/catalog/topics.ts'
-import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../../../broker/machine/index.ts'
-import type { StoredHeader } from '../../../broker/machine/queue/stored-message.ts'
+import {
+  holdsOldMessages,
+  isRetryTopic,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_TRANSACTION,
+} from '../../../broker/api/catalog.ts'
+import { originTokenOf } from '../../../broker/api/classic.ts'
 import {
   CLASSIC_PART_FIELD,
   type ClassicPart,
-  RESERVED_PROPERTY_FIELD,
+  ENCODED_BODY_PROPERTY,
+  MESSAGE,
   readClassicPart,
-} from '../../../broker/message/classic-part.ts'
-import { ENCODED_BODY_PROPERTY } from '../../../broker/message/compression.ts'
-import { MESSAGE, SYSTEM } from '../../../broker/message/message-fields.ts'
-import { topicOf } from '../../../broker/queue/stored-field.ts'
+  RESERVED_PROPERTY_FIELD,
+  type StoredHeader,
+  SYSTEM,
+  topicOf,
+} from '../../../broker/api/messages.ts'
 import { offsetMessageId } from './address.ts'
 import { NAME_END, RECORD_PROPERTIES_BYTES_MAX, REGION, VALUE_END } from './format.ts'
 

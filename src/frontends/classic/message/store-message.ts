@@ -8,27 +8,27 @@ import { FNV_START, fnv, mix } from '../../../base/encoding/hash64.ts'
 import { MESSAGE_BODY_BYTES_MAX, MESSAGE_ID_BYTES_MAX } from '../../../base/limits.ts'
 import { isUtf8, WIRE_BYTES } from '../../../base/encoding/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../../base/encoding/wire-writer.ts'
-import type { ClassicSendRequest } from '../../../broker/classic/classic-operations.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../broker/consume/time-to-live.ts'
-import { tagHash } from '../../../broker/filter/tag-filter.ts'
 import {
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_PRIORITY,
-} from '../../../broker/machine/index.ts'
-import {
-  STORED_HEADER_BYTES,
-  TYPED_HEADER_BYTES,
-  writeStoredHeader,
-} from '../../../broker/machine/queue/stored-message.ts'
+} from '../../../broker/api/catalog.ts'
+import type { ClassicSendRequest } from '../../../broker/api/classic.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../broker/api/delivery.ts'
 import {
   CLASSIC_PART_FIELD,
+  isReservedKey,
+  MESSAGE,
   RESERVED_PROPERTY_FIELD,
+  STORED_HEADER_BYTES,
+  SYSTEM,
+  tagHash,
+  TIMESTAMP_MS_MAX,
+  TYPED_HEADER_BYTES,
   writeClassicPart,
-} from '../../../broker/message/classic-part.ts'
-import { MESSAGE, SYSTEM, TIMESTAMP_MS_MAX } from '../../../broker/message/message-fields.ts'
-import { isReservedKey } from '../../../broker/message/reserved-keys.ts'
+  writeStoredHeader,
+} from '../../../broker/api/messages.ts'
 import { type BatchItem, splitBatch } from './batch.ts'
 import {
   RECORD_PROPERTIES_BYTES_MAX,

@@ -3,7 +3,7 @@
  * broker registers without being asked, by which clients and tools find brokers. Pure.
  */
 import { HALF_TOPIC, SCHEDULE_TOPIC, TRACE_TOPIC } from '../../../base/text/system-names.ts'
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../../broker/machine/catalog/topics.ts'
+import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
 import type { GroupRegistrations, RouteTable } from '../../../namesrv/route-table.ts'
 import type { ClassicRegistration, TopicEntry } from '../../../rpc/generated/namesrv-types.ts'
 import { type ClassicBroker, classicBroker, MASTER_ID } from './broker-addresses.ts'

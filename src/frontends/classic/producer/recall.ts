@@ -5,11 +5,7 @@
 import { onTopic } from '../../../auth/permission.ts'
 import { utf8Text } from '../../../base/bytes.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import {
-  encodeRecallHandle,
-  parseRecallHandle,
-  type RecallName,
-} from '../../../broker/message/recall-handle.ts'
+import { encodeRecallHandle, parseRecallHandle, type RecallName } from '../../../broker/api/messages.ts'
 import type { Handler } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

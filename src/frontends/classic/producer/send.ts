@@ -5,18 +5,18 @@ import { utf8, utf8Text } from '../../../base/bytes.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { BATCH_MESSAGES_MAX } from '../../../base/limits.ts'
 import { isName, TOPIC_NAME } from '../../../base/text/request-rules.ts'
-import { confirmGroup, wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
-import type { ClassicSendResult } from '../../../broker/classic/classic-operations.ts'
-import { queueToken } from '../../../broker/classic/message-token.ts'
-import { RETRY_PREFIX } from '../../../broker/machine/catalog/topics.ts'
 import {
+  confirmGroup,
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
-} from '../../../broker/machine/index.ts'
+  RETRY_PREFIX,
+  wouldCreateGroup,
+} from '../../../broker/api/catalog.ts'
+import { type ClassicSendResult, queueToken } from '../../../broker/api/classic.ts'
+import { readStoredHeader } from '../../../broker/api/messages.ts'
+import type { TopicView } from '../../../broker/api/state.ts'
 import { OWNED_CLIENT_IDS_LEVEL } from '../../../broker/machine/levels.ts'
-import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
-import type { TopicView } from '../../../broker/machine/view.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

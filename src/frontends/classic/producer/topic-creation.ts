@@ -4,10 +4,14 @@ import { createTopic } from '../../../cluster/fan-out/topic-creation.ts'
 import { findTopic } from '../../../cluster/fan-out/topics.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { checkNewTopic } from '../../../base/text/request-rules.ts'
-import { autoQueueCount, autoTopicRefusal, isDraining } from '../../../broker/catalog/auto-creation.ts'
-import { expectReply } from '../../../broker/catalog/name-resolver.ts'
-import { encodeCommand, TOPIC_TYPE_MIXED } from '../../../broker/machine/index.ts'
-import type { TopicView } from '../../../broker/machine/view.ts'
+import {
+  autoQueueCount,
+  autoTopicRefusal,
+  expectReply,
+  isDraining,
+  TOPIC_TYPE_MIXED,
+} from '../../../broker/api/catalog.ts'
+import { encodeCommand, type TopicView } from '../../../broker/api/state.ts'
 import type { ProducerOptions } from './options.ts'
 import type { SendHeader } from './send-header.ts'
 

@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { BrokerError } from '../../../base/errors.ts'
 import { REQUEST_FIELDS_MAX } from '../../../base/limits.ts'
-import { RETRY_PREFIX } from '../../../broker/machine/catalog/topics.ts'
+import { RETRY_PREFIX } from '../../../broker/api/catalog.ts'
 import type { Command } from '../api.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'
 import {

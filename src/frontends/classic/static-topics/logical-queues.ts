@@ -1,5 +1,5 @@
 /** Translates between the logical queue ids that clients use for a static topic and the queue ids of this broker group. */
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 import type { Command, Handler, LeaderHandler } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'

@@ -3,8 +3,7 @@ import { z } from 'zod'
 import { parseShape } from '../../../admin/rocketmq/parse-shape.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
-import type { QueueMapping } from '../../../broker/machine/classic/classic-commands.ts'
-import { mappingFault } from '../../../broker/machine/classic/static-topics.ts'
+import { mappingFault, type QueueMapping } from '../../../broker/api/classic.ts'
 import { decodeRequestBody } from '../codec/fastjson.ts'
 
 /** The only scope that RocketMQ's tools write. */

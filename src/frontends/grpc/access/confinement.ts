@@ -2,10 +2,8 @@
  * The leader's checks for a confined call (`CallHead.isConfined`). The client's member authorizes the names in a
  * request, but it may lag, so the leader decides whether they exist and which topic a receipt handle belongs to.
  */
-import { confirmGroup } from '../../../broker/catalog/auto-creation.ts'
-import { isRetryTopic } from '../../../broker/machine/catalog/topics.ts'
-import type { Receipt } from '../../../broker/machine/commands.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import { confirmGroup, isRetryTopic } from '../../../broker/api/catalog.ts'
+import type { MachineView, Receipt } from '../../../broker/api/state.ts'
 import type { CallHead } from '../../../routing/call-head.ts'
 import type { LeaderContext } from '../leader-context.ts'
 

@@ -1,12 +1,9 @@
 /** The calls of apache.rocketmq.v2.Admin about the progress of consumer groups. */
 import { type Millis, queueOffset } from '../../../base/brand.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import type { GroupQueueStatus } from '../../../broker/catalog/catalog-admin.ts'
-import { readStoredHeader } from '../../../broker/machine/queue/stored-message.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
-import type { QueueView } from '../../../broker/machine/view.ts'
-import type { MessageReader } from '../../../broker/queue/message-reader.ts'
-import { queueOf } from '../../../broker/catalog/topic-queues.ts'
+import { type GroupQueueStatus, queueOf } from '../../../broker/api/catalog.ts'
+import { type MessageReader, readStoredHeader } from '../../../broker/api/messages.ts'
+import type { MachineView, QueueView } from '../../../broker/api/state.ts'
 import type {
   DescribeGroupAccumulationResponse,
   GetConsumerRunningInfoResponse,

@@ -2,9 +2,14 @@
 import { randomBytes } from 'node:crypto'
 import { BrokerError } from '../../../base/errors.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../../base/limits.ts'
-import { isDeadLetterTopic } from '../../../broker/machine/catalog/topics.ts'
-import type { MessageLocation } from '../../../broker/query/message-location.ts'
-import type { BrowseStart, FoundMessage, Queries, QueuePlace } from '../../../broker/query/queries.ts'
+import { isDeadLetterTopic } from '../../../broker/api/catalog.ts'
+import type {
+  BrowseStart,
+  FoundMessage,
+  MessageLocation,
+  Queries,
+  QueuePlace,
+} from '../../../broker/api/queries.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
 import { filterOf } from '../receive/filter-expression.ts'
 import type {

@@ -2,9 +2,8 @@
  * The calls of apache.rocketmq.v2.Admin about subscriptions and connected consumers. They combine the topics that
  * groups read, from the replicated state, with the settings that consumers report over telemetry. Pure.
  */
-import { MESSAGE_TYPE_LITE } from '../../../broker/machine/index.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
-import type { GroupView } from '../../../broker/machine/view.ts'
+import { MESSAGE_TYPE_LITE } from '../../../broker/api/catalog.ts'
+import type { GroupView, MachineView } from '../../../broker/api/state.ts'
 import type {
   ClientInfo,
   DescribeSubscriptionResponse,

@@ -3,10 +3,8 @@ import { permissionBits } from '../../../admin/rocketmq/topic-config.ts'
 import { queueCountsOf } from '../../../base/attributes/topic.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { LITE_EXPIRATION_UNIT_MS } from '../../../base/limits.ts'
-import { messageTypeName } from '../../../broker/machine/index.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
-import type { TopicView } from '../../../broker/machine/view.ts'
-import { topicMissing } from '../../../broker/catalog/name-resolver.ts'
+import { messageTypeName, topicMissing } from '../../../broker/api/catalog.ts'
+import type { MachineView, TopicView } from '../../../broker/api/state.ts'
 import type {
   DescribeTopicStatusResponse,
   GetTopicRouteResponse,

@@ -1,6 +1,6 @@
 /** Computes a broker group's inbound and outbound message rates from two samples of its offsets. */
-import { allQueuesOf } from '../../../broker/catalog/topic-queues.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import { allQueuesOf } from '../../../broker/api/catalog.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 
 const SAMPLE_MS_MIN = 1_000
 

@@ -1,6 +1,6 @@
 /** AckMessage at the leader. Each entry has its own status, and a repeated acknowledgement succeeds. */
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
-import type { Receipt } from '../../../broker/machine/commands.ts'
+import type { Receipt } from '../../../broker/api/state.ts'
 import { readHandle } from './issued-handle.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { AckMessageRequest } from '../../../rpc/generated/apache-service.ts'

@@ -1,7 +1,7 @@
 /** Waits at the leader for messages without claiming them. Takes a `ReceiveMessageRequest` and returns one byte. */
 import { BrokerError } from '../../../base/errors.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import type { Readiness } from '../../../broker/consume/watchers.ts'
+import type { Readiness } from '../../../broker/api/delivery.ts'
 import { receiveRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { receiveParametersOf } from './receive-message.ts'

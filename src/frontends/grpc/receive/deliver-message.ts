@@ -7,12 +7,16 @@ import { hash } from 'node:crypto'
 import { broken } from '../../../base/assert.ts'
 import { utf8Text } from '../../../base/bytes.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { readStoredHeader, type StoredHeader } from '../../../broker/machine/queue/stored-message.ts'
-import { AMQP_PART_FIELD } from '../../../broker/message/amqp-part.ts'
-import { CLASSIC_PART_FIELD, RESERVED_PROPERTY_FIELD } from '../../../broker/message/classic-part.ts'
-import { ENCODED_BODY_PROPERTY } from '../../../broker/message/compression.ts'
-import { MQTT_PART_FIELD } from '../../../broker/message/mqtt-message.ts'
-import { classicCompressionOf } from '../../../broker/message/plain-message.ts'
+import {
+  AMQP_PART_FIELD,
+  CLASSIC_PART_FIELD,
+  classicCompressionOf,
+  ENCODED_BODY_PROPERTY,
+  MQTT_PART_FIELD,
+  readStoredHeader,
+  RESERVED_PROPERTY_FIELD,
+  type StoredHeader,
+} from '../../../broker/api/messages.ts'
 import { DigestType, Encoding } from '../../../rpc/generated/apache-enums.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../../base/encoding/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../../base/encoding/wire-writer.ts'

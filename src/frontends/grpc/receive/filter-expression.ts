@@ -1,7 +1,6 @@
 /** Parses the filter expression of a receive, a pull or a subscription. */
 import { BrokerError } from '../../../base/errors.ts'
-import type { MessageFilter } from '../../../broker/filter/message-filter.ts'
-import { parseFilter } from '../../../broker/filter/parse-filter.ts'
+import { type MessageFilter, parseFilter } from '../../../broker/api/messages.ts'
 import type { FilterExpression } from '../../../rpc/generated/apache-definition.ts'
 import { Code, FilterType } from '../../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'

@@ -1,7 +1,7 @@
 /** Receipt handles as clients see them: in a cluster they name the broker group that issued them. */
 import { groupOfHandle, withGroup, withoutGroup } from '../../../base/cluster/group-handle.ts'
-import type { Receipt } from '../../../broker/machine/commands.ts'
-import { encodeReceiptHandle, parseReceiptHandle } from '../../../broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../../broker/api/delivery.ts'
+import type { Receipt } from '../../../broker/api/state.ts'
 import type { LeaderContext } from '../leader-context.ts'
 
 type Issuer = Pick<LeaderContext, 'view' | 'brokerName' | 'deliveryMask'>

@@ -2,10 +2,10 @@
  * UpdateOffset, GetOffset and QueryOffset at the leader: the offsets that consumers commit themselves, and the bounds
  * of a queue. An offset denotes the next message to read.
  */
-import { wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
+import type { OffsetPolicy, QueueName } from '../../../broker/api/delivery.ts'
 import { millis } from '../../../base/brand.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
-import type { OffsetPolicy, QueueName } from '../../../broker/consume/offset-operations.ts'
 import type { MessageQueue } from '../../../rpc/generated/apache-definition.ts'
 import { Code, QueryOffsetPolicy } from '../../../rpc/generated/apache-enums.ts'
 import type { QueryOffsetRequest } from '../../../rpc/generated/apache-service.ts'

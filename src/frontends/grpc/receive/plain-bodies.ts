@@ -1,7 +1,6 @@
 /** Decompresses the bodies of classic producers for a gRPC consumer, within the size of one reply. */
-import { endsReply, fitsReply } from '../../../broker/consume/reply-size.ts'
-import { DecompressionBudget } from '../../../broker/message/compression.ts'
-import { classicCompressionOf, plainMessage } from '../../../broker/message/plain-message.ts'
+import { endsReply, fitsReply } from '../../../broker/api/delivery.ts'
+import { classicCompressionOf, DecompressionBudget, plainMessage } from '../../../broker/api/messages.ts'
 
 interface WithStored {
   readonly stored: Uint8Array

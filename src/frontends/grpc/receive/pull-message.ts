@@ -2,11 +2,11 @@
  * PullMessage at the leader: reads one queue from an offset without claiming messages. The response is a status, the
  * messages, and the next offset.
  */
-import { wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
+import type { PulledMessage, PullRequest } from '../../../broker/api/delivery.ts'
 import { RECEIVE_MESSAGES_MAX } from '../../../base/limits.ts'
 import { checkGroup } from '../../../base/text/request-rules.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import type { PulledMessage, PullRequest } from '../../../broker/consume/offset-operations.ts'
 import type { PullMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { pullRequests, pullResponses } from '../codecs.ts'
 import { deliverMessage } from './deliver-message.ts'

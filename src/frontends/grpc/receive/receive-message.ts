@@ -1,9 +1,9 @@
 /** ReceiveMessage at the leader: validates the request, claims messages and builds the response items. */
-import { wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
+import type { ReceivedMessage, ReceiveRequest } from '../../../broker/api/delivery.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import type { ReceivedMessage, ReceiveRequest } from '../../../broker/leader-port.ts'
 import { issueHandle } from './issued-handle.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-service.ts'

@@ -6,9 +6,8 @@ import {
   checkMillis,
   checkTopic,
 } from '../../../base/text/request-rules.ts'
-import { wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
-import type { SyncLiteRequest } from '../../../broker/lite/lite-operations.ts'
-import type { LiteAction } from '../../../broker/machine/lite/lite-commands.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
+import type { LiteAction, SyncLiteRequest } from '../../../broker/api/delivery.ts'
 import type { OffsetOption } from '../../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../../rpc/generated/apache-enums.ts'
 import { syncLiteRequests } from '../codecs.ts'

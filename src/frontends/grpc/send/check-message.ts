@@ -12,8 +12,8 @@ import {
   MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../../base/limits.ts'
-import { messageTypeName } from '../../../broker/machine/index.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../broker/consume/time-to-live.ts'
+import { messageTypeName } from '../../../broker/api/catalog.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../broker/api/delivery.ts'
 import { Code, MessageType } from '../../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
 import type { MessageScan } from './scan-message.ts'

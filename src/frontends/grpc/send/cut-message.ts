@@ -12,17 +12,17 @@ import { FNV_START, fnv, hash64 } from '../../../base/encoding/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../../base/limits.ts'
 import { checkTopic } from '../../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../../base/memory/small-bytes.ts'
-import type { SendRequest } from '../../../broker/leader-port.ts'
-import { MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
+import type { SendRequest } from '../../../broker/api/delivery.ts'
 import {
+  MessageIdentity,
   STORED_HEADER_BYTES,
+  tagHash,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
-} from '../../../broker/machine/queue/stored-message.ts'
-import { tagHash } from '../../../broker/filter/tag-filter.ts'
+} from '../../../broker/api/messages.ts'
+import { MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
 import { Code, MessageType } from '../../../rpc/generated/apache-enums.ts'
 import { checkMessage } from './check-message.ts'
-import { MessageIdentity } from '../../../broker/message/message-identity.ts'
 import { refuse } from '../refusal.ts'
 import { loadScanKernel, type ScanKernel } from './scan-kernel.ts'
 import { MessageScan } from './scan-message.ts'

@@ -4,7 +4,7 @@
  */
 import { groupOfHandle, withoutGroup } from '../../../base/cluster/group-handle.ts'
 import { checkTopic } from '../../../base/text/request-rules.ts'
-import { parseTransactionId } from '../../../broker/machine/transaction/transaction-id.ts'
+import { parseTransactionId } from '../../../broker/api/delivery.ts'
 import { Code, TransactionResolution } from '../../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'

@@ -5,7 +5,7 @@ import { checkTopic } from '../../../base/text/request-rules.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
 import type { LeaderPart } from '../leader-context.ts'
-import { parseRecallHandle } from '../../../broker/message/recall-handle.ts'
+import { parseRecallHandle } from '../../../broker/api/messages.ts'
 import { refuse } from '../refusal.ts'
 import { OK } from '../status.ts'
 

@@ -12,9 +12,12 @@ import {
   MESSAGE_PROPERTIES_COUNT_MAX,
 } from '../../../base/limits.ts'
 import { smallCopy } from '../../../base/memory/small-bytes.ts'
-import { HASHED_SYSTEM_FIELDS } from '../../../broker/machine/dedupe/attributes-hash.ts'
-import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES } from '../../../broker/machine/queue/stored-message.ts'
-import { clientHashes } from '../../../broker/message/message-identity.ts'
+import {
+  clientHashes,
+  HASHED_SYSTEM_FIELDS,
+  STORED_HEADER_BYTES,
+  TYPED_HEADER_BYTES,
+} from '../../../broker/api/messages.ts'
 import { MessageType } from '../../../rpc/generated/apache-enums.ts'
 import { SCAN_KERNEL_BASE64 } from './generated/scan-kernel-binary.ts'
 import { NANOS_MAX, SECONDS_MAX, SPECIAL_PROPERTIES } from './scan-message.ts'

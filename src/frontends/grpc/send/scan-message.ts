@@ -7,11 +7,10 @@
  * Pure.
  */
 import { rangeEquals, utf8 } from '../../../base/bytes.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../broker/consume/time-to-live.ts'
-import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../../broker/machine/mqtt/addressed-name.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../broker/api/delivery.ts'
+import { isReservedKey, propertyTerm, RESERVED_KEYS, systemTerm } from '../../../broker/api/messages.ts'
+import { DISPATCH_PROPERTY, NAME_PROPERTY } from '../../../broker/api/mqtt.ts'
 import { isUtf8, WIRE_BYTES, WIRE_VARINT, WireError, WireReader } from '../../../base/encoding/wire.ts'
-import { propertyTerm, systemTerm } from '../../../broker/machine/dedupe/attributes-hash.ts'
-import { isReservedKey, RESERVED_KEYS } from '../../../broker/message/reserved-keys.ts'
 import { hasControl, isBlank } from './text-rules.ts'
 
 const TEXT = 1

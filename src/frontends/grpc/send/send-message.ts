@@ -1,10 +1,10 @@
 /** SendMessage at the leader: splits the request, stores it atomically, and responds with the client's message ids. */
 import { BrokerError } from '../../../base/errors.ts'
 import { withGroup } from '../../../base/cluster/group-handle.ts'
-import type { SendResult } from '../../../broker/leader-port.ts'
+import type { SendResult } from '../../../broker/api/delivery.ts'
+import { encodeRecallHandle } from '../../../broker/api/messages.ts'
 import { type CutRequest, cutSendRequest } from './cut-message.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
-import { encodeRecallHandle } from '../../../broker/message/recall-handle.ts'
 import { OK } from '../status.ts'
 import { statusBytes } from '../status-reply.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'

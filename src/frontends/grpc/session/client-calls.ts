@@ -3,11 +3,10 @@
  * reports, the release of undelivered claims, and termination.
  */
 import { checkGroup } from '../../../base/text/request-rules.ts'
-import { wouldCreateGroup } from '../../../broker/catalog/auto-creation.ts'
-import { claimKeyOf } from '../../../broker/consume/claim-keys.ts'
-import type { Receipt } from '../../../broker/machine/commands.ts'
+import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
+import { claimKeyOf } from '../../../broker/api/delivery.ts'
+import type { MachineView, Receipt } from '../../../broker/api/state.ts'
 import { readHandle } from '../receive/issued-handle.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
 import type { AckMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'

@@ -2,7 +2,7 @@
  * The clients that have a telemetry stream on this member, with their settings and an index of producers by topic. This
  * state lasts only as long as the streams, and no guarantee to clients depends on it.
  */
-import type { GroupPolicy } from '../../../broker/machine/catalog/group-policy.ts'
+import type { GroupPolicy } from '../../../broker/api/catalog.ts'
 import type { Settings } from '../../../rpc/generated/apache-definition.ts'
 import type { BidiStream } from '../../../rpc/service.ts'
 import type { Caller } from '../caller.ts'

@@ -16,7 +16,7 @@ import {
   type GroupPolicy,
   plainPolicy,
   type RetryBackoff,
-} from '../../../broker/machine/index.ts'
+} from '../../../broker/api/catalog.ts'
 import type { Metric, RetryPolicy, Settings, Subscription } from '../../../rpc/generated/apache-definition.ts'
 import { ClientType, Language } from '../../../rpc/generated/apache-enums.ts'
 import type { Draft } from '../../../rpc/draft.ts'

@@ -3,10 +3,10 @@
  * changed settings later. Nothing else depends on the stream: a client without one is still served.
  */
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
-import type { GroupPolicy } from '../../../broker/machine/index.ts'
+import type { GroupPolicy } from '../../../broker/api/catalog.ts'
+import type { GroupView } from '../../../broker/api/state.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
-import type { GroupView } from '../../../broker/machine/view.ts'
 import type { Settings, Subscription } from '../../../rpc/generated/apache-definition.ts'
 import { ClientType, Code } from '../../../rpc/generated/apache-enums.ts'
 import type { TelemetryCommand } from '../../../rpc/generated/apache-service.ts'

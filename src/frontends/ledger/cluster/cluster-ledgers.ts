@@ -28,7 +28,7 @@ import {
 } from '../../../rpc/service.ts'
 import { brokerErrorOf, withGrpcErrors } from '../../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
-import type { LedgersView } from '../../../broker/machine/ledger/view.ts'
+import type { LedgersView } from '../../../broker/api/ledger.ts'
 import { type LedgerService, retentionOf } from '../service.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
 import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'

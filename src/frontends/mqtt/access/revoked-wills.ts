@@ -5,11 +5,9 @@
 import { ITEM_UNITS, jobOwner } from '../../../base/scheduler.ts'
 import { onMqtt } from '../../../auth/permission.ts'
 import { hostOf } from '../../../auth/source-address.ts'
-import type { Broker } from '../../../broker/broker.ts'
-import { LeaderJob } from '../../../broker/leader-job.ts'
+import { type Broker, LeaderJob } from '../../../broker/api/lifecycle.ts'
+import { proposeSteps, type Step } from '../../../broker/api/mqtt.ts'
 import { MQTT_DENIED_WILLS_LEVEL } from '../../../broker/machine/levels.ts'
-import type { Step } from '../../../broker/machine/mqtt/operations.ts'
-import { proposeSteps } from '../../../broker/mqtt/mqtt-maintenance.ts'
 import type { Core } from '../../../core/core.ts'
 import { sessionRefusal } from './session-access.ts'
 

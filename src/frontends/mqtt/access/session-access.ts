@@ -3,7 +3,7 @@ import type { AccessControl } from '../../../auth/access-control.ts'
 import type { Permission } from '../../../auth/permission.ts'
 import { AccessRefusal } from '../../../auth/refusal.ts'
 import { hostOf } from '../../../auth/source-address.ts'
-import type { Session, Subscription } from '../../../broker/machine/mqtt/mqtt-rows.ts'
+import type { Session, Subscription } from '../../../broker/api/mqtt.ts'
 import { toSubscribe } from './client-permissions.ts'
 
 /** Why the session's user is refused at its last address. A session without an owner is never refused. */

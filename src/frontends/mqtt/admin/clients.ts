@@ -1,8 +1,8 @@
 /** The connected MQTT sessions in the list of all clients. They belong to no consumer group. */
 import { type ReplicatedClients, replicatedClient } from '../../../admin/replicated-clients.ts'
 import { firstLevelOf, mayNameTopic } from '../../../base/mqtt/names.ts'
-import type { Subscription } from '../../../broker/machine/mqtt/mqtt-rows.ts'
-import type { MachineView } from '../../../broker/machine/machine-view.ts'
+import type { Subscription } from '../../../broker/api/mqtt.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 import type { ClientSubscription } from '../../../rpc/generated/clients-types.ts'
 
 export function mqttClients(view: MachineView, ownGroup: string): ReplicatedClients {

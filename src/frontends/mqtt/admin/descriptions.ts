@@ -1,15 +1,8 @@
 /** The rows of MQTT as `dledger.v1.Mqtt` reports them. */
 import { backlogOf, sessionBacklog, totalBacklog, unassignedOf } from '../../../admin/mqtt-totals.ts'
 import { Reader, Writer } from '../../../base/bytes.ts'
-import type {
-  Filter,
-  HeldMessage,
-  Session,
-  Share,
-  Subscription,
-} from '../../../broker/machine/mqtt/mqtt-rows.ts'
-import type { MqttView } from '../../../broker/machine/mqtt/mqtt-state.ts'
-import type { MqttMessage } from '../../../broker/message/mqtt-message.ts'
+import type { MqttMessage } from '../../../broker/api/messages.ts'
+import type { Filter, HeldMessage, MqttView, Session, Share, Subscription } from '../../../broker/api/mqtt.ts'
 import type {
   MqttFilter,
   MqttRetained,

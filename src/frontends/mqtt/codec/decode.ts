@@ -1,7 +1,7 @@
 /** Decodes the packets of clients, for MQTT 3.1, 3.1.1 and 5.0. Pure. */
 import { BytesError, Reader } from '../../../base/bytes.ts'
 import { MQTT_PACKET_FILTERS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
+import type { Qos } from '../../../broker/api/mqtt.ts'
 import {
   type AckPacket,
   type ConnectPacket,

@@ -7,7 +7,7 @@ import {
   MQTT_NAME_BYTES_MAX,
   MQTT_PROPERTIES_BYTES_MAX,
 } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
+import type { Qos } from '../../../broker/api/mqtt.ts'
 import { type AckPacket, type ConnectPacket, type Fault, PACKET, REASON, type Reason } from './packets.ts'
 import { PROPERTY } from './properties.ts'
 

@@ -1,6 +1,6 @@
 /** The packets that a client sends, and the reason codes of MQTT 5.0 (section 2.4). Pure. */
-import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
-import type { UserProperty } from '../../../broker/message/mqtt-message.ts'
+import type { UserProperty } from '../../../broker/api/messages.ts'
+import type { Qos } from '../../../broker/api/mqtt.ts'
 
 /** The packet format: 4 is that of MQTT 3.1.1 and 3.1. */
 export type Version = 4 | 5

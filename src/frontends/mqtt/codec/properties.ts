@@ -1,7 +1,7 @@
 /** The data types of MQTT (5.0, section 1.5) and its properties (section 2.2.2). Readers throw `ProtocolFault` or `BytesError`. Pure. */
 import { Reader, Writer } from '../../../base/bytes.ts'
 import { MQTT_PROPERTIES_BYTES_MAX } from '../../../base/mqtt/mqtt-limits.ts'
-import type { UserProperty } from '../../../broker/message/mqtt-message.ts'
+import type { UserProperty } from '../../../broker/api/messages.ts'
 import { ProtocolFault } from './packets.ts'
 
 export const PROPERTY = {

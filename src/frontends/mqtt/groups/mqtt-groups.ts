@@ -1,5 +1,5 @@
 /** Wires the part of MQTT that every member runs, with or without a listener: the store and the relay. */
-import type { MqttStore } from '../../../broker/mqtt/mqtt-store.ts'
+import type { MqttStore } from '../../../broker/api/mqtt.ts'
 import { serveStore, storeAt } from '../store-calls.ts'
 import type { GroupLocator, GroupLocatorOptions } from '../../../core/holder/group-locator.ts'
 import { serveRelay } from './relay-call.ts'

@@ -1,12 +1,14 @@
 /** The call with which a broker group relays messages for devices to the home group. */
 import { struct } from '../../../base/encoding/layout.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import type { Broker } from '../../../broker/broker.ts'
-import { addressedName } from '../../../broker/machine/mqtt/addressed-name.ts'
-import { RELAY_FIELDS } from '../../../broker/machine/mqtt/mqtt-codec.ts'
-import type { RelayBatch } from '../../../broker/machine/mqtt/operations.ts'
-import { relayedEnd } from '../../../broker/machine/mqtt/relay.ts'
-import { proposeSteps } from '../../../broker/mqtt/mqtt-maintenance.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
+import {
+  addressedName,
+  proposeSteps,
+  RELAY_FIELDS,
+  type RelayBatch,
+  relayedEnd,
+} from '../../../broker/api/mqtt.ts'
 import { servesAsHome } from '../../../core/holder/election-calls.ts'
 import type { Call } from '../../../routing/calls/call.ts'
 import type { Calls } from '../../../routing/calls/calls.ts'

@@ -1,6 +1,6 @@
 /** The operations and results of MQTT in a `BatchStream`. */
-import { DONE, type Operation, refusedAs, type Result } from '../../../broker/machine/mqtt/operations.ts'
-import type { Publication } from '../../../broker/message/mqtt-message.ts'
+import type { Publication } from '../../../broker/api/messages.ts'
+import { DONE, type Operation, refusedAs, type Result } from '../../../broker/api/mqtt.ts'
 import type { BatchProtocol } from '../../../core/holder/batch-stream.ts'
 
 export type MqttRequest = Operation<Publication>

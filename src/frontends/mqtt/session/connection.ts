@@ -2,9 +2,7 @@
 import { assert } from '../../../base/assert.ts'
 import { asBrokerError } from '../../../base/health/defects.ts'
 import { MQTT_CLIENT_ID_BYTES_MAX, MQTT_SESSION_EXPIRY_SECONDS_MAX } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Eviction } from '../../../broker/machine/mqtt/mqtt-rows.ts'
-import type { Close } from '../../../broker/machine/mqtt/operations.ts'
-import type { StoredSession } from '../../../broker/mqtt/mqtt-store.ts'
+import type { Close, Eviction, StoredSession } from '../../../broker/api/mqtt.ts'
 import type { HeldConnection } from '../../../core/holder/holder.ts'
 import { decodePacket, fromLegacy, versionOfConnect } from '../codec/decode.ts'
 import {

@@ -5,7 +5,7 @@
  * The merge runs in rounds, each up to the ends that the feeds had at its start. No message can be sent until the next
  * message of every feed is known, so without rounds a steady stream over many feeds would postpone all deliveries.
  */
-import { ClaimHeap, type Timed } from '../../../broker/machine/consume/claim-heap.ts'
+import { ClaimHeap, type Timed } from '../../../broker/api/delivery.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'
 import type { SubscriptionReader } from './reader.ts'
 

@@ -7,8 +7,8 @@ import {
   MQTT_WILL_BYTES_MAX,
 } from '../../../base/mqtt/mqtt-limits.ts'
 import { nameFault } from '../../../base/mqtt/names.ts'
-import type { Connect, Result } from '../../../broker/machine/mqtt/operations.ts'
-import type { Publication } from '../../../broker/message/mqtt-message.ts'
+import type { Publication } from '../../../broker/api/messages.ts'
+import type { Connect, Result } from '../../../broker/api/mqtt.ts'
 import type { Accepted } from '../codec/encode.ts'
 import { type ConnectPacket, ProtocolFault } from '../codec/packets.ts'
 import { publicationOf } from './inbox.ts'

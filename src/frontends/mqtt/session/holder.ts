@@ -1,7 +1,6 @@
 /** The part of the holder that is specific to MQTT: the message cache, progress reports, and changes of feeds and sessions. */
 import type { Aborter } from '../../../base/signal.ts'
-import type { Result } from '../../../broker/machine/mqtt/operations.ts'
-import type { AtIndex, Changes, MqttStore } from '../../../broker/mqtt/mqtt-store.ts'
+import type { AtIndex, Changes, MqttStore, Result } from '../../../broker/api/mqtt.ts'
 import { Holder, type HolderOptions, type HolderProtocol } from '../../../core/holder/holder.ts'
 import type { Fault } from '../codec/packets.ts'
 import { MQTT_BATCHES, type MqttRequest } from './batches.ts'

@@ -5,7 +5,7 @@
 import { assert } from '../../../base/assert.ts'
 import { utf8 } from '../../../base/bytes.ts'
 import type { Clock } from '../../../base/ports.ts'
-import type { FeedMessage, FeedPage } from '../../../broker/mqtt/mqtt-store.ts'
+import type { FeedMessage, FeedPage } from '../../../broker/api/mqtt.ts'
 import { PACKET_BYTES_MAX } from '../codec/encode.ts'
 import type { Task, WorkQueue } from '../../../core/holder/work-queue.ts'
 

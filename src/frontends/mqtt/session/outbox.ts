@@ -1,7 +1,10 @@
 /** Sends one connection the messages of its subscriptions, merged in the order of the log. */
-import type { Delivery, Qos } from '../../../broker/machine/mqtt/operations.ts'
-import { unfinishedMaxAt } from '../../../broker/machine/mqtt/subscriptions.ts'
-import type { StoredSubscription } from '../../../broker/mqtt/mqtt-store.ts'
+import {
+  type Delivery,
+  type Qos,
+  type StoredSubscription,
+  unfinishedMaxAt,
+} from '../../../broker/api/mqtt.ts'
 import { encodePublishHead } from '../codec/encode.ts'
 import type { AckPacket } from '../codec/packets.ts'
 import { FeedMerge } from './feed-merge.ts'

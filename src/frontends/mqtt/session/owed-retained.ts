@@ -1,6 +1,6 @@
 /** The retained messages that a subscription is owed because of its SUBSCRIBE: those with ids in `[start, end)`. */
 import { assert } from '../../../base/assert.ts'
-import type { Cursor } from '../../../broker/machine/mqtt/operations.ts'
+import type { Cursor } from '../../../broker/api/mqtt.ts'
 import type { CachedMessage, Gap } from './message-cache.ts'
 import type { SessionHost } from './session-host.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'

@@ -5,7 +5,7 @@
  * of QoS 2 waits for it, or if it concerns a shared subscription, which is assigned more messages only after a report.
  */
 import { assert } from '../../../base/assert.ts'
-import type { Delivery, Result } from '../../../broker/machine/mqtt/operations.ts'
+import type { Delivery, Result } from '../../../broker/api/mqtt.ts'
 import type { SubscriptionReader } from './reader.ts'
 import type { SessionHost } from './session-host.ts'
 import type { Task } from '../../../core/holder/work-queue.ts'

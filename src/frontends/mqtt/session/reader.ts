@@ -1,8 +1,7 @@
 /** One subscription's place in its retained messages and in its feed. The retained ones come first. */
 import { assert } from '../../../base/assert.ts'
 import { splitShare } from '../../../base/mqtt/names.ts'
-import type { Cursor, Delivery, SubscriptionOptions } from '../../../broker/machine/mqtt/operations.ts'
-import type { StoredSubscription } from '../../../broker/mqtt/mqtt-store.ts'
+import type { Cursor, Delivery, StoredSubscription, SubscriptionOptions } from '../../../broker/api/mqtt.ts'
 import type { Feed } from './feed-ends.ts'
 import type { CachedMessage, Gap } from './message-cache.ts'
 import { OwedRetained } from './owed-retained.ts'

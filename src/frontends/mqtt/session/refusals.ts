@@ -11,7 +11,7 @@ import {
   MQTT_SHARE_MEMBERS_MAX,
   MQTT_SUBSCRIPTIONS_MAX,
 } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Refusal, Result } from '../../../broker/machine/mqtt/operations.ts'
+import type { Refusal, Result } from '../../../broker/api/mqtt.ts'
 import type { Fault } from '../codec/packets.ts'
 
 const limit = (text: string): Fault => ({ reason: 'quotaExceeded', text })

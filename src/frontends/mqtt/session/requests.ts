@@ -1,8 +1,8 @@
 /** The requests of one connection that await their results, which come in order. */
 import { assert } from '../../../base/assert.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Operation, Result } from '../../../broker/machine/mqtt/operations.ts'
-import type { Publication } from '../../../broker/message/mqtt-message.ts'
+import type { Publication } from '../../../broker/api/messages.ts'
+import type { Operation, Result } from '../../../broker/api/mqtt.ts'
 import { ProtocolFault } from '../codec/packets.ts'
 import { ENDED } from './batches.ts'
 import { FAULTS } from './refusals.ts'

@@ -7,7 +7,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { MQTT_IN_FLIGHT_MAX } from '../../../base/mqtt/mqtt-limits.ts'
-import type { Delivery } from '../../../broker/machine/mqtt/operations.ts'
+import type { Delivery } from '../../../broker/api/mqtt.ts'
 import { encodeAck } from '../codec/encode.ts'
 import type { AckPacket } from '../codec/packets.ts'
 import type { Progress } from './progress.ts'

@@ -1,5 +1,5 @@
 /** An accepted connection, as the parts of its session use it. */
-import type { Eviction } from '../../../broker/machine/mqtt/mqtt-rows.ts'
+import type { Eviction } from '../../../broker/api/mqtt.ts'
 import type { Dialect } from '../codec/encode.ts'
 import type { Fault } from '../codec/packets.ts'
 import type { ConnectionMemory } from '../../../core/holder/connection-memory.ts'

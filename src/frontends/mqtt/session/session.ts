@@ -5,8 +5,7 @@
 import { unreachable } from '../../../base/assert.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
 import { MQTT_SHARE_SUSPENSION_LEVEL } from '../../../broker/machine/levels.ts'
-import type { Qos } from '../../../broker/machine/mqtt/operations.ts'
-import type { StoredSession } from '../../../broker/mqtt/mqtt-store.ts'
+import type { Qos, StoredSession } from '../../../broker/api/mqtt.ts'
 import { encodeFilterAck, PINGRESP } from '../codec/encode.ts'
 import {
   type Fault,

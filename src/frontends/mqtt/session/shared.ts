@@ -1,8 +1,6 @@
 /** What the connections of one member share. `holder.ts` builds it. */
 import type { Clock } from '../../../base/ports.ts'
-import type { Eviction } from '../../../broker/machine/mqtt/mqtt-rows.ts'
-import type { Result } from '../../../broker/machine/mqtt/operations.ts'
-import type { RetainedRange, StoredSession } from '../../../broker/mqtt/mqtt-store.ts'
+import type { Eviction, Result, RetainedRange, StoredSession } from '../../../broker/api/mqtt.ts'
 import type { HolderParts } from '../../../core/holder/holder.ts'
 import type { Fault } from '../codec/packets.ts'
 import type { MqttRequest } from './batches.ts'

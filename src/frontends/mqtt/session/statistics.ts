@@ -1,7 +1,6 @@
 /** The statistics under `$SYS/broker/`, with Mosquitto's names. A member sends its own with QoS 0, and stores none. */
 import { utf8 } from '../../../base/bytes.ts'
-import { LevelTree } from '../../../broker/machine/mqtt/level-tree.ts'
-import type { StoredSubscription } from '../../../broker/mqtt/mqtt-store.ts'
+import { LevelTree, type StoredSubscription } from '../../../broker/api/mqtt.ts'
 import { PROGRAM_VERSION } from '../../../observe/version.ts'
 import { encodePublishHead } from '../codec/encode.ts'
 import { Load } from './load.ts'

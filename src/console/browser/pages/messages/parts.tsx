@@ -1,7 +1,7 @@
 /** The cells, columns and notices that all lists of messages share. */
 import { ChevronLeft, ChevronRight, ChevronsLeft } from 'lucide-preact'
 import type { JSX } from 'preact'
-import type { DEAD_LETTER_PREFIX as BROKER_PREFIX } from '../../../../broker/machine/catalog/topics.ts'
+import type { DEAD_LETTER_PREFIX as BROKER_PREFIX } from '../../../../broker/api/catalog.ts'
 import type { MessageRow, Preview } from '../../../server/views/messages/body.ts'
 import type { Coverage } from '../../../../rpc/generated/admin-types.ts'
 import {

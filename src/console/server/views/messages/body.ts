@@ -5,7 +5,7 @@ import {
   type DecompressionBudget,
   ENCODED_BODY_PROPERTY,
   gunzipBody,
-} from '../../../../broker/message/compression.ts'
+} from '../../../../broker/api/messages.ts'
 import type { StoredMessage } from '../../../../rpc/generated/query-types.ts'
 
 const PREVIEW_BYTES_MAX = 200

@@ -1,0 +1,68 @@
+/** Topics, consumer groups, forwards, users and settings. */
+export { groupOrigin } from '../access/group-origin.ts'
+export {
+  autoQueueCount,
+  autoTopicRefusal,
+  catalogOf,
+  confirmGroup,
+  isDraining,
+  wouldCreateGroup,
+} from '../catalog/auto-creation.ts'
+export {
+  CatalogAdmin,
+  type GroupQueueStatus,
+  type GroupRequest,
+  type GroupSummary,
+  type TopicSummary,
+} from '../catalog/catalog-admin.ts'
+export { requireGroupLevel, requireTopicLevel } from '../catalog/level-checks.ts'
+export { expectReply, type NameResolver, topicMissing } from '../catalog/name-resolver.ts'
+export { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../catalog/policy-update.ts'
+export { withBacklog } from '../catalog/queue-backlog.ts'
+export { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
+export {
+  isReadable,
+  isWritable,
+  readsLite,
+  requireReadable,
+  staticTopicText,
+} from '../catalog/topic-rules.ts'
+export { withdrawCopy } from '../catalog/unused-copies.ts'
+export { ForwardAdmin } from '../forward/forward-admin.ts'
+export type { AccessCommand, SecretChange } from '../machine/access/access-commands.ts'
+export { accessCommandFault, entryKey } from '../machine/access/apply-access.ts'
+export { policyLevelOf } from '../machine/access/policy-levels.ts'
+export { isAdministrator } from '../machine/access/users.ts'
+export { policyFault } from '../machine/catalog/catalog-commands.ts'
+export { VERSIONED_GROUP } from '../machine/catalog/catalog-declarations.ts'
+export {
+  attributesOf,
+  type GroupPolicy,
+  plainPolicy,
+  type RetryBackoff,
+} from '../machine/catalog/group-policy.ts'
+export { isTypeChangeInCluster } from '../machine/catalog/topic-changes.ts'
+export {
+  acceptedTypes,
+  DEAD_LETTER_PREFIX,
+  firstTopicOf,
+  holdsOldMessages,
+  isDeadLetterTopic,
+  isRetryTopic,
+  MESSAGE_TYPE_DELAY,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_LITE,
+  MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_PRIORITY,
+  MESSAGE_TYPE_TRANSACTION,
+  messageTypeName,
+  PERMISSION_NONE,
+  PERMISSION_READ,
+  PERMISSION_READ_WRITE,
+  PERMISSION_WRITE,
+  RETRY_PREFIX,
+  TOPIC_TYPE_MIXED,
+} from '../machine/catalog/topics.ts'
+export { missingOwner, settingChangesFault } from '../machine/settings/change-settings.ts'
+export type { GroupSettings } from '../settings/group-settings.ts'
+export { SettingsOperations, unconfirmed } from '../settings/settings-operations.ts'

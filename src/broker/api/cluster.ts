@@ -1,0 +1,9 @@
+/** What a broker group records about the other groups of its cluster. */
+export { readersByTopic } from '../groups/backlog.ts'
+export type { ClusterChanges } from '../groups/cluster-changes.ts'
+export type { DirectoryWatch } from '../groups/directory-watch.ts'
+export { drainProgress } from '../groups/drain-progress.ts'
+export type { PlacementProgress } from '../groups/placement-progress.ts'
+export { type WritePermission, writePermissionWarnings } from '../groups/write-permission.ts'
+export { clusterCommandFault } from '../machine/cluster/cluster-rules.ts'
+export { groupGraceMs, isGroupClosed, isWriteWiped } from '../machine/cluster/route-grace.ts'

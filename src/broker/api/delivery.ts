@@ -1,0 +1,46 @@
+/** Sending, receiving and acknowledging on the leader, with lite topics and transactions. */
+export { claimKeyOf } from '../consume/claim-keys.ts'
+export { clientHash } from '../consume/client-liveness.ts'
+export {
+  type ConsumerGroupCopy,
+  type ConsumerGroupPeers,
+  localCopy,
+  type PeerCopies,
+  type Withdrawal,
+} from '../consume/cluster-start.ts'
+export type { DeadLetters, RedriveRequest } from '../consume/dead-letter-operations.ts'
+export type { DeliveryMask } from '../consume/delivery-mask.ts'
+export { queueBacklog, queueLag, topicsReadBy } from '../consume/group-lags.ts'
+export type {
+  OffsetOperations,
+  OffsetPolicy,
+  PulledMessage,
+  PullRequest,
+  QueueName,
+} from '../consume/offset-operations.ts'
+export { endsReply, fitsReply } from '../consume/reply-size.ts'
+export { skipMessage } from '../consume/skip-message.ts'
+export { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../consume/time-to-live.ts'
+export type { Readiness, Watchers } from '../consume/watchers.ts'
+export type {
+  LeaderOperations,
+  ReceivedMessage,
+  ReceiveRequest,
+  SendRequest,
+  SendResult,
+} from '../leader-port.ts'
+export type { LiteOperations, SyncLiteRequest } from '../lite/lite-operations.ts'
+export { LITE_TOPICS_LISTED_MAX } from '../lite/lite-status.ts'
+export { ClaimHeap, type Timed } from '../machine/consume/claim-heap.ts'
+export { attemptOf } from '../machine/consume/delivery-number.ts'
+export { encodeReceiptHandle, parseReceiptHandle } from '../machine/consume/receipt-handle.ts'
+export type { LiteAction } from '../machine/lite/lite-commands.ts'
+export { readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/timer/timers.ts'
+export { parseTransactionId } from '../machine/transaction/transaction-id.ts'
+export {
+  type HalfMessage,
+  LIST_DEFAULT,
+  LIST_MAX,
+  TransactionAdmin,
+} from '../transaction/transaction-admin.ts'
+export { type CheckRelay, unaskedTopics } from '../transaction/transaction-checker.ts'

@@ -1,0 +1,19 @@
+/** The state and the commands of ledgers. */
+export { EntryReader } from '../ledger/entry-reader.ts'
+export {
+  APPEND_HEADER_BYTES,
+  type AppendBody,
+  encodeAppend,
+  encodeAppendBody,
+  KEY_HASH_BYTES,
+} from '../machine/ledger/append-codec.ts'
+export { decodeLedgerCommand, encodeLedgerCommand } from '../machine/ledger/command-codec.ts'
+export {
+  isLedgerReply,
+  type LedgerCommand,
+  type LedgerId,
+  type LedgerReply,
+  type Retention,
+} from '../machine/ledger/commands.ts'
+export type { LedgerMachine } from '../machine/ledger/machine.ts'
+export type { LedgersView, LedgerView } from '../machine/ledger/view.ts'

@@ -1,0 +1,35 @@
+/** The state machine, its read-only views, and the encoding of commands. */
+export {
+  examineRows,
+  type LoadedMachine,
+  loadMachine,
+  loadVerifiedMachine,
+  machineOf,
+} from '../load-machine.ts'
+export { encodeCommand } from '../machine/codec/command-encode.ts'
+export { COMMAND_HEADER_BYTES, type EncodedCommand } from '../machine/codec/command-header.ts'
+export { timesOf } from '../machine/codec/entry-codec.ts'
+export type { Command, Reply } from '../machine/commands.ts'
+export type { MachineView } from '../machine/machine-view.ts'
+export type { BrokerMachine } from '../machine/machine.ts'
+export type { MachineObserver } from '../machine/observer.ts'
+export {
+  type GroupId,
+  type Pointer,
+  type QueueNumber,
+  type Receipt,
+  REQUEST_KEY_BYTES,
+  type TopicId,
+} from '../machine/primitives.ts'
+export { ALL_GROUPS, NO_LOSSES } from '../machine/retention/losses.ts'
+export { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../machine/rows/tables.ts'
+export type {
+  ClaimDetail,
+  GroupView,
+  LiteTaken,
+  LiteTopicView,
+  MachineCounts,
+  QueueView,
+  TopicView,
+} from '../machine/view.ts'
+export { resumeMachine, withPageSummaries } from '../resume-machine.ts'
