@@ -155,6 +155,27 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
         'test/frontends/mqtt/admin and test/frontends/amqp/admin use them through their services',
       ] as const,
   ),
+  ['admin/mqtt-totals.ts', 'test/frontends/mqtt/admin uses it through its service'],
+  ['ops/backup/prune-backups.ts', 'test/object-storage prunes backups'],
+  ...['ops/deploy/connect-cluster.ts', 'ops/deploy/real-ports.ts'].map(
+    (path) => [path, 'test/lab deploys real hosts'] as const,
+  ),
+  ...[
+    'observe/result-file.ts',
+    'ops/backup/back-up-groups.ts',
+    'ops/backup/restore-directory.ts',
+    'ops/backup/save-backup.ts',
+    'ops/backup/verify-backup.ts',
+    'ops/bench/',
+    'ops/dev/',
+    'ops/doctor/file-check.ts',
+    'ops/import/',
+    'ops/member/init-member.ts',
+    'ops/restart/restart-ports.ts',
+    'ops/sites/member-steps.ts',
+    'ops/topic-restore/resend.ts',
+    'ops/topic-restore/restore-topic.ts',
+  ].map((path) => [path, 'test/integration runs their commands'] as const),
   ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
     (path) =>
       [path, 'test/frontends/mqtt and test/frontends/amqp use them through their front ends'] as const,

@@ -106,3 +106,16 @@ test('a group is restored from an incremental backup with all its members, also 
     'cluster id has changed',
   )
 })
+
+test('a purged topic is restored from a backup, and a repeat adds nothing', async () => {
+  const [saved, common] = [join(folder, 'before-purge'), ['--profile', profile]]
+  await must('topic', 'create', 'purged', ...common)
+  await must('produce', 'purged', 'kept', ...common)
+  await must('snapshot', 'backup', saved, ...common)
+  await must('topic', 'purge', 'purged', '--yes', ...common)
+  const restore = (): Promise<string> =>
+    must('topic', 'restore', 'purged', '--from', saved, '--json', ...common)
+  expect(await restore()).toMatch(/"restored":1,.*"present":0/)
+  expect(await restore()).toMatch(/"restored":0,.*"present":1/)
+  expect(await must('consume', 'purged', '-g', 'reader', '-n', '1', ...common)).toContain('kept')
+})
