@@ -124,6 +124,12 @@ function currentRecord({ claim: { keeper, proposed } }: Pick<Run, 'claim'>): Dep
   return keeper.hasWritten && keeper.record !== undefined ? keeper.record : proposed
 }
 
+/** Includes the groups that the plan founds or adopts. */
+function groupsOf({ sets }: Plan): DeploymentRecord['groups'] {
+  const groups = sets.flatMap((set) => set.groups)
+  return Object.fromEntries(groups.map(({ name, clusterId }) => [name, { clusterId, state: 'founded' }]))
+}
+
 /** The record for the start of a plan, with the cluster ids that the plan found. */
 function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecord {
   const record = currentRecord(run)
@@ -148,7 +154,9 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
   let prepared = await prepare(run, hosts)
   const record = recordOf(run, prepared)
   if (prepared.steps.length > 0)
-    operator.report(`Plan for ${clusterText(record)}, revision ${record.revision}:`)
+    operator.report(
+      `Plan for ${clusterText({ ...record, groups: groupsOf(prepared) })}, revision ${record.revision}:`,
+    )
   for (const [at, step] of prepared.steps.entries())
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
   if (prepared.isPartial)

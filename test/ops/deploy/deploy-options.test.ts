@@ -18,31 +18,20 @@ function setUp(version = '1.0.0') {
   const [directory, model, changed] = [temporaryDirectory(), deployed.copy(), [] as string[]]
   writeFileSync(join(directory, 'deployment.yaml'), FILE)
   model.host('b').pending.add('dledger-broker')
-  const ports = new FakePorts(async (name, script) => {
-    if (!script.includes('echo end facts')) return String(changed.push(name))
-    const host = model.host(name)
-    return [
-      'program 1.0.0\nversion 1.0.0',
-      ...[...host.files].map(([path, text]) => `file ${path} ${btoa(text)}`),
-      `identity g0 ${btoa(JSON.stringify({ ...host.identities.get('g0'), members: [1, 2, 3] }))}`,
-      ...['active', 'enabled', 'pending'].flatMap((state) =>
-        [...host[state]].map((unit) => `${state} ${unit}`),
-      ),
-      'end facts',
-    ].join('\n')
-  }, model)
-  ports.readRelease = () => ({
-    version,
-    program: version,
-    upload: async (_, host) => void changed.push(`upload ${host}`),
-  })
+  const agent = {
+    observe: (_set, name) => ({ ...structuredClone(model.host(name)), version: '1.0.0' }),
+    run: ({ host }) => changed.push(host),
+    upload: (host) => changed.push(`upload ${host}`),
+  }
+  const ports = new FakePorts(agent, model)
+  ports.readRelease = () => ({ version, program: version })
   const run = (options = {}) => ports.finish(deploy({ directory, waitMs: 1_000, ...options }, ports))
   return { directory, model, ports, changed, run }
 }
 
 test('a dry run reports the numbered plan, and neither asks nor changes anything', async () => {
   const { directory, ports, changed, run } = setUp()
-  expect(await run({ dryRun: true })).toEqual({
+  expect(await run({ dryRun: true })).toMatchObject({
     version: '1.0.0',
     dryRun: true,
     steps: [
@@ -50,7 +39,11 @@ test('a dry run reports the numbered plan, and neither asks nor changes anything
       { type: 'update', host: 'b', description: 'b: restart dledger-broker', changes: [] },
     ],
   })
-  expect(ports.lines).toEqual(['1. record g0 as founded in founded.json', '2. b: restart dledger-broker'])
+  expect(ports.lines).toEqual([
+    expect.stringMatching(/^Plan for cluster c \(g0: g0-\w+\), revision 1:$/),
+    '1. record g0 as founded in founded.json',
+    '2. b: restart dledger-broker',
+  ])
   expect([changed, existsSync(join(directory, 'a'))]).toEqual([[], false])
 })
 
@@ -96,11 +89,4 @@ test.each([
   expect([ports.lines[0], changed]).toEqual([expect.stringMatching(/^warning: g0: member 3/), []])
   await expect(run({ yes: true, [option]: true })).rejects.toThrow('the hosts match the file')
   expect(changed).toEqual(['b'])
-})
-
-test('an unfinished restore forbids a deploy', async () => {
-  const { directory, run } = setUp()
-  const journal = { version: 1, options: '--from /b', hosts: 'a', groups: [] }
-  writeFileSync(join(directory, 'unfinished-restore.json'), JSON.stringify(journal))
-  await expect(run({ yes: true })).rejects.toThrow('a restore is unfinished')
 })

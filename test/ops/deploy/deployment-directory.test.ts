@@ -3,12 +3,14 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { absenceHint } from '../../../src/ops/deploy/absent-hosts.ts'
+import { sshAgent } from '../../../src/ops/deploy/ssh-agent.ts'
 import { adoptedText, generatedHostSet } from '../../../src/ops/deploy/adopt.ts'
 import { certificatesIn, neededSecrets } from '../../../src/ops/deploy/certificates.ts'
 import { refreshDirectory, replaceFile } from '../../../src/ops/deploy/deployment-directory.ts'
 import { readFounded, recordFounded } from '../../../src/ops/deploy/founded-record.ts'
-import { absenceHint, openDeployment } from '../../../src/ops/deploy/open-deployment.ts'
-import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
+import { openDeployment } from '../../../src/ops/deploy/open-deployment.ts'
+import { parseDeployment, withoutSite } from '../../../src/ops/deployment/deployment.ts'
 import { configurationFiles, hostFiles, secretPath } from '../../../src/ops/deployment/host-files.ts'
 import { Secrets } from '../../../src/ops/deployment/secrets.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
@@ -74,11 +76,13 @@ test('the record of foundings keeps every group, and a damaged one is not taken 
 test('only a deployment with two sites suggests leaving one out', () => {
   const sites = deploymentOf('east: [a], west: [b]')
   const hints = [
-    absenceHint(sites, {}),
-    absenceHint(sites, { withoutSite: 'east' }),
-    absenceHint(deploymentOf('east: [a]'), {}),
+    absenceHint(sites, [], ['b']),
+    absenceHint(withoutSite(sites, 'east'), [], ['b']),
+    absenceHint(deploymentOf('east: [a]'), [], ['a']),
   ]
-  expect(hints).toEqual([expect.stringContaining('--without-site'), '', ''])
+  expect(hints).toEqual(
+    ['--without-site', 'Start these', 'Start these'].map((text) => expect.stringContaining(text)),
+  )
 })
 
 describe('adoption', () => {
@@ -90,7 +94,7 @@ describe('adoption', () => {
         .map(({ path, text }) => `file ${path} ${btoa(text)}\n`)
         .join('')}end facts`
     }
-    const ports = { hosts: { run }, operator: { note: (text) => notes.push(text) } }
+    const ports = { agent: sshAgent({ run }), operator: { note: (text) => notes.push(text) } }
     await openDeployment({ directory, dryRun: true }, ports)
     expect(readdirSync(directory)).toEqual(['a', 'b', 'c'])
     expect(notes).toEqual([

@@ -43,6 +43,7 @@ async function run(steps: object[], { members = HEALTHY, after = members, lists 
       cluster,
       clock: { mono: () => nowMs, timer: (ms, fire) => ((nowMs += ms), fire()) },
       waitMs: 60_000,
+      absentHosts: [],
       run: async ({ type, host }) => ((current = after), void events.push(`${type} ${host}`)),
       upload: async (host) => void events.push(`upload ${host}`),
       record: (group, state) => events.push(`record ${group} ${state}`),

@@ -6,17 +6,19 @@ import { buffer } from 'node:stream/consumers'
 import { describe, expect, test } from 'vitest'
 import { scriptOf } from '../../../src/ops/deploy/host-scripts.ts'
 import { observeHosts } from '../../../src/ops/deploy/observe.ts'
+import { checkMember } from '../../../src/ops/deploy/plan-group.ts'
 import { archiveRelease } from '../../../src/ops/deploy/release.ts'
+import { sshAgent } from '../../../src/ops/deploy/ssh-agent.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 import { deploymentOf } from './deployment-model.ts'
 
 const [SET] = deploymentOf('a').sets
 
 describe('the facts of a host', () => {
-  const observe = async (lines: string[], options?: object) => {
+  const observe = async (lines: string[]) => {
     const scripts: string[] = []
     const run = async (_, script) => (scripts.push(script), [...lines, 'end facts'].join('\n'))
-    return { ...(await observeHosts([SET], { run }, options)).get('a'), script: scripts.join() }
+    return { ...(await observeHosts([SET], sshAgent({ run }))).get('a'), script: scripts.join() }
   }
 
   test('are sorted by their kind', async () => {
@@ -28,6 +30,7 @@ describe('the facts of a host', () => {
       'file /key',
       `file /conf ${btoa('text')}`,
       'first-user 0a -',
+      `mount /data ${btoa('/my disk\n')}`,
     ]
     const units = ['active u1', 'enabled u2', 'masked u3', 'pending u4', 'disabled u5']
     expect(
@@ -37,6 +40,7 @@ describe('the facts of a host', () => {
       version: '1.2.3',
       files: new Map(Object.entries({ '/key': '', '/conf': 'text' })),
       firstUserHash: '0a',
+      mounts: new Map([['/data', '/my disk']]),
       identities: new Map([['g0', identity]]),
       active: new Set(['u1']),
       enabled: new Set(['u2']),
@@ -48,8 +52,8 @@ describe('the facts of a host', () => {
   test('include the identities, and a damaged one is no empty directory', async () => {
     expect((await observe([])).script).toContain('show identity g0 /var/lib/dledger/identity.json')
     expect((await observe([])).script).not.toContain('ip -brief')
-    expect((await observe([], { skipsData: true })).script).not.toContain('show identity')
-    await expect(observe([`identity g0 ${btoa('{')}`])).rejects.toThrow('identity.json of g0 is damaged')
+    const facts = await observe([`identity g0 ${btoa('{')}`])
+    expect(() => checkMember(SET, SET.groups[0], 'a', facts)).toThrow('identity.json of g0 is damaged')
   })
 })
 

@@ -23,8 +23,8 @@ async function planOf(
   change(model)
   const hosts = new Map(hostsOf(deployment).map((name) => [name, model.host(name)]))
   const release = { version: '1.0.0', program: '1.0.0' }
-  const facts = { hosts, groups: await observeGroups(model), founded: model.founded }
-  return plan({ deployment, release, secrets: new Map(), ...desired }, facts)
+  const facts = { hosts, groups: await observeGroups(model), founded: model.founded, replacedClusterIds: [] }
+  return plan({ deployment, release, secrets: new Map(), absentHosts: [], ...desired }, facts)
 }
 
 const textsOf = async (...args: Parameters<typeof planOf>) => (await planOf(...args)).steps.map(stepText)

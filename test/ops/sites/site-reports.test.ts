@@ -6,6 +6,7 @@ import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/dep
 import { failOver } from '../../../src/ops/sites/fail-over.ts'
 import { isPrefixOfAny, LostFiles, termEndsOf } from '../../../src/ops/sites/lost-files.ts'
 import { returnSite } from '../../../src/ops/sites/return-site.ts'
+import { DeploymentModel } from '../deploy/deployment-model.ts'
 import { FakePorts } from '../deploy/fake-ports.ts'
 import { temporaryDirectory, TwoSites } from './two-sites.ts'
 
@@ -147,28 +148,32 @@ describe('the files of lost messages', () => {
 describe('on a deployment', () => {
   /** `leader` is the endpoint of the leader once the group has failed over. */
   function setUp(hosts: string, leader = 'h5:8081', sites = new TwoSites([9, 9, 9], [4, 6, 5])) {
-    const [directory, scripts] = [temporaryDirectory(), [] as string[]]
+    const [directory, contacted] = [temporaryDirectory(), [] as string[]]
     const file = `{version: 1, cluster: c, security: open, hostSets: [{${hosts}, groups: [{name: g}]}]}`
     writeFileSync(join(directory, 'deployment.yaml'), file)
     const members = [
       { endpoint: leader, status: { role: 'leader' } },
       { endpoint: 'h1:8081', status: { role: 'follower' } },
     ]
-    const run = async (host: string, script: string, options) => {
-      scripts.push(`${host} ${script}`)
+    const memberOn = (host: string) => {
+      contacted.push(host)
       const member = sites.members.find((one) => one.host === host)
       if (member.failing === 'all') throw new Error('no route')
-      const words = /dledger-cli (.*) -c /.exec(script)?.[1]
-      if (words !== undefined) return member.run(words.split(' '), options)
-      if (script !== 'true') await (script.includes('systemctl stop') ? member.stop() : member.start())
-      return ''
+      return member
     }
-    const ports = new FakePorts(run, {
+    const agent = {
+      readRecord: (host) => void memberOn(host),
+      observe: (_set, host) => new DeploymentModel().host(host),
+      stop: ({ host }) => memberOn(host).stop(),
+      start: ({ host }) => memberOn(host).start(),
+      runCli: ({ host }, words, streams) => memberOn(host).run(words, streams),
+    }
+    const ports = new FakePorts(agent, {
       check: async () => (sites.moved.length > 1 ? [{ group: 'g', members }] : []),
     })
     const failover = (request = {}) =>
       ports.finish(failOverDeployment({ directory, waitMs: 1_000, ...CONSENT, ...request }, ports))
-    return { directory, sites, ports, scripts, failover }
+    return { directory, sites, ports, contacted, failover }
   }
   const SITES = 'sites: {east: [h1, h2, h3], west: [h4, h5, h6]}'
 
@@ -179,14 +184,14 @@ describe('on a deployment', () => {
   })
 
   test('a host that does not answer is tried once, and a single group needs no rejoin', async () => {
-    const { sites, scripts, ports, failover } = setUp(SITES)
+    const { sites, contacted, ports, failover } = setUp(SITES)
     sites.fail('all', [4])
     expect(await failover()).toMatchObject({
       done: true,
       groups: [{ absent: [{ host: 'h4', reason: 'no route' }] }],
     })
-    expect(scripts.filter((script) => script.startsWith('h4'))).toEqual(['h4 true'])
-    expect(ports.lines[0]).toMatch(/^g continues/)
+    expect(contacted.filter((host) => host === 'h4')).toEqual(['h4'])
+    expect(ports.lines[1]).toMatch(/^g continues/)
   })
 
   test('a failover is unfinished until the site has the leader', async () => {
