@@ -15,6 +15,7 @@ import {
   type Kind,
   type Length,
 } from './campaign.ts'
+import { runOperator } from './operator/run.ts'
 import { runJobs, type Job } from './pool.ts'
 import { Summary } from './summary.ts'
 
@@ -29,7 +30,8 @@ const HELP = `npm run sim -- [options]
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
                    service: whole brokers with retention, clients and the conservation check,
                    directed: short seeds of whole brokers, each aimed at a condition such as full disks,
-                   sites: whole brokers at two sites, with switches, failovers and returns
+                   sites: whole brokers at two sites, with switches, failovers and returns,
+                   operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core
   --seed X         replays one seed and prints the end of its trace
@@ -38,6 +40,7 @@ const HELP = `npm run sim -- [options]
 
 /** Returns the exit code. */
 export async function main(args: readonly string[]): Promise<number> {
+  if (/--ring[ =]operator\b/.test(args.join(' '))) return runOperator(args)
   const { values } = parseArgs({
     args: [...args],
     options: {

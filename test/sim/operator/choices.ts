@@ -1,0 +1,115 @@
+/** The situations from which sequences start, and the steps that can follow a given state. */
+import { fileOf, groupsIn, hostsIn } from './edits.ts'
+import { directory } from './events.ts'
+import { dataIn } from './messages.ts'
+import { answers, type Host, hostNamed, type World } from './world.ts'
+
+const STAGING = ['create staging for x,y,z; deploy staging']
+const ONE_SITE = ['create conf for a,b,c; deploy conf', 'copy conf to copy']
+const TWO_SITES = ['create conf for a,b,c and d,e,f; deploy conf', 'copy conf to copy']
+const NEW_HOSTS = 'in conf raise hours; in conf replace b,c with g,h; deploy conf'
+const NEW_GROUP = 'in conf add g1; deploy conf'
+const OLD_VERSION = 'leave everything as 0.3.0 does; upgrade the workstation'
+
+/** By name, the steps that lead to a start. `conf` is the current directory, and `copy` has missed the later steps. */
+export const STARTS: Readonly<Record<string, readonly string[]>> = {
+  'one site': [...STAGING, ...ONE_SITE],
+  'replaced hosts': [...ONE_SITE, NEW_HOSTS],
+  'two groups': [...ONE_SITE, NEW_GROUP],
+  'two sites': [...TWO_SITES, NEW_GROUP, 'cut off a,b,c', 'power off a,b,c; reconnect a,b,c'],
+  'two healthy sites': TWO_SITES,
+  'one site of 0.3.0': [...STAGING, ...ONE_SITE, OLD_VERSION],
+  'replaced hosts of 0.3.0': [...ONE_SITE, NEW_HOSTS, OLD_VERSION],
+  'two sites of 0.3.0': [...TWO_SITES, NEW_GROUP, OLD_VERSION, 'power off a,b,c'],
+  'leftover journal of 0.3.0': [
+    ...ONE_SITE,
+    'replace the disk of a,b,c',
+    'restore conf --from /backups; killed before a: set aside g0',
+    OLD_VERSION,
+  ],
+}
+
+/** Each directory edits a setting of its own, so that a file that undoes another's edit lowers a value. */
+const SETTINGS = { conf: 'hours', copy: 'graceHours' }
+const SPARE_HOSTS = 'ghijklmnopqrstuvw'.split('')
+
+export function choicesIn(world: World): string[] {
+  return [
+    ...hardwareEvents(world),
+    ...Object.entries(SETTINGS).flatMap(([name, setting]) => commandsFrom(world, name, setting)),
+    ...('staging' in world.directories ? mistakesOfStaging(world) : []),
+    'copy conf to copy',
+    'back up',
+  ]
+}
+
+/** The hosts of each site that `conf` lists. */
+function sitesOf(world: World): Host[][] {
+  const [{ hosts, sites }] = fileOf(directory(world, 'conf')).hostSets
+  return (hosts ? [hosts] : Object.values(sites)).map((names) => names.map((name) => hostNamed(world, name)))
+}
+
+/** The hosts of a site are alike, so a fault hits the first or the last intact one, or all of them. */
+function hardwareEvents(world: World): string[] {
+  const sites = sitesOf(world)
+  const faults = sites.flatMap((site) => {
+    const intact = site.filter((host) => answers(host) && host.isMounted && host.program !== '')
+    const [first, last, all] = [intact.slice(0, 1), intact.slice(-1), intact].map(namesOf)
+    if (intact.length === 0) return []
+    return [
+      ...[first, last, all].map((names) => `power off ${names}`),
+      ...[last, all].map((names) => `reboot ${names} without the disk`),
+      ...[last, all].map((names) => `replace the disk of ${names}`),
+      `reinstall ${first}`,
+      ...(sites.length > 1 ? [`cut off ${all}`] : []),
+    ]
+  })
+  const where = (matches: (host: Host) => boolean): string => namesOf(Object.values(world.hosts).filter(matches))
+  const [off, cutOff, unmounted] = [where(({ isOn }) => !isOn), where(({ isCutOff }) => isCutOff), where(({ isMounted }) => !isMounted)]
+  const repairs = [off && `power on ${off}`, cutOff && `reconnect ${cutOff}`, unmounted && `reboot ${unmounted} with the disk`]
+  return [...new Set([...faults, ...repairs.filter((repair) => repair !== '')])]
+}
+
+function commandsFrom(world: World, name: string, setting: string): string[] {
+  const file = fileOf(directory(world, name))
+  const [hosts, sites] = [hostsIn(file), Object.entries(file.hostSets[0].sites ?? {})]
+  const listed = Object.values(world.directories).flatMap((one) => hostsIn(fileOf(one)))
+  const spare = SPARE_HOSTS.filter((host) => !listed.includes(host) && (world.hosts[host]?.program ?? '') === '')
+  const replace = (start: number, end: number): string =>
+    `in ${name} replace ${hosts.slice(start, end).join(',')} with ${spare.slice(0, end - start).join(',')}`
+  const absent = hosts.filter((host) => !answers(hostNamed(world, host)))
+  const lostSite = sites.find(([, own]) => own.every((host) => absent.includes(host)))?.[0]
+  const without = lostSite ? ` --without-site ${lostSite}` : absent.length === 1 ? ` --without-host ${absent.join()}` : ''
+  const [deploy, restore] = [`deploy ${name}${without}`, `restore ${name} --from /backups${without}`]
+  const restores = sites.length === 0 || lostSite ? [restore] : sites.map(([site]) => `${restore} --site ${site}`)
+  const isFailedOver =
+    dataIn(world).some(({ failovers }) => failovers.length > 0) &&
+    !Object.values(world.hosts).some(({ record }) => record?.includes('"failover":'))
+  return [
+    `deploy ${name}`,
+    `in ${name} raise ${setting}; ${deploy}`,
+    ...(spare.length < 3 ? [] : [`${replace(2, 3)}; deploy ${name}`, `${replace(1, 3)}; deploy ${name}`]),
+    ...(groupsIn(file).includes('g1') ? [`${restores[0]} --broker-group g0`] : [`in ${name} add g1; ${deploy}`]),
+    ...restores,
+    ...(name === 'conf' ? [`upgrade the workstation; ${deploy}`] : [`pull ${name}`]),
+    ...(name === 'conf' && spare.length >= 3 && sites.length === 0 ? [`${replace(0, 3)}; restore ${name} --from /backups`] : []),
+    ...(sites.length === 0 ? [] : [...(isFailedOver ? [] : [`failover ${name} --to west`]), `return ${name}`]),
+  ]
+}
+
+/** The file of staging names hosts of production. */
+function mistakesOfStaging(world: World): string[] {
+  const [own, other] = ['staging', 'conf'].map((name) => hostsIn(fileOf(directory(world, name))))
+  if (own?.join() !== 'x,y,z' || other === undefined) return []
+  const all = `in staging replace x,y,z with ${other.slice(0, 3).join(',')}`
+  return [
+    `in staging raise hours; ${all}; deploy staging`,
+    `${all}; restore staging --from /backups`,
+    `in staging replace z with ${other[2]}; deploy staging`,
+    `pull staging --host ${other[0]}`,
+  ]
+}
+
+function namesOf(hosts: readonly Host[]): string {
+  return hosts.map(({ name }) => name).join(',')
+}

@@ -1,0 +1,102 @@
+/** What the operator and the hardware do between commands. Each event is a sentence, so a sequence can be printed and replayed. */
+import { parseRecord, RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
+import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
+import { setAside } from './agent.ts'
+import { backUp } from './backups.ts'
+import { edit, firstFile, replaceHosts } from './edits.ts'
+import { forgiveDestroyed, send } from './messages.ts'
+import { changeSeats, settle } from './replication.ts'
+import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
+import { copyOf, type Host, hostNamed, type Workspace, type World } from './world.ts'
+
+type Event = (world: World, ...words: string[]) => void
+
+const EVENTS: readonly (readonly [RegExp, Event])[] = [
+  [/^create (\w+) for (\S+)(?: and (\S+))?$/, create],
+  [/^copy (\w+) to (\w+)$/, (world, from, to) => (world.directories[to] = copyOf(directory(world, from)))],
+  [/^lose (\w+)$/, (world, name) => destroy(world, () => (directory(world, name).files = {}))],
+  [/^in (\w+) raise (\w+)$/, (world, name, key) => edit(directory(world, name), ({ settings: { retention } }) => (retention[key] = (retention[key] ?? 0) + 1))],
+  [/^in (\w+) replace (\S+) with (\S+)$/, (world, name, old, fresh) => edit(directory(world, name), (file) => replaceHosts(file, old.split(','), fresh.split(',')))],
+  [/^in (\w+) add (\w+)$/, (world, name, group) => edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group }))],
+  [/^upgrade the workstation$/, (world) => (world.version = `${Number.parseInt(world.version) + 1}.0.0`)],
+  [/^leave everything as 0\.3\.0 does$/, forgetRecords],
+  [/^send$/, send],
+  [/^back up$/, (world) => settle(world).forEach((leader) => backUp(world, leader))],
+  [/^power off (\S+)$/, onHosts((_, host) => powerOff(host))],
+  [/^power on (\S+)$/, onHosts((world, host) => host.isOn || boot(world, host))],
+  [/^cut off (\S+)$/, onHosts((_, host) => (host.isCutOff = true))],
+  [/^reconnect (\S+)$/, onHosts((_, host) => (host.isCutOff = false))],
+  [/^reboot (\S+) without the disk$/, onHosts((world, host) => boot(world, host, false))],
+  [/^reboot (\S+) with the disk$/, onHosts((world, host) => boot(world, host, true))],
+  [/^replace the disk of (\S+)$/, onHosts((world, host) => destroy(world, () => boot(world, Object.assign(host, { disk: {} }), true)))],
+  [/^reinstall (\S+)$/, onHosts((world, { name }) => destroy(world, () => delete world.hosts[name]))],
+  [/^start the members on (\S+)$/, onHosts((world, host) => memberUnits(host).forEach((unit) => startUnit(world, host, unit)))],
+  [/^disable the members on (\S+)$/, onHosts((_, host) => Object.keys({ ...host.enabled, ...host.running }).forEach((unit) => disableUnit(host, unit)))],
+  [/^on (\w+) set aside (\S+)$/, setAsideByHand],
+  [/^remove member (\d+) of (\w+)$/, removeMember],
+]
+
+/** Returns false if `sentence` is no event. */
+export function happen(world: World, sentence: string): boolean {
+  for (const [pattern, event] of EVENTS) {
+    const match = pattern.exec(sentence)
+    if (match === null) continue
+    event(world, ...match.slice(1))
+    settle(world)
+    return true
+  }
+  return false
+}
+
+export function directory({ directories }: World, name: string): Workspace {
+  return (directories[name] ??= { owner: 'production', files: {} })
+}
+
+function onHosts(change: (world: World, host: Host) => unknown): Event {
+  return (world, names) => {
+    for (const name of names.split(',')) change(world, hostNamed(world, name))
+  }
+}
+
+function create(world: World, name: string, east: string, west?: string): void {
+  const hosts = west === undefined ? { hosts: east.split(',') } : { sites: { east: east.split(','), west: west.split(',') } }
+  const owner = name === 'staging' ? name : 'production'
+  world.directories[name] = { owner, files: { 'deployment.yaml': firstFile(hosts) } }
+}
+
+function destroy(world: World, destruction: () => unknown): void {
+  destruction()
+  forgiveDestroyed(world)
+}
+
+/** That version keeps no record and no drop-in, and has the journal of a restore only in the directory that began it. */
+function forgetRecords(world: World): void {
+  for (const host of Object.values(world.hosts)) {
+    host.record = undefined
+    for (const path of Object.keys(host.files)) if (path.endsWith(MOUNT_DROP_IN)) delete host.files[path]
+  }
+  for (const { files } of Object.values(world.directories)) {
+    const text = files[RECORD_FILE]
+    const journal = text === undefined ? undefined : parseRecord(text, RECORD_FILE).unfinished.restore
+    if (journal !== undefined) files['unfinished-restore.json'] = JSON.stringify(journal)
+    delete files[RECORD_FILE]
+  }
+  // Without a record, nothing shows which of two files is the newer one.
+  world.settings = {}
+}
+
+function memberUnits({ enabled }: Host): string[] {
+  return Object.keys(enabled).filter(isMemberUnit)
+}
+
+function setAsideByHand(world: World, name: string, path: string): void {
+  const host = hostNamed(world, name)
+  for (const unit of Object.keys(host.running).filter(isMemberUnit))
+    if (configIn(host.files[configPathOf(unit)] ?? '').data === path) delete host.running[unit]
+  setAside(world, host, path)
+}
+
+function removeMember(world: World, id: string, group: string): void {
+  const leader = settle(world).find(({ data }) => data.owner === 'production' && data.group === group)
+  if (leader !== undefined) changeSeats(leader, (seats) => seats.filter((seat) => seat.id !== Number(id)))
+}

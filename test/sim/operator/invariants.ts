@@ -1,0 +1,55 @@
+/** What must hold after every step, and what a command promises by its success. Each check throws `Violation`. */
+import { isDeepStrictEqual } from 'node:util'
+import type { Command } from './commands.ts'
+import { fileOf, groupsIn, hostsIn } from './edits.ts'
+import { directory } from './events.ts'
+import { checkMessages, writersIn } from './messages.ts'
+import { type Leader, membershipOf } from './replication.ts'
+import { answers, Violation, type World } from './world.ts'
+
+export function checkSafety(world: World): void {
+  const isWarnedOf = ({ followers }: Leader): boolean => followers.every(({ host }) => world.warned.includes(host.name))
+  const writers = writersIn(world).filter((one) => !isWarnedOf(one))
+  for (const one of writers) {
+    const other = writers.find(({ data }) => data !== one.data && data.owner === one.data.owner && data.group === one.data.group)
+    if (other !== undefined)
+      throw new Violation(`two clusters of ${one.data.group} accept writes, on ${hostsOf(one).join(',')} and on ${hostsOf(other).join(',')}`)
+  }
+  for (const { name, root } of Object.values(world.hosts))
+    if (Object.values(root).some(({ data }) => data !== undefined))
+      throw new Violation(`${name} has a member on its root file system, which its data disk will shadow`)
+  checkMessages(world)
+}
+
+export function checkSuccess(world: World, { verb, directory: name, flags }: Command): void {
+  if (verb === 'pull') return
+  const workspace = directory(world, name)
+  const file = fileOf(workspace)
+  // Every group that has served has a backup.
+  const all = world.backups.filter(({ owner }) => owner === workspace.owner).map(({ group }) => group)
+  const groups = verb === 'failover' || verb === 'return' ? all : groupsIn(file)
+  for (const group of groups.filter((one) => one === (flags['broker-group'] ?? one))) {
+    const leaders = writersIn(world).filter(({ host, data }) => answers(host) && data.owner === workspace.owner && data.group === group)
+    if (leaders.length === 0) throw new Violation(`${verb} succeeds, but ${group} does not serve`)
+    if (verb !== 'deploy' || Object.keys(flags).some((flag) => flag !== 'allow-downtime')) continue
+    const matches = (leader: Leader): boolean =>
+      isDeepStrictEqual(hostsOf(leader), hostsIn(file).toSorted()) &&
+      membershipOf(leader).seats.length === leader.followers.length &&
+      leader.followers.every(
+        ({ config, process }) => isDeepStrictEqual(config.retention, file.settings.retention) && process.program.includes(world.version),
+      )
+    if (!leaders.some(matches)) throw new Violation(`deploy succeeds, but the members of ${group} differ from the file`)
+  }
+}
+
+/** The end of the advice: each group of production serves, and no second cluster is left. */
+export function checkHealth(world: World): void {
+  for (const { owner, group } of world.backups.filter((one) => one.owner === 'production')) {
+    const { length } = writersIn(world).filter(({ data }) => data.owner === owner && data.group === group)
+    if (length !== 1) throw new Violation(`the advice ends with ${length} clusters of ${group} that accept writes`)
+  }
+}
+
+function hostsOf({ followers }: Leader): string[] {
+  return followers.map(({ host }) => host.name).toSorted()
+}

@@ -1,0 +1,59 @@
+/** The clients of the simulated clusters, and the account of their numbered messages. */
+import { rootOf, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { backUp, newestBackup } from './backups.ts'
+import { append, awaitsRejoin, type Leader, settle } from './replication.ts'
+import { type Data, Violation, type World } from './world.ts'
+
+/** The leaders that acknowledge sends. */
+export function writersIn(world: World): Leader[] {
+  return settle(world).filter(({ data }) => !awaitsRejoin(data))
+}
+
+/** Every cluster that accepts writes gets one message. A new group also gets its first backup. */
+export function send(world: World): void {
+  for (const leader of writersIn(world)) {
+    const { owner, group, clusterId } = leader.data
+    append(leader, { message: ++world.counter })
+    world.acknowledged.push({ number: world.counter, owner, group, clusterId })
+    if (newestBackup(world, owner, group) < 0) backUp(world, leader)
+  }
+}
+
+/** The members' data and the data that was set aside, on all data disks. `data export` reads either. */
+export function dataIn({ hosts }: World): Data[] {
+  return Object.values(hosts)
+    .flatMap(({ disk }) => Object.values(disk))
+    .flatMap(({ data, copies }) => [...(data === undefined ? [] : [data]), ...Object.values(copies)])
+}
+
+/** Call it right after the simulator has destroyed a disk or a directory. */
+export function forgiveDestroyed(world: World): void {
+  const kept = recoverable(world)
+  world.acknowledged = world.acknowledged.filter(({ number }) => kept.has(number))
+}
+
+/** Throws `Violation`. Only a restore or a failover that the operator chose may take a message out of the cluster. */
+export function checkMessages(world: World): void {
+  const kept = recoverable(world)
+  const lost = world.acknowledged.find(({ number }) => !kept.has(number))
+  if (lost !== undefined) throw new Violation(`an acknowledged message of ${lost.group} is on no data disk and in no file`)
+  const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
+  const isLeft = (clusterId: string): boolean =>
+    world.abandoned.includes(rootOf(clusterId)) || clusterIds.some((other) => supersedes(other, clusterId))
+  for (const { data, host } of writersIn(world).filter((one) => !isLeft(one.data.clusterId))) {
+    const missing = world.acknowledged.some(
+      ({ number, owner, group, clusterId }) =>
+        owner === data.owner && group === data.group && !isLeft(clusterId) && !data.log.some(({ message }) => message === number),
+    )
+    if (missing)
+      throw new Violation(`${data.group} on ${host.name} lacks an acknowledged message, although the operator chose no restore or failover`)
+  }
+}
+
+function recoverable(world: World): Set<number> {
+  const saved = Object.values(world.directories)
+    .flatMap(({ files }) => Object.entries(files))
+    .flatMap(([path, text]) => (/^LOST\/.*\.jsonl$/.test(path) ? (text.match(/\d+/g) ?? []).map(Number) : []))
+  const logs = new Set(dataIn(world).map(({ log }) => log))
+  return new Set([...saved, ...[...logs].flatMap((log) => log.flatMap(({ message }) => message ?? []))])
+}

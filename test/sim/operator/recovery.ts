@@ -1,0 +1,45 @@
+/** Follows the printed advice from a state until a plain deploy succeeds with every host back. */
+import { adviceAfter, powerUps } from './advice.ts'
+import type { Outcome } from './commands.ts'
+import { checkHealth } from './invariants.ts'
+import type { Sequence } from './sequence.ts'
+import { fingerprintOf, Violation, type World } from './world.ts'
+
+/** The commands that an operator may need to reach health. */
+export const COMMANDS_MAX = 12
+
+/** `healed` has the states from which an earlier recovery has succeeded, and gets those of this one. Throws `Violation`. */
+export async function recover(sequence: Sequence, healed: Set<string>): Promise<void> {
+  const { world } = sequence
+  const visited: string[] = []
+  for (let step = nextStep(sequence); step !== undefined; step = nextStep(sequence)) {
+    const state = `${fingerprintOf(world)} ${step}`
+    if (healed.has(state)) break
+    if (visited.includes(state)) throw new Violation('the advice leads in a circle')
+    if (visited.push(state) > COMMANDS_MAX) throw new Violation(`the advice does not end within ${COMMANDS_MAX} commands`)
+    await sequence.take(step)
+  }
+  for (const state of visited) healed.add(state)
+}
+
+/** `undefined` once the deployment is healthy. */
+function nextStep({ world, outcome, directory }: Sequence): string | undefined {
+  const deploy = `deploy ${directory}`
+  if (outcome === undefined) return deploy
+  const { command, status } = outcome
+  if (status === 'killed') return command.line
+  if (status === 'done') return afterSuccess(world, outcome, deploy)
+  // An operator whom a message gives no way on abandons the command, and sees what a plain deploy says.
+  const step = adviceAfter(world, outcome) ?? (command.line === deploy ? undefined : deploy)
+  if (step === undefined) throw new Violation('deploy fails, and its message gives no advice that applies')
+  return step
+}
+
+/** The commands end with "run site return when the other site is back", and "deploy again when the host is back". */
+function afterSuccess(world: World, { command }: Outcome, deploy: string): string | undefined {
+  const repairs = powerUps(world)
+  if (command.line !== deploy || repairs.length > 0)
+    return [...repairs, command.verb === 'failover' ? `return ${command.directory}` : deploy].join('; ')
+  checkHealth(world)
+  return undefined
+}

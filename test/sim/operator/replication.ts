@@ -1,0 +1,176 @@
+/** Raft between the running members, without time: elections, replication and fencing are complete after `settle`. */
+import { isDeepStrictEqual } from 'node:util'
+import { supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { hostOf } from '../../../src/ops/hosts/ssh-template.ts'
+import { configIn, type MemberConfig } from './units.ts'
+import {
+  type Data,
+  type Entry,
+  type Host,
+  type JoinedGroup,
+  type Membership,
+  type Process,
+  type Seat,
+  visibleOn,
+  type World,
+} from './world.ts'
+
+/** A running member. */
+export interface Member {
+  readonly host: Host
+  readonly process: Process
+  readonly config: MemberConfig
+  readonly data: Data
+}
+
+export interface Leader extends Member {
+  /** The members that replicate from this one. */
+  readonly followers: readonly Member[]
+}
+
+export function membersIn({ hosts }: World): Member[] {
+  return Object.values(hosts).flatMap((host) =>
+    Object.values(host.running).flatMap((process) => {
+      const config = process.config === '' ? undefined : configIn(process.config)
+      const data = config && visibleOn(host)[config.data]?.data
+      return config && data ? { host, process, config, data } : []
+    }),
+  )
+}
+
+/** The latest membership in the log, or else the founders. */
+export function membershipOf({ data, config }: Pick<Member, 'data' | 'config'>): Membership {
+  const logged = data.log.findLast(({ membership }, at) => membership && at >= (data.foundedAt ?? 0))
+  if (logged?.membership !== undefined) return logged.membership
+  const seats = (data.known ?? config.members)
+    .filter(({ id }) => data.members.includes(id))
+    .map((address): Seat => ({ ...address, isVoter: true, goal: 'none', replaces: 0, site: undefined }))
+  return { seats, highestId: Math.max(0, ...data.members) }
+}
+
+export function joinedOf({ log }: Data): readonly JoinedGroup[] {
+  return log.findLast(({ joined }) => joined)?.joined ?? []
+}
+
+/** A restored group refuses sends until it has rejoined its cluster. */
+export function awaitsRejoin(data: Data): boolean {
+  const joined = joinedOf(data)
+  return joined.length > 1 && !joined.some(({ clusterId }) => clusterId === data.clusterId)
+}
+
+/** The member that `from` reaches at the address of `seat`, if it is the one that the seat names. */
+export function peerAt(from: Member, seat: Pick<Seat, 'id' | 'peer'>, all: readonly Member[]): Member | undefined {
+  const name = hostOf(seat.peer)
+  return all.find(
+    ({ host, data }) =>
+      host.name === name &&
+      host.isCutOff === from.host.isCutOff &&
+      data.clusterId === from.data.clusterId &&
+      data.memberId === seat.id &&
+      data.fenced === undefined &&
+      (from.data.peers[seat.id] ?? data.folderId) === data.folderId,
+  )
+}
+
+/** Returns the leaders. */
+export function settle(world: World): Leader[] {
+  const all = membersIn(world)
+  for (const member of all) greetPeers(member, all)
+  const leaders: Leader[] = []
+  const isFree = (one: Member): boolean => !leaders.some(({ followers }) => followers.includes(one))
+  for (const member of all.toSorted((a, b) => Number(b.process.isLeader) - Number(a.process.isLeader))) {
+    const { data, process } = member
+    const { seats } = membershipOf(member)
+    const voters = seats.filter(({ isVoter }) => isVoter)
+    const peers = seats.flatMap((seat) => peerAt(member, seat, all) ?? []).filter(isFree)
+    const votes = peers.filter(
+      (peer) => voters.some(({ id }) => id === peer.data.memberId) && compareLogs(peer.data, data) <= 0,
+    )
+    const wasLeader = process.isLeader
+    process.isLeader = votes.includes(member) && 2 * votes.length > voters.length
+    if (!process.isLeader) continue
+    const leader = { ...member, followers: peers }
+    const term = Math.max(...peers.map((peer) => peer.data.term))
+    if (!wasLeader || term > data.term) {
+      data.term = term + 1
+      data.log = [...data.log, { term: data.term }]
+    }
+    replicate(leader)
+    leaders.push(leader)
+  }
+  for (const leader of leaders) refreshJoined(leader, leaders)
+  return leaders
+}
+
+/** The entry is committed at once, because a leader reaches a majority. */
+export function append(leader: Leader, entry: Omit<Entry, 'term'>): void {
+  leader.data.log = [...leader.data.log, { ...entry, term: leader.data.term }]
+  replicate(leader)
+}
+
+export function changeSeats(leader: Leader, change: (seats: readonly Seat[]) => readonly Seat[]): void {
+  const before = membershipOf(leader)
+  const seats = change(before.seats)
+  append(leader, { membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) } })
+}
+
+/** What leaders do as time passes: each completes the change of one learner that has caught up. */
+export function promoteLearners(world: World): void {
+  for (const leader of settle(world)) {
+    const learner = membershipOf(leader).seats.find(
+      ({ id, isVoter, goal, replaces }) =>
+        !isVoter &&
+        (goal === 'voter' || replaces !== 0) &&
+        leader.followers.some(({ data }) => data.memberId === id),
+    )
+    if (learner === undefined) continue
+    const isVoter = learner.goal === 'voter'
+    const promoted: Seat = { ...learner, isVoter, goal: isVoter ? 'none' : 'standby', replaces: 0 }
+    changeSeats(leader, (seats) =>
+      seats.filter(({ id }) => id !== learner.replaces).map((seat) => (seat.id === learner.id ? promoted : seat)),
+    )
+  }
+}
+
+function replicate({ data: { log, term }, followers }: Leader): void {
+  for (const { data } of followers) Object.assign(data, { log, term })
+}
+
+function compareLogs(one: Data, other: Data): number {
+  return (one.log.at(-1)?.term ?? 0) - (other.log.at(-1)?.term ?? 0) || one.log.length - other.log.length
+}
+
+/** The peer handshake fences a superseded member, and an empty one that has the id of another directory. */
+function greetPeers(member: Member, all: readonly Member[]): void {
+  const { data: own } = member
+  for (const seat of membershipOf(member).seats) {
+    const name = hostOf(seat.peer)
+    const { data } =
+      all.find(
+        (one) => one.host.name === name && one.data.group === own.group && one.host.isCutOff === member.host.isCutOff,
+      ) ?? {}
+    if (data === undefined) continue
+    if (supersedes(own.clusterId, data.clusterId)) data.fenced ??= supersededReason(own.clusterId, data.clusterId)
+    if (supersedes(data.clusterId, own.clusterId)) own.fenced ??= supersededReason(data.clusterId, own.clusterId)
+    if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
+    if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
+      data.fenced ??= `member ${seat.id} comes with another data folder`
+  }
+}
+
+/** Joined groups tell each other their members. */
+function refreshJoined(leader: Leader, leaders: readonly Leader[]): void {
+  const before = joinedOf(leader.data)
+  const joined = before.map((group) => {
+    const other = leaders.find(
+      ({ data, host }) => data.clusterId === group.clusterId && host.isCutOff === leader.host.isCutOff,
+    )
+    return other === undefined || awaitsRejoin(leader.data) ? group : joinedGroupOf(other)
+  })
+  if (!isDeepStrictEqual(joined, before)) append(leader, { joined })
+}
+
+export function joinedGroupOf(member: Member): JoinedGroup {
+  const members = membershipOf(member).seats.map(({ id, client, peer }) => ({ id, client, peer }))
+  return { name: member.data.group, clusterId: member.data.clusterId, members }
+}

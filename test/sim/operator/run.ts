@@ -1,0 +1,67 @@
+/** `npm run sim -- --ring operator`: searches for a sequence of commands and faults that breaks an invariant. */
+import { parseArgs } from 'node:util'
+import { STARTS } from './choices.ts'
+import { Search } from './search.ts'
+import type { Failure } from './sequence.ts'
+
+const HELP = `npm run sim -- --ring operator [options]
+
+  --depth N      enumerates all sequences of up to N steps; an interruption counts as a step (1)
+  --seeds N      then draws N longer sequences (100)
+  --first F      the first seed (1)
+  --start NAME   enumerates only from this start; can be repeated: ${Object.keys(STARTS).join(', ')}
+  --step WORDS   replays these steps from the start instead, and then follows the advice; can be repeated`
+
+/** Returns the exit code. */
+export async function runOperator(args: readonly string[]): Promise<number> {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      ring: { type: 'string' },
+      depth: { type: 'string', default: '1' },
+      seeds: { type: 'string', default: '100' },
+      first: { type: 'string', default: '1' },
+      start: { type: 'string', multiple: true, default: Object.keys(STARTS) },
+      step: { type: 'string', multiple: true },
+      help: { type: 'boolean', default: false },
+    },
+  })
+  if (values.help) {
+    console.log(HELP)
+    return 0
+  }
+  for (const name of ['depth', 'seeds', 'first'] as const)
+    if (!/^\d+$/.test(values[name])) throw new Error(`--${name} takes a whole number`)
+  using search = new Search()
+  const failures: Failure[] = []
+  if (values.step !== undefined) {
+    search.count++
+    failures.push(...[(await search.replay(values.start[0] ?? '', values.step)) ?? []].flat())
+  } else {
+    for (const start of values.start) {
+      const before = search.count
+      for await (const failure of search.enumerate(start, Number(values.depth))) failures.push(failure)
+      console.log(`${start}: ${search.count - before} sequences of up to ${values.depth} steps`)
+    }
+    for (let at = 0; at < Number(values.seeds); at++)
+      failures.push(...[(await search.draw(Number(values.first) + at)) ?? []].flat())
+  }
+  for (const failure of shortestOfEachKind(failures)) console.log(failureText(failure))
+  console.log(`${search.count - failures.length} passed, ${failures.length} failed`)
+  return failures.length === 0 && search.count > 0 ? 0 : 1
+}
+
+export function failureText({ start, steps, violation, story }: Failure): string {
+  const replay = [`--start '${start}'`, ...steps.map((step) => `--step '${step}'`)].join(' ')
+  return [`FAIL ${violation}`, ...story, `npm run sim -- --ring operator ${replay}`].join('\n  ')
+}
+
+/** Failures are of one kind if their violations and last errors differ only in names and numbers. */
+function shortestOfEachKind(failures: readonly Failure[]): Failure[] {
+  const kindOf = ({ violation, story }: Failure): string => {
+    const errors = story.slice(story.findLastIndex((line) => !line.startsWith(' ')) + 1)
+    return `${violation} ${errors[0] ?? ''}`.replace(/\S*\d\S*|\b(?:\w|conf|copy|east|west)\b|[ ,]/g, '')
+  }
+  const longestFirst = failures.toReversed().toSorted((a, b) => b.steps.length - a.steps.length)
+  return [...new Map(longestFirst.map((failure) => [kindOf(failure), failure])).values()]
+}

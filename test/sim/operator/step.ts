@@ -1,0 +1,56 @@
+/**
+ * Takes one step of a sequence, and checks the invariants after it. A step is events and at most one command, separated by
+ * semicolons: `in conf add g1; deploy conf; killed before b: stop`.
+ */
+import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { type Outcome, parseCommand, runCommand } from './commands.ts'
+import { directory, happen } from './events.ts'
+import { checkSafety, checkSuccess } from './invariants.ts'
+import { dataIn, send } from './messages.ts'
+import type { Interruption } from './session.ts'
+import type { Workstation } from './workstation.ts'
+import { answers, type World } from './world.ts'
+
+export function interrupted(step: string, { kind, before }: Interruption): string {
+  return `${step}; ${kind} before ${before}`
+}
+
+/** Resolves with the outcome of the step's command, if it has one. Throws `Violation`. */
+export async function takeStep(world: World, workstation: Workstation, step: string): Promise<Outcome | undefined> {
+  const [, text = step, kind, before = ''] = /^(.*); (killed|power cut) before (.*)$/.exec(step) ?? []
+  const interruption = kind === undefined ? undefined : ({ kind, before } as Interruption)
+  let outcome: Outcome | undefined
+  let hasEvents = false
+  for (const sentence of text.split('; ')) {
+    if (happen(world, sentence)) hasEvents ||= !sentence.startsWith('in ')
+    else outcome = await runAndRecord(world, workstation, sentence, interruption)
+  }
+  if (outcome?.status === 'done' && !outcome.points.includes(before)) checkSuccess(world, outcome.command)
+  checkSafety(world)
+  // A refusal leaves the world as it is, so that a search does not continue from it.
+  if (hasEvents || outcome?.points.length !== 0) send(world)
+  return outcome
+}
+
+/** Notes which clusters the operator has given up with this command, and which hosts it has warned of. */
+async function runAndRecord(
+  world: World,
+  workstation: Workstation,
+  line: string,
+  interruption: Interruption | undefined,
+): Promise<Outcome> {
+  const command = parseCommand(line)
+  const { owner } = directory(world, command.directory)
+  const present = dataIn(world)
+    .filter((data) => data.owner === owner && data.group === (command.flags['broker-group'] ?? data.group))
+    .map(({ clusterId }) => rootOf(clusterId))
+  const outcome = await runCommand(world, workstation, command, interruption)
+  const { output, points } = outcome
+  if (points.length === 0) return outcome
+  if (command.verb === 'restore' && !output.includes('Continuing an unfinished restore'))
+    world.abandoned.push(...new Set(present.filter((id) => !world.abandoned.includes(id))))
+  const named = [...output.matchAll(/also had members on (.*?)\. If those hosts return/g)].flatMap(([, hosts = '']) => hosts.split(', '))
+  const cutOff = Object.values(world.hosts).flatMap((host) => (host.isCutOff && !answers(host) ? host.name : []))
+  world.warned = [...new Set([...world.warned, ...named, ...(output.includes('Keep clients away from the other site') ? cutOff : [])])]
+  return outcome
+}
