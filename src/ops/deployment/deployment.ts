@@ -1,5 +1,4 @@
 /** Turns the text of `deployment.yaml` into validated host sets. */
-import { parse } from 'yaml'
 import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import {
@@ -19,6 +18,7 @@ import {
   type GroupEntry,
   type HostSetEntry,
 } from './deployment-file.ts'
+import { parseDeploymentYaml } from './deployment-yaml.ts'
 import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
 import { memberConfig, namesrvConfig } from './host-files.ts'
 import { parseSiteName } from './value-parsers.ts'
@@ -34,7 +34,7 @@ export interface Deployment {
 /** Throws `BrokerError` CONFIG_INVALID, also if a server would refuse its configuration. `path` is for messages. */
 export function parseDeployment(text: string, path: string): Deployment {
   try {
-    const { data: file, error } = deploymentSchema.safeParse(parse(text))
+    const { data: file, error } = deploymentSchema.safeParse(parseDeploymentYaml(text))
     if (file === undefined)
       throw new Error(
         error.issues

@@ -3,11 +3,11 @@
  * that it saw. The hosts' copies are the truth; the directory's copy only shows on which revision its edits build. Pure.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { parse } from 'yaml'
 import { z } from 'zod'
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { parseDeploymentYaml } from '../deployment/deployment-yaml.ts'
 import { JOURNAL } from '../restore/restore-journal.ts'
 
 /** On each host. Only root can read it, because settings may hold secrets. */
@@ -83,7 +83,7 @@ export function withFile(record: DeploymentRecord, id: string, file: string): De
 
 /** Whether two valid deployment files differ at most in comments and layout. */
 export function isSameFile(text: string, other: string): boolean {
-  return isDeepStrictEqual(parse(text), parse(other))
+  return isDeepStrictEqual(parseDeploymentYaml(text), parseDeploymentYaml(other))
 }
 
 /** Whether `record` has the revision of `other`, or builds on it. */
