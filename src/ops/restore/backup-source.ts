@@ -4,10 +4,11 @@ import type { Writable } from 'node:stream'
 import { z } from 'zod'
 import type { PointChoice } from '../../backup/backup-reader.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
-import { storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
+import { isStoreUrl, storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
 import { parseHost } from '../deployment/value-parsers.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
 import { type Hosts, sshHosts } from '../hosts/hosts.ts'
+import { withBackupFiles } from './backup-files.ts'
 
 /** The limit for a script that reads or moves all data of a group. */
 export const COPY_MS_MAX = 24 * 3_600_000
@@ -16,8 +17,13 @@ const MANIFEST = z.object({ savedAtMs: z.int(), segmentBytes: z.int() })
 const BACKUP = z.object({ id: z.string(), savedAtMs: z.int().default(0), restoredBytes: z.int().default(0) })
 const LIST = z.object({ groups: z.tuple([z.object({ backups: z.array(BACKUP) })]) })
 
-/** Rule: a point names a backup or a time, so that later backups do not change what it means. */
-export const POINT = MANIFEST.extend({ group: z.string(), backup: z.string().optional(), bytes: z.int() })
+/** Rule: a point names a backup, a file or a time, so that later backups do not change what it means. */
+export const POINT = MANIFEST.extend({
+  group: z.string(),
+  backup: z.string().optional(),
+  file: z.string().optional(),
+  bytes: z.int(),
+})
 export type Point = z.output<typeof POINT>
 
 export interface BackupSource {
@@ -39,7 +45,7 @@ export interface BackupLocation {
   readonly path: string
 }
 
-/** Parses `[HOST:]DIRECTORY` as scp does: a colon before the first slash ends the name of a host. */
+/** Parses `[HOST:]PATH` as scp does: a colon before the first slash ends the name of a host. */
 export function parseLocation(text: string): BackupLocation {
   if (text.startsWith('s3://')) return { host: undefined, path: text }
   const [, address, name, path] = /^(?:\[(.+?)\]|([^/:]+)):(.+)$/.exec(text) ?? []
@@ -61,12 +67,11 @@ export function backupSource(
     file === undefined ? [] : [flag, isLocal ? resolve(file) : file]
   const { s3Config, backupKeyFile } = storeFilesOf(options, isLocal ? process.env : {})
   const place = [path, ...pathFlag('--s3-config', s3Config), ...pathFlag('--backup-key-file', backupKeyFile)]
+  const run = (script: string, output?: Writable): Promise<string> =>
+    shell.run(host ?? 'localhost', script, { timeoutMs: COPY_MS_MAX, ...(output && { output }) })
   const snapshot = (verb: string, flags: readonly string[], output?: Writable): Promise<string> =>
-    shell.run(host ?? 'localhost', [...cli, 'snapshot', verb, ...place, ...flags].map(shellWord).join(' '), {
-      timeoutMs: COPY_MS_MAX,
-      ...(output && { output }),
-    })
-  return {
+    run([...cli, 'snapshot', verb, ...place, ...flags].map(shellWord).join(' '), output)
+  const directory: BackupSource = {
     async find(group, { time, backup: chosen }) {
       const list = await snapshot('list', ['--broker-group', group, '--json'])
       const [{ backups }] = LIST.parse(JSON.parse(list)).groups
@@ -79,6 +84,8 @@ export function backupSource(
     verify: (point) => snapshot('verify', [...flagsOf(point), ...pathFlag('--scratch', options.scratch)]),
     export: (point, output) => snapshot('export', ['-', ...flagsOf(point)], output),
   }
+  const scratch = isLocal ? resolve(options.scratch) : options.scratch
+  return isStoreUrl(path) ? directory : withBackupFiles(directory, path, { run, cli, scratch })
 }
 
 function flagsOf({ group, backup, savedAtMs }: Pick<Point, 'group' | 'backup' | 'savedAtMs'>): string[] {

@@ -85,7 +85,7 @@ export function planRestore(survey: Survey, all: readonly Survey[], mayDelete: b
 
 export function planText(
   set: HostSet,
-  { group, savedAtMs, bytes, clusterId, oldData, copies }: GroupPlan,
+  { group, savedAtMs, file, bytes, clusterId, oldData, copies }: GroupPlan,
 ): string {
   const fates = {
     none: 'has no data',
@@ -93,7 +93,7 @@ export function planText(
     deleted: 'DELETES its present data, because the disk has no room for both',
   }
   return [
-    `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)}):`,
+    `Restore ${group} to ${new Date(savedAtMs).toISOString()} (${bytesText(bytes)})${file === undefined ? '' : ` from ${file}`}:`,
     ...Object.entries(oldData).flatMap(([host, fate]) => [
       `  ${host} ${fates[fate]}${set.hosts.includes(host) ? '' : ', and stays stopped until deploy makes it a standby'}`,
       ...(copies[host] ?? []).map(
