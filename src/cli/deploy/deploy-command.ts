@@ -1,7 +1,9 @@
 /** `deploy DIR`: the options and the output of the procedure that makes the hosts match `deployment.yaml`. */
 import { join } from 'node:path'
 import type { Command } from 'commander'
-import { deploy, type DeployRequest } from '../../ops/deploy/deploy.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import type { CanaryResult } from '../../ops/deploy/canary.ts'
+import { deploy, type DeployRequest, type DeployResult } from '../../ops/deploy/deploy.ts'
 import { type PortOptions, realPorts } from '../../ops/deploy/real-ports.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'
 import { HOST_PLACEHOLDER } from '../../ops/hosts/ssh-template.ts'
@@ -46,10 +48,14 @@ export function addDeployCommand(program: Command): void {
       '--without-site <NAME>',
       'leave the hosts and members of this site alone, because it is unreachable',
     )
+    .option('--canary', 'update only one host, check the health, and stop')
     .option('--renew-certificates', 'give every server a new key and certificate')
     .option('--allow-downtime', 'restart a member even if its group cannot serve without it')
     .option('--allow-degraded', 'continue although an updated member reports a problem')
-    .option('--allow-downgrade', 'install an older version than the hosts have')
+    .option(
+      '--allow-downgrade',
+      'install an older version than the hosts have, if it supports their format level',
+    )
     .addHelpText('before', examples)
     .action(async (directory: string, flags: DeployFlags) => {
       process.once('SIGINT', exitInterrupted)
@@ -68,6 +74,7 @@ async function runDeploy(directory: string, flags: DeployFlags): Promise<void> {
   const result = await deploy({ ...flags, directory, waitMs: flags.wait * 1_000 }, ports)
   const path = join(directory, DEPLOYMENT_FILE)
   if (flags.json === true) say(JSON.stringify(result))
+  else if (result.canary !== undefined) say(canaryText(directory, result, result.canary))
   else if (result.steps.length === 0) say(`Nothing to change: the hosts match ${path}.`)
   else
     say(
@@ -77,4 +84,16 @@ async function runDeploy(directory: string, flags: DeployFlags): Promise<void> {
     )
   for (const name of [flags.withoutSite ?? [], flags.withoutHost ?? []].flat())
     note(`warning: ${name} was left out. Deploy again when it is back.`)
+}
+
+function canaryText(
+  directory: string,
+  { dryRun, version }: DeployResult,
+  { host, remainingHosts }: CanaryResult,
+): string {
+  const rest = remainingHosts.length === 0 ? '' : ` Not updated yet: ${remainingHosts.join(', ')}.`
+  if (dryRun) return `Dry run: nothing was changed. The canary is ${host}.${rest}`
+  return `The canary ${host} matches ${join(directory, DEPLOYMENT_FILE)} and runs version ${version}, and the cluster serves.${rest}
+To continue, repeat the command without --canary.
+To go back, undo the edit and run "${serverCommand()} deploy ${shellWord(directory)}". After an upgrade, run it from the former version, with --allow-downgrade.`
 }

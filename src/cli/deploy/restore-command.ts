@@ -31,8 +31,8 @@ export function addRestoreCommand(program: Command): void {
     .description('replace the data of a cluster with verified backups, over ssh')
     .argument('<DIR>', 'output directory of init')
     .requiredOption(
-      '--from <[HOST:]DIR>',
-      'directory or s3:// URL of "snapshot backup", read here or on a host',
+      '--from <[HOST:]PATH>',
+      'directory or s3:// URL of "snapshot backup", or .dls file of "snapshot save", read here or on a host',
       parsedBy(parseLocation),
     )
     .option('--time <TIME>', 'restore everything up to this time (default: the newest backups)', timeOption)
@@ -64,11 +64,11 @@ export function addRestoreCommand(program: Command): void {
 async function runRestore(directory: string, flags: RestoreFlags): Promise<void> {
   const operator = terminalOperator(flags)
   const request = { ...flags, directory, waitMs: flags.wait * 1_000 }
-  const { groups, dryRun, needsDeploy, hasStandbySite, leftOut } = await restore(
+  const { groups, marks, dryRun, needsDeploy, hasStandbySite, leftOut } = await restore(
     request,
     realPorts(operator, flags),
   )
-  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy, leftOut }))
+  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy, leftOut, marks }))
   else
     say(
       dryRun

@@ -20,6 +20,8 @@ export interface Quorum {
   readonly voters: readonly MemberFacts[]
   /** The leader and the members that replicate from it, learners included. */
   readonly replicating: readonly MemberFacts[]
+  /** The replicating voters that have caught up, have their disk reserve and are not in doubt. */
+  readonly dependable: readonly MemberFacts[]
   readonly brokenLinks: readonly BrokenLink[]
   /** How many more voters can fail, whichever they are, while the rest can elect a leader and commit. */
   readonly margin: number
@@ -53,6 +55,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       standbys,
       voters,
       replicating: [],
+      dependable: [],
       brokenLinks,
       margin: 0,
     }
@@ -75,6 +78,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
     standbys,
     voters,
     replicating,
+    dependable,
     brokenLinks,
     margin,
   }

@@ -11,6 +11,7 @@ import { checkMounts } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
 import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
+import { canaryPlan, type CanaryResult, canaryResult } from './canary.ts'
 import { neededSecrets } from './certificates.ts'
 import { confirmPlan } from './confirm-plan.ts'
 import { type DeployedCluster, observeGroups, withoutReplaced } from './deployed-cluster.ts'
@@ -22,8 +23,17 @@ import { type HostFacts, observeHosts } from './observe.ts'
 import { openDeployment, type OpenedDeployment, type OpenRequest, scopeOf } from './open-deployment.ts'
 import { type Plan, plan } from './plan.ts'
 import { factsOf, refuse } from './plan-group.ts'
+import { levelRises } from './plan-levels.ts'
+import {
+  configMarks,
+  confirmMarks,
+  type DescribedMark,
+  describedMarks,
+  type PlanMark,
+  reportMarks,
+  updatesIn,
+} from './plan-marks.ts'
 import { changedLines, stepText } from './plan-text.ts'
-import type { Release } from './release.ts'
 import type { Desired, Facts, FoundedState, HostStep, Step } from './steps.ts'
 
 /** The optional fields have the names and the meanings of the options of `dledger deploy`. */
@@ -31,6 +41,7 @@ export interface DeployRequest extends OpenRequest {
   /** The limit on each wait for health. */
   readonly waitMs: number
   readonly yes?: boolean
+  readonly canary?: boolean
   readonly renewCertificates?: boolean
   readonly allowDowntime?: boolean
   readonly allowDegraded?: boolean
@@ -46,6 +57,9 @@ export interface DeployResult {
     readonly description: string
     readonly changes: readonly string[]
   }[]
+  readonly marks: readonly DescribedMark[]
+  /** Set if `--canary` has left steps for a later deploy. */
+  readonly canary: CanaryResult | undefined
   readonly dryRun: boolean
   /** The revision of the deployment file, as the hosts record it. */
   readonly revision: number
@@ -56,12 +70,14 @@ export interface DeployResult {
 interface Run extends OpenedDeployment {
   readonly request: DeployRequest
   readonly ports: DeploymentPorts
-  readonly release: Release
+  readonly release: ReturnType<DeploymentPorts['readRelease']>
   readonly claim: Claim
   readonly cluster: DeployedCluster
 }
 
-type Prepared = Plan & Pick<Desired, 'secrets'> & Pick<Facts, 'founded'>
+type Prepared = Plan &
+  Pick<Desired, 'secrets'> &
+  Pick<Facts, 'founded'> & { readonly marks: readonly PlanMark[] }
 
 /** Unless the run is dry, resolves only when the hosts match the file and the cluster is healthy. A repeat continues. */
 export async function deploy(request: DeployRequest, ports: DeploymentPorts): Promise<DeployResult> {
@@ -75,8 +91,8 @@ export async function deploy(request: DeployRequest, ports: DeploymentPorts): Pr
   const run: Run = { ...opened, request, ports, release, claim, cluster }
 
   const first = await planAndApply(run, claim.facts)
-  const rest = first.isPartial && !dryRun ? (await planAndApply(run, await observe(run))).steps : []
-  const steps = [...first.steps, ...rest].map((step) => ({
+  const rest = first.isPartial && !dryRun ? await planAndApply(run, await observe(run)) : undefined
+  const steps = [...first.steps, ...(rest?.steps ?? [])].map((step) => ({
     type: step.type,
     host: 'host' in step ? step.host : undefined,
     description: stepText(step),
@@ -85,7 +101,17 @@ export async function deploy(request: DeployRequest, ports: DeploymentPorts): Pr
   const clusterIds = Object.fromEntries(
     first.sets.flatMap(({ groups }) => groups.map(({ name, clusterId }) => [name, clusterId])),
   )
-  return { version: release.version, steps, dryRun, revision: claim.proposed.revision, clusterIds }
+  const marks = describedMarks([...first.marks, ...(rest?.marks ?? [])])
+  const canary = first.canary && canaryResult(first.canary)
+  return {
+    version: release.version,
+    steps,
+    marks,
+    canary,
+    dryRun,
+    revision: claim.proposed.revision,
+    clusterIds,
+  }
 }
 
 /** Whether `deploy` has steps to run. Rejects if it cannot plan. */
@@ -125,7 +151,7 @@ function currentRecord({ claim: { keeper, proposed } }: Pick<Run, 'claim'>): Dep
 }
 
 /** The record for the start of a plan, with the cluster ids that the plan found. */
-function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecord {
+function recordOf(run: Run, { steps, sets, founded, canary }: Prepared): DeploymentRecord {
   const record = currentRecord(run)
   const groups = sets
     .flatMap((set) => set.groups)
@@ -138,11 +164,16 @@ function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecor
     ...record,
     groups: Object.fromEntries(groups),
     replacedClusterIds: record.replacedClusterIds.filter((id) => !liveIds.includes(id)),
-    unfinished: { ...record.unfinished, restore: undefined, ...(steps.length > 0 && { deploy: true }) },
+    unfinished: {
+      ...record.unfinished,
+      restore: undefined,
+      ...(steps.length > 0 && { deploy: true }),
+      ...(canary && { canary: canary.host }),
+    },
   }
 }
 
-async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
+async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   const { dryRun = false, yes = false } = run.request
   const { operator } = run.ports
   let prepared = await prepare(run, hosts)
@@ -151,6 +182,7 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
     operator.report(`Plan for ${clusterText(record)}, revision ${record.revision}:`)
   for (const [at, step] of prepared.steps.entries())
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
+  reportMarks(operator, prepared.marks)
   if (prepared.isPartial)
     operator.report('Changes of the standby site are planned when every group has a leader.')
   if (dryRun) return prepared
@@ -161,7 +193,7 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
 
 async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   const { directory, deployment, security, request, ports, release, cluster, absentHosts } = run
-  const { groups: recorded, replacedClusterIds } = currentRecord(run)
+  const { groups: recorded, replacedClusterIds, unfinished } = currentRecord(run)
   const facts = {
     hosts,
     groups: await observeGroups(cluster),
@@ -195,16 +227,25 @@ async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
     allowsDowntime: request.allowDowntime === true,
     allowsDowngrade: request.allowDowngrade === true,
   }
-  return { ...plan(desired, facts), secrets, founded: facts.founded }
+  const whole = plan(desired, facts)
+  const planned = request.canary === true ? canaryPlan(whole, desired, facts, unfinished.canary) : whole
+  const marks = [
+    ...configMarks(updatesIn(planned.steps), hosts),
+    ...levelRises(desired, facts, planned.steps),
+  ]
+  const issued = new Map([...secrets].filter(([host]) => host === (planned.canary?.host ?? host)))
+  return { ...planned, marks, secrets: issued, founded: facts.founded }
 }
 
 /** The question can stay open for long, so the plan is derived again. Only its order may differ. */
-async function confirm(run: Run, shown: Plan): Promise<Prepared> {
+async function confirm(run: Run, shown: Prepared): Promise<Prepared> {
   await confirmPlan(run.ports.operator, 'Carry out this plan?')
+  await confirmMarks(run.ports.operator, shown.marks)
   const current = await prepare(run, await observe(run))
-  const summary = ({ steps }: Plan): string =>
+  const summary = ({ steps, marks }: Prepared): string =>
     steps
       .flatMap((step) => [stepText(step), ...changedLines(step)])
+      .concat(marks.map(({ type, group }) => `${type} ${group}`))
       .sort()
       .join('\n')
   if (summary(current) !== summary(shown))
@@ -237,6 +278,7 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
     report: (line) => operator.report(line),
     waiting: (reason) => progress.update(`Waiting: ${reason}`),
   })
+  if (prepared.canary !== undefined) return
   // A cluster that matches its file and is healthy has no operation left to finish.
   await claim.keeper.update(({ unfinished }) => ({
     unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return } : {},

@@ -56,7 +56,7 @@ export async function observeGroups(cluster: DeployedCluster): Promise<Map<strin
     if (group === '') continue
     if (states.has(group)) refuse(`the hosts lead to two different groups named ${group}`)
     const answering = members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint)
-    states.set(group, { list: await cluster.list(verdict), answering, reasons })
+    states.set(group, { list: await cluster.list(verdict), answering, members, reasons })
   }
   return states
 }

@@ -12,8 +12,8 @@ export interface DeploymentPorts {
   readonly operator: Operator
   readonly agent: HostAgent
   readonly clock: Pick<Clock, 'mono' | 'wall' | 'timer'>
-  /** Reads the program to install. */
-  readRelease(): Release
+  /** Reads the program to install, and the highest format level that it supports. */
+  readRelease(): Release & { readonly formatLevel: number }
   openBackups(location: BackupLocation, options: SourceOptions): BackupSource
   /** Opens the calls to the running members. An open deployment has no `security`. */
   openCluster(deployment: Deployment, security: ClientSecurity | undefined): DeployedCluster & Disposable

@@ -1,14 +1,6 @@
 /** Runs the steps of a plan in order, checks the groups around each restart, and stops at the first failure. */
-import {
-  committedBy,
-  type GroupVerdict,
-  LAG_ENTRIES_MAX,
-  lagOf,
-  type MemberFacts,
-  memberName,
-} from '../../health/status/status-facts.ts'
+import { type GroupVerdict, type MemberFacts, memberName } from '../../health/status/status-facts.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
-import { digestFault } from '../../health/status/status-verdict.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
@@ -19,6 +11,7 @@ import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
 import type { Plan } from './plan.ts'
 import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
+import { canSpare, impairedVoters, servingWithout } from './spare-member.ts'
 import { checkCredentials, type DeployedCluster } from './deployed-cluster.ts'
 import type {
   Admission,
@@ -54,11 +47,13 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
 type Obstacle = string | undefined
 
 /** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
-export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
+export async function execute({ steps, sets, canary }: Plan, execution: Execution): Promise<void> {
   for (const [at, step] of steps.entries()) {
     execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
     try {
-      const outdated = steps.slice(at).flatMap((one) => (one.type === 'update' ? one.interrupts : []))
+      const outdated = [...steps.slice(at), ...(canary?.deferred ?? [])].flatMap((one) =>
+        one.type === 'update' ? one.interrupts : [],
+      )
       await runStep(step, outdated, execution)
     } catch (cause) {
       throw new BrokerError(
@@ -73,7 +68,7 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
   await awaitGroups(
     { ...execution, waitMs },
     names,
-    'the hosts match the file, but the cluster is not healthy',
+    `${canary ? 'the canary has the change' : 'the hosts match the file'}, but the cluster is not healthy`,
     (group) =>
       unhealthy(group, execution) ??
       silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint)),
@@ -150,10 +145,9 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
             (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated, step.set)),
         )
   const before = await awaitSpare()
-  const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
+  const led = before.filter((group) => group.leaderId === idIn(group))
   for (const group of led) {
-    const { voters, replicating } = quorumOf(group.members)
-    const successor = voters.find((one) => one.id !== group.leaderId && replicating.includes(one))
+    const [successor] = servingWithout(group.members, group.leaderId)
     if (successor !== undefined) await transfer(group, successor.id, execution.cluster)
   }
   if (led.length > 0) await awaitSpare()
@@ -167,20 +161,9 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
   )
 }
 
-/** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
 function obstacleToStop(group: GroupVerdict, id: number | undefined, execution: Execution): Obstacle {
-  const { members, margin } = group
-  const { voters, replicating } = quorumOf(members)
-  const own = voters.find((member) => member.id === id)
-  if (own === undefined) return undefined
-  const isCurrent = (member: MemberFacts): boolean =>
-    replicating.includes(member) && (lagOf(member, committedBy(members)) ?? Infinity) <= LAG_ENTRIES_MAX
-  const isSpare =
-    voters.every(
-      (member) => member === own || isCurrent(member) || isOnHosts(execution.absentHosts, member.endpoint),
-    ) &&
-    (margin > 0 || !replicating.includes(own))
-  if (isSpare && digestFault(members) === undefined) return undefined
+  const own = quorumOf(group.members).voters.find((member) => member.id === id)
+  if (own === undefined || canSpare(group.members, own, execution.absentHosts)) return undefined
   const reason = obstacleTo('healthy', [group]) ?? `${group.group} cannot spare ${memberName(own)}`
   return `${reason}, so a restart could stop the group (--allow-downtime accepts that)`
 }
@@ -197,6 +180,7 @@ function obstacleToSpread(
     reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
   const own = members.find((member) => member.id === id)
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
+  if (impairedVoters(members).includes(own)) return undefined
   const isUpdated = (member: MemberFacts): boolean =>
     !outdated.some((one) => one.group === group && one.id === member.id)
   const [problem = silentMember(verdict, [set], isUpdated)] = quorumOf(members)

@@ -18,8 +18,10 @@ import { BACKUP_TIMER_UNIT } from './observe.ts'
 import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
+import { refuseLowerLevel } from './plan-levels.ts'
 import { startableHosts } from './plan-sites.ts'
-import type { Admission, Desired, Facts, Step, Update } from './steps.ts'
+import { impairedVoters } from './spare-member.ts'
+import type { Admission, Canary, Desired, Facts, Step, Update } from './steps.ts'
 
 export interface Plan {
   readonly steps: readonly Step[]
@@ -27,6 +29,7 @@ export interface Plan {
   readonly sets: readonly HostSet[]
   /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
   readonly isPartial: boolean
+  readonly canary?: Canary
 }
 
 interface SetPlan {
@@ -36,6 +39,7 @@ interface SetPlan {
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function plan(desired: Desired, observed: Facts): Plan {
+  refuseLowerLevel(desired, observed)
   const { steps: setAsides, facts: present } = withoutOutdatedData(desired, observed)
   const facts = withAbsentHosts(desired, present)
   const faults = [...facts.hosts].flatMap(([host, { failoverFaults }]) =>
@@ -138,16 +142,18 @@ class PlanBuilder {
     this.steps.push(...groups.flatMap(urgentAdmissions), ...groups.flatMap(({ retirements }) => retirements))
   }
 
-  /** Hosts with stopped members come first, then those with silent ones, and leaders last. */
+  /** Hosts with stopped members come first, then those with impaired and with silent ones, and leaders last. */
   updateHosts({ set, groups }: SetPlan): void {
     const existing = groups.filter(({ isNew }) => !isNew)
     const rankOf = ({ name, ports, memberIds }: Group, host: string): number => {
       const state = this.#facts.groups.get(name)
       if (!factsOf(this.#facts, host).active.has(brokerUnitOf(set, name))) return 0
-      if (!state?.answering.includes(endpointOf(host, ports.client))) return 1
-      return state.list?.leaderId === memberIds?.[set.hosts.indexOf(host)] ? 3 : 2
+      const id = memberIds?.[set.hosts.indexOf(host)]
+      if (impairedVoters(state?.members ?? []).some((member) => member.id === id)) return 1
+      if (!state?.answering.includes(endpointOf(host, ports.client))) return 2
+      return state.list?.leaderId === id ? 4 : 3
     }
-    const rank = (host: string): number => Math.min(3, ...existing.map(({ group }) => rankOf(group, host)))
+    const rank = (host: string): number => Math.min(4, ...existing.map(({ group }) => rankOf(group, host)))
     for (const host of set.hosts.toSorted((a, b) => rank(a) - rank(b)))
       this.#add(this.#updateOf(set, host, existing))
   }

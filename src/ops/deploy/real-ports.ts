@@ -6,6 +6,7 @@ import { backupSource } from '../restore/backup-source.ts'
 import { connectCluster } from './connect-cluster.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { archiveRelease, ownRelease } from './release.ts'
+import { formatLevelOf } from './release-level.ts'
 import { sshAgent } from './ssh-agent.ts'
 
 export interface PortOptions {
@@ -23,7 +24,10 @@ export function realPorts(operator: Operator, options: PortOptions): DeploymentP
     clock,
     agent: sshAgent(hosts, clock),
     openBackups: (location, source) => backupSource(location, source, hosts),
-    readRelease: () => (options.package === undefined ? ownRelease() : archiveRelease(options.package)),
+    readRelease: () => ({
+      ...(options.package === undefined ? ownRelease() : archiveRelease(options.package)),
+      formatLevel: formatLevelOf(options.package),
+    }),
     openCluster: connectCluster,
   }
 }

@@ -1,4 +1,5 @@
 /** The inputs and the steps of a deployment plan. */
+import type { MemberFacts } from '../../health/status/status-facts.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import type { HostSet, HostFile } from '../deployment/host-set.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -10,7 +11,7 @@ export type FoundedState = 'joining' | 'founded'
 export interface Desired {
   readonly deployment: Deployment
   /** `program` is the path of `dledger` in the installed release. */
-  readonly release: { readonly version: string; readonly program: string }
+  readonly release: { readonly version: string; readonly program: string; readonly formatLevel: number }
   /** By host, the certificates and keys that must be written. */
   readonly secrets: ReadonlyMap<string, readonly HostFile[]>
   /** The hosts that get no step. */
@@ -34,6 +35,7 @@ export interface GroupState {
   readonly list: MemberList | undefined
   /** The client addresses of the members that answer. */
   readonly answering: readonly string[]
+  readonly members: readonly MemberFacts[]
   /** Why the group is not healthy. */
   readonly reasons: readonly string[]
 }
@@ -100,6 +102,13 @@ export interface SetAside {
   readonly program: string
   /** The cluster that gets the directory. A member of this cluster is left alone. */
   readonly clusterId: string
+}
+
+/** The one host of a plan for `--canary`. */
+export interface Canary {
+  readonly host: string
+  /** The steps of the whole plan that wait for a deploy without `--canary`. Rule: not empty. */
+  readonly deferred: readonly Step[]
 }
 
 /** A step that is one script on one host. */

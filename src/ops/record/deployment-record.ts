@@ -39,6 +39,8 @@ const RECORD = z.object({
   mounts: z.record(z.string(), z.record(z.string(), z.string())),
   unfinished: z.object({
     deploy: z.literal(true).optional(),
+    /** The host to which `deploy --canary` has applied the file. */
+    canary: z.string().optional(),
     restore: JOURNAL.optional(),
     /** The site that is to become active. */
     failover: z.string().optional(),

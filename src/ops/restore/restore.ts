@@ -13,8 +13,8 @@ import { refreshDirectory } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { recordFounded } from '../deploy/founded-record.ts'
 import { openDeployment, type OpenedDeployment, scopeOf } from '../deploy/open-deployment.ts'
+import { confirmMarks, type DescribedMark, describedMarks, reportMarks } from '../deploy/plan-marks.ts'
 import { stepText } from '../deploy/plan-text.ts'
-import type { Release } from '../deploy/release.ts'
 import { hostsOf, siteNamesOf } from '../deployment/deployment.ts'
 import { endpointsOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
 import { onAll } from '../hosts/hosts.ts'
@@ -25,12 +25,14 @@ import { checkOtherMembers } from './other-members.ts'
 import { type Installation, planInstallations } from './restore-hosts.ts'
 import { planJobs } from './restore-jobs.ts'
 import { type Journal, removeDirectoryJournal, unfinishedRestore } from './restore-journal.ts'
+import { restoreMarks } from './restore-marks.ts'
 import { type Job, pendingHosts, restoreMembers, type RestorePorts } from './restore-members.ts'
 import { planText, type Target } from './restore-plan.ts'
 import { optionsText, type RestoreRequest, targetsOf } from './restore-request.ts'
 
 export interface RestoreResult {
   readonly groups: Journal['groups']
+  readonly marks: readonly DescribedMark[]
   readonly dryRun: boolean
   /** Whether the hosts still differ from the deployment file. `undefined` after a dry run. */
   readonly needsDeploy: boolean | undefined
@@ -45,7 +47,7 @@ interface Run extends RestorePorts, OpenedDeployment {
   readonly ports: DeploymentPorts
   readonly claim: Claim
   readonly cluster: DeployedCluster
-  readonly release: Release
+  readonly release: ReturnType<DeploymentPorts['readRelease']>
   /** The hosts of the restored groups and of the backups. */
   readonly involved: readonly string[]
   readonly otherSecurity: ClientSecurity | undefined
@@ -86,11 +88,14 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
   run.report(`Plan for ${clusterText(withObservedIds(run, jobs))}, revision ${claim.proposed.revision}:`)
   for (const { before } of installations) if (before.files.length > 0) run.report(stepText(before))
   for (const { set, plan } of jobs) run.report(planText(set, plan))
+  const marks = restoreMarks(jobs, installations, claim.facts)
+  reportMarks(operator, marks)
   for (const warning of warnings) operator.note(warning)
   if (dryRun) await verify(run, jobs)
   else {
     if (request.yes !== true)
       await confirmPlan(operator, 'Stop these groups, and drop everything after these times?')
+    if (request.yes !== true) await confirmMarks(operator, marks)
     await prepare(run, jobs, installations)
     await replace(run, jobs, installations).catch((cause: unknown) => {
       const message = `${messageOf(cause)}\nThe restore is unfinished. Fix the cause, and repeat the command.`
@@ -102,6 +107,7 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
   const groups = jobs.map(({ plan }) => plan)
   return {
     groups,
+    marks: describedMarks(marks),
     dryRun,
     needsDeploy,
     hasStandbySite: siteNamesOf(deployment).length > 1,
