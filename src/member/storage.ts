@@ -15,18 +15,24 @@ import { BrokerError } from '../base/errors.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
-import type { BrokerMachine } from '../broker/machine/index.ts'
+import type { LedgerMachine } from '../broker/api/ledger.ts'
+import {
+  type BrokerMachine,
+  examineRows,
+  type LoadedMachine,
+  loadVerifiedMachine,
+  resumeMachine,
+  withPageSummaries,
+} from '../broker/api/state.ts'
 import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
 import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
+import { refuseHalfMoved } from '../dledger/set-aside/set-aside.ts'
 import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { recoverTables } from '../dledger/tables/table-recovery.ts'
-import type { LedgerMachine } from '../broker/machine/ledger/index.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
-import { examineRows, type LoadedMachine, loadVerifiedMachine } from '../broker/load-machine.ts'
-import { resumeMachine, withPageSummaries } from '../broker/resume-machine.ts'
 import { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { FolderLock } from '../store/folder-lock.ts'
 import { LevelKv } from '../store/level-kv.ts'
@@ -81,6 +87,7 @@ export async function openStorage(
   try {
     const warning = await restrictDataDirectory(config.dataFolder)
     if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
+    await refuseHalfMoved(disk, config.dataFolder)
     await makeRoomForStart({ disk, clock, logger }, () =>
       LevelKv.destroy(join(config.dataFolder, INDEX_FOLDER)),
     )

@@ -1,5 +1,11 @@
 /** Runs the steps of a plan in order, checks the groups around each restart, and stops at the first failure. */
-import { type GroupVerdict, type MemberFacts, memberName } from '../../health/status/status-facts.ts'
+import {
+  type GroupVerdict,
+  type MemberFacts,
+  memberName,
+  reportedProblems,
+  silenceCause,
+} from '../../health/status/status-facts.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
@@ -175,9 +181,8 @@ function obstacleToSpread(
   outdated: readonly Member[],
   set: HostSet,
 ): Obstacle {
-  const { group, members, reasons } = verdict
-  const problemsOf = (member: MemberFacts): string[] =>
-    reasons.filter((reason) => reason.startsWith(`${memberName(member)}: `))
+  const { group, members } = verdict
+  const problemsOf = (member: MemberFacts): string[] => reportedProblems(verdict, member.id)
   const own = members.find((member) => member.id === id)
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
   if (impairedVoters(members).includes(own)) return undefined
@@ -295,7 +300,7 @@ async function awaitGroups(
     checkCredentials(all)
     for (const name of names) {
       const group = all.find((one) => one.group === name)
-      const causes = all.filter((one) => one.group === '').flatMap(({ reasons }) => reasons.slice(-1))
+      const causes = all.filter((one) => one.group === '').flatMap((one) => silenceCause(one) ?? [])
       const obstacle =
         group === undefined
           ? [`no member of ${name} answers this machine`, ...causes].join('; ')
