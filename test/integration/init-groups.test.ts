@@ -38,7 +38,7 @@ test(
   async () => {
     onTestFailed(() => console.error([...servers.keys()].map((name) => tailOf(logOf(name), 10)).join('\n')))
     const steps = await generate()
-    const founding = [...steps.matchAll(/ssh -t (\S+) sudo -u dledger (.*)/g)]
+    const founding = [...steps.matchAll(/ssh -t (\S+) sudo -u dledger env \S+ (.*)/g)]
     await Promise.all(founding.map(([, host = '', command = '']) => shell(relocated(command, host))))
     const joined = startJoin('vm1')
     for (const host of HOSTS.toReversed())

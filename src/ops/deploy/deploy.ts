@@ -12,6 +12,7 @@ import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
 import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
 import { neededSecrets } from './certificates.ts'
+import { checkHostsOf } from './check-hosts.ts'
 import { confirmPlan } from './confirm-plan.ts'
 import { type DeployedCluster, observeGroups, withoutReplaced } from './deployed-cluster.ts'
 import { refreshDirectory } from './deployment-directory.ts'
@@ -153,8 +154,11 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
   if (prepared.isPartial)
     operator.report('Changes of the standby site are planned when every group has a leader.')
+  if (dryRun) await checkHostsOf(prepared.steps, { facts: hosts, operator, upload: undefined })
   if (dryRun) return prepared
   if (prepared.steps.length > 0 && !yes) prepared = await confirm(run, prepared)
+  const upload = (host: string): Promise<void> => run.claim.agent.upload(host, run.release)
+  await checkHostsOf(prepared.steps, { facts: hosts, operator, upload })
   await apply(run, prepared)
   return prepared
 }
@@ -213,7 +217,7 @@ async function confirm(run: Run, shown: Plan): Promise<Prepared> {
 }
 
 async function apply(run: Run, prepared: Prepared): Promise<void> {
-  const { directory, request, ports, release, claim, cluster, absentHosts } = run
+  const { directory, request, ports, claim, cluster, absentHosts } = run
   const { operator, clock } = ports
   using progress = operator.startProgress()
   // The issued keys exist nowhere else, so they are saved before a step can fail.
@@ -232,7 +236,6 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
       const path = await claim.agent.setAside(step)
       if (path !== undefined) operator.report(`${step.host}: the former data of ${step.group} is in ${path}`)
     },
-    upload: (host) => claim.agent.upload(host, release),
     record: (group, state) => recordGroup(run, prepared, group, state),
     report: (line) => operator.report(line),
     waiting: (reason) => progress.update(`Waiting: ${reason}`),

@@ -47,7 +47,6 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   readonly absentHosts: readonly string[]
   run(step: HostStep): Promise<unknown>
   setAside(step: SetAside): Promise<unknown>
-  upload(host: string): Promise<void>
   record(group: string, state: FoundedState): Promise<void>
 }
 
@@ -56,6 +55,8 @@ type Obstacle = string | undefined
 /** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
 export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
   for (const [at, step] of steps.entries()) {
+    // `checkHostsOf` has carried out the uploads.
+    if (step.type === 'upload') continue
     execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
     try {
       const outdated = steps.slice(at).flatMap((one) => (one.type === 'update' ? one.interrupts : []))
@@ -81,10 +82,12 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
 }
 
 /** `outdated`: the running members that the plan has yet to restart. */
-async function runStep(step: Step, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+async function runStep(
+  step: Exclude<Step, { type: 'upload' }>,
+  outdated: readonly Member[],
+  execution: Execution,
+): Promise<unknown> {
   switch (step.type) {
-    case 'upload':
-      return execution.upload(step.host)
     case 'record':
       return execution.record(step.group, step.state)
     case 'setAside':

@@ -15,6 +15,7 @@ import {
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
 import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
+import { type HostFitness, parseFitness, REQUIREMENTS_SCRIPT } from './host-requirements.ts'
 import { onAll } from '../hosts/hosts.ts'
 
 /** Has a file for each unit whose process may be older than its files. */
@@ -52,6 +53,8 @@ export interface HostFacts {
   readonly mounts: ReadonlyMap<string, string>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
   readonly lacksGroupsDisk: boolean
+  /** Missing for a host that was not observed. */
+  readonly fitness?: HostFitness
   /** Why the host cannot hold the floating addresses of its groups. */
   readonly failoverFaults: readonly string[]
   /** Units by their state. Services are named without `.service`. */
@@ -88,6 +91,7 @@ export function factsScript(set: HostSet, host: string): string {
 [ -d /run/systemd/system ] || fail 'this host does not run systemd'
 show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
 echo
+${REQUIREMENTS_SCRIPT}
 if program=$(command -v dledger); then echo "program $(readlink "$program" || echo "$program")"; echo "version $(dledger --version)"; fi
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*{,/${MOUNT_DROP_IN}}; do show file "$path" "$path"; done
@@ -136,6 +140,7 @@ export function parseFacts(set: HostSet, host: string, output: string): HostFact
     damaged: new Set(identities.flatMap(([group, identity]) => (identity ? [] : group))),
     mounts: new Map(entries('mount').map(([data, mount]) => [data, mount.trimEnd()])),
     lacksGroupsDisk: names('lacks').includes('groups-disk'),
+    fitness: parseFitness(output),
     failoverFaults: floatingAddressFaults(set, host, output),
     active: new Set(names('active')),
     enabled: new Set(names('enabled')),

@@ -14,6 +14,7 @@ import {
 } from '../deployment/host-set.ts'
 import { secretPath } from '../deployment/host-files.ts'
 import { keepsMajority } from './absent-hosts.ts'
+import { withUploadsFirst } from './check-hosts.ts'
 import { BACKUP_TIMER_UNIT } from './observe.ts'
 import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
@@ -80,7 +81,11 @@ export function plan(desired: Desired, observed: Facts): Plan {
   for (const one of plans) builder.changeSites(one)
   for (const set of sets) builder.finish(set)
   const isPartial = sets.some(({ sites }) => sites) && existing.some((name) => !facts.groups.get(name)?.list)
-  return { steps: steps.filter((step) => !needsHost(step, desired.absentHosts)), sets, isPartial }
+  return {
+    steps: withUploadsFirst(steps).filter((step) => !needsHost(step, desired.absentHosts)),
+    sets,
+    isPartial,
+  }
 }
 
 class PlanBuilder {

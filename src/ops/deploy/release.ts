@@ -5,20 +5,27 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { createReadStream, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
-import type { Readable } from 'node:stream'
+import { dirname, join, relative, resolve } from 'node:path'
+import { pipeline, type Readable } from 'node:stream'
 import { createGzip } from 'node:zlib'
 import { z } from 'zod'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import { UsageError } from '../exit-codes.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
 import type { Hosts } from '../hosts/hosts.ts'
+import {
+  archiveScript,
+  commitScript,
+  nodeScript,
+  PACKAGE,
+  packageScript,
+  prepareScript,
+  RELEASES,
+  UPLOADED_NODE,
+} from './release-scripts.ts'
 
-const RELEASES = '/opt/dledger/releases'
-const STAGE = `${RELEASES}/.upload`
-const PACKAGE = 'lib/node_modules/dledger'
 const UPLOAD_MS_MAX = 1_800_000
-const UNPACK = 'tar -xzf - --no-same-owner --warning=no-timestamp'
+const PACKAGE_ROOT = dirname(dirname(PROGRAM_PATH))
 
 const names = z.record(z.string(), z.string()).default({})
 const manifestSchema = z.object({
@@ -31,13 +38,29 @@ export interface Release {
   readonly version: string
   /** The path of its `dledger` on a host. */
   readonly program: string
-  /** Rejects unless the release runs on the host. It does not switch the host to the release. */
+  /**
+   * Rejects unless the release runs on the host as the service user. Sends nothing if the host has a copy that runs, and
+   * replaces one that does not. It does not switch the host to the release.
+   */
   upload(hosts: Hosts, host: string): Promise<void>
+}
+
+/** A script, and the compressed bytes that it reads. */
+interface Transfer {
+  readonly script: string
+  readonly input: Readable
+}
+
+interface Parts {
+  /** For a host whose service user has no supported Node. */
+  node(): Transfer
+  /** `node` is the path of a Node on the host. */
+  files(node: string): Transfer
 }
 
 /** The running program with its dependencies, and with its Node for a host that has no supported one. */
 export function ownRelease(): Release {
-  const entries = packageEntries(dirname(dirname(PROGRAM_PATH)))
+  const entries = packageEntries(PACKAGE_ROOT)
   const hash = createHash('sha256')
   // The bundled programs and the pinned versions identify a build, however it was installed.
   for (const [name, base] of entries) {
@@ -45,23 +68,23 @@ export function ownRelease(): Release {
     for (const file of filesIn(join(base, name)))
       hash.update(`${relative(base, file)}\0`).update(readFileSync(file))
   }
-  return releaseOf(PROGRAM_VERSION, hash.digest('hex'), async (hosts, host) => {
-    const script = `mkdir -p ${STAGE}/{bin,${PACKAGE}}; cd ${STAGE}; ${UNPACK} -C ${PACKAGE}
-for name in dledger dledger-cli; do
-  printf '%s\\n' '#!/bin/sh' 'self=$(readlink -f "$0")' 'root=\${self%/bin/*}' 'export PATH="$root/node:$PATH"' 'exec node "$root/${PACKAGE}/bin/\${self##*/}.cjs" "$@"' >bin/$name
-done
-chmod +x bin/*
-bin/dledger --version 2>/dev/null || echo needs-node`
-    const input = pack([...entries].flatMap(([name, base]) => ['-C', base, name]))
-    const output = await hosts
-      .run(host, script, { input, timeoutMs: UPLOAD_MS_MAX })
-      .finally(() => input.destroy())
-    if (!output.includes('needs-node')) return
-    const node = createGzip({ level: 1 }).end(readFileSync(process.execPath))
-    await hosts.run(host, `cd ${STAGE}; mkdir node; gzip -d >node/node; chmod +x node/node`, {
-      input: node,
-      timeoutMs: UPLOAD_MS_MAX,
-    })
+  return releaseOf(PROGRAM_VERSION, hash.digest('hex'), {
+    node: () => ({
+      script: nodeScript(
+        'the workstation',
+        'Install Node on the host outside /root and /home, or give --package with an archive that was built for the host.',
+      ),
+      input: compressed(createReadStream(process.execPath)),
+    }),
+    files: (node) => ({
+      script: packageScript(node),
+      input: tarOutput([
+        '-chf',
+        '-',
+        '--exclude=.bin',
+        ...[...entries].flatMap(([name, base]) => ['-C', base, name]),
+      ]),
+    }),
   })
 }
 
@@ -82,34 +105,30 @@ export function archiveRelease(path: string): Release {
       `--package needs a readable archive of "npm run archive", which ${path} is not. To deploy a tarball of npm, install it on this machine and omit --package.`,
     )
   }
-  return releaseOf(version, createHash('sha256').update(bytes).digest('hex'), async (hosts, host) => {
-    await hosts.run(host, `${UNPACK} -C ${STAGE} --strip-components=1`, {
-      input: createReadStream(path),
-      timeoutMs: UPLOAD_MS_MAX,
-    })
+  return releaseOf(version, createHash('sha256').update(bytes).digest('hex'), {
+    node: () => ({
+      script: nodeScript('the archive', 'Give --package with an archive that was built for the host.'),
+      input: tarOutput(['-xzOf', resolve(path), '--wildcards', '--no-wildcards-match-slash', '*/node/node']),
+    }),
+    files: (node) => ({ script: archiveScript(node), input: createReadStream(path) }),
   })
 }
 
-/** Rule: a release has its name only while it is complete. An upload deletes all releases but the one in use. */
-function releaseOf(version: string, hash: string, stage: Release['upload']): Release {
+function releaseOf(version: string, hash: string, parts: Parts): Release {
   const directory = `${RELEASES}/${version}-${hash.slice(0, 12)}`
-  const prepare = `if [ -d ${directory} ]; then echo release-present; exit; fi
-rm -rf ${STAGE}
-for old in ${RELEASES}/*; do
-  [ -d "$old" ] && ! [ "$old/bin/dledger" -ef /usr/local/bin/dledger ] && ! [ "$old/bin/dledger-cli" -ef /usr/local/bin/dledger-cli ] || continue
-  mv -T "$old" ${STAGE}; rm -rf ${STAGE}
-done
-mkdir -p ${STAGE}`
-  const commit = `chmod -R u+w,go=rX ${STAGE}; cd ${STAGE}/${PACKAGE}
-PATH=${STAGE}/node:$PATH node -e 'require("level"); require("lz4-napi")' || fail "this build does not run on the host ($(uname -m)): give --package with an archive that was built for it"
-sync -f ${STAGE}; mv -T ${STAGE} ${directory}`
+  const versionCheck = readFileSync(join(PACKAGE_ROOT, 'bin', 'node-version.cjs'), 'utf8')
   return {
     version,
     program: `${directory}/bin/dledger`,
     async upload(hosts, host) {
-      if ((await hosts.run(host, prepare)).includes('release-present')) return
-      await stage(hosts, host)
-      await hosts.run(host, commit)
+      const send = ({ script, input }: Transfer): Promise<string> =>
+        hosts.run(host, script, { input, timeoutMs: UPLOAD_MS_MAX }).finally(() => input.destroy())
+      const found = await hosts.run(host, prepareScript(directory, versionCheck))
+      if (/^release-present$/m.test(found)) return
+      const hostNode = /^host-node (.+)$/m.exec(found)?.[1]
+      if (hostNode === undefined) await send(parts.node())
+      await send(parts.files(hostNode ?? UPLOADED_NODE))
+      await hosts.run(host, commitScript(directory))
     },
   }
 }
@@ -146,13 +165,18 @@ function filesIn(path: string): string[] {
     .flatMap((name) => filesIn(join(path, name)))
 }
 
-/** The stream ends only if tar succeeds. */
-function pack(args: readonly string[]): Readable {
-  const tar = spawn('tar', ['-chf', '-', '--exclude=.bin', ...args], { stdio: ['ignore', 'pipe', 'inherit'] })
+function compressed(source: Readable): Readable {
+  // The result reports an error of the source.
+  return pipeline(source, createGzip({ level: 1 }), () => {})
+}
+
+/** The compressed output of the workstation's tar. The stream ends only if tar succeeds. */
+function tarOutput(args: readonly string[]): Readable {
+  const tar = spawn('tar', args, { stdio: ['ignore', 'pipe', 'inherit'] })
   const packed = tar.stdout.pipe(createGzip({ level: 1 }), { end: false }).on('close', () => tar.kill())
   tar.on('error', (error) => packed.destroy(error))
   tar.on('close', (code) =>
-    code === 0 ? packed.end() : packed.destroy(new Error('tar cannot pack this installation')),
+    code === 0 ? packed.end() : packed.destroy(new Error('tar cannot read the program to install')),
   )
   return packed
 }

@@ -25,6 +25,9 @@ import {
 } from './host-set.ts'
 import { DEPLOYMENT_FILE } from './deployment-file.ts'
 
+/** The path of `sudo` lacks /usr/local on some distributions. */
+const WITH_PATH = 'env PATH=/usr/local/sbin:/usr/local/bin:/usr/bin:/bin'
+
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
 export function remainingSteps(set: HostSet, out: string, cli: string, server: string): string {
   const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = set
@@ -48,7 +51,7 @@ export function remainingSteps(set: HostSet, out: string, cli: string, server: s
   const found = ({ name, clusterId }: Group): string[] =>
     onEach(
       founders,
-      `-u ${SERVICE_USER} dledger-cli member init -c ${memberConfigPathOf(set, name)} --cluster-id ${clusterId}`,
+      `-u ${SERVICE_USER} ${WITH_PATH} dledger-cli member init -c ${memberConfigPathOf(set, name)} --cluster-id ${clusterId}`,
     )
   const noun = isShared(set) ? 'groups' : 'group'
   const awaited = isShared(set)

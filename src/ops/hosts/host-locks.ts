@@ -10,6 +10,7 @@ const HOLD_MS_MAX = 7 * 86_400_000
 /** Held by each script. A script can outlive an interrupted command, and the next command waits for it. */
 const SCRIPT_LOCK = '/run/dledger-deploy-script.lock'
 const HOLD = `umask 077; exec 9>/run/dledger-deploy.lock
+type -P flock >/dev/null || fail 'the program flock is missing: install util-linux'
 flock -w 3 9 || fail 'another deploy or restore is running'
 flock -w 300 ${SCRIPT_LOCK} true || fail 'a step of an interrupted deploy or restore is still running'
 echo locked

@@ -6,6 +6,7 @@ import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { resolveSecurity } from '../clients/security.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 import { isOnHosts, obstacleWithout } from '../deploy/absent-hosts.ts'
+import { checkHosts } from '../deploy/check-hosts.ts'
 import { confirmPlan } from '../deploy/confirm-plan.ts'
 import { hasSteps } from '../deploy/deploy.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
@@ -87,8 +88,10 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
   for (const { before } of installations) if (before.files.length > 0) run.report(stepText(before))
   for (const { set, plan } of jobs) run.report(planText(set, plan))
   for (const warning of warnings) operator.note(warning)
-  if (dryRun) await verify(run, jobs)
-  else {
+  if (dryRun) {
+    await checkHosts(jobs.flatMap(pendingHosts), { facts: claim.facts, operator, upload: undefined })
+    await verify(run, jobs)
+  } else {
     if (request.yes !== true)
       await confirmPlan(operator, 'Stop these groups, and drop everything after these times?')
     await prepare(run, jobs, installations)
@@ -185,11 +188,15 @@ async function prepare(
     const bare = installations
       .filter(({ before }) => before.program !== undefined)
       .map(({ before }) => before.host)
-    for (const host of new Set([...bare, ...jobs.flatMap(pendingHosts)])) {
-      if (claim.facts.get(host)?.program === release.program) continue
-      run.report(`${bare.includes(host) ? 'Installing' : 'Uploading'} version ${release.version} on ${host}`)
-      await agent.upload(host, release)
+    const upload = (host: string): Promise<void> => {
+      if (claim.facts.get(host)?.program !== release.program)
+        run.report(
+          `${bare.includes(host) ? 'Installing' : 'Uploading'} version ${release.version} on ${host}`,
+        )
+      return agent.upload(host, release)
     }
+    const { operator } = run.ports
+    await checkHosts([...bare, ...jobs.flatMap(pendingHosts)], { facts: claim.facts, operator, upload })
     for (const { before } of installations) await agent.run(before)
     for (const job of jobs) await onAll(job.restoredHosts, (host) => agent.checkConfig({ ...job, host }))
   } catch (cause) {

@@ -87,6 +87,7 @@ export class DeploymentModel {
       fire()
     }
     const planned = await this.plan(deployment, version)
+    if (planned.steps.some(({ type }) => type === 'upload')) this.onUpload()
     await execute(planned, {
       cluster: this,
       clock: { mono: () => this.#nowMs, timer },
@@ -95,7 +96,6 @@ export class DeploymentModel {
       allowsDowntime: false,
       allowsDegraded: this.allowsDegraded,
       run: async (step) => this.run(step),
-      upload: async () => this.onUpload(),
       record: (group, value) => this.#act(() => this.founded.set(group, value)),
       report() {},
       waiting() {},
