@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # usage: lab.sh run DIRECTORY CGROUP ROOT CHECKOUT HOST...
-# The process behind lab.ts. It boots a host for each line `HOST ADDRESS [offline]` on its input. When the input ends,
+# The process behind lab.ts. It boots a host for each line `HOST ADDRESS STATE` on its input. When the input ends,
 # so does the first process of the lab's PID namespace, and the kernel kills all others. The hosts' files are overlays
 # on ROOT, which never changes. Outside its namespaces the lab has only DIRECTORY, CGROUP and self-clearing loop devices.
 set -euo pipefail
@@ -64,7 +64,7 @@ create() {
   mount -o bind,ro "$checkout" "$tree/opt/checkout"
 }
 
-# boot HOST ADDRESS [offline]: every boot has a new network namespace, so no route or rule survives it.
+# boot HOST ADDRESS STATE: every boot has a new network namespace, so no route or rule survives it.
 boot() {
   if [ -e "/run/netns/$1" ]; then
     ip link del "to-$1"
@@ -78,12 +78,13 @@ boot() {
   [ "$3" = offline ] || ip -n "$1" address add "$2/24" dev eth0
   mkdir "$cgroup/$1"
   echo 0 >"$cgroup/$1/cgroup.procs"
-  exec nsenter --net="/run/netns/$1" unshare --mount --pid --uts --ipc --cgroup --fork "$0" start "${arguments[@]}" "$1"
+  exec nsenter --net="/run/netns/$1" unshare --mount --pid --uts --ipc --cgroup --fork "$0" start "${arguments[@]}" "$1" "$3"
 }
 
-# start HOST: the first process of the host. A read-only /sys and /proc/sys keep systemd from configuring the kernel.
+# start HOST STATE: the first process of the host. A read-only /sys and /proc/sys keep systemd from configuring the kernel.
 start() {
   cd "$directory/$1/tree"
+  [ "$2" != unmounted ] || umount var/lib/dledger
   mount -t proc proc proc
   mount -o bind,ro proc/sys proc/sys
   mount -t sysfs -o ro sysfs sys

@@ -1,6 +1,7 @@
 /**
  * A workstation and its servers, each with systemd as PID 1, sshd, sudo and an ext4 data disk at /var/lib/dledger.
- * Needs root, cgroup v2 and debootstrap. DLEDGER_LAB_ROOT names a directory that keeps the Debian root between runs.
+ * Needs root, cgroup v2 and debootstrap. DLEDGER_LAB_ROOT names a directory that keeps the Debian root between runs,
+ * and is the prefix of those of other releases.
  */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -23,6 +24,9 @@ export const SERVERS = ['vm1', 'vm2', 'vm3'] as const
 const SHARE_PATH = '/opt/share'
 export const CHECKOUT_PATH = '/opt/checkout'
 
+/** Debian 12 has systemd 252, and Debian 11 has 247. */
+export type DebianRelease = 'bookworm' | 'bullseye'
+
 const PACKAGES = 'systemd,systemd-sysv,dbus,openssh-server,sudo,iproute2,procps'
 const PATH = '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 const WAIT = { timeout: 180_000, interval: 500 }
@@ -35,10 +39,12 @@ export class Lab {
   readonly #cgroup = join(cgroupRoot(), `lab-${basename(this.#directory)}`)
   readonly #servers: readonly string[]
   readonly #hosts: readonly string[]
+  readonly #release: DebianRelease
   #process: ChildProcess | undefined
 
   /** A server's name has at most 12 characters, because it is part of the name of a network interface. */
-  constructor(servers: readonly string[] = SERVERS) {
+  constructor(servers: readonly string[] = SERVERS, release: DebianRelease = 'bookworm') {
+    this.#release = release
     this.#servers = servers
     this.#hosts = [...servers, 'workstation']
   }
@@ -54,8 +60,9 @@ export class Lab {
 
   /** Boots all hosts. The caller must call `close`, even if this rejects. */
   async open(): Promise<void> {
-    const root = resolve(process.env['DLEDGER_LAB_ROOT'] || join(this.#directory, 'debian'))
-    if (!existsSync(root)) await createRoot(root)
+    const base = resolve(process.env['DLEDGER_LAB_ROOT'] || join(this.#directory, 'debian'))
+    const root = this.#release === 'bookworm' ? base : `${base}-${this.#release}`
+    if (!existsSync(root)) await createRoot(root, this.#release)
     mkdirSync(this.share)
     for (const host of this.#hosts) {
       // Debian maps a machine's own name to 127.0.1.1.
@@ -94,8 +101,11 @@ tar -C /usr/local --no-overwrite-dir -xf ${SHARE_PATH}/dledger.tar`
     rmSync(this.#directory, { recursive: true, force: true })
   }
 
-  /** Starts a host that is off, and waits for its sshd. An `offline` host has no address until `connect`. */
-  async boot(host: string, state: 'online' | 'offline' = 'online'): Promise<void> {
+  /**
+   * Starts a host that is off, and waits for its sshd. An `offline` host has no address until `connect`, and an `unmounted`
+   * one lacks its data disk until its next boot.
+   */
+  async boot(host: string, state: 'online' | 'offline' | 'unmounted' = 'online'): Promise<void> {
     this.#process?.stdin?.write(`${host} ${this.addressOf(host)} ${state}\n`)
     await vi
       .waitFor(() => this.asRoot(host, 'systemctl is-active ssh'), WAIT)
@@ -159,7 +169,7 @@ function cgroupRoot(): string {
 }
 
 /** `root` appears only when it is complete. The mounts of debootstrap end with their namespace. */
-async function createRoot(root: string): Promise<void> {
+async function createRoot(root: string, release: DebianRelease): Promise<void> {
   const partial = `${root}.${process.pid}`
   try {
     await execute('unshare', [
@@ -167,7 +177,7 @@ async function createRoot(root: string): Promise<void> {
       'debootstrap',
       '--variant=minbase',
       `--include=${PACKAGES}`,
-      'bookworm',
+      release,
       partial,
     ])
     renameSync(partial, root)
