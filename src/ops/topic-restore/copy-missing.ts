@@ -3,10 +3,9 @@ import { randomUUID } from 'node:crypto'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
-import { expiresAtOf } from '../../broker/consume/time-to-live.ts'
-import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/machine/index.ts'
-import { fingerprintOf, headerOf } from '../../broker/restore/restored-message.ts'
-import type { ScanPosition, TopicRestore } from '../../broker/restore/topic-restore.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/api/catalog.ts'
+import { expiresAtOf } from '../../broker/api/delivery.ts'
+import { fingerprintOf, headerOf, type ScanPosition, type TopicRestore } from '../../broker/api/queries.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
 
 export interface Copying {
@@ -73,8 +72,9 @@ export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: C
   return counts
 }
 
-async function countHeld(
-  { name, leader, scratch, dryRun, onProgress }: Copying,
+/** Counts each message of the running topic under `session` and its fingerprint, and returns their number. */
+export async function countHeld(
+  { name, leader, scratch, dryRun, onProgress }: Omit<Copying, 'target' | 'savedAtMs'>,
   session: string,
 ): Promise<number> {
   let count = 0
@@ -90,7 +90,7 @@ async function countHeld(
 }
 
 /** Returns false, and changes nothing, if the count would become negative. */
-async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
+export async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
   // The prefix keeps the key apart from the rows of the replayed backup.
   const key = utf8(`~${name}`)
   const count = Number(utf8Text((await scratch.get(key)) ?? utf8('0'))) + change
