@@ -9,10 +9,11 @@ import { callCluster } from '../clients/cluster-client.ts'
 import { configureConnections, openFailoverClient } from '../clients/connections.ts'
 import { openStatusClient } from '../clients/status-client.ts'
 import type { Deployment } from '../deployment/deployment.ts'
-import { endpointsOf } from '../deployment/host-set.ts'
+import { endpointOf, endpointsOf } from '../deployment/host-set.ts'
 import { joinCluster } from '../growth/join-cluster.ts'
 import { cliCommand } from '../program-path.ts'
 import type { DeployedCluster } from './deployed-cluster.ts'
+import type { Move } from './steps.ts'
 
 const CALL = { timeoutMs: 20_000 }
 
@@ -20,6 +21,7 @@ const CALL = { timeoutMs: 20_000 }
 export function connectCluster(
   { sets }: Deployment,
   security: ClientSecurity | undefined,
+  moves: readonly Move[] = [],
 ): DeployedCluster & Disposable {
   if (security !== undefined) configureConnections(security)
   const ask = openStatusClient()
@@ -30,20 +32,30 @@ export function connectCluster(
       set.groups.map((group) => ({ name: group.name, addresses: endpointsOf(set, group) })),
     ),
   ]
+  // A member listens only at its former address until it restarts.
+  const formerAddresses = sets.flatMap(({ hosts, groups }) =>
+    moves
+      .filter(({ host, hasBoth }) => hasBoth && hosts.includes(host))
+      .flatMap(({ former }) => groups.map(({ ports }) => endpointOf(former, ports.client))),
+  )
   const leaderOf = ({ members, leaderId }: GroupVerdict) =>
     openFailoverClient<MembersCalls>(
       members.filter(({ id }) => id === leaderId).map(({ endpoint }) => endpoint),
       'dledger.v1.Members',
     )
   return {
-    check: async () =>
-      judgeCluster(
-        await gather(
-          targets.flatMap(({ addresses }) => addresses),
-          ask,
-        ),
+    async check() {
+      const groups = await gather([...targets.flatMap(({ addresses }) => addresses), ...formerAddresses], ask)
+      return judgeCluster(
+        groups.map((group) => ({
+          ...group,
+          failedEndpoints: (group.failedEndpoints ?? []).filter(
+            ({ endpoint }) => !formerAddresses.includes(endpoint),
+          ),
+        })),
         { cli: cliCommand() },
-      ),
+      )
+    },
     async list(group) {
       if (!group.members.some(({ id, status }) => id === group.leaderId && status !== undefined))
         return undefined
@@ -67,6 +79,18 @@ export function connectCluster(
     async place(group, { id, site }) {
       using client = leaderOf(group)
       await client.call('Update', { id, site }, CALL)
+    },
+    async readdress({ members }, { id, peerEndpoint, clientEndpoint, group }) {
+      const addresses = targets.filter(({ name }) => name === group).flatMap((target) => target.addresses)
+      // The member itself learns its leader only once the leader has its address.
+      const others = addresses.filter((address) => address !== clientEndpoint)
+      const entries = [
+        ...others,
+        ...members.filter((one) => one.id !== id && one.status).map(({ endpoint }) => endpoint),
+        clientEndpoint,
+      ]
+      using client = openFailoverClient<MembersCalls>([...new Set(entries)], 'dledger.v1.Members')
+      await client.call('Update', { id, peerEndpoint, clientEndpoint }, CALL)
     },
     async promote(group, id) {
       using client = leaderOf(group)

@@ -10,6 +10,7 @@ import { clusterText } from '../record/check-directory.ts'
 import { checkMounts } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
+import { confirmMoves, unfinishedMoves } from '../record/find-moves.ts'
 import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
 import { neededSecrets } from './certificates.ts'
 import { confirmPlan } from './confirm-plan.ts'
@@ -22,9 +23,10 @@ import { type HostFacts, observeHosts } from './observe.ts'
 import { openDeployment, type OpenedDeployment, type OpenRequest, scopeOf } from './open-deployment.ts'
 import { type Plan, plan } from './plan.ts'
 import { factsOf, refuse } from './plan-group.ts'
+import { planMoves } from './plan-moves.ts'
 import { changedLines, stepText } from './plan-text.ts'
 import type { Release } from './release.ts'
-import type { Desired, Facts, FoundedState, HostStep, Step } from './steps.ts'
+import type { Desired, Facts, FoundedState, HostStep, Move, Step } from './steps.ts'
 
 /** The optional fields have the names and the meanings of the options of `dledger deploy`. */
 export interface DeployRequest extends OpenRequest {
@@ -59,6 +61,8 @@ interface Run extends OpenedDeployment {
   readonly release: Release
   readonly claim: Claim
   readonly cluster: DeployedCluster
+  /** The hosts that have yet to get their new addresses. */
+  readonly moves?: readonly Move[]
 }
 
 type Prepared = Plan & Pick<Desired, 'secrets'> & Pick<Facts, 'founded'>
@@ -70,11 +74,12 @@ export async function deploy(request: DeployRequest, ports: DeploymentPorts): Pr
   const opened = await openDeployment(request, ports)
   using claim = await claimHosts(opened, request, scopeOf(opened, presentHosts(opened)), ports)
   refuseUnfinishedRestore(opened, claim)
-  using connected = ports.openCluster(opened.deployment, opened.security)
+  const moves = await confirmMoves(opened.deployment.sets, claim, ports.agent)
+  using connected = ports.openCluster(opened.deployment, opened.security, moves)
   const cluster = withoutReplaced(connected, claim.proposed.replacedClusterIds)
   const run: Run = { ...opened, request, ports, release, claim, cluster }
 
-  const first = await planAndApply(run, claim.facts)
+  const first = await planAndApply({ ...run, moves }, claim.facts)
   const rest = first.isPartial && !dryRun ? (await planAndApply(run, await observe(run))).steps : []
   const steps = [...first.steps, ...rest].map((step) => ({
     type: step.type,
@@ -104,6 +109,10 @@ function presentHosts({ deployment, absentHosts }: OpenedDeployment): string[] {
   return hostsOf(deployment).filter((host) => !absentHosts.includes(host))
 }
 
+function skippedHosts({ absentHosts, unlistedHosts }: OpenedDeployment): string[] {
+  return [...absentHosts, ...unlistedHosts]
+}
+
 /** A disk can be unmounted while a question is open. */
 async function observe(run: Run): Promise<Map<string, HostFacts>> {
   const facts = await observeHosts(run.deployment.sets, run.claim.agent, presentHosts(run))
@@ -125,7 +134,7 @@ function currentRecord({ claim: { keeper, proposed } }: Pick<Run, 'claim'>): Dep
 }
 
 /** The record for the start of a plan, with the cluster ids that the plan found. */
-function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecord {
+function recordOf(run: Run, { steps, sets, moves, founded }: Prepared): DeploymentRecord {
   const record = currentRecord(run)
   const groups = sets
     .flatMap((set) => set.groups)
@@ -138,7 +147,12 @@ function recordOf(run: Run, { steps, sets, founded }: Prepared): DeploymentRecor
     ...record,
     groups: Object.fromEntries(groups),
     replacedClusterIds: record.replacedClusterIds.filter((id) => !liveIds.includes(id)),
-    unfinished: { ...record.unfinished, restore: undefined, ...(steps.length > 0 && { deploy: true }) },
+    unfinished: {
+      ...record.unfinished,
+      restore: undefined,
+      moves: unfinishedMoves(record, skippedHosts(run), moves),
+      ...(steps.length > 0 && { deploy: true }),
+    },
   }
 }
 
@@ -151,7 +165,9 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
     operator.report(`Plan for ${clusterText(record)}, revision ${record.revision}:`)
   for (const [at, step] of prepared.steps.entries())
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
-  if (prepared.isPartial)
+  if (prepared.moves !== undefined)
+    operator.report('Other changes are planned when the hosts have their new addresses.')
+  else if (prepared.isPartial)
     operator.report('Changes of the standby site are planned when every group has a leader.')
   if (dryRun) return prepared
   if (prepared.steps.length > 0 && !yes) prepared = await confirm(run, prepared)
@@ -160,7 +176,7 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Plan> {
 }
 
 async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
-  const { directory, deployment, security, request, ports, release, cluster, absentHosts } = run
+  const { directory, deployment, security, request, ports, release, cluster, absentHosts, moves = [] } = run
   const { groups: recorded, replacedClusterIds } = currentRecord(run)
   const facts = {
     hosts,
@@ -184,8 +200,13 @@ async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   }
   const secrets = new Map<string, HostFile[]>()
   for (const set of deployment.sets) {
-    for (const host of set.hosts.filter((one) => !absentHosts.includes(one)))
-      secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), options))
+    for (const host of set.hosts.filter((one) => !absentHosts.includes(one))) {
+      const move = moves.find((one) => one.host === host)
+      if (moves.length > 0 && move === undefined) continue
+      // A running member is reached at its former address until it restarts.
+      const tlsNames = [...options.tlsNames, ...(move?.hasBoth === true ? [move.former] : [])]
+      secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), { ...options, tlsNames }))
+    }
   }
   const desired = {
     deployment,
@@ -195,6 +216,7 @@ async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
     allowsDowntime: request.allowDowntime === true,
     allowsDowngrade: request.allowDowngrade === true,
   }
+  if (moves.length > 0) return { ...planMoves(desired, facts, moves), secrets, founded: facts.founded }
   return { ...plan(desired, facts), secrets, founded: facts.founded }
 }
 
@@ -225,6 +247,7 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
     clock,
     absentHosts,
     waitMs: request.waitMs,
+    hasMoved: claim.formerHosts.size > 0,
     allowsDowntime: request.allowDowntime === true,
     allowsDegraded: request.allowDegraded === true,
     run: (step) => runOnHost(run, step),
@@ -237,9 +260,11 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
     report: (line) => operator.report(line),
     waiting: (reason) => progress.update(`Waiting: ${reason}`),
   })
+  const moves = unfinishedMoves(currentRecord(run), skippedHosts(run))
+  if (prepared.moves !== undefined) return claim.keeper.setUnfinished({ moves })
   // A cluster that matches its file and is healthy has no operation left to finish.
   await claim.keeper.update(({ unfinished }) => ({
-    unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return } : {},
+    unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return, moves } : { moves },
   }))
 }
 

@@ -6,7 +6,7 @@ import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
 import { refuse } from './plan-group.ts'
-import type { Admission, GroupState, Placement } from './steps.ts'
+import type { Admission, GroupState, Placement, Readdress } from './steps.ts'
 
 export interface DeployedCluster {
   check(): Promise<readonly GroupVerdict[]>
@@ -15,6 +15,8 @@ export interface DeployedCluster {
   transfer(group: GroupVerdict, to: number): Promise<void>
   admit(group: GroupVerdict, admission: Admission): Promise<void>
   place(group: GroupVerdict, placement: Placement): Promise<void>
+  /** Idempotent. Reaches the group at the deployment's addresses, because those in its log may be gone. */
+  readdress(group: GroupVerdict, step: Readdress): Promise<void>
   promote(group: GroupVerdict, id: number): Promise<void>
   remove(group: GroupVerdict, id: number): Promise<void>
   /** Joins the new groups and extends all topics to them. Returns warnings. */

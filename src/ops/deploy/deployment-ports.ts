@@ -7,6 +7,7 @@ import type { BackupLocation, BackupSource, SourceOptions } from '../restore/bac
 import type { DeployedCluster } from './deployed-cluster.ts'
 import type { HostAgent } from './host-agent.ts'
 import type { Release } from './release.ts'
+import type { Move } from './steps.ts'
 
 export interface DeploymentPorts {
   readonly operator: Operator
@@ -15,6 +16,10 @@ export interface DeploymentPorts {
   /** Reads the program to install. */
   readRelease(): Release
   openBackups(location: BackupLocation, options: SourceOptions): BackupSource
-  /** Opens the calls to the running members. An open deployment has no `security`. */
-  openCluster(deployment: Deployment, security: ClientSecurity | undefined): DeployedCluster & Disposable
+  /** Opens the calls to the running members. An open deployment has no `security`. `moves` adds former addresses. */
+  openCluster(
+    deployment: Deployment,
+    security: ClientSecurity | undefined,
+    moves?: readonly Move[],
+  ): DeployedCluster & Disposable
 }

@@ -18,6 +18,7 @@ import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
+import { outdatedRecord, tryReaddress } from './move-steps.ts'
 import type { Plan } from './plan.ts'
 import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
@@ -43,6 +44,8 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   readonly cluster: DeployedCluster
   /** The limit on each wait. */
   readonly waitMs: number
+  /** An earlier plan of this run has changed addresses, so even an empty plan waits for `waitMs`. */
+  readonly hasMoved?: boolean
   readonly allowsDowntime: boolean
   readonly allowsDegraded: boolean
   /** The hosts whose members may be missing from a healthy result. */
@@ -56,7 +59,7 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
 type Obstacle = string | undefined
 
 /** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
-export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
+export async function execute({ steps, moves, sets }: Plan, execution: Execution): Promise<void> {
   for (const [at, step] of steps.entries()) {
     execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
     try {
@@ -70,8 +73,13 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
       )
     }
   }
+  // The next plan may have to repair the cluster.
+  if (moves !== undefined) return
   const names = sets.flatMap(({ groups }) => groups.map(({ name }) => name))
-  const waitMs = steps.length === 0 ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX) : execution.waitMs
+  const waitMs =
+    steps.length === 0 && execution.hasMoved !== true
+      ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX)
+      : execution.waitMs
   await awaitGroups(
     { ...execution, waitMs },
     names,
@@ -102,6 +110,12 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
       return (await execution.cluster.join(step.groups)).forEach((warning) =>
         execution.report(`warning: ${warning}`),
       )
+    case 'readdress':
+      return awaitGroups(execution, [step.group], `member ${step.id} keeps its former addresses`, (group) =>
+        tryReaddress(execution.cluster, group, step),
+      )
+    case 'relink':
+      return awaitGroups(execution, step.groups, 'the groups have not found each other', outdatedRecord)
     case 'place':
       return place(step, execution)
     case 'retire':
@@ -118,6 +132,7 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
 
 /** A member that was stopped at the planning may have returned, and its group may depend on it by now. */
 async function update(step: Update, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+  if (step.isMove && step.interrupts.length === 0) return execution.run(step)
   const { set, host, restarts } = step
   const stopped = set.groups.filter(
     ({ name, memberIds }) =>
@@ -160,6 +175,7 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
   }
   if (led.length > 0) await awaitSpare()
   await execution.run(step)
+  if (step.isMove) return
   const healthy = before.filter((group) => isHealthy(group, execution)).map(({ group }) => group)
   await awaitGroups(
     execution,
@@ -305,7 +321,7 @@ async function awaitGroups(
   execution: Execution,
   names: readonly string[],
   failure: string,
-  obstacleOf: (group: GroupVerdict) => Obstacle | Promise<Obstacle>,
+  obstacleOf: (group: GroupVerdict, all: readonly GroupVerdict[]) => Obstacle | Promise<Obstacle>,
 ): Promise<readonly GroupVerdict[]> {
   const check = async (): Promise<readonly GroupVerdict[] | string> => {
     const all = await execution.cluster.check()
@@ -316,7 +332,7 @@ async function awaitGroups(
       const obstacle =
         group === undefined
           ? [`no member of ${name} answers this machine`, ...causes].join('; ')
-          : await obstacleOf(group)
+          : await obstacleOf(group, all)
       if (obstacle === undefined) continue
       execution.waiting(obstacle)
       return obstacle

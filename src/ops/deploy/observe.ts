@@ -40,6 +40,8 @@ export interface HostFacts {
   /** The link target of the installed `dledger`, and its version. Empty without one. */
   readonly program: string
   readonly version: string
+  /** Equal for two addresses of one running machine, and different on its clone. */
+  readonly bootId?: string | undefined
   /** Configurations, units and certificates by path. The text of a secret is empty. */
   readonly files: ReadonlyMap<string, string>
   /** The SHA-256 of the first user's file. */
@@ -88,6 +90,7 @@ export function factsScript(set: HostSet, host: string): string {
 [ -d /run/systemd/system ] || fail 'this host does not run systemd'
 show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
 echo
+echo "boot $(cat /proc/sys/kernel/random/boot_id)$(readlink /proc/self/ns/pid)"
 if program=$(command -v dledger); then echo "program $(readlink "$program" || echo "$program")"; echo "version $(dledger --version)"; fi
 for path in ${SECRETS_DIRECTORY}/*; do echo "file $path"; done
 for path in /etc/dledger/{member,namesrv}*.yaml /etc/systemd/system/dledger*{,/${MOUNT_DROP_IN}}; do show file "$path" "$path"; done
@@ -130,6 +133,7 @@ export function parseFacts(set: HostSet, host: string, output: string): HostFact
   return {
     program: names('program')[0] ?? '',
     version: names('version')[0] ?? '',
+    bootId: names('boot')[0],
     files: new Map(entries('file')),
     firstUserHash: names('first-user')[0],
     identities: new Map(identities.flatMap(([group, identity]) => (identity ? [[group, identity]] : []))),

@@ -36,6 +36,9 @@ export interface GroupPlan {
   readonly siteChanges: readonly Step[]
 }
 
+const NOT_MOVED =
+  ': the deployment\'s record does not show this host as a current member. Correct the hosts in the file, or follow "Changing addresses" in the manual.'
+
 const installedSchema = z.looseObject({
   cluster: z.string(),
   group: z.string(),
@@ -186,7 +189,7 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
   for (const [what, is, wanted] of fixed) {
     if (is !== wanted)
       refuse(
-        `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}`,
+        `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}${what === 'client address' && hostOf(is ?? '') !== host ? NOT_MOVED : ''}`,
       )
   }
 }

@@ -19,6 +19,10 @@ export function stepText(step: Step): string {
       return `${step.host}: ${step.oldId === 0 ? 'add' : `replace member ${step.oldId} with`} the new member ${step.id} of ${step.group}${step.standbySite === undefined ? '' : `, as a standby at ${step.standbySite}`}`
     case 'place':
       return `${step.host}: record that member ${step.id} of ${step.group} is at ${step.site}`
+    case 'readdress':
+      return `${step.host}: record that member ${step.id} of ${step.group} has moved here from ${step.former}`
+    case 'relink':
+      return `wait until ${step.groups.join(', ')} have recorded each other's addresses`
     case 'dismiss':
       return `${step.host}: remove the standby ${step.id} from ${step.group}`
     case 'retire':

@@ -19,7 +19,7 @@ import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { startableHosts } from './plan-sites.ts'
-import type { Admission, Desired, Facts, Step, Update } from './steps.ts'
+import type { Admission, Desired, Facts, Move, Step, Update } from './steps.ts'
 
 export interface Plan {
   readonly steps: readonly Step[]
@@ -27,6 +27,8 @@ export interface Plan {
   readonly sets: readonly HostSet[]
   /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
   readonly isPartial: boolean
+  /** Set in the partial plan that only gives hosts their new addresses. */
+  readonly moves?: readonly Move[]
 }
 
 interface SetPlan {

@@ -56,6 +56,25 @@ export interface Update {
   readonly enables: readonly string[]
   /** The running members among `restarts`. Their groups must be able to spare them. */
   readonly interrupts: readonly Member[]
+  /** The members start at new addresses, so their groups recover only with a later step. */
+  readonly isMove?: true
+}
+
+/** A host that has a new address, with its data. */
+export interface Move {
+  readonly host: string
+  readonly former: string
+  /** The machine still answers at its former address, so its members may be serving. */
+  readonly hasBoth: boolean
+}
+
+/** Records the new addresses of a member in its group's log. */
+export interface Readdress extends Member {
+  readonly type: 'readdress'
+  readonly host: string
+  readonly former: string
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
 }
 
 export interface Admission extends Member {
@@ -122,6 +141,8 @@ export type Step =
   | Admission
   | Placement
   | Dismissal
+  | Readdress
+  | { readonly type: 'relink'; readonly groups: readonly string[] }
   | { readonly type: 'upload'; readonly host: string; readonly version: string }
   | { readonly type: 'record'; readonly group: string; readonly state: FoundedState }
   | { readonly type: 'join'; readonly groups: readonly string[] }

@@ -34,6 +34,7 @@ import {
   RECORD_PATH,
   withFile,
 } from './deployment-record.ts'
+import { type FormerHosts, formerHostsOf, movedMounts } from './find-moves.ts'
 import { RecordKeeper } from './record-keeper.ts'
 
 type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
@@ -72,6 +73,8 @@ export interface Claim extends Disposable {
   readonly facts: ReadonlyMap<string, HostFacts>
   /** The other hosts of the scope, each with its error. */
   readonly unreachable: ReadonlyMap<string, string>
+  /** The hosts that the file lists under a new address. */
+  readonly formerHosts: FormerHosts
   readonly keeper: RecordKeeper
   /** The record as it is once the directory's file is applied. Nothing is written yet. */
   readonly proposed: DeploymentRecord
@@ -114,8 +117,9 @@ export async function claimHosts(
     const known = knownRecord(directory, applied)
     const facts = await observeHosts(deployment.sets, agent, present)
     checkUnrecordedHosts(directory, deployment, facts, records, known)
-    if (scope.appliesFile && request.allowNewMount !== true)
-      checkMounts(deployment.sets, facts, known?.mounts ?? {})
+    const formerHosts = formerHostsOf(deployment.sets, facts, records, known)
+    const mounts = movedMounts(known, formerHosts)
+    if (scope.appliesFile && request.allowNewMount !== true) checkMounts(deployment.sets, facts, mounts)
     for (const line of unfinishedNotes(known)) ports.operator.note(line)
 
     const saves = scope.appliesFile || (isCurrent && directory.saved !== undefined)
@@ -125,8 +129,9 @@ export async function claimHosts(
       agent,
       facts,
       unreachable: survey.unreachable,
+      formerHosts,
       keeper: new RecordKeeper(known, options),
-      proposed: proposedRecord(directory, deployment, facts, known),
+      proposed: proposedRecord(directory, deployment, facts, known && { ...known, mounts }),
       [Symbol.dispose]: () => locked?.[Symbol.dispose](),
     }
   } catch (error) {

@@ -39,6 +39,8 @@ const RECORD = z.object({
   mounts: z.record(z.string(), z.record(z.string(), z.string())),
   unfinished: z.object({
     deploy: z.literal(true).optional(),
+    /** By host, the former address that the logs may still have. */
+    moves: z.record(z.string(), z.string().regex(/^[\w:][\w.:-]*$/)).optional(),
     restore: JOURNAL.optional(),
     /** The site that is to become active. */
     failover: z.string().optional(),

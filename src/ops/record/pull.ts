@@ -7,18 +7,11 @@ import { checkCredentials } from '../deploy/deployed-cluster.ts'
 import { refreshDirectory, replaceFile } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { readFounded, recordFounded } from '../deploy/founded-record.ts'
-import type { HostFacts } from '../deploy/observe.ts'
-import { installedConfig } from '../deploy/plan-group.ts'
+import { withInstalledIds } from '../deploy/installed-members.ts'
 import { linesOnlyIn } from '../deploy/plan-text.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
-import {
-  endpointOf,
-  type Group,
-  type HostSet,
-  memberConfigPathOf,
-  SECRET_FILES,
-} from '../deployment/host-set.ts'
+import { SECRET_FILES } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { buildsOn, RECORD_FILE, recordText } from './deployment-record.ts'
 import { FileKeeper } from './file-keeper.ts'
@@ -61,7 +54,7 @@ export async function pull({ directory, host }: PullRequest, ports: Ports): Prom
   const copy = files.write(path, file, 0o600)
   if (copy !== undefined) ports.operator.report(differenceText(path, copy, file))
   const missing = writeAdministratorFiles(directory, found, files)
-  const sets = deployment.sets.map((set) => withMemberIds(set, found.facts))
+  const sets = deployment.sets.map((set) => withInstalledIds(set, found.facts))
   refreshDirectory(directory, sets, hostSecrets(found), ports.clock.wall(), (...call) => files.write(...call))
   writeFounded(directory, found)
   if (record !== undefined) {
@@ -90,23 +83,6 @@ function differenceText(path: string, copy: string, file: string): string {
     ...linesOnlyIn(before, file).map((line) => `  - ${line}`),
     ...linesOnlyIn(file, before).map((line) => `  + ${line}`),
   ].join('\n')
-}
-
-/** A host that is off has the ids that the other hosts' configurations give it. */
-function withMemberIds(set: HostSet, facts: ReadonlyMap<string, HostFacts>): HostSet {
-  const withIds = (group: Group): Group => {
-    const listed = set.hosts.flatMap(
-      (host) =>
-        installedConfig(facts.get(host)?.files.get(memberConfigPathOf(set, group.name)))?.members ?? [],
-    )
-    const idOn = (host: string, at: number): number =>
-      facts.get(host)?.identities.get(group.name)?.memberId ??
-      listed.find(({ client }) => client === endpointOf(host, group.ports.client))?.id ??
-      at + 1
-    return { ...group, memberIds: set.hosts.map(idOn) }
-  }
-  const [first, ...others] = set.groups
-  return { ...set, groups: [withIds(first), ...others.map(withIds)] }
 }
 
 /** No entry is removed, because each forbids a second founding. */

@@ -1,4 +1,5 @@
 /** Hosts and groups in memory, on which the real planner and executor run. Safety violations are collected in `faults`. */
+import { BrokerError } from '../../../src/base/errors.ts'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { execute } from '../../../src/ops/deploy/execute.ts'
 import { plan } from '../../../src/ops/deploy/plan.ts'
@@ -142,6 +143,17 @@ export class DeploymentModel {
 
   async place({ group }, { id, site }) {
     this.#act(() => Object.assign(this.#member(group, id), { site }))
+  }
+
+  async readdress({ group }, { id, peerEndpoint, clientEndpoint }) {
+    const member = this.#member(group, id)
+    const { config } = this.host(member.host).processes.get(group)
+    if (
+      !this.#up(this.groups.get(group)).includes(member) ||
+      !config.members.some((one) => one.id === id && one.peer === peerEndpoint)
+    )
+      throw new BrokerError('PEER_REFUSED', `member ${id} does not answer at ${peerEndpoint}`)
+    this.#act(() => Object.assign(member, { peerEndpoint, clientEndpoint }))
   }
 
   async promote({ group }, id: number) {

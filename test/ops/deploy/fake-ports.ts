@@ -54,7 +54,18 @@ export class FakePorts implements DeploymentPorts {
       return { ...this.agent, [Symbol.dispose]: () => this.locked.clear() }
     }
     this.agent = { ...Object.fromEntries(calls), lock }
-    const bound = ['check', 'list', 'transfer', 'admit', 'place', 'promote', 'remove', 'join', 'rejoin']
+    const bound = [
+      'check',
+      'list',
+      'transfer',
+      'admit',
+      'place',
+      'readdress',
+      'promote',
+      'remove',
+      'join',
+      'rejoin',
+    ]
     this.openCluster = () => ({
       ...Object.fromEntries(bound.map((name) => [name, (...args) => cluster[name](...args)])),
       [Symbol.dispose]() {},

@@ -1,4 +1,5 @@
 /** Runs the whole of `deploy` and `restore` from real directories, on a `DeploymentModel`. */
+import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { deploy } from '../../../src/ops/deploy/deploy.ts'
@@ -125,8 +126,10 @@ export class Workstation {
     const { processes: _, ...facts } = this.model.host(host)
     const isMounted = !this.unmounted.has(host)
     const mounts = new Map(set.groups.map(({ name }) => [dataDirectoryOf(set, name), isMounted ? DATA : '/']))
+    const firstUser = facts.files.get('/etc/dledger/secrets/first-user.yaml')
     return structuredClone({
       ...facts,
+      firstUserHash: firstUser && createHash('sha256').update(firstUser).digest('hex'),
       version: facts.program && '1.0.0',
       mounts,
       ...(!isMounted && { identities: new Map() }),

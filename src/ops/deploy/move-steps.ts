@@ -1,0 +1,35 @@
+/** The attempts with which the steps of a move are repeated. Each returns the obstacle that is left, if any. */
+import { BrokerError } from '../../base/errors.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import type { DeployedCluster } from './deployed-cluster.ts'
+import type { Readdress } from './steps.ts'
+
+/** The member may still be starting, and a leader hands over its role before its own address changes. */
+export async function tryReaddress(
+  cluster: DeployedCluster,
+  group: GroupVerdict,
+  step: Readdress,
+): Promise<string | undefined> {
+  if (group.leaderId === 0) return `${group.group} has no leader: ${group.reasons.join('; ')}`
+  try {
+    await cluster.readdress(group, step)
+    return undefined
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code === 'FORBIDDEN') throw error
+    return error.message
+  }
+}
+
+/** The groups find each other through the name servers, and each leader then corrects its own records. */
+export function outdatedRecord(group: GroupVerdict, all: readonly GroupVerdict[]): string | undefined {
+  const records = group.members.find(({ id }) => id === group.leaderId)?.status?.brokerGroups
+  if (records === undefined) return `${group.group} has no leader`
+  const outdated = records.find(({ name, members }) =>
+    all
+      .find((other) => other.group === name)
+      ?.members.some(({ id, endpoint }) =>
+        members.some((one) => one.id === id && one.clientEndpoint !== endpoint),
+      ),
+  )
+  return outdated && `${group.group} has the former addresses of ${outdated.name}`
+}

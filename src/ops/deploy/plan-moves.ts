@@ -1,0 +1,175 @@
+/**
+ * The plan for hosts that have new addresses. It needs no leader, and changes only those hosts; a second plan does the rest.
+ * Rule: the record lists the moves until the last step has run, because a group without a leader cannot show its log. Pure.
+ */
+import { broken } from '../../base/assert.ts'
+import { brokerUnitOf, endpointOf, type Group, type HostSet, neighborsOf } from '../deployment/host-set.ts'
+import { configOf, configuredHost, installedId, withInstalledIds } from './installed-members.ts'
+import type { Plan } from './plan.ts'
+import { checkMember, factsOf, refuse } from './plan-group.ts'
+import { afterUpdate, checkHost, planHost } from './plan-host.ts'
+import type { Desired, Facts, Member, Move, Readdress, Step, Update } from './steps.ts'
+
+/** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
+export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]): Plan {
+  const { deployment, release } = desired
+  const sets = deployment.sets.map((set) => withInstalledIds(set, facts.hosts))
+  const moved = sets.filter((set) => moves.some(({ host }) => set.hosts.includes(host)))
+  for (const set of sets) checkData(set, facts)
+  for (const set of moved) checkSet(desired, set, facts, moves)
+
+  const hosts = moved.flatMap((set) =>
+    moves.filter(({ host }) => set.hosts.includes(host)).map((move) => planMove(desired, set, move, facts)),
+  )
+  const down = hosts.filter(({ update }) => update.interrupts.length === 0)
+  const serving = hosts.filter((one) => !down.includes(one))
+  const groups = moved.flatMap((set) => runningGroups(set, facts).map(({ name }) => name))
+  const steps: Step[] = [
+    ...moves
+      .filter(({ host }) => factsOf(facts, host).program !== release.program)
+      .map(({ host }): Step => ({ type: 'upload', host, version: release.version })),
+    ...hosts.map(({ secrets }) => secrets),
+    // A group may need all of these members for the majority that records their addresses.
+    ...down.map(({ update }) => update),
+    ...down.flatMap(({ addresses }) => addresses),
+    ...serving.flatMap(({ update, addresses }) => [update, ...addresses]),
+    ...(groups.length > 1 ? [{ type: 'relink', groups } as const] : []),
+  ]
+  return { steps: steps.filter((step) => !isEmpty(step)), sets, isPartial: true, moves }
+}
+
+function planMove(
+  { secrets, release, allowsDowntime }: Desired,
+  set: HostSet,
+  { host, former, hasBoth }: Move,
+  facts: Facts,
+): { readonly secrets: Update; readonly update: Update; readonly addresses: readonly Readdress[] } {
+  const own = factsOf(facts, host)
+  const files = (secrets.get(host) ?? []).map((file) => ({ ...file, before: undefined }))
+  const issued: Update = {
+    type: 'update',
+    host,
+    set,
+    files,
+    program: undefined,
+    restarts: [],
+    enables: [],
+    interrupts: [],
+  }
+  // A member without data is replaced by the second plan.
+  const groups = set.groups.filter(({ name }) => own.identities.has(name))
+  const whole = planHost(
+    set,
+    host,
+    afterUpdate(own, issued),
+    release.program,
+    groups.map(({ name }) => name),
+  )
+  const interrupts = whole.interrupts.filter((member) => hasBoth || isServing(member, facts))
+  if (
+    interrupts.length > 0 &&
+    neighborsOf(set, host).length === 1 &&
+    set.sites === undefined &&
+    !allowsDowntime
+  )
+    refuse(
+      `${host} has the only member of its group, which stops serving during the restart; --allow-downtime accepts that`,
+    )
+  const addresses = groups.map(
+    ({ name, ports }): Readdress => ({
+      type: 'readdress',
+      host,
+      former,
+      group: name,
+      id: own.identities.get(name)?.memberId ?? broken('a moved member has data'),
+      peerEndpoint: endpointOf(host, ports.peer),
+      clientEndpoint: endpointOf(host, ports.client),
+    }),
+  )
+  return { secrets: issued, update: { ...whole, interrupts, isMove: true }, addresses }
+}
+
+/** The plan records each group's cluster id, so the hosts must agree on one. */
+function checkData(set: HostSet, facts: Facts): void {
+  for (const { name } of set.groups) {
+    const [clusterId, other] = new Set(
+      set.hosts.flatMap((host) => facts.hosts.get(host)?.identities.get(name)?.clusterId ?? []),
+    )
+    if (other !== undefined)
+      refuse(
+        `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Change the addresses without the outdated hosts, with --without-host or --without-site.`,
+      )
+    if (clusterId === undefined && facts.founded.has(name))
+      refuse(
+        `${name} has run before, but has no data on ${set.hosts.join(', ')}. Mount the disks, or use "dledger restore".`,
+      )
+  }
+}
+
+function checkSet(desired: Desired, set: HostSet, facts: Facts, moves: readonly Move[]): void {
+  for (const { host } of moves.filter((move) => set.hosts.includes(move.host))) {
+    const own = factsOf(facts, host)
+    if (own.failoverFaults.length > 0)
+      refuse(`${host} cannot hold a floating address: ${own.failoverFaults.join('; ')}`)
+    checkHost(desired, set, host, own)
+    for (const group of set.groups) checkMember(set, group, configuredHost(set, group.name, own) ?? host, own)
+  }
+  for (const host of set.hosts.filter((one) => facts.hosts.has(one))) {
+    const isMoved = moves.some((move) => move.host === host)
+    for (const group of set.groups) {
+      checkMembership(set, group.name, host, facts)
+      if (!isMoved) checkMember(set, group, host, factsOf(facts, host))
+    }
+  }
+  for (const { name, memberIds = [] } of runningGroups(set, facts)) {
+    const added = set.hosts.find((host) => installedId(set, name, host, facts.hosts) === undefined)
+    if (added !== undefined)
+      refuse(
+        `${added} has no member of ${name}, and hosts are added or replaced only after the others have their new addresses. Deploy first without that edit; if a host is lost, keep its former name and add --without-host.`,
+      )
+    if (new Set(memberIds).size < memberIds.length) refuse(`two hosts of ${name} hold the same member`)
+  }
+}
+
+/** Refuses a member that its group has replaced, and one that runs on another machine. */
+function checkMembership(set: HostSet, group: string, host: string, facts: Facts): void {
+  const { identities, active } = factsOf(facts, host)
+  const id = identities.get(group)?.memberId
+  if (id === undefined) return
+  const { list, answering = [] } = facts.groups.get(group) ?? {}
+  const views =
+    list === undefined
+      ? neighborsOf(set, host)
+          .filter((other) => other !== host)
+          .flatMap((other) => configOf(set, group, facts.hosts.get(other)) ?? [])
+      : [list]
+  const ids = views.flatMap(({ members }) => members.map((member) => member.id))
+  // A higher id is that of a member whose admission was interrupted.
+  if (!ids.includes(id) && ids.some((other) => other > id))
+    refuse(`${host} has the former member ${id} of ${group}. List the host that has replaced it.`)
+  const endpoint = list?.members.find((member) => member.id === id)?.clientEndpoint ?? ''
+  if (answering.includes(endpoint) && !active.has(brokerUnitOf(set, group)))
+    refuse(
+      `${host} is a copy of member ${id} of ${group}, which still runs at ${endpoint}. Put that host back into the file.`,
+    )
+}
+
+function runningGroups(set: HostSet, { hosts }: Facts): Group[] {
+  return set.groups.filter(({ name }) => set.hosts.some((host) => hosts.get(host)?.identities.has(name)))
+}
+
+/** A process that its leader cannot reach serves no client, so its restart needs no check. */
+function isServing({ group, id }: Member, { groups }: Facts): boolean {
+  const list = groups.get(group)?.list
+  return (
+    list !== undefined && (list.leaderId === id || list.members.some((one) => one.id === id && one.connected))
+  )
+}
+
+function isEmpty(step: Step): boolean {
+  return (
+    step.type === 'update' &&
+    step.program === undefined &&
+    step.files.length + step.restarts.length + step.enables.length === 0
+  )
+}

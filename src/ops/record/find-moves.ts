@@ -1,0 +1,112 @@
+/** Recognizes the hosts that have a new address, and distinguishes them from replacements, former members and clones. */
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
+import { configuredHost } from '../deploy/installed-members.ts'
+import type { HostFacts } from '../deploy/observe.ts'
+import { refuse } from '../deploy/plan-group.ts'
+import type { Move } from '../deploy/steps.ts'
+import type { HostSet } from '../deployment/host-set.ts'
+import { hostsIn, type Records } from './check-directory.ts'
+import type { DeploymentRecord } from './deployment-record.ts'
+
+type Facts = ReadonlyMap<string, HostFacts>
+/** By host, the address that it had before. */
+export type FormerHosts = ReadonlyMap<string, string>
+
+/**
+ * A host has moved if it has the deployment's record and no data of another cluster, and is configured for another address
+ * that the deployment had. The record lists the moves that an interrupted deploy has begun. Pure.
+ */
+export function formerHostsOf(
+  sets: readonly HostSet[],
+  facts: Facts,
+  records: Records,
+  known: DeploymentRecord | undefined,
+): FormerHosts {
+  if (known === undefined) return new Map()
+  const begun = known.unfinished.moves ?? {}
+  const recorded = [...hostsIn(known), ...Object.values(begun)]
+  const isOwn = (host: string, { identities }: HostFacts): boolean =>
+    records.get(host)?.lineage === known.lineage &&
+    [...identities].every(
+      ([group, { clusterId }]) => rootOf(clusterId) === rootOf(known.groups[group]?.clusterId ?? clusterId),
+    )
+  const formerOf = (set: HostSet, host: string): string | undefined => {
+    const own = facts.get(host)
+    if (own === undefined || !isOwn(host, own)) return undefined
+    const former = set.groups
+      .map(({ name }) => configuredHost(set, name, own) ?? host)
+      .find((one) => one !== host)
+    if (former === undefined) return begun[host]
+    // The record has the new address already if its deploy left out this host's site.
+    return recorded.includes(former) || recorded.includes(host) ? former : undefined
+  }
+  return new Map(
+    sets.flatMap((set) =>
+      set.hosts.flatMap((host) => {
+        const former = formerOf(set, host)
+        return former === undefined ? [] : [[host, former] as const]
+      }),
+    ),
+  )
+}
+
+/** The recorded mounts, with those of each moved host under its new address. */
+export function movedMounts(
+  known: DeploymentRecord | undefined,
+  formerHosts: FormerHosts,
+): DeploymentRecord['mounts'] {
+  const { mounts = {}, unfinished = {} } = known ?? {}
+  const moved = [...formerHosts].flatMap(([host, former]) => {
+    const own = unfinished.moves?.[host] === former ? undefined : mounts[former]
+    return own === undefined ? [] : [[host, own] as const]
+  })
+  return { ...mounts, ...Object.fromEntries(moved) }
+}
+
+/** Asks each former address. Throws ILLEGAL_OPERATION if another machine has the same member there. */
+export async function confirmMoves(
+  sets: readonly HostSet[],
+  claim: {
+    readonly facts: Facts
+    readonly formerHosts: FormerHosts
+    readonly unreachable: ReadonlyMap<string, string>
+  },
+  agent: Pick<HostAgent, 'observe'>,
+): Promise<Move[]> {
+  const { facts, formerHosts, unreachable } = claim
+  const confirm = async (set: HostSet, host: string, former: string): Promise<Move> => {
+    const own = facts.get(host)
+    const other = unreachable.has(former)
+      ? undefined
+      : (facts.get(former) ?? (await agent.observe(set, former).catch(() => undefined)))
+    const twin = [...(own?.identities.values() ?? [])].find(({ group, clusterId, memberId }) => {
+      const held = other?.identities.get(group)
+      return held?.clusterId === clusterId && held.memberId === memberId
+    })
+    const hasBoth = own?.bootId !== undefined && own.bootId === other?.bootId
+    if (twin !== undefined && !hasBoth)
+      refuse(
+        `${host} is a copy of ${former}, which still answers and also has member ${twin.memberId} of ${twin.group}. Put ${former} back into the file. To move the member, shut ${former} down, copy it again, and repeat the command.`,
+      )
+    return { host, former, hasBoth }
+  }
+  return Promise.all(
+    sets.flatMap((set) =>
+      [...formerHosts].filter(([host]) => set.hosts.includes(host)).map((move) => confirm(set, ...move)),
+    ),
+  )
+}
+
+/** The moves to record as unfinished: `begun`, and the recorded ones of `skippedHosts`. */
+export function unfinishedMoves(
+  { unfinished }: DeploymentRecord,
+  skippedHosts: readonly string[],
+  begun: readonly Move[] = [],
+): DeploymentRecord['unfinished']['moves'] {
+  const entries = [
+    ...Object.entries(unfinished.moves ?? {}).filter(([host]) => skippedHosts.includes(host)),
+    ...begun.map(({ host, former }) => [host, former] as const),
+  ]
+  return entries.length === 0 ? undefined : Object.fromEntries(entries)
+}
