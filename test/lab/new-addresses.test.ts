@@ -29,6 +29,7 @@ test('a lost directory is pulled, and one deploy gives two groups new addresses'
   await operate(`sed -i 's/^settings: {}/settings: {log: {segmentBytes: 64MiB, diskReserveBytes: 64MiB}}/' conf/deployment.yaml
 ${DEPLOY}
 dledger-cli topic create orders
+dledger-cli group create check --from earliest
 printf '%s\\n' ${MESSAGES.join(' ')} | dledger-cli produce orders --lines`)
 
   await lab.run('workstation', `rm -r conf; dledger pull conf --host ${FORMER[1]}`)
