@@ -10,6 +10,7 @@ import { clusterText } from '../record/check-directory.ts'
 import { checkMounts } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
+import { confirmMoves, unfinishedMoves } from '../record/find-moves.ts'
 import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
 import { canaryPlan, type CanaryResult, canaryResult } from './canary.ts'
 import { neededSecrets } from './certificates.ts'
@@ -34,8 +35,9 @@ import {
   reportMarks,
   updatesIn,
 } from './plan-marks.ts'
+import { planMoves } from './plan-moves.ts'
 import { changedLines, stepText } from './plan-text.ts'
-import type { Desired, Facts, FoundedState, HostStep, Step } from './steps.ts'
+import type { Desired, Facts, FoundedState, HostStep, Move, Step } from './steps.ts'
 
 /** The optional fields have the names and the meanings of the options of `dledger deploy`. */
 export interface DeployRequest extends OpenRequest {
@@ -74,6 +76,8 @@ interface Run extends OpenedDeployment {
   readonly release: ReturnType<DeploymentPorts['readRelease']>
   readonly claim: Claim
   readonly cluster: DeployedCluster
+  /** The hosts that have yet to get their new addresses. */
+  readonly moves?: readonly Move[]
 }
 
 type Prepared = Plan &
@@ -87,11 +91,12 @@ export async function deploy(request: DeployRequest, ports: DeploymentPorts): Pr
   const opened = await openDeployment(request, ports)
   using claim = await claimHosts(opened, request, scopeOf(opened, presentHosts(opened)), ports)
   refuseUnfinishedRestore(opened, claim)
-  using connected = ports.openCluster(opened.deployment, opened.security)
+  const moves = await confirmMoves(opened.deployment.sets, claim, ports.agent)
+  using connected = ports.openCluster(opened.deployment, opened.security, moves)
   const cluster = withoutReplaced(connected, claim.proposed.replacedClusterIds)
   const run: Run = { ...opened, request, ports, release, claim, cluster }
 
-  const first = await planAndApply(run, claim.facts)
+  const first = await planAndApply({ ...run, moves }, claim.facts)
   const rest = first.isPartial && !dryRun ? await planAndApply(run, await observe(run)) : undefined
   const steps = [...first.steps, ...(rest?.steps ?? [])].map((step) => ({
     type: step.type,
@@ -131,6 +136,10 @@ function presentHosts({ deployment, absentHosts }: OpenedDeployment): string[] {
   return hostsOf(deployment).filter((host) => !absentHosts.includes(host))
 }
 
+function skippedHosts({ absentHosts, unlistedHosts }: OpenedDeployment): string[] {
+  return [...absentHosts, ...unlistedHosts]
+}
+
 /** A disk can be unmounted while a question is open. */
 async function observe(run: Run): Promise<Map<string, HostFacts>> {
   const facts = await observeHosts(run.deployment.sets, run.claim.agent, presentHosts(run))
@@ -158,7 +167,7 @@ function groupsOf({ sets }: Plan): DeploymentRecord['groups'] {
 }
 
 /** The record for the start of a plan, with the cluster ids that the plan found. */
-function recordOf(run: Run, { steps, sets, founded, canary }: Prepared): DeploymentRecord {
+function recordOf(run: Run, { steps, sets, moves, founded, canary }: Prepared): DeploymentRecord {
   const record = currentRecord(run)
   const groups = sets
     .flatMap((set) => set.groups)
@@ -174,6 +183,7 @@ function recordOf(run: Run, { steps, sets, founded, canary }: Prepared): Deploym
     unfinished: {
       ...record.unfinished,
       restore: undefined,
+      moves: unfinishedMoves(record, skippedHosts(run), moves),
       ...(steps.length > 0 && { deploy: true }),
       ...(canary && { canary: canary.host }),
     },
@@ -192,7 +202,9 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Prepared> 
   for (const [at, step] of prepared.steps.entries())
     operator.report([`${at + 1}. ${stepText(step)}`, ...changedLines(step)].join('\n     '))
   reportMarks(operator, prepared.marks)
-  if (prepared.isPartial)
+  if (prepared.moves !== undefined)
+    operator.report('Other changes are planned when the hosts have their new addresses.')
+  else if (prepared.isPartial)
     operator.report('Changes of the standby site are planned when every group has a leader.')
   if (dryRun) await checkHostsOf(prepared.steps, { facts: hosts, operator, upload: undefined })
   if (dryRun) return prepared
@@ -204,7 +216,7 @@ async function planAndApply(run: Run, hosts: Facts['hosts']): Promise<Prepared> 
 }
 
 async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
-  const { directory, deployment, security, request, ports, release, cluster, absentHosts } = run
+  const { directory, deployment, security, request, ports, release, cluster, absentHosts, moves = [] } = run
   const { groups: recorded, replacedClusterIds, unfinished } = currentRecord(run)
   const facts = {
     hosts,
@@ -228,8 +240,13 @@ async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   }
   const secrets = new Map<string, HostFile[]>()
   for (const set of deployment.sets) {
-    for (const host of set.hosts.filter((one) => !absentHosts.includes(one)))
-      secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), options))
+    for (const host of set.hosts.filter((one) => !absentHosts.includes(one))) {
+      const move = moves.find((one) => one.host === host)
+      if (moves.length > 0 && move === undefined) continue
+      // A running member is reached at its former address until it restarts.
+      const tlsNames = [...options.tlsNames, ...(move?.hasBoth === true ? [move.former] : [])]
+      secrets.set(host, await neededSecrets(set, host, factsOf(facts, host), { ...options, tlsNames }))
+    }
   }
   const desired = {
     deployment,
@@ -239,7 +256,7 @@ async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
     allowsDowntime: request.allowDowntime === true,
     allowsDowngrade: request.allowDowngrade === true,
   }
-  const whole = plan(desired, facts)
+  const whole = moves.length > 0 ? planMoves(desired, facts, moves) : plan(desired, facts)
   const planned = request.canary === true ? canaryPlan(whole, desired, facts, unfinished.canary) : whole
   const marks = [
     ...configMarks(updatesIn(planned.steps), hosts),
@@ -278,6 +295,7 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
     clock,
     absentHosts,
     waitMs: request.waitMs,
+    hasMoved: claim.formerHosts.size > 0,
     allowsDowntime: request.allowDowntime === true,
     allowsDegraded: request.allowDegraded === true,
     run: (step) => runOnHost(run, step),
@@ -290,9 +308,11 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
     waiting: (reason) => progress.update(`Waiting: ${reason}`),
   })
   if (prepared.canary !== undefined) return
+  const moves = unfinishedMoves(currentRecord(run), skippedHosts(run))
+  if (prepared.moves !== undefined) return claim.keeper.setUnfinished({ moves })
   // A cluster that matches its file and is healthy has no operation left to finish.
   await claim.keeper.update(({ unfinished }) => ({
-    unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return } : {},
+    unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return, moves } : { moves },
   }))
 }
 

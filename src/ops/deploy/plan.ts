@@ -22,7 +22,7 @@ import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
 import { startableHosts } from './plan-sites.ts'
 import { impairedVoters } from './spare-member.ts'
-import type { Admission, Canary, Desired, Facts, Step, Update } from './steps.ts'
+import type { Admission, Canary, Desired, Facts, Move, Step, Update } from './steps.ts'
 
 export interface Plan {
   readonly steps: readonly Step[]
@@ -31,6 +31,8 @@ export interface Plan {
   /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
   readonly isPartial: boolean
   readonly canary?: Canary
+  /** Set in the partial plan that only gives hosts their new addresses. */
+  readonly moves?: readonly Move[]
 }
 
 interface SetPlan {

@@ -41,6 +41,8 @@ const RECORD = z.object({
     deploy: z.literal(true).optional(),
     /** The host to which `deploy --canary` has applied the file. */
     canary: z.string().optional(),
+    /** By host, the former address that the logs may still have. */
+    moves: z.record(z.string(), z.string().regex(/^[\w:][\w.:-]*$/)).optional(),
     restore: JOURNAL.optional(),
     /** The site that is to become active. */
     failover: z.string().optional(),
