@@ -13,7 +13,7 @@ import { readStoredHeader } from '../../../src/broker/machine/queue/stored-messa
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
 import { keyOf } from './messages.ts'
-import { faultsOf, isAboutUnreadable, statusOf } from './status.ts'
+import { isAboutUnreadable, reasonsIn, statusOf } from './status.ts'
 
 const AUDIT_EVERY_MS = 6000
 /** The messages read from each queue by a periodic audit. For the others, only the pointers are checked. */
@@ -150,7 +150,7 @@ async function expectReport(
   const { service } = leader
   await cluster.until('status is not healthy while an offset is unreadable', REPORT_LIMIT_MS, () => {
     const { verdict, findings } = statusOf(cluster)
-    const isReported = verdict !== 'healthy' && faultsOf(findings).some(isAboutUnreadable)
+    const isReported = verdict !== 'healthy' && reasonsIn(findings).some(isAboutUnreadable)
     if (isReported) cluster.tally.add('reached: unreadable offset degrades status')
     const isListed = offset >= (machine.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY)
     const isImpaired = leader.service !== service || !leader.server.leading || leader.syncFloorUs > 0

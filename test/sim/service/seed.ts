@@ -14,7 +14,7 @@ import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
-import { faultsOf, isAboutUnreadable, statusOf } from './status.ts'
+import { isAboutUnreadable, reasonsIn, statusOf } from './status.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
@@ -186,7 +186,7 @@ async function checkIdle(cluster: Cluster): Promise<void> {
     // Unreadable messages degrade the verdict for longer than a run lasts. The audits allow them only with `lostBytes`.
     return (
       verdict === 'healthy' ||
-      (cluster.lostBelow > 0 && verdict === 'degraded' && faultsOf(findings).every(isAboutUnreadable))
+      (cluster.lostBelow > 0 && verdict === 'degraded' && reasonsIn(findings).every(isAboutUnreadable))
     )
   })
 }

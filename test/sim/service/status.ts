@@ -30,7 +30,7 @@ export function promisesWrites({ verdict }: GroupVerdict): boolean {
 }
 
 /** The findings that are reasons of the verdict. */
-export function faultsOf(findings: readonly ReportedFinding[]): ReportedFinding[] {
+export function reasonsIn(findings: readonly ReportedFinding[]): ReportedFinding[] {
   return findings.filter(({ severity }) => severity === 'fault')
 }
 
