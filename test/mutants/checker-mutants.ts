@@ -41,7 +41,7 @@ export const CHECKER_MUTANTS: readonly Mutant[] = [
     ],
   ]),
   ...mutantsOf('health/status/describe-member.ts', null, [
-    ['stays healthy after finding an unreadable message', '...facts.broker.unreadable.problems, ', ''],
+    ['stays healthy after finding an unreadable message', 'facts.broker.unreadable.problems', '[]'],
   ]),
   ...mutantsOf('broker/machine/queue/append-staged.ts', null, [
     [
