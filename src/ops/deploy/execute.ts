@@ -1,16 +1,12 @@
 /** Runs the steps of a plan in order, checks the groups around each restart, and stops at the first failure. */
 import {
-  committedBy,
   type GroupVerdict,
-  LAG_ENTRIES_MAX,
-  lagOf,
   type MemberFacts,
   memberName,
   reportedProblems,
   silenceCause,
 } from '../../health/status/status-facts.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
-import { digestFault } from '../../health/status/status-verdict.ts'
 import { unreachable } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
@@ -18,9 +14,11 @@ import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
+import { outdatedRecord, tryReaddress } from './move-steps.ts'
 import type { Plan } from './plan.ts'
 import { votingSites } from './plan-sites.ts'
 import { stepText } from './plan-text.ts'
+import { canSpare, impairedVoters, servingWithout } from './spare-member.ts'
 import { checkCredentials, type DeployedCluster } from './deployed-cluster.ts'
 import type {
   Admission,
@@ -43,24 +41,29 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   readonly cluster: DeployedCluster
   /** The limit on each wait. */
   readonly waitMs: number
+  /** An earlier plan of this run has changed addresses, so even an empty plan waits for `waitMs`. */
+  readonly hasMoved?: boolean
   readonly allowsDowntime: boolean
   readonly allowsDegraded: boolean
   /** The hosts whose members may be missing from a healthy result. */
   readonly absentHosts: readonly string[]
   run(step: HostStep): Promise<unknown>
   setAside(step: SetAside): Promise<unknown>
-  upload(host: string): Promise<void>
   record(group: string, state: FoundedState): Promise<void>
 }
 
 type Obstacle = string | undefined
 
 /** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
-export async function execute({ steps, sets }: Plan, execution: Execution): Promise<void> {
+export async function execute({ steps, moves, sets, canary }: Plan, execution: Execution): Promise<void> {
   for (const [at, step] of steps.entries()) {
+    // `checkHostsOf` has carried out the uploads.
+    if (step.type === 'upload') continue
     execution.report(`[${at + 1}/${steps.length}] ${stepText(step)}`)
     try {
-      const outdated = steps.slice(at).flatMap((one) => (one.type === 'update' ? one.interrupts : []))
+      const outdated = [...steps.slice(at), ...(canary?.deferred ?? [])].flatMap((one) =>
+        one.type === 'update' ? one.interrupts : [],
+      )
       await runStep(step, outdated, execution)
     } catch (cause) {
       throw new BrokerError(
@@ -70,12 +73,17 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
       )
     }
   }
+  // The next plan may have to repair the cluster.
+  if (moves !== undefined) return
   const names = sets.flatMap(({ groups }) => groups.map(({ name }) => name))
-  const waitMs = steps.length === 0 ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX) : execution.waitMs
+  const waitMs =
+    steps.length === 0 && execution.hasMoved !== true
+      ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX)
+      : execution.waitMs
   await awaitGroups(
     { ...execution, waitMs },
     names,
-    'the hosts match the file, but the cluster is not healthy',
+    `${canary ? 'the canary has the change' : 'the hosts match the file'}, but the cluster is not healthy`,
     (group) =>
       unhealthy(group, execution) ??
       silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint)),
@@ -83,10 +91,12 @@ export async function execute({ steps, sets }: Plan, execution: Execution): Prom
 }
 
 /** `outdated`: the running members that the plan has yet to restart. */
-async function runStep(step: Step, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+async function runStep(
+  step: Exclude<Step, { type: 'upload' }>,
+  outdated: readonly Member[],
+  execution: Execution,
+): Promise<unknown> {
   switch (step.type) {
-    case 'upload':
-      return execution.upload(step.host)
     case 'record':
       return execution.record(step.group, step.state)
     case 'setAside':
@@ -102,6 +112,12 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
       return (await execution.cluster.join(step.groups)).forEach((warning) =>
         execution.report(`warning: ${warning}`),
       )
+    case 'readdress':
+      return awaitGroups(execution, [step.group], `member ${step.id} keeps its former addresses`, (group) =>
+        tryReaddress(execution.cluster, group, step),
+      )
+    case 'relink':
+      return awaitGroups(execution, step.groups, 'the groups have not found each other', outdatedRecord)
     case 'place':
       return place(step, execution)
     case 'retire':
@@ -118,6 +134,7 @@ async function runStep(step: Step, outdated: readonly Member[], execution: Execu
 
 /** A member that was stopped at the planning may have returned, and its group may depend on it by now. */
 async function update(step: Update, outdated: readonly Member[], execution: Execution): Promise<unknown> {
+  if (step.isMove && step.interrupts.length === 0) return execution.run(step)
   const { set, host, restarts } = step
   const stopped = set.groups.filter(
     ({ name, memberIds }) =>
@@ -152,14 +169,14 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
             (execution.allowsDegraded ? undefined : obstacleToSpread(group, idIn(group), outdated, step.set)),
         )
   const before = await awaitSpare()
-  const led = before.filter((group) => group.leaderId === idIn(group) && group.margin > 0)
+  const led = before.filter((group) => group.leaderId === idIn(group))
   for (const group of led) {
-    const { voters, replicating } = quorumOf(group.members)
-    const successor = voters.find((one) => one.id !== group.leaderId && replicating.includes(one))
+    const [successor] = servingWithout(group.members, group.leaderId)
     if (successor !== undefined) await transfer(group, successor.id, execution.cluster)
   }
   if (led.length > 0) await awaitSpare()
   await execution.run(step)
+  if (step.isMove) return
   const healthy = before.filter((group) => isHealthy(group, execution)).map(({ group }) => group)
   await awaitGroups(
     execution,
@@ -169,20 +186,9 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
   )
 }
 
-/** Rule: a member stops only while every other voter answers, follows the leader and has caught up. */
 function obstacleToStop(group: GroupVerdict, id: number | undefined, execution: Execution): Obstacle {
-  const { members, margin } = group
-  const { voters, replicating } = quorumOf(members)
-  const own = voters.find((member) => member.id === id)
-  if (own === undefined) return undefined
-  const isCurrent = (member: MemberFacts): boolean =>
-    replicating.includes(member) && (lagOf(member, committedBy(members)) ?? Infinity) <= LAG_ENTRIES_MAX
-  const isSpare =
-    voters.every(
-      (member) => member === own || isCurrent(member) || isOnHosts(execution.absentHosts, member.endpoint),
-    ) &&
-    (margin > 0 || !replicating.includes(own))
-  if (isSpare && digestFault(members) === undefined) return undefined
+  const own = quorumOf(group.members).voters.find((member) => member.id === id)
+  if (own === undefined || canSpare(group.members, own, execution.absentHosts)) return undefined
   const reason = obstacleTo('healthy', [group]) ?? `${group.group} cannot spare ${memberName(own)}`
   return `${reason}, so a restart could stop the group (--allow-downtime accepts that)`
 }
@@ -198,6 +204,7 @@ function obstacleToSpread(
   const problemsOf = (member: MemberFacts): string[] => reportedProblems(verdict, member.id)
   const own = members.find((member) => member.id === id)
   if (own?.status === undefined || problemsOf(own).length > 0) return undefined
+  if (impairedVoters(members).includes(own)) return undefined
   const isUpdated = (member: MemberFacts): boolean =>
     !outdated.some((one) => one.group === group && one.id === member.id)
   const [problem = silentMember(verdict, [set], isUpdated)] = quorumOf(members)
@@ -305,7 +312,7 @@ async function awaitGroups(
   execution: Execution,
   names: readonly string[],
   failure: string,
-  obstacleOf: (group: GroupVerdict) => Obstacle | Promise<Obstacle>,
+  obstacleOf: (group: GroupVerdict, all: readonly GroupVerdict[]) => Obstacle | Promise<Obstacle>,
 ): Promise<readonly GroupVerdict[]> {
   const check = async (): Promise<readonly GroupVerdict[] | string> => {
     const all = await execution.cluster.check()
@@ -316,7 +323,7 @@ async function awaitGroups(
       const obstacle =
         group === undefined
           ? [`no member of ${name} answers this machine`, ...causes].join('; ')
-          : await obstacleOf(group)
+          : await obstacleOf(group, all)
       if (obstacle === undefined) continue
       execution.waiting(obstacle)
       return obstacle

@@ -1,4 +1,5 @@
 /** The inputs and the steps of a deployment plan. */
+import type { MemberFacts } from '../../health/status/status-facts.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import type { HostSet, HostFile } from '../deployment/host-set.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -10,7 +11,7 @@ export type FoundedState = 'joining' | 'founded'
 export interface Desired {
   readonly deployment: Deployment
   /** `program` is the path of `dledger` in the installed release. */
-  readonly release: { readonly version: string; readonly program: string }
+  readonly release: { readonly version: string; readonly program: string; readonly formatLevel: number }
   /** By host, the certificates and keys that must be written. */
   readonly secrets: ReadonlyMap<string, readonly HostFile[]>
   /** The hosts that get no step. */
@@ -34,6 +35,7 @@ export interface GroupState {
   readonly list: MemberList | undefined
   /** The client addresses of the members that answer. */
   readonly answering: readonly string[]
+  readonly members: readonly MemberFacts[]
   /** Why the group is not healthy. */
   readonly reasons: readonly string[]
 }
@@ -56,6 +58,25 @@ export interface Update {
   readonly enables: readonly string[]
   /** The running members among `restarts`. Their groups must be able to spare them. */
   readonly interrupts: readonly Member[]
+  /** The members start at new addresses, so their groups recover only with a later step. */
+  readonly isMove?: true
+}
+
+/** A host that has a new address, with its data. */
+export interface Move {
+  readonly host: string
+  readonly former: string
+  /** The machine still answers at its former address, so its members may be serving. */
+  readonly hasBoth: boolean
+}
+
+/** Records the new addresses of a member in its group's log. */
+export interface Readdress extends Member {
+  readonly type: 'readdress'
+  readonly host: string
+  readonly former: string
+  readonly peerEndpoint: string
+  readonly clientEndpoint: string
 }
 
 export interface Admission extends Member {
@@ -102,6 +123,13 @@ export interface SetAside {
   readonly clusterId: string
 }
 
+/** The one host of a plan for `--canary`. */
+export interface Canary {
+  readonly host: string
+  /** The steps of the whole plan that wait for a deploy without `--canary`. Rule: not empty. */
+  readonly deferred: readonly Step[]
+}
+
 /** A step that is one script on one host. */
 export type HostStep =
   | Update
@@ -122,6 +150,8 @@ export type Step =
   | Admission
   | Placement
   | Dismissal
+  | Readdress
+  | { readonly type: 'relink'; readonly groups: readonly string[] }
   | { readonly type: 'upload'; readonly host: string; readonly version: string }
   | { readonly type: 'record'; readonly group: string; readonly state: FoundedState }
   | { readonly type: 'join'; readonly groups: readonly string[] }
