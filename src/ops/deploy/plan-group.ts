@@ -18,6 +18,7 @@ import {
   memberConfigPathOf,
   siteOf,
 } from '../deployment/host-set.ts'
+import { Memo } from '../deployment/memo.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
 import type { HostFacts } from './observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
@@ -46,6 +47,8 @@ const installedSchema = z.looseObject({
   data: z.string(),
   members: z.array(z.object({ id: z.int(), client: z.string(), peer: z.string() })),
 })
+
+const INSTALLED = new Memo<z.output<typeof installedSchema> | undefined>()
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
@@ -129,11 +132,13 @@ export function factsOf({ hosts }: Pick<Facts, 'hosts'>, host: string): HostFact
 
 /** A member's configuration as it is written; `undefined` if it is missing or malformed. */
 export function installedConfig(text: string = ''): z.output<typeof installedSchema> | undefined {
-  try {
-    return installedSchema.parse(parse(text))
-  } catch {
-    return undefined
-  }
+  return INSTALLED.get(text, () => {
+    try {
+      return installedSchema.parse(parse(text))
+    } catch {
+      return undefined
+    }
+  })
 }
 
 /** Any one of these signs forbids a founding. */

@@ -1,14 +1,20 @@
 /** Reads the YAML of `deployment.yaml`, in which a written `null` removes a key and an empty value must not. */
 import { isScalar, parseDocument, Scalar, visit } from 'yaml'
+import { Memo } from './memo.ts'
 import { isSection } from './settings.ts'
 
 const EMPTY = Symbol('empty value')
+const PARSED = new Memo<unknown>()
 
 /**
  * Omits each key and list item that has no value, which is what remains when the lines below it are commented out. A section
  * with only such keys is omitted too, because some sections enable a feature by their presence. Throws `YAMLError`.
  */
 export function parseDeploymentYaml(text: string): unknown {
+  return PARSED.get(text, () => parseText(text))
+}
+
+function parseText(text: string): unknown {
   const document = parseDocument(text)
   const [error] = document.errors
   if (error !== undefined) throw error

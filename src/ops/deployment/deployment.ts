@@ -21,7 +21,11 @@ import {
 import { parseDeploymentYaml } from './deployment-yaml.ts'
 import { checkPorts, METRICS_PORT, newClusterId, PORT_STEP, SHARED_DNS_PORT } from './groups.ts'
 import { memberConfig, namesrvConfig } from './host-files.ts'
+import { Memo } from './memo.ts'
 import { parseSiteName } from './value-parsers.ts'
+
+/** The configurations that a server accepts. */
+const ACCEPTED = new Memo<void>()
 
 /** The desired state of a cluster. Rule: a host is in one set, and only the first set can run name servers. */
 export interface Deployment {
@@ -197,8 +201,11 @@ function checkHostSet(set: HostSet): void {
       `the groups on ${set.hosts.join(', ')} must all have a classicName, all a classicAddress, or neither`,
     )
   for (const host of set.hosts) {
-    parseNamesrvConfig(namesrvConfig(set, host), 'nameServerSettings')
-    for (const group of set.groups)
-      parseBrokerConfig(memberConfig(set, group, host), `settings of ${group.name} on ${host}`)
+    const namesrv = namesrvConfig(set, host)
+    ACCEPTED.get(namesrv, () => void parseNamesrvConfig(namesrv, 'nameServerSettings'))
+    for (const group of set.groups) {
+      const member = memberConfig(set, group, host)
+      ACCEPTED.get(member, () => void parseBrokerConfig(member, `settings of ${group.name} on ${host}`))
+    }
   }
 }

@@ -22,13 +22,17 @@ import {
   neighborsOf,
   SECRET_FILES,
   SECRETS_DIRECTORY,
+  type Settings,
   TARGET_UNIT,
 } from './host-set.ts'
 import { joinUnit, targetUnit } from './group-units.ts'
 import { preferredHosts } from './groups.ts'
+import { Memo } from './memo.ts'
 import type { Secrets } from './secrets.ts'
 import { withSettings } from './settings.ts'
 import { brokerUnit, namesrvUnit } from './systemd-units.ts'
+
+const RENDERED = new Memo<string>()
 
 /** The configurations, systemd units and secrets of `host`, which is one of `set.hosts`. */
 export async function hostFiles(
@@ -175,8 +179,14 @@ export function memberConfig(set: HostSet, group: Group, host: string): string {
     ...(isShared(set) && sharingKeys(set, group, neighbors)),
     ...memberSecurity(set, group),
   }
-  const document = new Document((group.settings?.[host] ?? []).reduce(withSettings, generated))
-  document.commentBefore = ` List all settings: dledger broker -c ${memberConfigPathOf(set, name)} --print-config
+  const values = (group.settings?.[host] ?? []).reduce(withSettings, generated)
+  const path = memberConfigPathOf(set, name)
+  return RENDERED.get(keyOf([path, values]), () => memberText(values, path))
+}
+
+function memberText(values: Settings, path: string): string {
+  const document = new Document(values)
+  document.commentBefore = ` List all settings: dledger broker -c ${path} --print-config
  Do not add "bootstrap". Without it, a member that has lost its disk cannot found a new, empty group.`
   const members = document.get('members')
   for (const member of isSeq(members) ? members.items.filter(isMap) : []) member.flow = true
@@ -189,7 +199,15 @@ export function namesrvConfig(set: HostSet, host: string): string {
     listen: endpointOf(listen ?? host, namesrvPort),
     ...(security === 'open' ? {} : { tls: tlsPaths(set, 'namesrv'), peerTls: { mode: 'required' } }),
   }
-  return new Document(withSettings(generated, set.nameServerSettings ?? {})).toString()
+  const values = withSettings(generated, set.nameServerSettings ?? {})
+  return RENDERED.get(keyOf(values), () => new Document(values).toString())
+}
+
+/** JSON writes `.inf` and `.nan` as `null`. */
+function keyOf(values: unknown): string {
+  return JSON.stringify(values, (_, value: unknown) =>
+    typeof value === 'number' && !Number.isFinite(value) ? { '': String(value) } : value,
+  )
 }
 
 function unitFile(name: string, text: string): HostFile {
