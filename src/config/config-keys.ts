@@ -32,11 +32,20 @@ const metadataSchema = z.object({
 })
 
 /** The keys in the order of the schema. */
-export function configKeys(schema: z.ZodType, path: readonly string[] = []): ConfigKey[] {
+export function configKeys(schema: z.ZodType): readonly ConfigKey[] {
+  const keys = KEYS.get(schema) ?? keysBelow(schema, [])
+  KEYS.set(schema, keys)
+  return keys
+}
+
+/** Listing the keys takes longer than parsing a file, which needs them. */
+const KEYS = new WeakMap<z.ZodType, readonly ConfigKey[]>()
+
+function keysBelow(schema: z.ZodType, path: readonly string[]): ConfigKey[] {
   const layers = layersOf(schema)
   const [innermost] = layers
   if (innermost instanceof z.ZodObject) {
-    return Object.entries<z.ZodType>(innermost.shape).flatMap(([key, one]) => configKeys(one, [...path, key]))
+    return Object.entries<z.ZodType>(innermost.shape).flatMap(([key, one]) => keysBelow(one, [...path, key]))
   }
   const metadata = metadataSchema.parse(Object.assign({}, ...layers.map((layer) => layer.meta())))
   const variable = VARIABLE_PREFIX + path.join('_').replace(/[A-Z]/g, '_$&').toUpperCase()

@@ -12,6 +12,7 @@ import {
 } from '../../config/config.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
+import { Memo } from '../deployment/memo.ts'
 
 /** An effective value, with defaults applied. `null`: the key has none. */
 export type RiskValue = string | number | boolean | readonly string[] | null
@@ -35,11 +36,13 @@ type RuleFactory<Config> = <Value extends Exclude<RiskValue, null> | undefined>(
 type Server = Pick<NamesrvConfig, 'tls' | 'peerTls' | 'proxyProtocol'>
 
 const FILE = '/etc/dledger/compared.yaml'
+const PARSED = new Memo<BrokerConfig>()
 const WIDER = 'more networks reach the listener'
 
 /** Throws `BrokerError` CONFIG_INVALID if a text is no configuration of this version. */
 export function memberRisks(installed: string, desired: string): ConfigRisk[] {
-  const [before, after] = [parseBrokerConfig(installed, FILE), parseBrokerConfig(desired, FILE)]
+  const parsed = (text: string): BrokerConfig => PARSED.get(text, () => parseBrokerConfig(text, FILE))
+  const [before, after] = [parsed(installed), parsed(desired)]
   return [...SERVER_RULES, ...MEMBER_RULES, ...RETENTION_RULES].flatMap((rule) => rule(before, after))
 }
 
