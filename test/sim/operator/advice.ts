@@ -2,7 +2,8 @@
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
-import { answers, type Host, hostNamed, type World } from './world.ts'
+import { configIn, configPathOf, isMemberUnit } from './units.ts'
+import { answers, type Host, hostNamed, type Warning, type World } from './world.ts'
 
 interface Reading {
   readonly world: World
@@ -17,27 +18,70 @@ type Rule = (reading: Reading, ...words: string[]) => readonly string[]
 
 /** The first rule that yields steps is followed. */
 const RULES: readonly (readonly [RegExp, Rule])[] = [
-  [/Correct the hosts in staging/, ({ world }) => [`in staging replace ${hostsIn(fileOf(directory(world, 'staging'))).join(',')} with x,y,z; deploy staging`]],
+  [
+    /Correct the hosts in staging/,
+    ({ world }) => [
+      `in staging replace ${hostsIn(fileOf(directory(world, 'staging'))).join(',')} with x,y,z; deploy staging`,
+    ],
+  ],
   [/Mount the disk/, ({ world, line }) => andRepeat(mounts(world), line)],
   [/a restore is unfinished: repeat "dledger (restore [^"]+)"/, (_, command) => [command]],
   [/is unfinished: repeat it with (.+)/, ({ name }, options) => [`restore ${name} ${options}`]],
   [/Run "dledger (pull \w+)", and make your edits again/, (_, command) => [command]],
-  [/run "dledger pull NEW_DIRECTORY (--host \w+)"/i, ({ name }, host) => (name === 'staging' ? [] : [`lose ${name}; pull ${name} ${host}`])],
-  [/is an older copy, run "dledger (pull \w+)"/, (_, command) => [command]],
+  [
+    /run "dledger pull NEW_DIRECTORY (--host \w+)"/i,
+    ({ name }, host) => (name === 'staging' ? [] : [`lose ${name}; pull ${name} ${host}`]),
+  ],
+  [
+    /runs dledger-broker@(\w+), which is not in the file. If the file is an older copy/,
+    ({ name, line }, group) => [`in ${name} add ${group}; ${line}`],
+  ],
+  [
+    /no backup of (\w+).*add --broker-group/s,
+    ({ line }, group) =>
+      group === 'g0' || line.includes('--broker-group') ? [] : [`${line} --broker-group g0`],
+  ],
+  [
+    /has members on (.*?), which this restore.* or run "(.*?)" on them/,
+    ({ line }, hosts, script) => [`on ${hosts.replaceAll(' ', '')} run ${script}; ${line}`],
+  ],
   [/add (--without-host [\w,]+)/, ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`]],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
   [/finish "site failover" first/, ({ name }) => [`failover ${name} --to west`]],
-  [/([\w-]+) has refused the member on (\w+) for good.*--data ([^"]+)"/, ({ line }, _, host, path) => [`on ${host} set aside ${path}; ${line}`]],
-  [/on (\w+) was removed from.*--data ([^"]+)"/, ({ line }, host, path) => [`on ${host} set aside ${path}; ${line}`]],
-  [/run "dledger-cli member remove (\d+) --broker-group (\w+)"/, ({ line }, id, group) => [`remove member ${id} of ${group}; ${line}`]],
-  [/--allow-downtime accepts that/, ({ line }) => (line.includes('--allow-downtime') ? [] : [`${line} --allow-downtime`])],
   [
-    /Fix the cause|[Ss]tart (?:these hosts|its other members|its members)|Bring them back|No route to host|connection was lost|does not answer|unfinished on|cannot leave that host out/,
+    /([\w-]+) has refused the member on (\w+) for good.*--data ([^"]+)"/,
+    ({ line }, _, host, path) => [`on ${host} set aside ${path}; ${line}`],
+  ],
+  [
+    /on (\w+) was removed from.*--data ([^"]+)"/,
+    ({ line }, host, path) => [`on ${host} set aside ${path}; ${line}`],
+  ],
+  [
+    /run "dledger-cli member remove (\d+) --broker-group (\w+)"/,
+    ({ line }, id, group) => [`remove member ${id} of ${group}; ${line}`],
+  ],
+  [
+    /--allow-downtime accepts that/,
+    ({ line }) => (line.includes('--allow-downtime') ? [] : [`${line} --allow-downtime`]),
+  ],
+  [
+    /Fix the cause|[Ss]tart (?:these hosts|its other members|its members)|Bring them back|No route to host|connection was lost|does not answer|unfinished on|cannot leave that host out|start the members of|start at least/,
     ({ world, line }) => andRepeat(powerUps(world), withoutAbsences(line)),
   ],
-  [/start its (?:other )?members/, ({ world, name, line }) => [`start the members on ${hostsIn(fileOf(directory(world, name))).join(',')}; ${line}`]],
-  [/use "dledger restore"/, ({ world, name }) => [`restore ${name} --from /backups${fileOf(directory(world, name)).hostSets[0].sites ? ' --site east' : ''}`]],
+  [
+    /start its (?:other )?members/,
+    ({ world, name, line }) => [
+      `start the members on ${hostsIn(fileOf(directory(world, name))).join(',')}; ${line}`,
+    ],
+  ],
+  [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
+  [
+    /use "dledger restore"/,
+    ({ world, name }) => [
+      `restore ${name} --from /backups${fileOf(directory(world, name)).hostSets[0].sites ? ' --site east' : ''}`,
+    ],
+  ],
 ]
 
 /** The next step after a failed command; `undefined` if its message gives no advice that applies. */
@@ -51,22 +95,57 @@ export function adviceAfter(world: World, outcome: Outcome): string | undefined 
   return undefined
 }
 
-/** The events that bring all hosts back. A warning says to disable the units of hosts that would form a second cluster. */
+/** The events that bring all hosts back, and that do what the warnings say for that moment. */
 export function powerUps(world: World): string[] {
-  const isObsolete = (host: Host): boolean => !host.isCutOff && world.warned.includes(host.name) && Object.keys(host.running).length > 0
+  const isObsolete = (host: Host, { hosts, clusterIds, script = '' }: Warning): boolean =>
+    hosts.includes(host.name) &&
+    Object.keys(host.enabled).some(
+      (unit) =>
+        isMemberUnit(unit) &&
+        script.split(' ').includes(unit) &&
+        clusterIds.includes(
+          host.disk[configIn(host.files[configPathOf(unit)] ?? '').data]?.data?.clusterId ?? '',
+        ),
+    )
   return [
-    ...eventOn(world, ({ isOn }) => !isOn, (names) => `power on ${names}`),
-    ...eventOn(world, ({ isCutOff }) => isCutOff, (names) => `reconnect ${names}`),
-    ...eventOn(world, (host) => world.warned.includes(host.name) && (!answers(host) || isObsolete(host)), (names) => `disable the members on ${names}`),
+    ...eventOn(
+      world,
+      ({ isOn, isGone }) => !isOn && !isGone,
+      (names) => `power on ${names}`,
+    ),
+    ...eventOn(
+      world,
+      ({ isCutOff }) => isCutOff,
+      (names) => `reconnect ${names}`,
+    ),
+    ...new Set(
+      world.warnings.flatMap((warning) =>
+        eventOn(
+          world,
+          (host) => isObsolete(host, warning),
+          (names) => `on ${names} run ${warning.script}`,
+        ),
+      ),
+    ),
   ]
 }
 
 function mounts(world: World): string[] {
-  return eventOn(world, ({ isMounted }) => !isMounted, (names) => `reboot ${names} with the disk`)
+  return eventOn(
+    world,
+    ({ isMounted }) => !isMounted,
+    (names) => `reboot ${names} with the disk`,
+  )
 }
 
-function eventOn({ hosts }: World, matches: (host: Host) => boolean, event: (names: string) => string): string[] {
-  const names = Object.values(hosts).filter(matches).map(({ name }) => name)
+function eventOn(
+  { hosts }: World,
+  matches: (host: Host) => boolean,
+  event: (names: string) => string,
+): string[] {
+  const names = Object.values(hosts)
+    .filter(matches)
+    .map(({ name }) => name)
   return names.length === 0 ? [] : [event(names.join(','))]
 }
 
@@ -75,12 +154,16 @@ function andRepeat(events: readonly string[], line: string): string[] {
 }
 
 function withoutAbsences(line: string): string {
-  return line.startsWith('restore') ? line.replace(/ --without-host \S+/, '') : line.replace(/ --without-(?:host|site) \S+/g, '')
+  return line.startsWith('restore')
+    ? line.replace(/ --without-host \S+/, '')
+    : line.replace(/ --without-(?:host|site) \S+/g, '')
 }
 
 function withoutLostSite({ world, name, line }: Reading): string[] {
   const sites = Object.entries(fileOf(directory(world, name)).hostSets[0].sites ?? {})
   const lost = sites.filter(([, hosts]) => hosts.every((host) => !answers(hostNamed(world, host))))
   const [[site] = []] = lost
-  return lost.length !== 1 || line.includes(`--site ${site}`) || line.includes('--without') ? [] : [`${line} --without-site ${site}`]
+  return lost.length !== 1 || line.includes(`--site ${site}`) || line.includes('--without')
+    ? []
+    : [`${line} --without-site ${site}`]
 }

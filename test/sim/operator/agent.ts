@@ -22,7 +22,8 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
   const { world } = session
   const reach = (name: string): Host => {
     const lost = locked.find((one) => !answers(hostNamed(world, one)))
-    if (lost !== undefined) throw new BrokerError('INCOMPLETE', `a lock was lost: ${lost}: the connection ended`)
+    if (lost !== undefined)
+      throw new BrokerError('INCOMPLETE', `a lock was lost: ${lost}: the connection ended`)
     const host = hostNamed(world, name)
     return answers(host) ? host : fail(host, 'No route to host')
   }
@@ -52,7 +53,9 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
       delete host.running[brokerUnitOf(set, group)]
       if (!(program in host.programs)) fail(host, `${program}-cli: No such file or directory`)
       const data = visibleOn(host)[path]?.data
-      return data?.clusterId === clusterId && data.fenced === undefined ? undefined : setAside(world, host, path)
+      return data?.clusterId === clusterId && data.fenced === undefined
+        ? undefined
+        : setAside(world, host, path)
     },
     deleteSetAside(name, _program, path) {
       const host = reach(name)
@@ -112,7 +115,9 @@ function factsOf(host: Host, set: HostSet): HostFacts {
     const data = visibleOn(host)[dataDirectoryOf(set, name)]?.data
     if (data === undefined) return []
     const { clusterId, group, memberId, startCount, members, foundedAt, fenced } = data
-    return [[name, { clusterId, group, memberId, startCount, members: [...members], foundedAt, fenced }] as const]
+    return [
+      [name, { clusterId, group, memberId, startCount, members: [...members], foundedAt, fenced }] as const,
+    ]
   })
   return {
     program: host.program,
@@ -132,7 +137,13 @@ function factsOf(host: Host, set: HostSet): HostFacts {
 }
 
 /** Follows `restoreDirectory`. */
-function restoreMember(session: Session, host: Host, { set, group }: HostMember, clusterId: string, id: number): void {
+function restoreMember(
+  session: Session,
+  host: Host,
+  { set, group }: HostMember,
+  clusterId: string,
+  id: number,
+): void {
   const { world, owner } = session
   const config = configIn(memberConfig(set, group, host.name))
   const { log, voters } = world.backups[id] ?? fail(host, 'the backup is unreadable')
@@ -143,5 +154,11 @@ function restoreMember(session: Session, host: Host, { set, group }: HostMember,
   const members = (known ?? config.members).map((one) => one.id)
   const memberId = members[config.members.findIndex((one) => one.id === config.id)] ?? config.id
   const data = newData(world, { owner, group: group.name, memberId, clusterId, members })
-  directory.data = { ...data, log, term: log.at(-1)?.term ?? 0, foundedAt: log.length, ...(known && { known }) }
+  directory.data = {
+    ...data,
+    log,
+    term: log.at(-1)?.term ?? 0,
+    foundedAt: log.length,
+    ...(known && { known }),
+  }
 }

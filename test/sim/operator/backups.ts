@@ -21,7 +21,13 @@ export function simulatedBackups(world: World, owner: Owner): BackupSource {
     find(group) {
       const id = newestBackup(world, owner, group)
       if (id < 0) return Promise.reject(new BrokerError('INCOMPLETE', `there is no backup of ${group}`))
-      return Promise.resolve({ group, backup: String(id), savedAtMs: id, segmentBytes: SEGMENT_BYTES, bytes: 2 ** 20 })
+      return Promise.resolve({
+        group,
+        backup: String(id),
+        savedAtMs: id,
+        segmentBytes: SEGMENT_BYTES,
+        bytes: 2 ** 20,
+      })
     },
     verify: () => Promise.resolve(),
     export: ({ backup }, output) => Promise.resolve(output.write(backup)),

@@ -64,9 +64,18 @@ function hardwareEvents(world: World): string[] {
       ...(sites.length > 1 ? [`cut off ${all}`] : []),
     ]
   })
-  const where = (matches: (host: Host) => boolean): string => namesOf(Object.values(world.hosts).filter(matches))
-  const [off, cutOff, unmounted] = [where(({ isOn }) => !isOn), where(({ isCutOff }) => isCutOff), where(({ isMounted }) => !isMounted)]
-  const repairs = [off && `power on ${off}`, cutOff && `reconnect ${cutOff}`, unmounted && `reboot ${unmounted} with the disk`]
+  const where = (matches: (host: Host) => boolean): string =>
+    namesOf(Object.values(world.hosts).filter(matches))
+  const [off, cutOff, unmounted] = [
+    where(({ isOn, isGone }) => !isOn && !isGone),
+    where(({ isCutOff }) => isCutOff),
+    where(({ isMounted }) => !isMounted),
+  ]
+  const repairs = [
+    off && `power on ${off}`,
+    cutOff && `reconnect ${cutOff}`,
+    unmounted && `reboot ${unmounted} with the disk`,
+  ]
   return [...new Set([...faults, ...repairs.filter((repair) => repair !== '')])]
 }
 
@@ -74,14 +83,21 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
   const file = fileOf(directory(world, name))
   const [hosts, sites] = [hostsIn(file), Object.entries(file.hostSets[0].sites ?? {})]
   const listed = Object.values(world.directories).flatMap((one) => hostsIn(fileOf(one)))
-  const spare = SPARE_HOSTS.filter((host) => !listed.includes(host) && (world.hosts[host]?.program ?? '') === '')
+  const spare = SPARE_HOSTS.filter(
+    (host) => !listed.includes(host) && (world.hosts[host]?.program ?? '') === '',
+  )
   const replace = (start: number, end: number): string =>
     `in ${name} replace ${hosts.slice(start, end).join(',')} with ${spare.slice(0, end - start).join(',')}`
   const absent = hosts.filter((host) => !answers(hostNamed(world, host)))
   const lostSite = sites.find(([, own]) => own.every((host) => absent.includes(host)))?.[0]
-  const without = lostSite ? ` --without-site ${lostSite}` : absent.length === 1 ? ` --without-host ${absent.join()}` : ''
+  const without = lostSite
+    ? ` --without-site ${lostSite}`
+    : absent.length === 1
+      ? ` --without-host ${absent.join()}`
+      : ''
   const [deploy, restore] = [`deploy ${name}${without}`, `restore ${name} --from /backups${without}`]
-  const restores = sites.length === 0 || lostSite ? [restore] : sites.map(([site]) => `${restore} --site ${site}`)
+  const restores =
+    sites.length === 0 || lostSite ? [restore] : sites.map(([site]) => `${restore} --site ${site}`)
   const isFailedOver =
     dataIn(world).some(({ failovers }) => failovers.length > 0) &&
     !Object.values(world.hosts).some(({ record }) => record?.includes('"failover":'))
@@ -89,12 +105,30 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
     `deploy ${name}`,
     `in ${name} raise ${setting}; ${deploy}`,
     ...(spare.length < 3 ? [] : [`${replace(2, 3)}; deploy ${name}`, `${replace(1, 3)}; deploy ${name}`]),
-    ...(groupsIn(file).includes('g1') ? [`${restores[0]} --broker-group g0`] : [`in ${name} add g1; ${deploy}`]),
+    ...(groupsIn(file).includes('g1')
+      ? [`${restores[0]} --broker-group g0`]
+      : [`in ${name} add g1; ${deploy}`]),
     ...restores,
+    ...(name === 'conf'
+      ? [`in ${name} raise ${setting}; ${deploy} --canary`, ...renumberings(world, hosts)]
+      : []),
     ...(name === 'conf' ? [`upgrade the workstation; ${deploy}`] : [`pull ${name}`]),
-    ...(name === 'conf' && spare.length >= 3 && sites.length === 0 ? [`${replace(0, 3)}; restore ${name} --from /backups`] : []),
-    ...(sites.length === 0 ? [] : [...(isFailedOver ? [] : [`failover ${name} --to west`]), `return ${name}`]),
+    ...(name === 'conf' && spare.length >= 3 && sites.length === 0
+      ? [`${replace(0, 3)}; restore ${name} --from /backups`]
+      : []),
+    ...(sites.length === 0
+      ? []
+      : [...(isFailedOver ? [] : [`failover ${name} --to west`]), `return ${name}`]),
   ]
+}
+
+/** One host, or all of them, get new addresses. */
+function renumberings(world: World, hosts: readonly string[]): string[] {
+  if (hosts.some((host) => host.length > 1 || !answers(hostNamed(world, host)))) return []
+  return [hosts.slice(0, 1), hosts].map(
+    (moved) =>
+      `renumber ${moved.join()}; in conf replace ${moved.join()} with ${moved.map((host) => `${host}2`).join()}; deploy conf`,
+  )
 }
 
 /** The file of staging names hosts of production. */

@@ -28,7 +28,9 @@ const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
 
 export function simulatedCluster(session: Session, { sets }: Deployment): DeployedCluster & Disposable {
   const { world } = session
-  const targets = sets.flatMap((set) => set.groups.map((group) => ({ ...group, addresses: endpointsOf(set, group) })))
+  const targets = sets.flatMap((set) =>
+    set.groups.map((group) => ({ ...group, addresses: endpointsOf(set, group) })),
+  )
   const leaderOf = ({ members, leaderId }: GroupVerdict): Leader | undefined =>
     settle(world).find((one) => members.some(({ id, endpoint }) => id === leaderId && isAt(one, endpoint)))
   const change = (group: GroupVerdict, work: string): Leader => {
@@ -38,7 +40,11 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
   const edit = (leader: Leader, id: number, changes: Partial<Seat>): void =>
     changeSeats(leader, (seats) => seats.map((seat) => (seat.id === id ? { ...seat, ...changes } : seat)))
   const cluster: Immediate<DeployedCluster> = {
-    check: () => verdictsFrom(world, targets.flatMap(({ addresses }) => addresses)),
+    check: () =>
+      verdictsFrom(
+        world,
+        targets.flatMap(({ addresses }) => addresses),
+      ),
     list(group) {
       const leader = leaderOf(group)
       return leader && listOf(leader)
@@ -51,12 +57,25 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
     },
     admit: (group, admission) => admit(world, change(group, `admit ${admission.id}`), admission),
     place: (group, { id, site }) => edit(change(group, `place ${id}`), id, { site }),
+    readdress({ clusterId }, { group, id, peerEndpoint: peer, clientEndpoint: client }) {
+      session.point(`readdress ${id} in ${group}`)
+      const leader =
+        settle(world).find(({ data, host }) => data.clusterId === clusterId && answers(host)) ??
+        refuse(`${group} has no leader`)
+      if (!membersIn(world).some((one) => one.data.memberId === id && isAt(one, client)))
+        refuse(`member ${id} does not answer the leader at ${peer}`)
+      edit(leader, id, { peer, client })
+    },
     promote: (group, id) => edit(change(group, `promote ${id}`), id, { goal: 'voter' }),
-    remove: (group, id) => changeSeats(change(group, `remove ${id}`), (seats) => seats.filter((one) => one.id !== id)),
+    remove: (group, id) =>
+      changeSeats(change(group, `remove ${id}`), (seats) => seats.filter((one) => one.id !== id)),
     join(groups) {
       const old = targets.filter(({ name }) => !groups.includes(name)).slice(0, 1)
       const named = [...old, ...targets.filter(({ name }) => groups.includes(name))]
-      return join(session, named.map(({ addresses }) => addresses))
+      return join(
+        session,
+        named.map(({ addresses }) => addresses),
+      )
     },
     rejoin: (groups) => join(session, groups),
   }
@@ -69,15 +88,17 @@ export async function verdictsFrom(world: World, endpoints: readonly string[]): 
   const facts = await gather(endpoints, {
     describeMember(address) {
       const member = all.find((one) => isAt(one, address))
-      return member === undefined ? Promise.reject(NO_ANSWER) : Promise.resolve(statusOf(member, all, leaders))
+      return member === undefined
+        ? Promise.reject(NO_ANSWER)
+        : Promise.resolve(statusOf(member, all, leaders))
     },
     describeCluster: () => Promise.reject(NO_ANSWER),
   })
   return judgeCluster(facts)
 }
 
-function isAt({ host, config }: Member, endpoint: string): boolean {
-  return answers(host) && config.members.some(({ id, client }) => id === config.id && client === endpoint)
+function isAt({ host, address }: Member, endpoint: string): boolean {
+  return address.client === endpoint && answers(host)
 }
 
 function listOf(leader: Leader): MemberList {
@@ -85,10 +106,20 @@ function listOf(leader: Leader): MemberList {
   const { seats, highestId } = membershipOf(leader)
   const members = seats.map((seat) => ({
     ...addressOf(seat),
+    connected: leader.followers.some(({ data }) => data.memberId === seat.id),
     matchIndex: leader.followers.some(({ data }) => data.memberId === seat.id) ? log.length : 0,
   })) as MemberList['members']
   const progress = { lastIndex: log.length, index: 0, committed: true, ownTransfer: null }
-  return { clusterId, group, leaderId, term, members, nextId: highestId + 1, supportsSites: true, ...progress }
+  return {
+    clusterId,
+    group,
+    leaderId,
+    term,
+    members,
+    nextId: highestId + 1,
+    supportsSites: true,
+    ...progress,
+  }
 }
 
 function admit(world: World, leader: Leader, admission: Admission): void {
@@ -100,7 +131,8 @@ function admit(world: World, leader: Leader, admission: Admission): void {
     refuse(`member ${replaces} is not a voter or a standby, so it cannot be replaced`)
   const taken = seats.find((seat) => seat !== old && seat.peer === peer)
   if (taken !== undefined) refuse(`member ${taken.id} already uses one of these addresses`)
-  if (peerAt(leader, { id, peer }, membersIn(world)) === undefined) refuse(`member ${id} does not answer at ${peer}`)
+  if (peerAt(leader, { id, peer }, membersIn(world)) === undefined)
+    refuse(`member ${id} does not answer at ${peer}`)
   const goal = (old === undefined ? standbySite !== undefined : old.goal === 'standby') ? 'standby' : 'voter'
   const site = old?.site ?? standbySite ?? seats.find(({ isVoter }) => isVoter)?.site
   changeSeats(leader, () => [...seats, { id, peer, client, isVoter: false, goal, replaces, site }])
@@ -117,8 +149,13 @@ function join(session: Session, targets: readonly (readonly string[])[]): string
   for (const { name, clusterId, members } of groups.flatMap(({ data }) => joinedOf(data))) {
     const named = groups.find(({ data }) => data.group === name)?.data
     if (named === undefined) groups.push(leaderAt(members.map(({ client }) => client)))
-    else if (named.clusterId !== clusterId && leaders.some((one) => one.data.clusterId === clusterId && answers(one.host)))
-      refuse(`${name} still runs with cluster id ${clusterId}: stop its members for good before ${named.clusterId} replaces it`)
+    else if (
+      named.clusterId !== clusterId &&
+      leaders.some((one) => one.data.clusterId === clusterId && answers(one.host))
+    )
+      refuse(
+        `${name} still runs with cluster id ${clusterId}: stop its members for good before ${named.clusterId} replaces it`,
+      )
   }
   const joined = groups.map(joinedGroupOf)
   for (const leader of groups) {

@@ -52,7 +52,11 @@ export interface Outcome {
 
 /** Reads a line such as `restore conf --from /backups`. Every command has the operator's consent. */
 export function parseCommand(line: string): Command {
-  const { positionals, values } = parseArgs({ args: line.split(' '), options: OPTIONS, allowPositionals: true })
+  const { positionals, values } = parseArgs({
+    args: line.split(' '),
+    options: OPTIONS,
+    allowPositionals: true,
+  })
   const [verb = '', directory = ''] = positionals
   return { line, verb, directory, flags: values }
 }
@@ -73,7 +77,8 @@ export async function runCommand(
       start(command, path, portsOf(session, lines)).then(
         () => ['done', ''] as const,
         (cause: unknown) => {
-          if (cause instanceof BrokerError || cause instanceof UsageError) return ['failed', cause.message] as const
+          if (cause instanceof BrokerError || cause instanceof UsageError)
+            return ['failed', cause.message] as const
           throw new Violation(`the command crashes: ${cause instanceof Error ? cause.stack : String(cause)}`)
         },
       ),
@@ -94,11 +99,18 @@ async function start({ verb, flags }: Command, directory: string, ports: Deploym
   if (verb === 'deploy') return deploy(request, ports)
   if (verb === 'pull') return pull(request, ports)
   if (verb === 'restore')
-    return restore({ ...request, from: { host: undefined, path: flags.from ?? '' }, scratch: '/var/tmp' }, ports)
-  if (verb === 'failover') return failOverDeployment({ ...request, to: flags.to ?? '', acceptDataLoss: true }, ports)
+    return restore(
+      { ...request, from: { host: undefined, path: flags.from ?? '' }, scratch: '/var/tmp' },
+      ports,
+    )
+  if (verb === 'failover')
+    return failOverDeployment({ ...request, to: flags.to ?? '', acceptDataLoss: true }, ports)
   if (verb !== 'return') throw new Error(`there is no command ${verb}`)
-  const absent = (await returnDeployment(request, ports)).flatMap((group) => group.absent.map(({ host }) => host))
-  if (absent.length > 0) throw new BrokerError('INCOMPLETE', `the return is unfinished on ${absent.join(', ')}`)
+  const absent = (await returnDeployment(request, ports)).flatMap((group) =>
+    group.absent.map(({ host }) => host),
+  )
+  if (absent.length > 0)
+    throw new BrokerError('INCOMPLETE', `the return is unfinished on ${absent.join(', ')}`)
   return undefined
 }
 

@@ -1,17 +1,20 @@
 /** The `deployment.yaml` of a simulated directory, and the operator's edits of it. */
 import { parse, stringify } from 'yaml'
 import { DEPLOYMENT_FILE } from '../../../src/ops/deployment/deployment-file.ts'
+import { Memo } from '../../../src/ops/deployment/memo.ts'
 import { SEGMENT_BYTES } from './backups.ts'
 import { MOUNT, type Workspace } from './world.ts'
 
-export type Hosts = { hosts: string[]; sites?: undefined } | { hosts?: undefined; sites: Record<string, string[]> }
+export type Hosts =
+  | { hosts: string[]; sites?: undefined }
+  | { hosts?: undefined; sites: Record<string, string[]> }
 
 export interface DeploymentText {
   readonly settings: { readonly retention: Record<string, number> }
   readonly hostSets: [Hosts & { readonly groups: { readonly name: string }[] }]
 }
 
-const PARSED = new Map<string, DeploymentText>()
+const PARSED = new Memo<DeploymentText>()
 
 /** Every deployment has the same names, as those of `dledger init` do by default. */
 export function firstFile(hosts: Hosts): string {
@@ -26,9 +29,7 @@ export function firstFile(hosts: Hosts): string {
 
 export function fileOf({ files }: Workspace): DeploymentText {
   const text = files[DEPLOYMENT_FILE] ?? ''
-  const file = PARSED.get(text) ?? (parse(text) as DeploymentText)
-  PARSED.set(text, file)
-  return file
+  return PARSED.get(text, () => parse(text) as DeploymentText)
 }
 
 export function hostsIn({ hostSets: [{ hosts, sites }] }: DeploymentText): string[] {
@@ -45,7 +46,11 @@ export function edit(workspace: Workspace, change: (file: DeploymentText) => voi
   workspace.files[DEPLOYMENT_FILE] = stringify(file)
 }
 
-export function replaceHosts({ hostSets: [set] }: DeploymentText, old: readonly string[], fresh: readonly string[]): void {
+export function replaceHosts(
+  { hostSets: [set] }: DeploymentText,
+  old: readonly string[],
+  fresh: readonly string[],
+): void {
   for (const hosts of set.hosts ? [set.hosts] : Object.values(set.sites))
     for (const [at, host] of hosts.entries()) hosts[at] = fresh[old.indexOf(host)] ?? host
 }

@@ -7,7 +7,7 @@ import { edit, firstFile, replaceHosts } from './edits.ts'
 import { forgiveDestroyed, send } from './messages.ts'
 import { changeSeats, settle } from './replication.ts'
 import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
-import { copyOf, type Host, hostNamed, type Workspace, type World } from './world.ts'
+import { copyOf, emptyWorld, type Host, hostNamed, type Workspace, type World } from './world.ts'
 
 type Event = (world: World, ...words: string[]) => void
 
@@ -15,23 +15,48 @@ const EVENTS: readonly (readonly [RegExp, Event])[] = [
   [/^create (\w+) for (\S+)(?: and (\S+))?$/, create],
   [/^copy (\w+) to (\w+)$/, (world, from, to) => (world.directories[to] = copyOf(directory(world, from)))],
   [/^lose (\w+)$/, (world, name) => destroy(world, () => (directory(world, name).files = {}))],
-  [/^in (\w+) raise (\w+)$/, (world, name, key) => edit(directory(world, name), ({ settings: { retention } }) => (retention[key] = (retention[key] ?? 0) + 1))],
-  [/^in (\w+) replace (\S+) with (\S+)$/, (world, name, old, fresh) => edit(directory(world, name), (file) => replaceHosts(file, old.split(','), fresh.split(',')))],
-  [/^in (\w+) add (\w+)$/, (world, name, group) => edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group }))],
+  [
+    /^in (\w+) raise (\w+)$/,
+    (world, name, key) =>
+      edit(
+        directory(world, name),
+        ({ settings: { retention } }) => (retention[key] = (retention[key] ?? 0) + 1),
+      ),
+  ],
+  [
+    /^in (\w+) replace (\S+) with (\S+)$/,
+    (world, name, old, fresh) =>
+      edit(directory(world, name), (file) => replaceHosts(file, old.split(','), fresh.split(','))),
+  ],
+  [
+    /^in (\w+) add (\w+)$/,
+    (world, name, group) =>
+      edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group })),
+  ],
   [/^upgrade the workstation$/, (world) => (world.version = `${Number.parseInt(world.version) + 1}.0.0`)],
   [/^leave everything as 0\.3\.0 does$/, forgetRecords],
   [/^send$/, send],
   [/^back up$/, (world) => settle(world).forEach((leader) => backUp(world, leader))],
   [/^power off (\S+)$/, onHosts((_, host) => powerOff(host))],
-  [/^power on (\S+)$/, onHosts((world, host) => host.isOn || boot(world, host))],
+  [/^power on (\S+)$/, onHosts((world, host) => host.isOn || host.isGone === true || boot(world, host))],
   [/^cut off (\S+)$/, onHosts((_, host) => (host.isCutOff = true))],
   [/^reconnect (\S+)$/, onHosts((_, host) => (host.isCutOff = false))],
   [/^reboot (\S+) without the disk$/, onHosts((world, host) => boot(world, host, false))],
   [/^reboot (\S+) with the disk$/, onHosts((world, host) => boot(world, host, true))],
-  [/^replace the disk of (\S+)$/, onHosts((world, host) => destroy(world, () => boot(world, Object.assign(host, { disk: {} }), true)))],
+  [
+    /^replace the disk of (\S+)$/,
+    onHosts((world, host) => destroy(world, () => boot(world, Object.assign(host, { disk: {} }), true))),
+  ],
   [/^reinstall (\S+)$/, onHosts((world, { name }) => destroy(world, () => delete world.hosts[name]))],
-  [/^start the members on (\S+)$/, onHosts((world, host) => memberUnits(host).forEach((unit) => startUnit(world, host, unit)))],
-  [/^disable the members on (\S+)$/, onHosts((_, host) => Object.keys({ ...host.enabled, ...host.running }).forEach((unit) => disableUnit(host, unit)))],
+  [/^renumber (\S+)$/, onHosts(renumber)],
+  [
+    /^start the members on (\S+)$/,
+    onHosts((world, host) => memberUnits(host).forEach((unit) => startUnit(world, host, unit))),
+  ],
+  [
+    /^on (\S+) run (systemctl .*)$/,
+    (world, names, script) => onHosts((_, host) => systemctl(host, script))(world, names),
+  ],
   [/^on (\w+) set aside (\S+)$/, setAsideByHand],
   [/^remove member (\d+) of (\w+)$/, removeMember],
 ]
@@ -59,9 +84,20 @@ function onHosts(change: (world: World, host: Host) => unknown): Event {
 }
 
 function create(world: World, name: string, east: string, west?: string): void {
-  const hosts = west === undefined ? { hosts: east.split(',') } : { sites: { east: east.split(','), west: west.split(',') } }
+  const hosts =
+    west === undefined
+      ? { hosts: east.split(',') }
+      : { sites: { east: east.split(','), west: west.split(',') } }
   const owner = name === 'staging' ? name : 'production'
   world.directories[name] = { owner, files: { 'deployment.yaml': firstFile(hosts) } }
+}
+
+/** The host reboots with a new address, which is its name with a 2. */
+function renumber(world: World, host: Host): void {
+  const name = `${host.name}2`
+  world.hosts[name] = { ...host, name }
+  world.hosts[host.name] = { ...hostNamed(emptyWorld(), host.name), isOn: false, isGone: true }
+  boot(world, hostNamed(world, name))
 }
 
 function destroy(world: World, destruction: () => unknown): void {
@@ -83,6 +119,16 @@ function forgetRecords(world: World): void {
   }
   // Without a record, nothing shows which of two files is the newer one.
   world.settings = {}
+}
+
+/** `script` is calls of `stop` and `disable`, joined by `&&`. */
+function systemctl(host: Host, script: string): void {
+  for (const [, verb, ...words] of script.split(' && ').map((call) => call.split(' ')))
+    for (const unit of words) {
+      if (verb === 'stop') delete host.running[unit]
+      else if (words.includes('--now')) disableUnit(host, unit)
+      else delete host.enabled[unit]
+    }
 }
 
 function memberUnits({ enabled }: Host): string[] {

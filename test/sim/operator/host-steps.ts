@@ -44,7 +44,8 @@ export function install({ world, owner }: Session, host: Host, path: string, tex
   const settings = /\/member[^/]*\.yaml$/.test(path) ? (configIn(text).retention ?? {}) : {}
   for (const [key, value] of Object.entries(settings)) {
     const highest = world.settings[`${owner} ${key}`] ?? value
-    if (value < highest) throw new Violation(`retention.${key} goes back from ${highest} to ${value} on ${host.name}`)
+    if (value < highest)
+      throw new Violation(`retention.${key} goes back from ${highest} to ${value} on ${host.name}`)
     world.settings[`${owner} ${key}`] = value
   }
   host.files[path] = text
@@ -69,7 +70,8 @@ function update(session: Session, host: Host, { set, files, program, restarts, e
   }
   if (program !== undefined) {
     session.point('link the program', host)
-    if (!(program in host.programs)) throw new Violation(`${host.name} is switched to a program that it lacks`)
+    if (!(program in host.programs))
+      throw new Violation(`${host.name} is switched to a program that it lacks`)
     host.program = program
   }
   if (enables.length > 0) session.point('enable', host)

@@ -8,12 +8,20 @@ import { type Leader, membershipOf } from './replication.ts'
 import { answers, Violation, type World } from './world.ts'
 
 export function checkSafety(world: World): void {
-  const isWarnedOf = ({ followers }: Leader): boolean => followers.every(({ host }) => world.warned.includes(host.name))
+  const isWarnedOf = ({ followers, data }: Leader): boolean =>
+    world.warnings.some(
+      ({ clusterIds, hosts }) =>
+        clusterIds.includes(data.clusterId) && followers.every(({ host }) => hosts.includes(host.name)),
+    )
   const writers = writersIn(world).filter((one) => !isWarnedOf(one))
   for (const one of writers) {
-    const other = writers.find(({ data }) => data !== one.data && data.owner === one.data.owner && data.group === one.data.group)
+    const other = writers.find(
+      ({ data }) => data !== one.data && data.owner === one.data.owner && data.group === one.data.group,
+    )
     if (other !== undefined)
-      throw new Violation(`two clusters of ${one.data.group} accept writes, on ${hostsOf(one).join(',')} and on ${hostsOf(other).join(',')}`)
+      throw new Violation(
+        `two clusters of ${one.data.group} accept writes, on ${hostsOf(one).join(',')} and on ${hostsOf(other).join(',')}`,
+      )
   }
   for (const { name, root } of Object.values(world.hosts))
     if (Object.values(root).some(({ data }) => data !== undefined))
@@ -29,16 +37,21 @@ export function checkSuccess(world: World, { verb, directory: name, flags }: Com
   const all = world.backups.filter(({ owner }) => owner === workspace.owner).map(({ group }) => group)
   const groups = verb === 'failover' || verb === 'return' ? all : groupsIn(file)
   for (const group of groups.filter((one) => one === (flags['broker-group'] ?? one))) {
-    const leaders = writersIn(world).filter(({ host, data }) => answers(host) && data.owner === workspace.owner && data.group === group)
+    const leaders = writersIn(world).filter(
+      ({ host, data }) => answers(host) && data.owner === workspace.owner && data.group === group,
+    )
     if (leaders.length === 0) throw new Violation(`${verb} succeeds, but ${group} does not serve`)
     if (verb !== 'deploy' || Object.keys(flags).some((flag) => flag !== 'allow-downtime')) continue
     const matches = (leader: Leader): boolean =>
       isDeepStrictEqual(hostsOf(leader), hostsIn(file).toSorted()) &&
       membershipOf(leader).seats.length === leader.followers.length &&
       leader.followers.every(
-        ({ config, process }) => isDeepStrictEqual(config.retention, file.settings.retention) && process.program.includes(world.version),
+        ({ config, process }) =>
+          isDeepStrictEqual(config.retention, file.settings.retention) &&
+          process.program.includes(world.version),
       )
-    if (!leaders.some(matches)) throw new Violation(`deploy succeeds, but the members of ${group} differ from the file`)
+    if (!leaders.some(matches))
+      throw new Violation(`deploy succeeds, but the members of ${group} differ from the file`)
   }
 }
 
@@ -46,7 +59,8 @@ export function checkSuccess(world: World, { verb, directory: name, flags }: Com
 export function checkHealth(world: World): void {
   for (const { owner, group } of world.backups.filter((one) => one.owner === 'production')) {
     const { length } = writersIn(world).filter(({ data }) => data.owner === owner && data.group === group)
-    if (length !== 1) throw new Violation(`the advice ends with ${length} clusters of ${group} that accept writes`)
+    if (length !== 1)
+      throw new Violation(`the advice ends with ${length} clusters of ${group} that accept writes`)
   }
 }
 

@@ -36,17 +36,23 @@ export function forgiveDestroyed(world: World): void {
 export function checkMessages(world: World): void {
   const kept = recoverable(world)
   const lost = world.acknowledged.find(({ number }) => !kept.has(number))
-  if (lost !== undefined) throw new Violation(`an acknowledged message of ${lost.group} is on no data disk and in no file`)
+  if (lost !== undefined)
+    throw new Violation(`an acknowledged message of ${lost.group} is on no data disk and in no file`)
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const isLeft = (clusterId: string): boolean =>
     world.abandoned.includes(rootOf(clusterId)) || clusterIds.some((other) => supersedes(other, clusterId))
   for (const { data, host } of writersIn(world).filter((one) => !isLeft(one.data.clusterId))) {
     const missing = world.acknowledged.some(
       ({ number, owner, group, clusterId }) =>
-        owner === data.owner && group === data.group && !isLeft(clusterId) && !data.log.some(({ message }) => message === number),
+        owner === data.owner &&
+        group === data.group &&
+        !isLeft(clusterId) &&
+        !data.log.some(({ message }) => message === number),
     )
     if (missing)
-      throw new Violation(`${data.group} on ${host.name} lacks an acknowledged message, although the operator chose no restore or failover`)
+      throw new Violation(
+        `${data.group} on ${host.name} lacks an acknowledged message, although the operator chose no restore or failover`,
+      )
   }
 }
 

@@ -16,7 +16,8 @@ export async function recover(sequence: Sequence, healed: Set<string>): Promise<
     const state = `${fingerprintOf(world)} ${step}`
     if (healed.has(state)) break
     if (visited.includes(state)) throw new Violation('the advice leads in a circle')
-    if (visited.push(state) > COMMANDS_MAX) throw new Violation(`the advice does not end within ${COMMANDS_MAX} commands`)
+    if (visited.push(state) > COMMANDS_MAX)
+      throw new Violation(`the advice does not end within ${COMMANDS_MAX} commands`)
     await sequence.take(step)
   }
   for (const state of visited) healed.add(state)

@@ -1,9 +1,9 @@
 /** Raft between the running members, without time: elections, replication and fencing are complete after `settle`. */
 import { isDeepStrictEqual } from 'node:util'
 import { supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
-import { hostOf } from '../../../src/ops/hosts/ssh-template.ts'
-import { configIn, type MemberConfig } from './units.ts'
+import { configIn, type MemberConfig, ownAddress } from './units.ts'
 import {
+  type Address,
   type Data,
   type Entry,
   type Host,
@@ -21,6 +21,7 @@ export interface Member {
   readonly process: Process
   readonly config: MemberConfig
   readonly data: Data
+  readonly address: Address
 }
 
 export interface Leader extends Member {
@@ -33,7 +34,7 @@ export function membersIn({ hosts }: World): Member[] {
     Object.values(host.running).flatMap((process) => {
       const config = process.config === '' ? undefined : configIn(process.config)
       const data = config && visibleOn(host)[config.data]?.data
-      return config && data ? { host, process, config, data } : []
+      return config && data ? { host, process, config, data, address: ownAddress(config) } : []
     }),
   )
 }
@@ -59,14 +60,19 @@ export function awaitsRejoin(data: Data): boolean {
 }
 
 /** The member that `from` reaches at the address of `seat`, if it is the one that the seat names. */
-export function peerAt(from: Member, seat: Pick<Seat, 'id' | 'peer'>, all: readonly Member[]): Member | undefined {
-  const name = hostOf(seat.peer)
+export function peerAt(
+  from: Member,
+  seat: Pick<Seat, 'id' | 'peer'>,
+  all: readonly Member[],
+): Member | undefined {
+  // A member also tries the address in its own configuration.
+  const fallback = from.config.members.find(({ id }) => id === seat.id)?.peer
   return all.find(
-    ({ host, data }) =>
-      host.name === name &&
+    ({ host, data, address }) =>
+      data.memberId === seat.id &&
+      (address.peer === seat.peer || address.peer === fallback) &&
       host.isCutOff === from.host.isCutOff &&
       data.clusterId === from.data.clusterId &&
-      data.memberId === seat.id &&
       data.fenced === undefined &&
       (from.data.peers[seat.id] ?? data.folderId) === data.folderId,
   )
@@ -111,7 +117,9 @@ export function append(leader: Leader, entry: Omit<Entry, 'term'>): void {
 export function changeSeats(leader: Leader, change: (seats: readonly Seat[]) => readonly Seat[]): void {
   const before = membershipOf(leader)
   const seats = change(before.seats)
-  append(leader, { membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) } })
+  append(leader, {
+    membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) },
+  })
 }
 
 /** What leaders do as time passes: each completes the change of one learner that has caught up. */
@@ -127,7 +135,9 @@ export function promoteLearners(world: World): void {
     const isVoter = learner.goal === 'voter'
     const promoted: Seat = { ...learner, isVoter, goal: isVoter ? 'none' : 'standby', replaces: 0 }
     changeSeats(leader, (seats) =>
-      seats.filter(({ id }) => id !== learner.replaces).map((seat) => (seat.id === learner.id ? promoted : seat)),
+      seats
+        .filter(({ id }) => id !== learner.replaces)
+        .map((seat) => (seat.id === learner.id ? promoted : seat)),
     )
   }
 }
@@ -144,14 +154,13 @@ function compareLogs(one: Data, other: Data): number {
 function greetPeers(member: Member, all: readonly Member[]): void {
   const { data: own } = member
   for (const seat of membershipOf(member).seats) {
-    const name = hostOf(seat.peer)
     const { data } =
-      all.find(
-        (one) => one.host.name === name && one.data.group === own.group && one.host.isCutOff === member.host.isCutOff,
-      ) ?? {}
+      all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff) ?? {}
     if (data === undefined) continue
-    if (supersedes(own.clusterId, data.clusterId)) data.fenced ??= supersededReason(own.clusterId, data.clusterId)
-    if (supersedes(data.clusterId, own.clusterId)) own.fenced ??= supersededReason(data.clusterId, own.clusterId)
+    if (supersedes(own.clusterId, data.clusterId))
+      data.fenced ??= supersededReason(own.clusterId, data.clusterId)
+    if (supersedes(data.clusterId, own.clusterId))
+      own.fenced ??= supersededReason(data.clusterId, own.clusterId)
     if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
     if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
       data.fenced ??= `member ${seat.id} comes with another data folder`

@@ -49,7 +49,9 @@ export class Search implements Disposable {
         }
         if (level + 1 === depth) continue
         if (!step.includes(' before '))
-          waiting[level + 1]?.push(...interruptionsOf(sequence).map((one) => [from, interrupted(step, one)] as const))
+          waiting[level + 1]?.push(
+            ...interruptionsOf(sequence).map((one) => [from, interrupted(step, one)] as const),
+          )
         if (seen.size < seen.add(fingerprintOf(sequence.world)).size) extend(sequence, level + 1)
       }
     }
@@ -81,7 +83,9 @@ export class Search implements Disposable {
   async #shrink(failure: Failure): Promise<Failure> {
     const { start, steps } = failure
     const without = steps.map((_, at) => steps.toSpliced(at, 1))
-    const whole = steps.flatMap((step, at) => (step.includes(' before ') ? [steps.with(at, step.replace(/; [\w ]+ before .*/, ''))] : []))
+    const whole = steps.flatMap((step, at) =>
+      step.includes(' before ') ? [steps.with(at, step.replace(/; [\w ]+ before .*/, ''))] : [],
+    )
     for (const shorter of [...without.toReversed(), ...whole]) {
       const other = await this.replay(start, shorter)
       if (other?.violation === failure.violation) return this.#shrink(other)

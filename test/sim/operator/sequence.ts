@@ -79,7 +79,8 @@ export class Sequence {
   }
 
   #failure(error: unknown, steps: readonly string[]): Failure {
-    if (!(error instanceof Violation)) throw new Error(`the simulator fails after:\n${this.#story.join('\n')}`, { cause: error })
+    if (!(error instanceof Violation))
+      throw new Error(`the simulator fails after:\n${this.#story.join('\n')}`, { cause: error })
     return { start: this.start, steps, violation: error.message, story: this.#story }
   }
 }

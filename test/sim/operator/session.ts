@@ -43,7 +43,11 @@ export class Session {
     const label = count === 0 ? name : `${name} #${count + 1}`
     this.points.push(label)
     settle(this.world)
-    if (host?.owner !== undefined && host.owner !== this.owner && Object.keys(host.enabled).some(isMemberUnit))
+    if (
+      host?.owner !== undefined &&
+      host.owner !== this.owner &&
+      Object.keys(host.enabled).some(isMemberUnit)
+    )
       throw new Violation(`a command of ${this.owner} changes a host of ${host.owner} (${label})`)
     if (label !== this.#interruption?.before) return
     if (this.#interruption.kind === 'killed' || host === undefined) throw new Killed()

@@ -1,7 +1,11 @@
 /** `dledger-cli site step` on a simulated member. It follows `failover-member.ts`, and uses the real comparison of logs. */
 import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
-import { divergenceOf, MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/failover-plan.ts'
+import {
+  divergenceOf,
+  MEMBER_SURVEY,
+  type MemberSurvey,
+} from '../../../src/dledger/membership/failover-plan.ts'
 import type { HostAgent, HostMember } from '../../../src/ops/deploy/host-agent.ts'
 import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
 import { type Member, membershipOf } from './replication.ts'
@@ -9,7 +13,7 @@ import { fail, type Session } from './session.ts'
 import { configIn } from './units.ts'
 import { type Host, type Seat, visibleOn } from './world.ts'
 
-type Stopped = Omit<Member, 'process'>
+type Stopped = Pick<Member, 'host' | 'config' | 'data'>
 
 export function runSiteStep(
   session: Session,
@@ -23,7 +27,8 @@ export function runSiteStep(
   const data = visibleOn(host)[config.data]?.data ?? fail(host, `${config.data} contains no member data.`)
   if (data.memberId !== config.id)
     fail(host, `The data folder belongs to member ${data.memberId}, not to member ${config.id}.`)
-  if (step === 'history') return JSON.stringify({ clusterId: data.clusterId, version: 1, failovers: data.failovers })
+  if (step === 'history')
+    return JSON.stringify({ clusterId: data.clusterId, version: 1, failovers: data.failovers })
   if (brokerUnitOf(set, group.name) in host.running) fail(host, `${config.data} is in use`)
   const member = { host, config, data }
   if (step === 'survey') return JSON.stringify(surveyOf(member))
@@ -32,7 +37,9 @@ export function runSiteStep(
   else {
     const { commonIndex } =
       divergenceOf(surveyOf(member), failovers) ?? fail(host, `no failover superseded ${data.clusterId}`)
-    const lines = data.log.slice(commonIndex).flatMap(({ message }) => (message ? `{"message":${message}}\n` : []))
+    const lines = data.log
+      .slice(commonIndex)
+      .flatMap(({ message }) => (message ? `{"message":${message}}\n` : []))
     output?.end(`${lines.join('')}${JSON.stringify({ messages: lines.length, warnings: [] })}\n`)
   }
   return ''
@@ -43,7 +50,9 @@ function surveyOf(member: Stopped): MemberSurvey {
   const { seats, highestId } = membershipOf(member)
   const logged = { highestId, members: seats.map((seat) => ({ ...seat, folderId: '' })) }
   const details = seats.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
-  const runs = log.flatMap((entry, at) => (entry.term === log[at - 1]?.term ? [] : { first: at + 1, term: entry.term }))
+  const runs = log.flatMap((entry, at) =>
+    entry.term === log[at - 1]?.term ? [] : { first: at + 1, term: entry.term },
+  )
   const hasLog = log.length > 0 && details.members.some((one) => one.id === id)
   const hasSites = details.members.some(({ site }) => site !== undefined)
   return MEMBER_SURVEY.parse({
@@ -54,7 +63,11 @@ function surveyOf(member: Stopped): MemberSurvey {
     log: { runs: [{ first: 0, term: 0 }, ...runs], lastIndex: log.length },
     startPosition: 0,
     appliedIndex: log.length,
-    defect: hasLog ? (hasSites ? undefined : 'belongs to a group without sites') : 'has not copied the log yet',
+    defect: hasLog
+      ? hasSites
+        ? undefined
+        : 'belongs to a group without sites'
+      : 'has not copied the log yet',
     quorums: seats.length === 0 ? [] : [seats.filter(({ isVoter }) => isVoter).map((one) => one.id)],
     details,
     failovers,
@@ -78,12 +91,27 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
     data.log = data.log.slice(0, divergence.commonIndex)
     session.point(`follow ${data.group}`, host)
     const { clusterId, term } = last
-    Object.assign(data, { clusterId, term, failovers, members: [], foundedAt: last.log.lastIndex, fenced: undefined })
+    Object.assign(data, {
+      clusterId,
+      term,
+      failovers,
+      members: [],
+      foundedAt: last.log.lastIndex,
+      fenced: undefined,
+    })
   }
   if (data.memberId !== last.sourceId || data.log.length !== last.log.lastIndex) return
   session.point(`configure ${data.group}`, host)
   const seats = members.map(
-    ({ id, client, peer, goal, site }): Seat => ({ id, client, peer, goal, site, isVoter: goal !== 'standby', replaces: 0 }),
+    ({ id, client, peer, goal, site }): Seat => ({
+      id,
+      client,
+      peer,
+      goal,
+      site,
+      isVoter: goal !== 'standby',
+      replaces: 0,
+    }),
   )
   data.log = [...data.log, { term: last.term, membership: { seats, highestId } }]
 }

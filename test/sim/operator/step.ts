@@ -9,14 +9,18 @@ import { checkSafety, checkSuccess } from './invariants.ts'
 import { dataIn, send } from './messages.ts'
 import type { Interruption } from './session.ts'
 import type { Workstation } from './workstation.ts'
-import { answers, type World } from './world.ts'
+import type { World } from './world.ts'
 
 export function interrupted(step: string, { kind, before }: Interruption): string {
   return `${step}; ${kind} before ${before}`
 }
 
 /** Resolves with the outcome of the step's command, if it has one. Throws `Violation`. */
-export async function takeStep(world: World, workstation: Workstation, step: string): Promise<Outcome | undefined> {
+export async function takeStep(
+  world: World,
+  workstation: Workstation,
+  step: string,
+): Promise<Outcome | undefined> {
   const [, text = step, kind, before = ''] = /^(.*); (killed|power cut) before (.*)$/.exec(step) ?? []
   const interruption = kind === undefined ? undefined : ({ kind, before } as Interruption)
   let outcome: Outcome | undefined
@@ -43,14 +47,19 @@ async function runAndRecord(
   const { owner } = directory(world, command.directory)
   const present = dataIn(world)
     .filter((data) => data.owner === owner && data.group === (command.flags['broker-group'] ?? data.group))
-    .map(({ clusterId }) => rootOf(clusterId))
+    .map(({ clusterId }) => clusterId)
   const outcome = await runCommand(world, workstation, command, interruption)
   const { output, points } = outcome
   if (points.length === 0) return outcome
   if (command.verb === 'restore' && !output.includes('Continuing an unfinished restore'))
-    world.abandoned.push(...new Set(present.filter((id) => !world.abandoned.includes(id))))
-  const named = [...output.matchAll(/also had members on (.*?)\. If those hosts return/g)].flatMap(([, hosts = '']) => hosts.split(', '))
-  const cutOff = Object.values(world.hosts).flatMap((host) => (host.isCutOff && !answers(host) ? host.name : []))
-  world.warned = [...new Set([...world.warned, ...named, ...(output.includes('Keep clients away from the other site') ? cutOff : [])])]
+    world.abandoned.push(...new Set(present.map(rootOf).filter((id) => !world.abandoned.includes(id))))
+  const clusterIds = [...new Set(present)]
+  for (const [, hosts = '', script] of output.matchAll(
+    /also had members on (.*?)\. If those hosts return.*?"(.*?)"/g,
+  ))
+    world.warnings.push({ clusterIds, hosts: hosts.split(', '), script })
+  const cutOff = Object.values(world.hosts).flatMap((host) => (host.isCutOff ? host.name : []))
+  if (output.includes('Keep clients away from the other site'))
+    world.warnings.push({ clusterIds, hosts: cutOff, script: undefined })
   return outcome
 }

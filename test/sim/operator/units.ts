@@ -1,7 +1,9 @@
 /** The systemd of a simulated host, and the checks with which a member starts. */
 import { parse } from 'yaml'
+import { broken } from '../../../src/base/assert.ts'
 import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { BROKER_UNIT, TARGET_UNIT } from '../../../src/ops/deployment/host-set.ts'
+import { Memo } from '../../../src/ops/deployment/memo.ts'
 import { type Address, directoryAt, type Host, MOUNT, newData, visibleOn, type World } from './world.ts'
 
 const UNITS = '/etc/systemd/system'
@@ -15,14 +17,14 @@ export interface MemberConfig {
   readonly retention?: Readonly<Record<string, number>>
 }
 
-const CONFIGS = new Map<string, MemberConfig>()
-const CONFIGS_MAX = 10_000
+const CONFIGS = new Memo<MemberConfig>()
 
 export function configIn(text: string): MemberConfig {
-  if (CONFIGS.size > CONFIGS_MAX) CONFIGS.clear()
-  const config = CONFIGS.get(text) ?? (parse(text) as MemberConfig)
-  CONFIGS.set(text, config)
-  return config
+  return CONFIGS.get(text, () => parse(text) as MemberConfig)
+}
+
+export function ownAddress(config: MemberConfig): Address {
+  return config.members.find(({ id }) => id === config.id) ?? broken('a configuration lists its own member')
 }
 
 export function isMemberUnit(unit: string): boolean {
@@ -74,6 +76,7 @@ export function boot(world: World, host: Host, isMounted: boolean = host.isMount
 /** Follows `openStorage`. */
 function openData(world: World, host: Host, config: MemberConfig): string | undefined {
   const { group, id: memberId, join } = config
+  if (!ownAddress(config).peer.startsWith(`${host.name}:`)) return 'listen EADDRNOTAVAIL'
   const directory = visibleOn(host)[config.data]
   if (directory === undefined) return `Failed to set up mount namespacing: ${config.data} does not exist`
   const { data } = directory

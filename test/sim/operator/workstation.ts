@@ -11,12 +11,18 @@ export class Workstation implements Disposable {
   readonly #written = new Map<string, Workspace['files']>()
 
   /** Gives `use` the path of the directory, and takes its changes into `workspace`. */
-  async open<Result>(name: string, workspace: Workspace, use: (path: string) => Promise<Result>): Promise<Result> {
+  async open<Result>(
+    name: string,
+    workspace: Workspace,
+    use: (path: string) => Promise<Result>,
+  ): Promise<Result> {
     const path = join(this.root, name)
     const written = this.#written.get(name) ?? {}
     for (const top of new Set(Object.keys(written).map((file) => file.replace(/\/.*/, '/'))))
-      if (!Object.keys(workspace.files).some((file) => file.startsWith(top))) rmSync(join(path, top), { recursive: true })
-    for (const file of Object.keys(written)) if (!(file in workspace.files)) rmSync(join(path, file), { force: true })
+      if (!Object.keys(workspace.files).some((file) => file.startsWith(top)))
+        rmSync(join(path, top), { recursive: true })
+    for (const file of Object.keys(written))
+      if (!(file in workspace.files)) rmSync(join(path, file), { force: true })
     for (const [file, text] of Object.entries(workspace.files)) {
       if (written[file] === text) continue
       if (!(file in written)) mkdirSync(dirname(join(path, file)), { recursive: true })
@@ -41,7 +47,9 @@ function filesIn(root: string, prefix: string): [string, string][] {
   return readdirSync(join(root, prefix), { withFileTypes: true }).flatMap((entry): [string, string][] => {
     const name = prefix + entry.name
     if (name !== 'RETIRED')
-      return entry.isDirectory() ? filesIn(root, `${name}/`) : [[name, readFileSync(join(root, name), 'utf8')]]
+      return entry.isDirectory()
+        ? filesIn(root, `${name}/`)
+        : [[name, readFileSync(join(root, name), 'utf8')]]
     rmSync(join(root, name), { recursive: true })
     return []
   })

@@ -79,6 +79,8 @@ export interface Process {
 export interface Host {
   readonly name: string
   isOn: boolean
+  /** No machine has this address any more. */
+  readonly isGone?: true
   /** Such a host reaches only the others that are cut off, and their clients. */
   isCutOff: boolean
   isMounted: boolean
@@ -120,6 +122,13 @@ export interface Message {
   readonly clusterId: string
 }
 
+export interface Warning {
+  readonly clusterIds: readonly string[]
+  readonly hosts: readonly string[]
+  /** What to run on the hosts when they return. `undefined` if they only need to stay away from clients until then. */
+  readonly script: string | undefined
+}
+
 export interface World {
   readonly hosts: Record<string, Host>
   readonly directories: Record<string, Workspace>
@@ -134,8 +143,8 @@ export interface World {
   acknowledged: Message[]
   /** The clusters that the operator has chosen to replace, by a restore or a failover. */
   readonly abandoned: string[]
-  /** The hosts of which a command has warned that they may form a second cluster. */
-  warned: string[]
+  /** The members of which a command has warned that they may form a second cluster. */
+  warnings: Warning[]
   /** By deployment and key, the highest value that a host has got. Edits only raise values. */
   settings: Record<string, number>
 }
@@ -144,7 +153,7 @@ export interface World {
 export class Violation extends Error {}
 
 export function emptyWorld(): World {
-  const oracle = { acknowledged: [], abandoned: [], warned: [], settings: {} }
+  const oracle = { acknowledged: [], abandoned: [], warnings: [], settings: {} }
   return { hosts: {}, directories: {}, backups: [], version: '1.0.0', nowMs: 0, counter: 0, ...oracle }
 }
 
@@ -170,7 +179,10 @@ export function directoryAt(host: Host, path: string): DataDirectory {
   return (visibleOn(host)[path] ??= { data: undefined, copies: {} })
 }
 
-export function newData(world: World, identity: Pick<Data, 'owner' | 'group' | 'memberId' | 'clusterId' | 'members'>): Data {
+export function newData(
+  world: World,
+  identity: Pick<Data, 'owner' | 'group' | 'memberId' | 'clusterId' | 'members'>,
+): Data {
   return { ...identity, folderId: ++world.counter, startCount: 1, peers: {}, term: 0, log: [], failovers: [] }
 }
 

@@ -1,0 +1,20 @@
+/** The sequences with which the operator's simulator has found faults. */
+import { afterAll, expect, test } from 'vitest'
+import { failureText } from './run.ts'
+import { Search } from './search.ts'
+
+const search = new Search()
+afterAll(() => search[Symbol.dispose]())
+
+const CASES: readonly (readonly [claim: string, start: string, steps: readonly string[]])[] = [
+  [
+    'an interrupted deploy continues',
+    'one site',
+    ['in conf raise hours; deploy conf; killed before c: stop'],
+  ],
+]
+
+test.each(CASES)('%s', async (_, start, steps) => {
+  const failure = await search.replay(start, steps)
+  expect(failure && failureText(failure)).toBeUndefined()
+})
