@@ -4,7 +4,13 @@ import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan-group.ts'
-import { brokerUnitOf, memberConfigPathOf, neighborsOf } from '../deployment/host-set.ts'
+import {
+  brokerUnitOf,
+  isShared,
+  memberConfigPathOf,
+  neighborsOf,
+  TARGET_UNIT,
+} from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { deploymentIn, pullCommand } from '../record/check-directory.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
@@ -56,10 +62,16 @@ export async function checkOtherMembers(
   const states = await Promise.all(others.map(canStart))
   const up = others.filter((_, at) => states[at])
   if (up.length === 0)
-    return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and disable their dledger units.`
+    return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and run "${disableCommand(target)}" on them.`
   refuse(
-    `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "systemctl disable --now ${brokerUnitOf(set, group.name)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
+    `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "${disableCommand(target)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
   )
+}
+
+/** The target would start the member at the next boot, and stopping the target would stop the host's other groups. */
+function disableCommand({ set, group }: Target): string {
+  const disable = `systemctl disable --now ${brokerUnitOf(set, group.name)}`
+  return isShared(set) ? `${disable} && systemctl disable ${TARGET_UNIT}` : disable
 }
 
 /** Every list of voters' hosts that the running members, the record or an installed configuration has. */

@@ -12,6 +12,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'one site',
     ['in conf raise hours; deploy conf; killed before c: stop'],
   ],
+  [
+    'the warning of a restore names the units that end the second cluster, also after a reboot',
+    'two sites',
+    ['restore conf --from /backups --without-site east', 'power on a,b,c'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
