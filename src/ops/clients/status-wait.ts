@@ -23,6 +23,11 @@ export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string 
   return goal === 'healthy' ? groups.flatMap((group) => pendingSetup(group) ?? [])[0] : undefined
 }
 
+/** Adds the remedy of `status` for a group without a leader, which no repeat of a command brings back. */
+export function withAdvice(obstacle: string, { verdict, advice: [advice] }: GroupVerdict): string {
+  return verdict === 'no leader' && advice !== undefined ? `${obstacle}; ${advice}` : obstacle
+}
+
 /** Returns the first result of `check` that reaches `goal`, or the first that completes after `timeoutMs`. */
 export function waitForVerdict(
   check: () => Promise<readonly GroupVerdict[]>,

@@ -12,7 +12,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
-import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
+import { obstacleTo, pollUntil, withAdvice } from '../clients/status-wait.ts'
 import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
 import { outdatedRecord, tryReaddress } from './move-steps.ts'
 import type { Plan } from './plan.ts'
@@ -84,9 +84,12 @@ export async function execute({ steps, moves, sets, canary }: Plan, execution: E
     { ...execution, waitMs },
     names,
     `${canary ? 'the canary has the change' : 'the hosts match the file'}, but the cluster is not healthy`,
-    (group) =>
-      unhealthy(group, execution) ??
-      silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint)),
+    (group) => {
+      const obstacle =
+        unhealthy(group, execution) ??
+        silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
+      return obstacle && withAdvice(obstacle, group)
+    },
   )
 }
 

@@ -17,6 +17,12 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites',
     ['restore conf --from /backups --without-site east', 'power on a,b,c'],
   ],
+  ['a deploy leads on when the active site is off', 'two healthy sites', ['power off a,b,c']],
+  [
+    'a deploy leads to a failover when the active site has lost its disks',
+    'two healthy sites',
+    ['replace the disk of a,b,c'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
