@@ -93,7 +93,7 @@ export function checkHost(
   )
   if (stranger !== undefined)
     refuse(
-      `${host} runs ${stranger}, which is not in the file. A group keeps its name and layout. To remove one, use "dledger-cli cluster drain" and "cluster remove", and then "systemctl disable --now ${stranger}".`,
+      `${host} runs ${stranger}, which is not in the file. If the file is an older copy, use the newest one, or add the group to it. A group keeps its name and layout. To remove one, use "dledger-cli cluster drain" and "cluster remove", and then "systemctl disable --now ${stranger}".`,
     )
 }
 

@@ -23,6 +23,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two healthy sites',
     ['replace the disk of a,b,c'],
   ],
+  [
+    'an older copy of 0.3.0 is told to add the group that it lacks',
+    'two sites of 0.3.0',
+    ['power on a,b,c; deploy copy'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
