@@ -1,6 +1,8 @@
 /** Keeps a restore from leaving a second cluster, on hosts that it does not touch. */
+import { readFileSync } from 'node:fs'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import { readFounded } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan-group.ts'
@@ -11,6 +13,7 @@ import {
   neighborsOf,
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
+import { allConfigsIn } from '../deployment/member-config-file.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { deploymentIn, pullCommand } from '../record/check-directory.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
@@ -74,16 +77,22 @@ function disableCommand({ set, group }: Target): string {
   return isShared(set) ? `${disable} && systemctl disable ${TARGET_UNIT}` : disable
 }
 
-/** Every list of voters' hosts that the running members, the record or an installed configuration has. */
-function voterLists({ set, group }: Target, { record, facts, verdicts }: Evidence): (readonly string[])[] {
+/** Every list of voters' hosts that the running members, the record or a configuration has. */
+function voterLists(
+  { set, group }: Target,
+  { directory, record, facts, verdicts }: Evidence,
+): (readonly string[])[] {
   const live = verdicts
     .filter((verdict) => verdict.group === group.name)
     .map(({ members }) => quorumOf(members).voters.map(({ endpoint }) => hostOf(endpoint)))
   const recorded = (record === undefined ? [] : deploymentIn(record).sets)
     .filter(({ groups }) => groups.some(({ name }) => name === group.name))
     .flatMap((old) => old.hosts.map((host) => neighborsOf(old, host)))
-  const configured = [...facts.values()].flatMap(({ files }) => {
-    const config = installedConfig(files.get(memberConfigPathOf(set, group.name)))
+  const installed = [...facts.values()].map(({ files }) => files.get(memberConfigPathOf(set, group.name)))
+  // If every host is new, and the old ones have no record, only the directory's files show the old hosts.
+  const saved = readFounded(directory).has(group.name) ? allConfigsIn(directory) : []
+  const configured = [...installed, ...saved.map((path) => readFileSync(path, 'utf8'))].flatMap((text) => {
+    const config = installedConfig(text)
     return config?.group === group.name ? [config.members.map(({ client }) => hostOf(client))] : []
   })
   return [...live, ...recorded, ...configured]

@@ -28,6 +28,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites of 0.3.0',
     ['power on a,b,c; deploy copy'],
   ],
+  [
+    'a restore onto new hosts finds the old hosts in a directory of 0.3.0',
+    'one site of 0.3.0',
+    ['in conf replace a,b,c with g,h,i; restore conf --from /backups'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
