@@ -30,6 +30,7 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     refuse(`the restore of ${left.group} is unfinished: repeat it with ${unfinished?.options}`)
   const continued = unfinished?.options === optionsText(request) ? unfinished.groups : []
   if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
+  const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
     const { name } = target.group
@@ -37,7 +38,7 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     const clusterId = earlier?.clusterId ?? newClusterId(name)
     const point = earlier
       ? POINT.parse(earlier)
-      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error)))
+      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error) + hint))
     const { pending, restoredHosts } = hostsOf(target, clusterId, inputs.facts)
     const rooms = await onAll(
       pending,

@@ -12,7 +12,7 @@ import { hasSteps } from '../deploy/deploy.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import { refreshDirectory } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
-import { recordFounded } from '../deploy/founded-record.ts'
+import { readFounded, recordFounded } from '../deploy/founded-record.ts'
 import { openDeployment, type OpenedDeployment, scopeOf } from '../deploy/open-deployment.ts'
 import { confirmMarks, type DescribedMark, describedMarks, reportMarks } from '../deploy/plan-marks.ts'
 import { stepText } from '../deploy/plan-text.ts'
@@ -247,9 +247,13 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   const [{ joins }] = deployment.sets
   // A host that was left out may have a member of the replaced cluster.
   const own = deployment.sets.flatMap((set) =>
-    set.groups.map((group) =>
-      endpointsOf(set, group).filter((endpoint) => !isOnHosts([...leftOut, ...run.unlistedHosts], endpoint)),
-    ),
+    set.groups
+      .filter(({ name }) => isFounded(run, name))
+      .map((group) =>
+        endpointsOf(set, group).filter(
+          (endpoint) => !isOnHosts([...leftOut, ...run.unlistedHosts], endpoint),
+        ),
+      ),
   )
   const targets = joins === undefined ? own : [joins, ...own]
   let needsJoin = targets.length > 1
@@ -280,6 +284,15 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   }
   const last = await pollUntil(check, (obstacle) => obstacle === undefined, request.waitMs, ports.clock)
   if (last !== undefined) throw new BrokerError('TIMEOUT', last)
+}
+
+/** The file may list a group that no deploy has founded yet. */
+function isFounded({ claim: { keeper, facts }, directory }: Run, group: string): boolean {
+  return (
+    keeper.record?.groups[group] !== undefined ||
+    readFounded(directory).has(group) ||
+    [...facts.values()].some(({ identities }) => (identities.get(group)?.startCount ?? 0) > 1)
+  )
 }
 
 function leftOutBy(jobs: readonly Job[]): string[] {

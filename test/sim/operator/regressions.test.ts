@@ -33,6 +33,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'one site of 0.3.0',
     ['in conf replace a,b,c with g,h,i; restore conf --from /backups'],
   ],
+  [
+    'a restore does not wait for a group that was never founded',
+    'one site',
+    ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
