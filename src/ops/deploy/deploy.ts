@@ -309,7 +309,7 @@ async function apply(run: Run, prepared: Prepared): Promise<void> {
   })
   if (prepared.canary !== undefined) return
   const moves = unfinishedMoves(currentRecord(run), skippedHosts(run))
-  if (prepared.moves !== undefined) return claim.keeper.setUnfinished({ moves })
+  if (prepared.moves !== undefined) return await claim.keeper.setUnfinished({ moves })
   // A cluster that matches its file and is healthy has no operation left to finish.
   await claim.keeper.update(({ unfinished }) => ({
     unfinished: run.unlistedHosts.length > 0 ? { return: unfinished.return, moves } : { moves },
