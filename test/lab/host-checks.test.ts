@@ -34,10 +34,10 @@ describe('three hosts', () => {
     operator = new Workstation(lab, 'conf')
     await lab.open()
     await lab.install(['workstation'], () => copyPackage(releaseBuild(RELEASE)))
-    await installNode('vm1', '/root/.nvm')
+    await installNode('vm1', '~root/.nvm')
     await installNode('vm2', '/opt/node')
     // Every user can run this one, but not under the units' ProtectHome.
-    await installNode('vm3', '/home/shared')
+    await installNode('vm3', '~admin/node')
     await lab.run('workstation', 'dledger init --hosts vm1,vm2,vm3 --out conf')
     expect(await operator.refusal(DEPLOY)).toMatch(/vm1: .*node/)
     await lab.install(['workstation'], copyPackage)
@@ -48,7 +48,7 @@ describe('three hosts', () => {
 
   test('have all their faults reported before any is changed', async () => {
     const library = '/usr/lib/*-linux-gnu/libstdc++.so.6'
-    await lab.asRoot('vm1', 'mv /usr/sbin/runuser /root')
+    await lab.asRoot('vm1', 'mv /usr/sbin/runuser ~root')
     await lab.asRoot('vm2', 'mount -t tmpfs -o noexec none /opt/dledger')
     // The workstation's Node fails here as one that needs libnode.so does.
     await lab.asRoot('vm3', `rm ${library}`)
@@ -56,7 +56,7 @@ describe('three hosts', () => {
     expect(output).toContain('vm1: the program runuser is missing')
     expect(output).toMatch(/vm2: this build does not run as the user dledger.*Permission denied/)
     expect(output).toMatch(/vm3: .*that of the workstation does not run.*libstdc\+\+/)
-    await lab.asRoot('vm1', 'mv /root/runuser /usr/sbin')
+    await lab.asRoot('vm1', 'mv ~root/runuser /usr/sbin')
     await lab.asRoot('vm2', 'umount /opt/dledger')
     await lab.asRoot('vm3', 'ldconfig')
   })
@@ -81,7 +81,7 @@ describe('a host with Debian 11', () => {
     operator = new Workstation(lab, 'conf')
     await lab.open()
     await lab.install(['workstation'], copyPackage)
-    await installNode('vm1', '/root/.nvm')
+    await installNode('vm1', '~root/.nvm')
     await lab.asRoot('vm1', MINIMAL)
   })
 

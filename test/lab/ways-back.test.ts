@@ -41,8 +41,8 @@ function resend(host: string, copy: string): Promise<string> {
     host,
     `export DLEDGER_PROFILE=/etc/dledger/secrets/first-user.yaml DLEDGER_CA=/etc/dledger/secrets/ca.crt
 export DLEDGER_ENDPOINTS=${host}:8081
-dledger-cli data export ${copy} --output /root/lost.jsonl --overwrite
-dledger-cli produce --resend /root/lost.jsonl
+dledger-cli data export ${copy} --output /tmp/lost.jsonl --overwrite
+dledger-cli produce --resend /tmp/lost.jsonl
 dledger-cli data delete ${copy} --yes`,
   )
 }

@@ -2,12 +2,15 @@
 import { shellWord } from '../../base/text/shell-word.ts'
 import { SERVICE_USER } from '../deployment/host-set.ts'
 import { SANDBOX } from '../deployment/systemd-units.ts'
-import { UNPACK_SCRIPT } from './unpack-script.ts'
 
 export const RELEASES = '/opt/dledger/releases'
 export const PACKAGE = 'lib/node_modules/dledger'
+/** The programs in the workstation's `bin` that an upload runs on the host. */
+export const TOOL_NAMES = ['node-version.cjs', 'unpack.cjs']
 const STAGE = `${RELEASES}/.upload`
 const REPLACED = `${RELEASES}/.replaced`
+/** Has the programs of `TOOL_NAMES` during an upload. */
+const TOOLS = `${STAGE}/tools`
 const RUN_SECONDS_MAX = 120
 
 /** The directives of the units that can hide a program. `systemd-run` refuses newer ones where a unit only ignores them. */
@@ -31,14 +34,15 @@ const FUNCTIONS = `as_service() {
   return $status
 }
 runs() {
-  as_service "$1/node:$PATH" "$1/bin/dledger --version >/dev/null && cd $1/${PACKAGE} && node -e 'try { require(\\"level\\"); require(\\"lz4-napi\\") } catch (error) { console.log(error.message); process.exit(1) }'"
+  as_service "$1/node:$PATH" "$1/bin/dledger --version >/dev/null && cd $1/${PACKAGE} && node -e 'require(\\"level\\"); require(\\"lz4-napi\\")'"
 }`
 
 /**
  * Prints `release-present` if the release in `directory` runs. Otherwise it deletes all releases but the one in use, and
- * prints `host-node PATH` if the service user has a supported Node. `versionCheck` is the text of `bin/node-version.cjs`.
+ * prints `host-node PATH` if the service user has a supported Node. `tools` has the text of each of `TOOL_NAMES`.
  */
-export function prepareScript(directory: string, versionCheck: string): string {
+export function prepareScript(directory: string, tools: ReadonlyMap<string, string>): string {
+  const check = `require('${TOOLS}/node-version.cjs').nodeFault() || 'host-node ' + process.execPath`
   return `${FUNCTIONS}
 if [ -d ${directory} ] && runs ${directory}; then echo release-present; exit; fi
 rm -rf ${STAGE} ${REPLACED}
@@ -46,10 +50,9 @@ for old in ${RELEASES}/*; do
   [ -d "$old" ] && ! [ "$old/bin/dledger" -ef /usr/local/bin/dledger ] && ! [ "$old/bin/dledger-cli" -ef /usr/local/bin/dledger-cli ] || continue
   mv -T "$old" ${STAGE}; rm -rf ${STAGE}
 done
-mkdir -p ${STAGE}; chmod go+rx ${RELEASES}/.. ${RELEASES}
-printf %s ${shellWord(`${versionCheck}\nif (!module.exports.nodeFault()) console.log('host-node', process.execPath)\n`)} >${STAGE}/check.cjs
-if as_service "$PATH" 'node ${STAGE}/check.cjs'; then echo "$said"; fi
-rm ${STAGE}/check.cjs`
+mkdir -p ${TOOLS}; chmod go+rx ${RELEASES}/.. ${RELEASES}
+${[...tools].map(([name, text]) => `printf %s ${shellWord(text)} >${TOOLS}/${name}`).join('\n')}
+if as_service "$PATH" ${shellWord(`node -p "${check}"`)}; then echo "$said"; fi`
 }
 
 /** The Node that `nodeScript` writes. */
@@ -88,5 +91,5 @@ mv -T ${STAGE} ${directory}; rm -rf ${REPLACED}`
 }
 
 function unpackScript(node: string, target: string, droppedCount: number): string {
-  return `gzip -d | ${shellWord(node)} -e ${shellWord(UNPACK_SCRIPT)} ${target} ${droppedCount}`
+  return `gzip -d | ${shellWord(node)} ${TOOLS}/unpack.cjs ${target} ${droppedCount}; rm -r ${TOOLS}`
 }

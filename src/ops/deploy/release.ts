@@ -21,6 +21,7 @@ import {
   packageScript,
   prepareScript,
   RELEASES,
+  TOOL_NAMES,
   UPLOADED_NODE,
 } from './release-scripts.ts'
 
@@ -116,14 +117,16 @@ export function archiveRelease(path: string): Release {
 
 function releaseOf(version: string, hash: string, parts: Parts): Release {
   const directory = `${RELEASES}/${version}-${hash.slice(0, 12)}`
-  const versionCheck = readFileSync(join(PACKAGE_ROOT, 'bin', 'node-version.cjs'), 'utf8')
+  const tools = new Map(
+    TOOL_NAMES.map((name) => [name, readFileSync(join(PACKAGE_ROOT, 'bin', name), 'utf8')]),
+  )
   return {
     version,
     program: `${directory}/bin/dledger`,
     async upload(hosts, host) {
       const send = ({ script, input }: Transfer): Promise<string> =>
         hosts.run(host, script, { input, timeoutMs: UPLOAD_MS_MAX }).finally(() => input.destroy())
-      const found = await hosts.run(host, prepareScript(directory, versionCheck))
+      const found = await hosts.run(host, prepareScript(directory, tools))
       if (/^release-present$/m.test(found)) return
       const hostNode = /^host-node (.+)$/m.exec(found)?.[1]
       if (hostNode === undefined) await send(parts.node())

@@ -203,7 +203,7 @@ test.each([
   const run = (host, script) =>
     sshHosts('env NAME={host}').run(
       host,
-      [`PATH=${bin}`, ...script.match(/.*type -P.*|^echo end.*/gm)].join('\n'),
+      [`PATH=${bin}`, ...script.match(/.*type -P (?:"|ip ).*|^echo end.*/gm)].join('\n'),
     )
   const model = new DeploymentModel()
   model.hosts.set('a', (await observeHosts(deployment.sets, sshAgent({ run }))).get('a'))

@@ -45,7 +45,6 @@ async function run(steps: object[], { members = HEALTHY, after = members, lists 
       waitMs: 60_000,
       absentHosts: [],
       run: async ({ type, host }) => ((current = after), void events.push(`${type} ${host}`)),
-      upload: async (host) => void events.push(`upload ${host}`),
       record: (group, state) => events.push(`record ${group} ${state}`),
       report: (line) => line.startsWith('warning') && events.push(line),
       waiting: (reason) => waits.add(reason),
@@ -69,12 +68,12 @@ test('steps run in order, and a failure names its step', async () => {
     { type: 'removeCaKey', host: 'b' },
   ]
   expect(await run(steps)).toMatchObject({
-    events: ['upload a', 'record broker-0 joining', 'warning: joined broker-0', 'removeCaKey b'],
+    events: ['record broker-0 joining', 'warning: joined broker-0', 'removeCaKey b'],
     error: '',
   })
   const failed = await run(steps, { members: WITHOUT_3 })
   expect(failed.error).toMatch(/a new group cannot join: .*\nStopped at step 3 of 4/)
-  expect(failed.events).toHaveLength(2)
+  expect(failed.events).toHaveLength(1)
 })
 
 test('a degraded group joins only to finish a join that all its members know of', async () => {

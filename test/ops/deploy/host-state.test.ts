@@ -96,6 +96,8 @@ describe('a release from an archive', () => {
     const inner = join(directory, 'top/lib/node_modules/dledger')
     mkdirSync(inner, { recursive: true })
     writeFileSync(join(inner, 'package.json'), JSON.stringify({ version }))
+    mkdirSync(join(directory, 'top/node'))
+    writeFileSync(join(directory, 'top/node/node'), '')
     execFileSync('tar', ['-czf', 'a.tar.gz', 'top'], { cwd: directory })
     return join(directory, 'a.tar.gz')
   }
@@ -112,11 +114,13 @@ describe('a release from an archive', () => {
       return scripts
     }
     const renamed = `mv -T /opt/dledger/releases/.upload ${release.program.replace('/bin/dledger', '')}`
-    expect(await upload('')).toEqual([
+    expect(await upload('host-node /usr/bin/node\n')).toEqual([
       expect.stringContaining('mkdir -p'),
       '1f8b',
       expect.stringContaining(renamed),
     ])
+    // A host without a Node gets that of the archive first.
+    expect((await upload('')).slice(1, -1)).toEqual(['1f8b', '1f8b'])
     expect(await upload('release-present\n')).toHaveLength(1)
   })
 

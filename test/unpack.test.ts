@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { UNPACK_SCRIPT } from '../../../src/ops/deploy/unpack-script.ts'
 
+const PROGRAM = join(import.meta.dirname, '..', 'bin', 'unpack.cjs')
 const root = mkdtempSync(join(tmpdir(), 'dledger-unpack-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
@@ -35,7 +35,7 @@ function unpack(input: Buffer): { target: string; status: number | null; stderr:
   const target = mkdtempSync(join(root, 'target'))
   return {
     target,
-    ...spawnSync(process.execPath, ['-e', UNPACK_SCRIPT, target, '1'], { input, encoding: 'utf8' }),
+    ...spawnSync(process.execPath, [PROGRAM, target, '1'], { input, encoding: 'utf8' }),
   }
 }
 
