@@ -122,7 +122,7 @@ test('a restore to the wrong time is undone from the data that it set aside', as
   await sendAfterBackup('dropped')
   const copy = copyOn('vm1', await operator.run(RESTORE))
   await operator.send('since')
-  expect(await operator.run('dledger-cli status 2>&1')).toMatch(/set.aside/i)
+  expect(await operator.run('dledger-cli status')).toContain(`data export ${copy}`)
   expect(await resend('vm1', copy)).toContain('Wrote 20 messages')
   for (const name of ['early', 'dropped', 'since']) await operator.expectServed(name)
 })
@@ -150,7 +150,9 @@ test('a restore that was begun while the disks were not mounted deletes nothing 
   await operator.run(HEALTHY)
   await operator.expectServed('mounted')
 
+  const { clusterId } = JSON.parse(await lab.asRoot('vm1', `cat ${DATA}/identity.json`))
   const output = await operator.run(RESTORE)
+  expect(output).toContain(`(broker-0: ${clusterId})`)
   expect(output).not.toContain('has no data')
   expect(await resend('vm2', copyOn('vm2', output))).toContain('Wrote 20 messages')
   await operator.expectServed('mounted')

@@ -147,7 +147,10 @@ function withObservedIds({ claim }: Run, jobs: readonly Job[]): DeploymentRecord
     .flatMap(({ identities }) => [...identities.values()])
     .filter(({ group }) => jobs.some(({ plan }) => plan.group === group))
     .map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
-  return { ...claim.proposed, groups: { ...Object.fromEntries(observed), ...claim.proposed.groups } }
+  const { groups } = claim.proposed
+  // A host that missed a restore has an older id. An abandoned restore has recorded an id that no host has.
+  const recorded = observed.filter(([group, { clusterId }]) => groups[group]?.clusterId === clusterId)
+  return { ...claim.proposed, groups: { ...groups, ...Object.fromEntries([...observed, ...recorded]) } }
 }
 
 /** The record for the start of the restore. It marks every other cluster of the restored groups as replaced. */
