@@ -2,7 +2,7 @@
 import type { ReplayedState } from './backup-replay.ts'
 import { millis, type QueueOffset } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import { type QueuePlace, readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.ts'
+import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.ts'
 import { HeldOffsets } from '../broker/api/queries.ts'
 import type { GroupView, Pointer, QueueNumber, TopicView } from '../broker/api/state.ts'
 
@@ -16,6 +16,11 @@ export interface SavedMessage {
 }
 
 type Tables = Pick<ReplayedState, 'view' | 'kv'>
+
+export interface QueuePlace {
+  readonly queue: QueueNumber
+  readonly offset: QueueOffset
+}
 
 interface Queued {
   readonly pointer: Pointer
