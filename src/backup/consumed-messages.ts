@@ -1,12 +1,11 @@
 /** Decides whether the consumers of a stopped member's state had finished a message. In doubt, they had not. */
 import { queueOffset } from '../base/brand.ts'
-import type { QueuePlace } from '../broker/api/delivery.ts'
 import { mqttMessageOf } from '../broker/api/messages.ts'
 import { neededFrom } from '../broker/api/mqtt.ts'
 import { headerOf } from '../broker/api/queries.ts'
 import type { GroupView, Pointer, TopicView } from '../broker/api/state.ts'
 import type { DirectoryState } from './directory-state.ts'
-import { isFinished } from './saved-topic.ts'
+import { isFinished, type QueuePlace } from './saved-topic.ts'
 
 type Tables = Pick<DirectoryState, 'view' | 'kv'>
 
