@@ -45,6 +45,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /has members on (.*?), which this restore.* or run "(.*?)" on them/,
     ({ line }, hosts, script) => [`on ${hosts.replaceAll(' ', '')} run ${script}; ${line}`],
   ],
+  [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [/add (--without-host [\w,]+)/, ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`]],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
@@ -75,6 +76,8 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
       `start the members on ${hostsIn(fileOf(directory(world, name))).join(',')}; ${line}`,
     ],
   ],
+  [/run "dledger-cli cluster join -e"/, ({ line }) => [`join the groups; ${line}`]],
+  [/repeat the command without --broker-group/, ({ line }) => [line.replace(/ --broker-group \S+/, '')]],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
     /use "dledger restore"/,

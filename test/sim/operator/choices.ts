@@ -1,6 +1,7 @@
 /** The situations from which sequences start, and the steps that can follow a given state. */
 import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
+import { isInformed } from './informed.ts'
 import { dataIn } from './messages.ts'
 import { answers, type Host, hostNamed, type World } from './world.ts'
 
@@ -36,7 +37,9 @@ const SPARE_HOSTS = 'ghijklmnopqrstuvw'.split('')
 export function choicesIn(world: World): string[] {
   return [
     ...hardwareEvents(world),
-    ...Object.entries(SETTINGS).flatMap(([name, setting]) => commandsFrom(world, name, setting)),
+    ...Object.entries(SETTINGS)
+      .filter(([name]) => isInformed(world, name))
+      .flatMap(([name, setting]) => commandsFrom(world, name, setting)),
     ...('staging' in world.directories ? mistakesOfStaging(world) : []),
     'copy conf to copy',
     'back up',
@@ -122,9 +125,15 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
   ]
 }
 
-/** One host, or all of them, get new addresses. */
+/** One host, or all of them, get new addresses. Deploy recognizes a moved host only by its record. */
 function renumberings(world: World, hosts: readonly string[]): string[] {
-  if (hosts.some((host) => host.length > 1 || !answers(hostNamed(world, host)))) return []
+  if (
+    hosts.some(
+      (host) =>
+        host.length > 1 || hostNamed(world, host).record === undefined || !answers(hostNamed(world, host)),
+    )
+  )
+    return []
   return [hosts.slice(0, 1), hosts].map(
     (moved) =>
       `renumber ${moved.join()}; in conf replace ${moved.join()} with ${moved.map((host) => `${host}2`).join()}; deploy conf`,

@@ -139,7 +139,7 @@ function admit(world: World, leader: Leader, admission: Admission): void {
 }
 
 /** Each of the named groups, and each group that they record, must have a leader. All then record each other. */
-function join(session: Session, targets: readonly (readonly string[])[]): string[] {
+export function join(session: Session, targets: readonly (readonly string[])[]): string[] {
   const leaders = settle(session.world)
   const leaderAt = (addresses: readonly string[]): Leader =>
     addresses.flatMap((address) =>

@@ -1,11 +1,16 @@
 /** What the operator and the hardware do between commands. Each event is a sentence, so a sequence can be printed and replayed. */
 import { parseRecord, RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
 import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { FOUNDED_FILE } from '../../../src/ops/deploy/founded-record.ts'
+import { hostsIn as hostsInRecord } from '../../../src/ops/record/check-directory.ts'
 import { setAside } from './agent.ts'
 import { backUp } from './backups.ts'
-import { edit, firstFile, replaceHosts } from './edits.ts'
+import { join } from './cluster.ts'
+import { edit, firstFile, hostsIn, replaceHosts } from './edits.ts'
 import { forgiveDestroyed, send } from './messages.ts'
 import { changeSeats, settle } from './replication.ts'
+import { Session } from './session.ts'
 import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
 import { copyOf, emptyWorld, type Host, hostNamed, type Workspace, type World } from './world.ts'
 
@@ -33,6 +38,8 @@ const EVENTS: readonly (readonly [RegExp, Event])[] = [
     (world, name, group) =>
       edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group })),
   ],
+  [/^in (\w+) undo the additions$/, undoAdditions],
+  [/^join the groups$/, joinByHand],
   [/^upgrade the workstation$/, (world) => (world.version = `${Number.parseInt(world.version) + 1}.0.0`)],
   [/^leave everything as 0\.3\.0 does$/, forgetRecords],
   [/^send$/, send],
@@ -98,6 +105,38 @@ function renumber(world: World, host: Host): void {
   world.hosts[name] = { ...host, name }
   world.hosts[host.name] = { ...hostNamed(emptyWorld(), host.name), isOn: false, isGone: true }
   boot(world, hostNamed(world, name))
+}
+
+/** Takes back the new hosts and groups that no deploy has recorded, but not the new addresses. */
+function undoAdditions(world: World, name: string): void {
+  const workspace = directory(world, name)
+  const record = workspace.files[RECORD_FILE]
+  const former = record === undefined ? [] : hostsInRecord(parseRecord(record, RECORD_FILE))
+  edit(workspace, (file) => {
+    const hosts = hostsIn(file)
+    const kept = hosts.map((host, at) =>
+      hostNamed(world, host).program === '' ? (former[at] ?? host) : host,
+    )
+    replaceHosts(
+      file,
+      hosts,
+      kept.map((host) => (hostNamed(world, host).isGone ? `${host}2` : host)),
+    )
+    if (workspace.files[FOUNDED_FILE]?.includes('g1') !== true) file.hostSets[0].groups.splice(1)
+  })
+}
+
+/** `dledger-cli cluster join`, with the newest cluster of each group. */
+function joinByHand(world: World): void {
+  const leaders = settle(world)
+    .filter(({ data }) => data.owner === 'production')
+    .toSorted((a, b) => a.data.folderId - b.data.folderId)
+  const targets = new Map(leaders.map(({ data, address }) => [data.group, [address.client]]))
+  try {
+    join(new Session(world, 'production', undefined), [...targets.values()])
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+  }
 }
 
 function destroy(world: World, destruction: () => unknown): void {

@@ -1,6 +1,7 @@
 /** Follows the printed advice from a state until a plain deploy succeeds with every host back. */
 import { adviceAfter, powerUps } from './advice.ts'
 import type { Outcome } from './commands.ts'
+import { isInformed } from './informed.ts'
 import { checkHealth } from './invariants.ts'
 import type { Sequence } from './sequence.ts'
 import { fingerprintOf, Violation, type World } from './world.ts'
@@ -25,7 +26,8 @@ export async function recover(sequence: Sequence, healed: Set<string>): Promise<
 
 /** `undefined` once the deployment is healthy. */
 function nextStep({ world, outcome, directory }: Sequence): string | undefined {
-  const deploy = `deploy ${directory}`
+  const other = directory === 'conf' ? 'copy' : 'conf'
+  const deploy = `deploy ${isInformed(world, directory) || !isInformed(world, other) ? directory : other}`
   if (outcome === undefined) return deploy
   const { command, status } = outcome
   if (status === 'killed') return command.line

@@ -59,22 +59,31 @@ export function awaitsRejoin(data: Data): boolean {
   return joined.length > 1 && !joined.some(({ clusterId }) => clusterId === data.clusterId)
 }
 
-/** The member that `from` reaches at the address of `seat`, if it is the one that the seat names. */
+/** The member of `seat`, if it and `from` reach and accept each other. */
 export function peerAt(
   from: Member,
   seat: Pick<Seat, 'id' | 'peer'>,
   all: readonly Member[],
 ): Member | undefined {
-  // A member also tries the address in its own configuration.
-  const fallback = from.config.members.find(({ id }) => id === seat.id)?.peer
+  const ownSeatAt = (other: Member): Seat | undefined =>
+    membershipOf(other).seats.find(({ id }) => id === from.data.memberId)
   return all.find(
-    ({ host, data, address }) =>
-      data.memberId === seat.id &&
-      (address.peer === seat.peer || address.peer === fallback) &&
-      host.isCutOff === from.host.isCutOff &&
-      data.clusterId === from.data.clusterId &&
-      data.fenced === undefined &&
-      (from.data.peers[seat.id] ?? data.folderId) === data.folderId,
+    (other) =>
+      other.data.memberId === seat.id &&
+      other.data.clusterId === from.data.clusterId &&
+      other.data.fenced === undefined &&
+      other.host.isCutOff === from.host.isCutOff &&
+      (from.data.peers[seat.id] ?? other.data.folderId) === other.data.folderId &&
+      dials(from, other, seat.peer) &&
+      dials(other, from, ownSeatAt(other)?.peer ?? from.address.peer),
+  )
+}
+
+/** A member tries the address in its log, and the one in its configuration. */
+function dials({ config }: Member, { address }: Member, logged: string): boolean {
+  return (
+    logged === address.peer ||
+    config.members.some(({ id, peer }) => id === address.id && peer === address.peer)
   )
 }
 

@@ -1,6 +1,5 @@
 /** One run of a command: the points at which it can be interrupted, and the calls that end with its process. */
 import { BrokerError } from '../../../src/base/errors.ts'
-import { settle } from './replication.ts'
 import { isMemberUnit, powerOff } from './units.ts'
 import { type Host, type Owner, Violation, type World } from './world.ts'
 
@@ -42,7 +41,6 @@ export class Session {
     const count = this.points.filter((one) => one === name || one.startsWith(`${name} #`)).length
     const label = count === 0 ? name : `${name} #${count + 1}`
     this.points.push(label)
-    settle(this.world)
     if (
       host?.owner !== undefined &&
       host.owner !== this.owner &&

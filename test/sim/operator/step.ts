@@ -57,7 +57,11 @@ async function runAndRecord(
   for (const [, hosts = '', script] of output.matchAll(
     /also had members on (.*?)\. If those hosts return.*?"(.*?)"/g,
   ))
-    world.warnings.push({ clusterIds, hosts: hosts.split(', '), script })
+    world.warnings.push({
+      clusterIds: clusterIds.filter((id) => world.abandoned.includes(rootOf(id))),
+      hosts: hosts.split(', '),
+      script,
+    })
   const cutOff = Object.values(world.hosts).flatMap((host) => (host.isCutOff ? host.name : []))
   if (output.includes('Keep clients away from the other site'))
     world.warnings.push({ clusterIds, hosts: cutOff, script: undefined })
