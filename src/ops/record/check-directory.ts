@@ -25,6 +25,8 @@ export interface Directory {
   readonly saved: DeploymentRecord | undefined
   /** The names of its hosts' directories, which `init` and each deploy write. */
   readonly hostDirectories: readonly string[]
+  /** Whether it has founded a group, so that those hosts were deployed. */
+  readonly hasFounded: boolean
 }
 
 /** By host, the records that were found. */
@@ -32,7 +34,7 @@ export type Records = ReadonlyMap<string, DeploymentRecord>
 
 /**
  * The newest record of the directory's deployment among `records`. Throws ILLEGAL_OPERATION if one of the `listed` hosts
- * belongs to another deployment. A host that its deployment has replaced is free.
+ * belongs to another deployment. A host that its deployment has replaced is free, except to a directory that deployed it.
  */
 export function ownRecord(
   directory: Directory,
@@ -44,7 +46,10 @@ export function ownRecord(
   )
   const lineage =
     (directory.saved ?? claims[0]?.[1])?.lineage ??
-    [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage
+    [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage ??
+    [...records].find(
+      ([host]) => directory.hasFounded && directory.hostDirectories.includes(directoryOf(host)),
+    )?.[1].lineage
   const foreign = claims.find(([, record]) => record.lineage !== lineage)
   if (foreign !== undefined) {
     const [host, record] = foreign

@@ -9,6 +9,7 @@ import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { FOUNDED_FILE } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { type HostFacts, observeHosts } from '../deploy/observe.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -146,7 +147,8 @@ function readDirectory({ directory: path, file }: Opened, ports: Ports): Directo
     ? parsed(readFileSync(recordPath, 'utf8'), recordPath, ports.operator)
     : undefined
   const hasFiles = (name: string): boolean => existsSync(join(path, name, INSTALL_SCRIPT))
-  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles) }
+  const hasFounded = existsSync(join(path, FOUNDED_FILE))
+  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles), hasFounded }
 }
 
 /** Also asks the hosts that only a record lists, because they may be the only ones that know of a newer revision. */

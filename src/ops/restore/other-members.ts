@@ -1,8 +1,6 @@
 /** Keeps a restore from leaving a second cluster, on hosts that it does not touch. */
-import { readFileSync } from 'node:fs'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
-import { readFounded } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan-group.ts'
@@ -13,10 +11,10 @@ import {
   neighborsOf,
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
-import { allConfigsIn } from '../deployment/member-config-file.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { deploymentIn, pullCommand } from '../record/check-directory.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
+import { deployedConfigs } from './former-hosts.ts'
 import type { Target } from './restore-plan.ts'
 
 export interface Evidence {
@@ -88,12 +86,11 @@ function voterLists(
   const recorded = (record === undefined ? [] : deploymentIn(record).sets)
     .filter(({ groups }) => groups.some(({ name }) => name === group.name))
     .flatMap((old) => old.hosts.map((host) => neighborsOf(old, host)))
-  const installed = [...facts.values()].map(({ files }) => files.get(memberConfigPathOf(set, group.name)))
-  // If every host is new, and the old ones have no record, only the directory's files show the old hosts.
-  const saved = readFounded(directory).has(group.name) ? allConfigsIn(directory) : []
-  const configured = [...installed, ...saved.map((path) => readFileSync(path, 'utf8'))].flatMap((text) => {
-    const config = installedConfig(text)
-    return config?.group === group.name ? [config.members.map(({ client }) => hostOf(client))] : []
-  })
+  const installed = [...facts.values()].flatMap(
+    ({ files }) => installedConfig(files.get(memberConfigPathOf(set, group.name))) ?? [],
+  )
+  const configured = [...installed, ...deployedConfigs(directory)]
+    .filter((config) => config.group === group.name)
+    .map(({ members }) => members.map(({ client }) => hostOf(client)))
   return [...live, ...recorded, ...configured]
 }

@@ -22,6 +22,7 @@ import { onAll } from '../hosts/hosts.ts'
 import { clusterText } from '../record/check-directory.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
+import { formerHosts, informFormerHosts } from './former-hosts.ts'
 import { checkOtherMembers } from './other-members.ts'
 import { type Installation, planInstallations } from './restore-hosts.ts'
 import { planJobs } from './restore-jobs.ts'
@@ -226,10 +227,12 @@ async function replace(
     ({ before: { host, files } }) =>
       [host, files.filter(({ path }) => path.startsWith(SECRETS_DIRECTORY))] as const,
   )
+  const former = formerHosts(directory, claim.keeper.record, claim.proposed)
   if (secrets.some(([, files]) => files.length > 0))
     refreshDirectory(directory, deployment.sets, new Map(secrets), run.ports.clock.wall())
   for (const { group } of jobs) recordFounded(directory, group.name, 'founded')
   await claim.keeper.write(recordOf(run, jobs))
+  await informFormerHosts(former, claim.keeper.record ?? claim.proposed, run.ports)
   removeDirectoryJournal(directory)
   await restoreMembers(jobs, run)
   for (const { after } of installations) if (after.enables.length > 0) await agent.run(after)

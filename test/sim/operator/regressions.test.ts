@@ -38,6 +38,24 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'one site',
     ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
   ],
+  [
+    'an older copy does not revive the hosts that a restore has left',
+    'one site',
+    [
+      'on a,b,c run systemctl disable --now dledger-broker',
+      'in conf replace a,b,c with g,h,i; restore conf --from /backups',
+      'deploy copy',
+    ],
+  ],
+  [
+    'a copy of 0.3.0 does not restore onto the hosts that another restore has left',
+    'one site of 0.3.0',
+    [
+      'replace the disk of a,b,c',
+      'in conf replace a,b,c with g,h,i; restore conf --from /backups',
+      'restore copy --from /backups',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -1,0 +1,52 @@
+/** The hosts that a restore onto other hosts leaves behind. */
+import { readFileSync } from 'node:fs'
+import { messageOf } from '../../base/errors.ts'
+import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { readFounded } from '../deploy/founded-record.ts'
+import { installedConfig } from '../deploy/plan-group.ts'
+import { allConfigsIn } from '../deployment/member-config-file.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
+import { hostsIn } from '../record/check-directory.ts'
+import { type DeploymentRecord, parseRecord, recordText } from '../record/deployment-record.ts'
+
+/** The members' configurations that the directory last deployed. They show the former hosts even without a record. */
+export function deployedConfigs(directory: string): NonNullable<ReturnType<typeof installedConfig>>[] {
+  const founded = readFounded(directory)
+  return allConfigsIn(directory)
+    .flatMap((path) => installedConfig(readFileSync(path, 'utf8')) ?? [])
+    .filter(({ group }) => founded.has(group))
+}
+
+/** The hosts that the directory or `before` knows, and `after` does not list. */
+export function formerHosts(
+  directory: string,
+  before: DeploymentRecord | undefined,
+  after: DeploymentRecord,
+): string[] {
+  const deployed = deployedConfigs(directory).flatMap(({ members }) =>
+    members.map(({ client }) => hostOf(client)),
+  )
+  const current = hostsIn(after)
+  return [...new Set([...deployed, ...(before ? hostsIn(before) : [])])].filter(
+    (host) => !current.includes(host),
+  )
+}
+
+/** Gives the hosts the record, because an older copy of the directory would otherwise revive the deployment there. */
+export async function informFormerHosts(
+  hosts: readonly string[],
+  record: DeploymentRecord,
+  { agent, operator }: Pick<DeploymentPorts, 'agent' | 'operator'>,
+): Promise<void> {
+  const inform = async (host: string): Promise<void> => {
+    const held = await agent.readRecord(host)
+    // Another deployment may have taken the host.
+    if (held === undefined || parseRecord(held, host).lineage === record.lineage)
+      await agent.writeRecord(host, recordText(record))
+  }
+  const warn = (error: unknown): void =>
+    operator.note(
+      `warning: a former host has not learned of this restore, so use no older copy of the directory. ${messageOf(error)}`,
+    )
+  await Promise.all(hosts.map((host) => inform(host).catch(warn)))
+}
