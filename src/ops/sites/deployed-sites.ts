@@ -1,6 +1,7 @@
 /** Runs `site failover` and `site return` on the hosts of a deployment. */
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
@@ -138,7 +139,8 @@ async function openDeployed(
     const places = deployment.sets.flatMap((set) =>
       set.groups.flatMap((group) => set.hosts.map((host) => ({ set, group, host }))),
     )
-    const chosen = places.filter(
+    const returnable = onlySite === undefined ? withoutReplacedData(places, claim) : places
+    const chosen = returnable.filter(
       ({ set, group, host }) => isChosen(set, host) && group.name === (brokerGroup ?? group.name),
     )
     if (chosen.length === 0) refuseSelection(directory, places)
@@ -152,6 +154,17 @@ async function openDeployed(
     claim[Symbol.dispose]()
     throw error
   }
+}
+
+/** A member that has missed a restore has no failover to follow. `deploy` sets its data aside. */
+function withoutReplacedData(places: readonly HostMember[], { facts, keeper }: Claim): HostMember[] {
+  const idAt = ({ host, group }: HostMember): string | undefined =>
+    facts.get(host)?.identities.get(group.name)?.clusterId
+  const isReplaced = (place: HostMember): boolean =>
+    keeper.record?.replacedClusterIds.includes(rootOf(idAt(place) ?? '')) === true
+  const hasSuccessor = ({ group }: HostMember): boolean =>
+    places.some((one) => one.group === group && idAt(one) !== undefined && !isReplaced(one))
+  return places.filter((place) => !isReplaced(place) || !hasSuccessor(place))
 }
 
 function refuseSelection(directory: string, places: readonly HostMember[]): never {

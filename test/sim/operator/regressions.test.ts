@@ -56,6 +56,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'restore copy --from /backups',
     ],
   ],
+  [
+    'a site returns after one group failed over and another was restored',
+    'two sites',
+    ['failover conf --to west', 'restore conf --from /backups --without-site east --broker-group g0'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
