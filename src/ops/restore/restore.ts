@@ -32,6 +32,9 @@ import { type Job, pendingHosts, restoreMembers, type RestorePorts } from './res
 import { planText, type Target } from './restore-plan.ts'
 import { optionsText, type RestoreRequest, targetsOf } from './restore-request.ts'
 
+const OTHER_GROUPS_HINT =
+  '\nThe restored group rejoins only while every other group has a leader. If one has lost its data too, repeat the command without --broker-group.'
+
 export interface RestoreResult {
   readonly groups: Journal['groups']
   readonly marks: readonly DescribedMark[]
@@ -271,7 +274,7 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
           ports.operator.note(`warning: ${warning}`)
     } catch (error) {
       if (accessFailureOf(error) === 'unauthenticated') throw error
-      return messageOf(error)
+      return messageOf(error) + (request.brokerGroup === undefined ? '' : OTHER_GROUPS_HINT)
     }
     needsJoin = false
     const all = await cluster.check()

@@ -61,6 +61,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites',
     ['failover conf --to west', 'restore conf --from /backups --without-site east --broker-group g0'],
   ],
+  [
+    'the restore of one group leads on when another has lost its majority',
+    'two groups',
+    ['replace the disk of a,b', 'restore conf --from /backups --broker-group g0'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
