@@ -100,6 +100,8 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const { name } = group
   const site = foundingSite(set, name, facts)
   const founders = atSite(set, site).hosts
+  // `startableHosts` leaves out a site too, while a group has no leader.
+  if (founders.length === 0 && facts.founded.size > 0) checkLeaderForAddition(facts)
   if (founders.length === 0) refuse(`${name} must be founded at ${site}, which --without-site leaves out`)
   const standbyHosts = hostsOutside(set, site)
   const memberIds = set.hosts.map((host) => votersFirst(set.hosts, standbyHosts).indexOf(host) + 1)
@@ -112,6 +114,14 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const admissions = standbyHosts.map((host) => admissionOn(set, planned, host, standbyHosts))
   const siteChanges = placements(set, planned, admissions, undefined)
   return { group: planned, isNew: true, standbyHosts, admissions, retirements: [], siteChanges }
+}
+
+/** Throws ILLEGAL_OPERATION unless some group has a leader. */
+export function checkLeaderForAddition({ groups }: Facts): void {
+  if (![...groups.values()].some(({ list }) => list))
+    refuse(
+      'a group can only be added while the cluster has a leader, which confirms that the group is new. Deploy first without that edit.',
+    )
 }
 
 function hostsOutside(set: HostSet, site: string | undefined): string[] {

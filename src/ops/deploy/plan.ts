@@ -17,7 +17,7 @@ import { keepsMajority } from './absent-hosts.ts'
 import { withUploadsFirst } from './check-hosts.ts'
 import { BACKUP_TIMER_UNIT } from './observe.ts'
 import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
-import { factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
+import { checkLeaderForAddition, factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
 import { startableHosts } from './plan-sites.ts'
@@ -70,8 +70,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
     groups.filter(({ isNew, group }) => needsJoin && (isNew || facts.founded.get(group.name) === 'joining')),
   )
   const hasCluster = isGuest || existing.some((name) => !joining.includes(name))
-  if (hasCluster && existing.length < groups.length && ![...facts.groups.values()].some(({ list }) => list))
-    refuse('a group can only be added while the cluster has a leader, which confirms that the group is new')
+  if (hasCluster && existing.length < groups.length) checkLeaderForAddition(facts)
 
   const builder = new PlanBuilder(desired, facts, groups)
   const { steps } = builder

@@ -66,6 +66,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two groups',
     ['replace the disk of a,b', 'restore conf --from /backups --broker-group g0'],
   ],
+  [
+    'a new group waits for the repair of the active site',
+    'two healthy sites',
+    ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
