@@ -1,15 +1,17 @@
 /** What a restore does to the hosts around their data: it installs what a new host lacks. */
-import { NAMESRV_UNIT } from '../deployment/host-set.ts'
+import { NAMESRV_CONFIG_PATH, NAMESRV_UNIT } from '../deployment/host-set.ts'
 import type { OpenedDeployment } from '../deploy/open-deployment.ts'
 import { neededSecrets } from '../deploy/certificates.ts'
+import { configuredHost } from '../deploy/installed-members.ts'
 import { MOUNT_DROP_IN } from '../deploy/observe.ts'
 import { checkMember } from '../deploy/plan-group.ts'
 import { planHost } from '../deploy/plan-host.ts'
 import type { Facts, Update } from '../deploy/steps.ts'
+import type { Claim } from '../record/claim-hosts.ts'
 import type { Target } from './restore-plan.ts'
 
 export interface Installation {
-  /** Stops no server, and replaces no program, unit or configuration. */
+  /** Stops no server, and replaces no program, unit or configuration but that of a moved host's name server. */
   readonly before: Update
   /** Enables the units, once the members have data. */
   readonly after: Update
@@ -23,7 +25,9 @@ export async function planInstallations(
     security,
     facts: observed,
     program,
-  }: OpenedDeployment & { readonly facts: Facts['hosts']; readonly program: string },
+    formerHosts,
+  }: OpenedDeployment &
+    Pick<Claim, 'formerHosts'> & { readonly facts: Facts['hosts']; readonly program: string },
   targets: readonly Target[],
   nowMs: number,
 ): Promise<Installation[]> {
@@ -42,7 +46,9 @@ export async function planInstallations(
     for (const [host, found] of [...observed].filter(([one]) => set.hosts.includes(one))) {
       // The data is about to be replaced, so it may be damaged or fenced.
       const facts = { ...found, identities: new Map(), damaged: new Set<string>() }
-      for (const group of groups) checkMember(set, group, host, facts)
+      const isMoved = formerHosts.has(host)
+      for (const group of groups)
+        checkMember(set, group, (isMoved ? configuredHost(set, group.name, facts) : undefined) ?? host, facts)
       const whole = planHost(
         set,
         host,
@@ -56,7 +62,10 @@ export async function planInstallations(
       }))
       const files = [
         ...secrets,
-        ...whole.files.filter(({ path, before }) => before === undefined || path.endsWith(MOUNT_DROP_IN)),
+        ...whole.files.filter(
+          ({ path, before }) =>
+            before === undefined || path.endsWith(MOUNT_DROP_IN) || (isMoved && path === NAMESRV_CONFIG_PATH),
+        ),
       ]
       const restarts = whole.restarts.filter((unit) => unit === NAMESRV_UNIT && !facts.active.has(unit))
       installations.push({

@@ -87,7 +87,11 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
     report: (line) => operator.report(line),
   }
   const warnings = await checkForSecondCluster(run, targets)
-  const installations = await planInstallations({ ...run, facts: claim.facts }, targets, clock.wall())
+  const installations = await planInstallations(
+    { ...run, facts: claim.facts, formerHosts: claim.formerHosts },
+    targets,
+    clock.wall(),
+  )
   const unfinished = unfinishedRestore(directory, claim.keeper.record?.unfinished.restore, claim.facts)
   const jobs = await planJobs(targets, { ...run, facts: claim.facts, unfinished })
   run.report(`Plan for ${clusterText(withObservedIds(run, jobs))}, revision ${claim.proposed.revision}:`)

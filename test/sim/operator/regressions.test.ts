@@ -71,6 +71,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two healthy sites',
     ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
   ],
+  [
+    'hosts with new addresses and new disks can be restored',
+    'two groups',
+    ['replace the disk of a,b,c', 'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
