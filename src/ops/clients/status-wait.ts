@@ -23,9 +23,9 @@ export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string 
   return goal === 'healthy' ? groups.flatMap((group) => pendingSetup(group) ?? [])[0] : undefined
 }
 
-/** Adds the remedy of `status` for a group without a leader, which no repeat of a command brings back. */
-export function withAdvice(obstacle: string, { verdict, advice: [advice] }: GroupVerdict): string {
-  return verdict === 'no leader' && advice !== undefined ? `${obstacle}; ${advice}` : obstacle
+/** Adds the most urgent remedy that `status` has for the group. */
+export function withAdvice(obstacle: string, { advice: [advice] }: GroupVerdict): string {
+  return advice === undefined ? obstacle : `${obstacle}; ${advice}`
 }
 
 /** Returns the first result of `check` that reaches `goal`, or the first that completes after `timeoutMs`. */

@@ -76,6 +76,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two groups',
     ['replace the disk of a,b,c', 'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf'],
   ],
+  [
+    'a deploy leads to the join that a restore from an older copy has left out',
+    'two sites of 0.3.0',
+    ['restore copy --from /backups --without-site east'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
