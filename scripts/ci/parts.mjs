@@ -66,6 +66,7 @@ function samples() {
       part('sim', 3000, `${BACKGROUND_SIM} --seeds 24`),
       part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 40`),
       part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 5`),
+      part('sim-operator', 1500, `nice -n 19 ${SIM} --ring operator --depth 1 --seeds 20`),
     ]),
   ]
 }
@@ -80,6 +81,7 @@ function campaigns() {
     part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
     part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
+    part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 2000`),
     part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),

@@ -5,6 +5,7 @@ import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
+import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -14,4 +15,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...CONSERVATION_MUTANTS,
+  ...OPERATOR_MUTANTS,
 ]

@@ -11,7 +11,13 @@ export interface Mutant extends SourceEdit {
   /** The pitfall of test/pitfalls.md that the bug is an example of. */
   readonly pitfall: number | null
   /** The seeds that must find the bug; `null` if the test in `killers.json` must. */
-  readonly simulated: Kind | null
+  readonly simulated: Kind | 'operator' | null
+  /** The other edits of a bug that several checks prevent. */
+  readonly further?: readonly SourceEdit[]
+}
+
+export function editsOf(mutant: Pick<Mutant, keyof SourceEdit | 'further'> | null): SourceEdit[] {
+  return mutant === null ? [] : [mutant, ...(mutant.further ?? [])]
 }
 
 /** A bug, the text of the file, what replaces it and the number of the pitfall, if it is an example of one. */

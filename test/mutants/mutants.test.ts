@@ -5,6 +5,7 @@ import { mutated } from '../../jepsen-like/builds/sources.ts'
 import { textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
+import { editsOf } from './mutant.ts'
 import { selectMutants } from './run.ts'
 import { parseSelection } from './tests-of.ts'
 
@@ -12,8 +13,10 @@ describe('the mutants', () => {
   test.each(MUTANTS.map((mutant) => [`${mutant.file} ${mutant.bug}`, mutant] as const))(
     '%s: its text stands in the file once',
     (_, mutant) => {
-      const text = textOf(`src/${mutant.file}`)
-      expect(mutated(text, mutant)).not.toBe(text)
+      for (const edit of editsOf(mutant)) {
+        const text = textOf(`src/${edit.file}`)
+        expect(mutated(text, edit)).not.toBe(text)
+      }
     },
   )
 
@@ -41,9 +44,9 @@ describe('the mutants', () => {
     expect(new Set(MUTANTS.map(({ bug }) => bug)).size).toBe(MUTANTS.length)
   })
 
-  test('cover the core, node and service rings', () => {
+  test('cover the core, node, service and operator rings', () => {
     const rings = new Set(MUTANTS.flatMap(({ simulated }) => simulated ?? []))
-    expect([...rings]).toEqual(['log', 'node', 'broker', 'directed', 'service'])
+    expect([...rings]).toEqual(['log', 'node', 'broker', 'directed', 'service', 'operator'])
   })
 
   test('are known to those tests alone that exist', () => {

@@ -1,6 +1,8 @@
 /** The simulator's seeds as tests that a mutant must fail. Only `npm run mutants` runs them. */
 import { describe, expect, test } from 'vitest'
 import { type Kind, runOne } from '../sim/campaign.ts'
+import { STARTS } from '../sim/operator/choices.ts'
+import { Search } from '../sim/operator/search.ts'
 import { DIRECTED } from '../sim/service/settings.ts'
 
 /** A seed of the service ring takes minutes on a slow host. */
@@ -21,4 +23,12 @@ describe.each<[Kind, number]>([
       expect((await runOne(kind, seed)).failure ?? 'holds').toBe('holds')
     },
   )
+})
+
+describe('operator', () => {
+  test.each(Object.keys(STARTS))('every step from %s holds', { timeout: SEED_MS_MAX }, async (start) => {
+    using search = new Search()
+    for await (const { violation, steps } of search.enumerate(start, 1))
+      expect.fail(`${violation}: ${steps.join()}`)
+  })
 })

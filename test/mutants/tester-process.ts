@@ -5,6 +5,7 @@
 import { resolve } from 'node:path'
 import { createVitest } from 'vitest/node'
 import { mutated, type SourceEdit } from '../../jepsen-like/builds/sources.ts'
+import { editsOf } from './mutant.ts'
 import type { TestReply, TestRequest } from './tester.ts'
 import { namePattern } from './tests-of.ts'
 import { type Verdict, verdictOf } from './verdict.ts'
@@ -33,8 +34,10 @@ const starting = createVitest(
       {
         name: 'mutant',
         enforce: 'pre',
-        transform: (code, id) =>
-          current !== null && id === resolve('src', current.file) ? mutated(code, current) : undefined,
+        transform(code, id) {
+          const edits = editsOf(current).filter(({ file }) => id === resolve('src', file))
+          return edits.length === 0 ? undefined : edits.reduce(mutated, code)
+        },
       },
       // A verdict has no stack trace, and source maps would be most of what each thread loads.
       { name: 'no-source-maps', enforce: 'post', transform: (code) => ({ code, map: { mappings: '' } }) },
@@ -51,7 +54,7 @@ async function run({ edit, selection }: TestRequest): Promise<Verdict> {
   const vitest = await starting
   const project = vitest.getRootProject()
   const { moduleGraph } = project.vite.environments.ssr
-  for (const { file } of [current, edit].filter((one) => one !== null)) {
+  for (const { file } of [current, edit].flatMap(editsOf)) {
     // Vite's `invalidateModule` would also discard the result of every importer.
     for (const module of moduleGraph.getModulesByFile(resolve('src', file)) ?? [])
       moduleGraph.updateModuleTransformResult(module, null)

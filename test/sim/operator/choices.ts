@@ -26,6 +26,8 @@ export const STARTS: Readonly<Record<string, readonly string[]>> = {
     ...ONE_SITE,
     'replace the disk of a,b,c',
     'restore conf --from /backups; killed before a: set aside g0',
+    'leave everything as 0.3.0 does',
+    'restore copy --from /backups',
     OLD_VERSION,
   ],
 }
