@@ -54,6 +54,14 @@ export interface Disk {
   space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>
 }
 
+/** A `Disk` that shows its subdirectories. Its `rename` also moves a directory, and fails with EXDEV between two mounts. */
+export interface FolderDisk extends Disk {
+  /** The names of the subdirectories, sorted and without links; empty if the directory does not exist. */
+  listFolders(folder: string): Promise<readonly string[]>
+  /** Removes an empty directory. */
+  removeFolder(folder: string): Promise<void>
+}
+
 /** One change of the table store. `value` is `null` for a deletion. */
 export interface KvWrite {
   readonly key: Uint8Array

@@ -25,6 +25,7 @@ const COMMANDS: CommandTable = [
   [['log'], async () => (await import('./topics/storage-commands.ts')).addLogCommand],
   [['snapshot'], async () => (await import('./backup/snapshot-command.ts')).addSnapshotCommand],
   [['member'], async () => (await import('./member/member-command.ts')).addMemberCommand],
+  [['data'], async () => (await import('./data/data-command.ts')).addDataCommand],
   [['site'], async () => (await import('./site/site-command.ts')).addSiteCommand],
   [['cluster'], async () => (await import('./cluster/cluster-command.ts')).addClusterCommand],
   [['transaction'], async () => (await import('./messages/transaction-command.ts')).addTransactionCommand],

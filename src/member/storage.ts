@@ -28,6 +28,7 @@ import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
 import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
+import { refuseHalfMoved } from '../dledger/set-aside/set-aside.ts'
 import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { recoverTables } from '../dledger/tables/table-recovery.ts'
@@ -86,6 +87,7 @@ export async function openStorage(
   try {
     const warning = await restrictDataDirectory(config.dataFolder)
     if (warning !== undefined) logger.warn({ warning }, 'the data directory is not private')
+    await refuseHalfMoved(disk, config.dataFolder)
     await makeRoomForStart({ disk, clock, logger }, () =>
       LevelKv.destroy(join(config.dataFolder, INDEX_FOLDER)),
     )

@@ -6,6 +6,8 @@ import { hasCode } from './has-code.ts'
 /** The top-level entries that a member writes, with their temporary files. Anything else may be the operator's. */
 const STORE_ENTRY =
   /^(?:log|tables|index|tls|lock\.\w+|lock-[\w-]+|(?:meta|identity\.json|restore\.json)(?:\.\w+)?)$/
+/** What only the commands for a stopped member write. */
+const OFFLINE_ENTRY = /^(?:failovers\.json(?:\.\w+)?|before-.+-[\da-f]{8}(?:\.\w+)?)$/
 const READ_WRITE = 0o6
 
 export interface User {
@@ -33,7 +35,11 @@ export function unusableFiles(directory: string, user: User): OwnedFile[] {
 export type IsOwnEntry = (name: string) => boolean
 
 /** Gives root's files in the store to `user`. Synchronous, so that it can run while the process exits. */
-export function giveFilesTo(directory: string, user: User, isOwn?: IsOwnEntry): void {
+export function giveFilesTo(
+  directory: string,
+  user: User,
+  isOwn: IsOwnEntry = (name) => STORE_ENTRY.test(name) || OFFLINE_ENTRY.test(name),
+): void {
   for (const { path, stats } of storeFiles(directory, user, isOwn)) {
     // A hard link may be another name of a file outside the directory.
     if (stats.uid === 0 && (stats.isDirectory() || stats.nlink === 1)) {

@@ -19,7 +19,7 @@ import { makeDirectoryDurably } from './durable-files.ts'
 import { hasCode } from './has-code.ts'
 import { isOpenElsewhere, type KernelLock, tryKernelLock } from './kernel-lock.ts'
 
-const KERNEL_LOCK = 'lock.kernel'
+export const KERNEL_LOCK = 'lock.kernel'
 /** The LevelDB databases that a running member has open. */
 const DATABASES = ['tables', 'index']
 const LOCK_NAME = /^lock\.(\d{1,12})$/
@@ -65,14 +65,24 @@ export class FolderLock {
   }
 }
 
+/** Throws FOLDER_REFUSED while another process holds the directory. It takes no lock, so it needs no disk space. */
+export async function refuseInUse(folder: string): Promise<void> {
+  if (await isOpenElsewhere(join(folder, KERNEL_LOCK))) throw await inUse(folder)
+  await refuseOwner(folder, await highestLock(folder))
+}
+
+async function refuseOwner(folder: string, highest: number): Promise<void> {
+  const owner = await ownerOf(lockPath(folder, highest))
+  if (owner !== undefined && (await isAlive(owner))) throw await inUse(folder)
+  for (const name of DATABASES) if (await isOpenElsewhere(join(folder, name))) throw await inUse(folder)
+}
+
 /** Excludes a process that takes no kernel lock on the directory. */
 async function takeNextNumber(folder: string): Promise<number> {
   const text = `${JSON.stringify(await describeProcess(process.pid))}\n`
   for (let i = 0; i < ATTEMPTS_MAX; i++) {
     const highest = await highestLock(folder)
-    const owner = await ownerOf(lockPath(folder, highest))
-    if (owner !== undefined && (await isAlive(owner))) throw await inUse(folder)
-    for (const name of DATABASES) if (await isOpenElsewhere(join(folder, name))) throw await inUse(folder)
+    await refuseOwner(folder, highest)
     if (await makeNext(folder, highest + 1, text)) return highest + 1
   }
   throw new BrokerError('FOLDER_REFUSED', `The lock of data folder ${folder} could not be taken.`)

@@ -77,7 +77,9 @@ export class LevelKv implements Kv {
       const names = await readdir(path).catch((error: unknown) =>
         hasCode(error, 'ENOENT') ? [] : Promise.reject(error),
       )
-      for (const name of ['CURRENT', ...names]) await rm(join(path, name), { force: true, recursive: true })
+      // On a disk of its own, the directory also holds its share of the data that was set aside.
+      const own = names.filter((name) => !name.startsWith('before-'))
+      for (const name of ['CURRENT', ...own]) await rm(join(path, name), { force: true, recursive: true })
     } catch (cause) {
       throw new BrokerError(
         'STORAGE_FAILED',

@@ -4,12 +4,12 @@
  * Concurrent reads are limited, so that they never occupy all libuv threads and a write of Raft state always finds a
  * free one. This holds as long as UV_THREADPOOL_SIZE exceeds the sum of all readers' limits.
  */
-import { constants, fdatasync, writev } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
+import { constants, type Dirent, fdatasync, writev } from 'node:fs'
+import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../base/assert.ts'
-import type { Disk, DiskFile, OpenOptions } from '../base/ports.ts'
+import type { DiskFile, FolderDisk, OpenOptions } from '../base/ports.ts'
 import { diskSpace } from './disk-space.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { hasCode } from './has-code.ts'
@@ -36,7 +36,7 @@ const DURABLE_WRITES = process.platform === 'linux' ? constants.O_DSYNC : 0
 const FILE_MODE = 0o600
 const FOLDER_MODE = 0o700
 
-export class NodeDisk implements Disk {
+export class NodeDisk implements FolderDisk {
   readonly #root: string
   readonly #reads = new Semaphore(READS_MAX)
   readonly #direct = new DirectWriter(DURABLE_WRITES)
@@ -60,11 +60,19 @@ export class NodeDisk implements Disk {
     )
   }
 
-  async list(folder: string): Promise<readonly string[]> {
+  list(folder: string): Promise<readonly string[]> {
+    return this.#names(folder, (entry) => entry.isFile())
+  }
+
+  listFolders(folder: string): Promise<readonly string[]> {
+    return this.#names(folder, (entry) => entry.isDirectory())
+  }
+
+  async #names(folder: string, isWanted: (entry: Dirent) => boolean): Promise<readonly string[]> {
     try {
       const entries = await readdir(this.#path(folder), { withFileTypes: true })
       return entries
-        .filter((entry) => entry.isFile())
+        .filter(isWanted)
         .map((entry) => entry.name)
         .sort()
     } catch (error) {
@@ -75,6 +83,10 @@ export class NodeDisk implements Disk {
 
   async makeFolder(folder: string): Promise<void> {
     await mkdir(this.#path(folder), { recursive: true, mode: FOLDER_MODE })
+  }
+
+  async removeFolder(folder: string): Promise<void> {
+    await rmdir(this.#path(folder))
   }
 
   async remove(path: string): Promise<void> {

@@ -3,8 +3,7 @@
  * and any part of the unsynced creations, renames and removals, in an order of its own. Everything random is
  * drawn from the caller's generator.
  */
-import { assert } from '../../src/base/assert.ts'
-import type { Disk, DiskFile, OpenOptions } from '../../src/base/ports.ts'
+import type { DiskFile, FolderDisk, OpenOptions } from '../../src/base/ports.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { SimInode } from './sim-inode.ts'
 
@@ -43,13 +42,17 @@ type NameChange =
   | { readonly type: 'remove'; readonly path: string }
   | { readonly type: 'rename'; readonly path: string; readonly to: string }
 
-export class SimDisk implements Disk {
+export class SimDisk implements FolderDisk {
   /** Called before each operation. May wait, throw what the operation shall throw, or call `cutPower`. */
   hook: ((operation: DiskOperation) => void | Promise<void>) | undefined
   /** Writes beyond this many bytes in all files fail with ENOSPC, after a part. */
   capacityBytes = Number.MAX_SAFE_INTEGER
   /** Whether the bytes that a write skips take no space. They stay free if they are written later. */
   hasSparseFiles = false
+  /** Top-level folders that are other file systems, which no rename enters or leaves. */
+  mounts: readonly string[] = []
+  /** The folders that were made, or in which a file was created. */
+  #folders = new Set<string>()
   #names = new Map<string, SimInode>()
   #durableNames = new Map<string, SimInode>()
   #changes: NameChange[] = []
@@ -74,7 +77,7 @@ export class SimDisk implements Disk {
   crash(prng: Prng, shorn = false): void {
     const touched = new Set<string>()
     for (const change of this.#changes) {
-      const paths = change.type === 'rename' ? [change.path, change.to] : [change.path]
+      const paths = pathsOf(change)
       if (paths.every((path) => !touched.has(path)) && prng.chance(0.5)) applyTo(this.#durableNames, change)
       else for (const path of paths) touched.add(path)
     }
@@ -93,6 +96,8 @@ export class SimDisk implements Disk {
   /** A deep copy, to try several crashes from one state. It has no hook. */
   copy(): SimDisk {
     const copy = new SimDisk()
+    copy.mounts = this.mounts
+    copy.#folders = new Set(this.#folders)
     const inodes = new Map<SimInode, SimInode>()
     const inodeOf = (inode: SimInode): SimInode => {
       const known = inodes.get(inode) ?? inode.copy()
@@ -152,6 +157,7 @@ export class SimDisk implements Disk {
     if (inode === undefined) {
       if (!options.create) throw new SimDiskError('ENOENT')
       inode = new SimInode()
+      this.#folders.add(folderOf(path))
       this.#change({ type: 'create', path, inode })
     }
     return this.#file(path, inode, options.isDurable === true)
@@ -165,8 +171,24 @@ export class SimDisk implements Disk {
   }
 
   /** Folders are simply there: they are not forgotten in a crash. */
-  async makeFolder(_folder: string): Promise<void> {
-    await this.#before('list', _folder, 0)
+  async makeFolder(folder: string): Promise<void> {
+    await this.#before('list', folder, 0)
+    this.#folders.add(folder)
+  }
+
+  async listFolders(folder: string): Promise<readonly string[]> {
+    await this.#before('list', folder, 0)
+    const prefix = folder === '.' ? '' : `${folder}/`
+    const names = [...this.#folders, ...this.paths().map(folderOf)]
+      .filter((path) => path !== '.' && path.startsWith(prefix))
+      .map((path) => path.slice(prefix.length).split('/')[0] ?? '')
+    return [...new Set(names)].sort()
+  }
+
+  async removeFolder(folder: string): Promise<void> {
+    await this.#before('remove', folder, 0)
+    if (this.paths().some((path) => isBelow(path, folder))) throw new SimDiskError('ENOTEMPTY')
+    this.#folders.delete(folder)
   }
 
   async remove(path: string): Promise<void> {
@@ -177,17 +199,38 @@ export class SimDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     await this.#before('rename', from, 0)
-    assert(folderOf(from) === folderOf(to), 'the simulated disk renames inside a folder')
-    this.#inode(from)
+    if (this.mounts.includes(from)) throw new SimDiskError('EBUSY')
+    if (this.mounts.some((mount) => isBelow(from, mount) !== isBelow(to, mount)))
+      throw new SimDiskError('EXDEV')
+    if (!this.#names.has(from)) {
+      const folders = [...this.#folders].filter((path) => path === from || isBelow(path, from))
+      if (folders.length === 0 && !this.paths().some((path) => isBelow(path, from)))
+        throw new SimDiskError('ENOENT')
+      for (const path of folders) this.#folders.delete(path)
+      for (const path of folders) this.#folders.add(to + path.slice(from.length))
+      // A file cannot outlast a crash under a folder name that it never had.
+      this.#commit((path) => isBelow(path, from))
+    }
     this.#change({ type: 'rename', path: from, to })
   }
 
   async syncFolder(folder: string): Promise<void> {
     await this.#before('syncFolder', folder, 0)
-    for (const change of this.#changes) {
-      if (folderOf(change.path) === folder) applyTo(this.#durableNames, change)
+    this.#commit((path) => folderOf(path) === folder)
+  }
+
+  /** Makes the changes of these names durable, with the earlier renames of their folders. */
+  #commit(isSynced: (path: string) => boolean): void {
+    const due = new Set<NameChange>()
+    const paths: string[] = []
+    for (const change of this.#changes.toReversed()) {
+      const own = pathsOf(change)
+      if (!own.some((path) => isSynced(path) || paths.some((later) => isBelow(later, path)))) continue
+      due.add(change)
+      paths.push(...own)
     }
-    this.#changes = this.#changes.filter((change) => folderOf(change.path) !== folder)
+    for (const change of this.#changes) if (due.has(change)) applyTo(this.#durableNames, change)
+    this.#changes = this.#changes.filter((change) => !due.has(change))
   }
 
   async space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
@@ -272,6 +315,14 @@ function folderOf(path: string): string {
   return slash < 0 ? '.' : path.slice(0, slash)
 }
 
+function isBelow(path: string, folder: string): boolean {
+  return path.startsWith(`${folder}/`)
+}
+
+function pathsOf(change: NameChange): string[] {
+  return change.type === 'rename' ? [change.path, change.to] : [change.path]
+}
+
 function applyTo(names: Map<string, SimInode>, change: NameChange): void {
   if (change.type === 'create') {
     names.set(change.path, change.inode)
@@ -279,5 +330,10 @@ function applyTo(names: Map<string, SimInode>, change: NameChange): void {
   }
   const inode = names.get(change.path)
   names.delete(change.path)
-  if (change.type === 'rename' && inode !== undefined) names.set(change.to, inode)
+  if (change.type !== 'rename') return
+  if (inode !== undefined) return void names.set(change.to, inode)
+  for (const [path, below] of [...names].filter(([name]) => isBelow(name, change.path))) {
+    names.delete(path)
+    names.set(change.to + path.slice(change.path.length), below)
+  }
 }

@@ -92,8 +92,12 @@ export async function readLogBase(disk: Disk): Promise<LogBase> {
 }
 
 /** Durably replaces the base. A failure before the rename leaves the old one in place. */
-export async function writeLogBase(disk: Disk, base: LogBase): Promise<void> {
-  const path = `${LOG_BASE_PATH}.new`
+export async function writeLogBase(
+  disk: Disk,
+  base: LogBase,
+  finalPath: string = LOG_BASE_PATH,
+): Promise<void> {
+  const path = `${finalPath}.new`
   const file = await disk.open(path, { create: true })
   try {
     const copy = encodeLogBase(base)
@@ -102,8 +106,8 @@ export async function writeLogBase(disk: Disk, base: LogBase): Promise<void> {
   } finally {
     await file.close()
   }
-  await disk.rename(path, LOG_BASE_PATH)
-  await disk.syncFolder(LOG_FOLDER)
+  await disk.rename(path, finalPath)
+  await disk.syncFolder(finalPath.slice(0, finalPath.lastIndexOf('/')))
 }
 
 /** Encodes one copy. Members also exchange the base in this format. */

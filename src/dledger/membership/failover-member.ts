@@ -8,13 +8,14 @@
 import { assert } from '../../base/assert.ts'
 import { type LogIndex, logIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import type { Clock, Disk, Logger } from '../../base/ports.ts'
+import type { Clock, FolderDisk, Logger } from '../../base/ports.ts'
 import { MetaStore } from '../log/files/meta-store.ts'
 import type { LogShape } from '../log/files/segment.ts'
 import { LogStore } from '../log/log-store.ts'
 import { cutOfflineLog, type OfflineLog, openOfflineLog } from '../log/offline-log.ts'
 import { isPartial } from '../log/partial-marker.ts'
 import { DoubtFile } from '../repair/doubt-file.ts'
+import { finishCut, setAsideLogEnd } from '../set-aside/log-cut.ts'
 import { IncomingSnapshot } from '../snapshot/incoming-snapshot.ts'
 import { isSnapshotReceived } from '../snapshot/snapshot-install.ts'
 import { removeCheckpoint } from '../tables/checkpoint-file.ts'
@@ -27,9 +28,9 @@ import { membersOf } from './forced-recovery.ts'
 import { type Identity, IdentityStore } from './identity-store.ts'
 import { encodeDetails } from './member-details.ts'
 
-/** Rule: `installSnapshot` has completed any received snapshot. */
+/** Rule: `finishCut` and `installSnapshot` have completed any interrupted cut and any received snapshot. */
 export interface OfflineMember {
-  readonly disk: Disk
+  readonly disk: FolderDisk
   readonly clock: Clock
   readonly logger: Logger
   readonly limits: Omit<LogShape, 'segmentBytes'>
@@ -50,7 +51,7 @@ export async function surveyMember(member: OfflineMember): Promise<MemberSurvey>
 }
 
 /**
- * Moves the member to the cluster of the last of `failovers`, and discards whatever that cluster lacks. The directory is
+ * Moves the member to the cluster of the last of `failovers`, and sets aside whatever that cluster lacks. The directory is
  * fenced meanwhile, and the call can be repeated after a crash. Throws ILLEGAL_OPERATION before any change.
  */
 export async function followFailovers(member: OfflineMember, failovers: readonly Failover[]): Promise<void> {
@@ -58,12 +59,19 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
   const last = failovers.at(-1)
   assert(last !== undefined, 'there is a failover to follow')
   const isSource = identity.memberId === last.sourceId
-  const log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
+  await finishCut(disk, clock)
+  let log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
   try {
     if (identity.clusterId !== last.clusterId) {
       const divergence = checkedDivergence(await surveyOf(member, log), failovers, last)
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
-      await rewind(member, log, divergence)
+      const isCut = divergence.commonIndex < log.index.lastIndex || log.damage !== undefined
+      if (isCut) {
+        await setAsideLogEnd(member, log, divergence.commonIndex, last.clusterId)
+        await log.files.close()
+        log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
+      }
+      await rewind(isCut ? { ...member, tablesIndex: undefined } : member, log, divergence)
       await resetVote(member, last)
       await writeFailovers(disk, failovers)
       // The old configurations lose their effect, or their voters could elect a second leader under the new id.
@@ -133,8 +141,10 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
 /** Deletes the state before the log, because a repeat recognizes state that is ahead by the log. */
 async function rewind(member: OfflineMember, log: OfflineLog, divergence: Divergence): Promise<void> {
   const { disk, clock, tablesIndex = Infinity } = member
-  const { commonIndex, lacksSegments } = divergence
+  const { lacksSegments } = divergence
   const { base, lastIndex, end } = log.index
+  // On a tight disk, the set-aside copy has taken common entries too.
+  const commonIndex = logIndex(Math.min(divergence.commonIndex, lastIndex))
   await IncomingSnapshot.discard(disk)
   const keepsCheckpoint =
     !lacksSegments && ((await usableCheckpoint(member, base.index)) ?? Infinity) <= commonIndex

@@ -228,6 +228,11 @@ export class IdentityStore {
   }
 }
 
+/** The identity in a directory that has one, whatever it names. Throws as `IdentityStore.read`. */
+export async function readIdentity(disk: Disk): Promise<Identity> {
+  return parseIdentity(await readText(disk))
+}
+
 /** Each start is one process, so the same count from another process indicates a copy of the directory. */
 function isOlder(start: PeerStart, known: PeerStart): boolean {
   if (start.startCount !== known.startCount) return start.startCount < known.startCount

@@ -5,7 +5,7 @@ import { nodeId } from '../../base/brand.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_MAX, WRITE_BYTES_MAX } from '../../base/limits.ts'
-import type { Clock, Disk, Kv, Logger } from '../../base/ports.ts'
+import type { Clock, Disk, FolderDisk, Kv, Logger } from '../../base/ports.ts'
 import {
   type Identity,
   type IdentityExpected,
@@ -13,6 +13,8 @@ import {
 } from '../../dledger/membership/identity-store.ts'
 import { RECORD_HEADER_BYTES } from '../../dledger/log/files/record-codec.ts'
 import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
+import { finishCut } from '../../dledger/set-aside/log-cut.ts'
+import { refuseHalfMoved } from '../../dledger/set-aside/set-aside.ts'
 import { installSnapshot } from '../../dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
 import { openLogger } from '../../observe/logger.ts'
@@ -32,7 +34,7 @@ export const LOG_LIMITS = {
 
 export interface LockedDirectory {
   readonly config: BrokerConfig
-  readonly disk: Disk
+  readonly disk: FolderDisk
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -53,7 +55,10 @@ export async function withDirectory<T>(
     // The member reports at its start what stays open.
     await restrictDataDirectory(config.dataFolder)
     const { logger } = openLogger({ level: 'error', file: undefined, fields: {} })
-    return await use({ config, disk: new NodeDisk(config.dataFolder), clock: new RealClock(), logger })
+    const [disk, clock] = [new NodeDisk(config.dataFolder), new RealClock()]
+    await refuseHalfMoved(disk, config.dataFolder)
+    await finishCut(disk, clock)
+    return await use({ config, disk, clock, logger })
   } finally {
     await lock.release()
   }
@@ -63,7 +68,7 @@ export async function withDirectory<T>(
  * Under root, gives the files of the directory to the member's user when the command ends. The command cannot simply
  * become that user, who may have no access to the backup file.
  */
-function keepOwnership(directory: string): Disposable | undefined {
+export function keepOwnership(directory: string): Disposable | undefined {
   const user = memberUser(directory)
   if (user.uid === processUser().uid) return undefined
   const missing: string[] = []

@@ -8,6 +8,7 @@ import {
   surveyMember,
 } from '../../../../src/dledger/membership/failover-member.ts'
 import type { MemberSurvey } from '../../../../src/dledger/membership/failover-plan.ts'
+import { finishCut } from '../../../../src/dledger/set-aside/log-cut.ts'
 import { installSnapshot, isSnapshotReceived } from '../../../../src/dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../../../src/dledger/tables/tables-damaged.ts'
 import type { Cluster } from '../cluster.ts'
@@ -16,13 +17,14 @@ import { LOG_SHAPE } from '../settings.ts'
 import { identityOf } from './membership.ts'
 
 /** About the number of disk changes in `followFailovers`. */
-const CHANGES_MAX = 40
+const CHANGES_MAX = 80
 
 export async function openOffline(cluster: Cluster, member: ServiceMember): Promise<OfflineMember> {
   member.stop(false)
   const { id, directory } = member
   const { disk } = directory
   const logger = cluster.loggerOf(id)
+  await finishCut(disk, cluster.clock)
   if (await isSnapshotReceived(disk)) directory.loseTables()
   await installSnapshot(disk, directory.kv, logger)
   const tablesIndex = await loadVerifiedMachine(directory.kv).then(
