@@ -5,7 +5,7 @@
 import { broken } from '../base/assert.ts'
 import { logIndex, logPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
-import type { Kv } from '../base/ports.ts'
+import type { Kv, KvWrite } from '../base/ports.ts'
 import { holdsOldMessages } from '../broker/api/catalog.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
@@ -13,7 +13,7 @@ import { LogReader } from '../dledger/log/log-reader.ts'
 import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
 import { readFully } from '../store/read-fully.ts'
 import { type SavedFolder, verifiedTables } from './backup-save.ts'
-import { exportedLine, type Origin } from './exported-message.ts'
+import { creationOf, exportedLine, type Origin } from './exported-message.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedPointers } from './saved-topic.ts'
 
@@ -109,23 +109,34 @@ async function replay(
 ): Promise<void> {
   machine.setObserver(found)
   while (machine.appliedIndex < lastIndex) {
-    for (const { header, bytes } of await checkedRecords(reader, machine.appliedIndex + 1, lastIndex)) {
-      const body = bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
-      machine.apply(
-        { index: logIndex(header.index), position: logPosition(header.position + RECORD_HEADER_BYTES) },
-        body,
-      )
-      if (machine.isDrainDue) machine.drain()
-    }
     // `apply` never reads the tables, so the changed rows are discarded.
-    machine.drain()
-    machine.takeEffects()
+    applyRecords(machine, await checkedRecords(reader, machine.appliedIndex + 1, lastIndex))
     await found.flush()
   }
 }
 
+/** Applies consecutive records, and returns the changed rows. */
+export function applyRecords(machine: BrokerMachine, records: readonly RawRecord[]): KvWrite[] {
+  const writes: (readonly KvWrite[])[] = []
+  for (const { header, bytes } of records) {
+    const body = bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
+    machine.apply(
+      { index: logIndex(header.index), position: logPosition(header.position + RECORD_HEADER_BYTES) },
+      body,
+    )
+    if (machine.isDrainDue) writes.push(machine.drain())
+  }
+  writes.push(machine.drain())
+  machine.takeEffects()
+  return writes.flat()
+}
+
 /** One batch of the records from `first` on. Throws DATA_DAMAGED. */
-async function checkedRecords(reader: LogReader, first: number, last: number): Promise<readonly RawRecord[]> {
+export async function checkedRecords(
+  reader: LogReader,
+  first: number,
+  last: number,
+): Promise<readonly RawRecord[]> {
   const located = await reader.locate(first, last, BATCH_BYTES)
   const records = new Uint8Array(located.bytes)
   await reader.readAsIs(located.locations, records)
@@ -193,9 +204,7 @@ class Collector implements MachineObserver {
 
   #originOf(topicId: TopicId, queueId: number, undecided: boolean): Origin {
     const topic = this.#machine.topicById(topicId) ?? broken('an accepted message has a topic', { topicId })
-    const { name, messageType, destination } = topic
-    const creation = { messageType, destination, queueCount: topic.jmsPriority ? 1 : topic.queueCount }
-    return { group: this.#group, topic: name, queueId, undecided, creation }
+    return { group: this.#group, topic: topic.name, queueId, undecided, creation: creationOf(topic) }
   }
 
   stored(): void {}

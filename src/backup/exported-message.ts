@@ -1,8 +1,9 @@
-/** One line of the file that `site return` writes. Lines are independent, so an operator can filter and concatenate files. */
+/** One line of the file that `site return` and `data export` write. Lines are independent, so an operator can filter and concatenate files. */
 import { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
 import { liteTopicOf, messageIdOf } from '../broker/api/messages.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
+import type { TopicView } from '../broker/api/state.ts'
 import type { SavedMessage } from './saved-topic.ts'
 
 const PREVIEW_BYTES_MAX = 256
@@ -16,13 +17,30 @@ const LINE = z.object({
   undecided: z.boolean(),
   /** The settings with which `produce --create` creates the topic. */
   creation: z.object({ messageType: WHOLE, queueCount: WHOLE, destination: WHOLE }),
+  /** Only from `data export`: every reader had finished the message. */
+  consumed: z.boolean().optional(),
   stored: z.string(),
 })
 
 export type Origin = Omit<z.infer<typeof LINE>, 'version' | 'stored'>
 
-/** `messageId`, `storedAtMs` and `preview` only serve a reader of the file. */
-export function exportedLine(origin: Origin, stored: Buffer): Uint8Array {
+/** The consumer groups that had finished the message, and those for which it was a dead letter. */
+interface Marks {
+  readonly consumedBy?: readonly string[]
+  readonly deadLetterOf?: readonly string[]
+}
+
+export function creationOf({
+  messageType,
+  destination,
+  jmsPriority,
+  queueCount,
+}: TopicView): Origin['creation'] {
+  return { messageType, destination, queueCount: jmsPriority ? 1 : queueCount }
+}
+
+/** `messageId`, `storedAtMs`, `preview` and the marks only serve a reader of the file. */
+export function exportedLine(origin: Origin & Marks, stored: Buffer): Uint8Array {
   const { storedAtMs, headerBytes, bodyStart, bodyLength } = headerOf(stored)
   const start = headerBytes + bodyStart
   const preview = stored.toString('utf8', start, start + Math.min(bodyLength, PREVIEW_BYTES_MAX))

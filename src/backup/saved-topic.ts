@@ -17,11 +17,24 @@ export interface SavedMessage {
 
 type Tables = Pick<ReplayedState, 'view' | 'kv'>
 
+export interface QueuePlace {
+  readonly queue: QueueNumber
+  readonly offset: QueueOffset
+}
+
 interface Queued {
   readonly pointer: Pointer
   readonly queueId: number
+  readonly place: QueuePlace
   /** The position in the queue's page, which orders the messages of different queues. */
   readonly order: number
+}
+
+/** A queued message has a `place`, and a delayed one a `timerId`. */
+interface SavedPointer extends Pick<Queued, 'pointer' | 'queueId'> {
+  readonly liteTopic: string
+  readonly place?: QueuePlace
+  readonly timerId?: number
 }
 
 /** Queued messages come first. With `group`, only those that it had not finished, including its redriven dead letters. */
@@ -30,15 +43,15 @@ export async function* savedMessages(
   topic: TopicView,
   group: GroupView | undefined,
 ): AsyncGenerator<SavedMessage> {
-  for await (const { pointer, timerId, ...place } of savedPointers(state, topic, group))
-    yield { ...place, stored: await state.read(pointer), isPending: timerId !== undefined }
+  for await (const { pointer, timerId, queueId, liteTopic } of savedPointers(state, topic, group))
+    yield { queueId, liteTopic, stored: await state.read(pointer), isPending: timerId !== undefined }
 }
 
 export async function* savedPointers(
   state: Tables,
   topic: TopicView,
   group?: GroupView,
-): AsyncGenerator<Omit<Queued, 'order'> & { readonly liteTopic: string; readonly timerId?: number }> {
+): AsyncGenerator<SavedPointer> {
   const { view, kv } = state
   const held = new HeldOffsets(view)
   const redriven = (group && view.retryTopic(group.id, topic.id))?.queues ?? []
@@ -47,10 +60,10 @@ export async function* savedPointers(
     ...Array.from(view.liteTopics(topic.id), ({ name, queue }) => ({ liteTopic: name, queues: [queue] })),
   ]
   for (const { liteTopic, queues } of parts) {
-    for await (const { pointer, queueId } of inLogOrder(
+    for await (const { pointer, queueId, place } of inLogOrder(
       queues.map((queue) => queued(state, queue, held, group)),
     ))
-      yield { pointer, queueId, liteTopic }
+      yield { pointer, queueId, liteTopic, place }
   }
   if (!view.timersByTopic.has(topic.id)) return
   for await (const rows of kv.scan(timerRowKey({ dueMs: millis(0), id: 0 }), TIMER_ROWS_END)) {
@@ -82,11 +95,21 @@ async function* queued(
         'DATA_DAMAGED',
         `the backup lacks the message at offset ${offset} of queue ${queueId}`,
       )
-    yield { pointer, queueId, order: (page && view.entryInPage(page, offset))?.position ?? 0 }
+    yield {
+      pointer,
+      queueId,
+      place: { queue, offset },
+      order: (page && view.entryInPage(page, offset))?.position ?? 0,
+    }
   }
 }
 
-function isFinished({ view }: Tables, group: GroupView, queue: QueueNumber, offset: QueueOffset): boolean {
+export function isFinished(
+  { view }: Tables,
+  group: GroupView,
+  queue: QueueNumber,
+  offset: QueueOffset,
+): boolean {
   const isCommitted = offset < (view.pullOffset(group.id, queue)?.offset ?? 0)
   if (group.isPulled(view.queue(queue)?.topicId ?? 0)) return isCommitted
   // The gRPC clients that pull also store offsets, and have no claims.

@@ -6,6 +6,7 @@ import { cliProgram, runCli } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { eventually } from '../../harness/wait.ts'
+import { listCopies } from '../../src/dledger/set-aside/copy-list.ts'
 import { failOver } from '../../src/ops/sites/fail-over.ts'
 import { returnSite } from '../../src/ops/sites/return-site.ts'
 import type { SiteMember, SiteMembers } from '../../src/ops/sites/site-members.ts'
@@ -78,6 +79,15 @@ test('a standby takes over, and the old site fences itself and returns with its 
 
   const [result] = await returnSite(cluster, { output: join(group.folder, 'lost') })
   expect(result).toMatchObject({ returned: ['east'], files: [{ messages: 1 }], absent: [] })
+  const [cut, ...others] = JSON.parse(
+    await runCli(['data', 'list', '-c', east.configFile, '--json']),
+  ).setAside
+  expect([others, await listCopies(west.dataFolder)]).toEqual([[], []])
+  const again = await cli(west, `data export ${cut.path} --output ${join(group.folder, 'cut.jsonl')} --json`)
+  expect(JSON.parse(again)).toMatchObject({
+    topics: [{ topic: 'orders', missing: 1, present: 0 }],
+    warnings: [],
+  })
   await cli(west, `produce --resend ${result?.files[0]?.path}`)
   await caughtUp()
   expect(east.log()).not.toContain('record damaged')

@@ -9,7 +9,9 @@ import { UsageError } from '../../ops/exit-codes.ts'
 import { bytesText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
+import { withCommonOptions } from '../options/cli-options.ts'
 import { say } from '../output/terminal.ts'
+import type { ExportOptions } from './run-export.ts'
 
 interface DirectoryOptions {
   readonly config?: string
@@ -31,6 +33,18 @@ export function addDataCommand(program: Command): void {
     .option('--unless-cluster <ID>', 'do nothing if the directory holds a complete member of this cluster')
     .action(setAside)
   onDirectory('list', 'list the set-aside data in a data directory').action(list)
+  withCommonOptions(data.command('export <DIR>'))
+    .description('save the messages of a set-aside or foreign data directory that the running cluster lacks')
+    .requiredOption('-o, --output <FILE>', 'the file to write, for "produce --resend"')
+    .option('--overwrite', 'replace the file if it exists and is not empty')
+    .option(
+      '--into <GROUP>',
+      'broker group that gets the messages (default: the one of the same name, or the first)',
+    )
+    .option('--scratch <DIR>', 'where to keep a copy of the tables meanwhile (default: TMPDIR or /tmp)')
+    .action(async (directory: string, options: ExportOptions) =>
+      (await import('./run-export.ts')).runExport(directory, options),
+    )
   data
     .command('delete <PATH>')
     .description('permanently delete one set-aside copy, after confirmation')

@@ -65,6 +65,7 @@ interface ProduceOptions extends CommonOptions {
   readonly file?: string
   readonly lines?: true
   readonly resend?: string
+  readonly skipConsumed?: true
   readonly create?: true
   readonly count: number
   readonly size?: number
@@ -114,7 +115,7 @@ export function addProduceCommand(program: Command): void {
     .addOption(
       new Option(
         '--resend <FILE>',
-        'send the messages in a file of "site return" that their topics lack; TOPIC selects one',
+        'send the messages in a file of "site return" or "data export" that their topics lack; TOPIC selects one',
       ).conflicts([
         'tag',
         'key',
@@ -128,6 +129,7 @@ export function addProduceCommand(program: Command): void {
         'size',
       ]),
     )
+    .option('--skip-consumed', 'with --resend: leave out the messages that "data export" marked as consumed')
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }
@@ -161,6 +163,8 @@ async function produce(
   options: ProduceOptions,
   command: Command,
 ): Promise<void> {
+  if (options.skipConsumed === true && options.resend === undefined)
+    throw new UsageError('--skip-consumed needs --resend')
   if (options.resend !== undefined) {
     if (text !== undefined) throw new UsageError('give either BODY or --resend')
     const { runResend } = await import('../topic-restore/run-resend.ts')

@@ -10,10 +10,17 @@ import { resend } from '../../ops/topic-restore/resend.ts'
 export async function runResend(
   path: string,
   topic: string | undefined,
-  options: CommonOptions & { readonly create?: true },
+  options: CommonOptions & { readonly create?: true; readonly skipConsumed?: true },
 ): Promise<void> {
-  const { sent, present, expired, undecided } = await resend(
-    { path, topic, addresses: endpointsOf(options).addresses, createsTopics: options.create === true },
+  const skipsConsumed = options.skipConsumed === true
+  const { sent, present, expired, undecided, skipped } = await resend(
+    {
+      path,
+      topic,
+      addresses: endpointsOf(options).addresses,
+      createsTopics: options.create === true,
+      skipsConsumed,
+    },
     { note, startProgress: () => progressFor(options), openInput, onCoverage: noteCoverage },
   )
   if (undecided > 0)
@@ -22,7 +29,7 @@ export async function runResend(
     )
   say(
     options.json === true
-      ? JSON.stringify({ sent, present, expired, undecided })
-      : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired.`,
+      ? JSON.stringify({ sent, present, expired, undecided, ...(skipsConsumed && { skipped }) })
+      : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired${skipsConsumed ? `, ${skipped} skipped as consumed` : ''}.`,
   )
 }

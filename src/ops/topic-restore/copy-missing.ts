@@ -72,8 +72,9 @@ export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: C
   return counts
 }
 
-async function countHeld(
-  { name, leader, scratch, dryRun, onProgress }: Copying,
+/** Counts each message of the running topic under `session` and its fingerprint, and returns their number. */
+export async function countHeld(
+  { name, leader, scratch, dryRun, onProgress }: Omit<Copying, 'target' | 'savedAtMs'>,
   session: string,
 ): Promise<number> {
   let count = 0
@@ -89,7 +90,7 @@ async function countHeld(
 }
 
 /** Returns false, and changes nothing, if the count would become negative. */
-async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
+export async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
   // The prefix keeps the key apart from the rows of the replayed backup.
   const key = utf8(`~${name}`)
   const count = Number(utf8Text((await scratch.get(key)) ?? utf8('0'))) + change

@@ -1,4 +1,4 @@
-/** `produce --resend`: appends the messages in a file of `site return` that their topics lack. */
+/** `produce --resend`: appends the messages in a file of `site return` or `data export` that their topics lack. */
 import { tmpdir } from 'node:os'
 import { type Origin, parseExportedLine } from '../../backup/exported-message.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
@@ -26,6 +26,8 @@ export interface ResendRequest {
   readonly topic: string | undefined
   readonly addresses: readonly string[]
   readonly createsTopics: boolean
+  /** Leaves out the messages that `data export` marked as consumed. */
+  readonly skipsConsumed?: boolean
 }
 
 export interface ResendIo extends Pick<Operator, 'note' | 'startProgress'> {
@@ -33,8 +35,8 @@ export interface ResendIo extends Pick<Operator, 'note' | 'startProgress'> {
   readonly onCoverage: CoverageListener
 }
 
-/** `undecided` counts the open transactions, which are left out. */
-export type ResendCounts = Readonly<Record<'sent' | 'present' | 'expired' | 'undecided', number>>
+/** `undecided` counts the open transactions, and `skipped` the consumed messages, that are left out. */
+export type ResendCounts = Readonly<Record<'sent' | 'present' | 'expired' | 'undecided' | 'skipped', number>>
 
 /** The lines of one topic in one broker group. Their keys in the scratch store start with `id`. */
 interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
@@ -44,21 +46,21 @@ interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
 export function resend(request: ResendRequest, io: ResendIo): Promise<ResendCounts> {
   const { path, topic } = request
   return withScratch(tmpdir(), async (scratch) => {
-    const { parts, undecided } = await sortByTopic(io.openInput(path), topic, scratch)
-    if (topic !== undefined && parts.length + undecided === 0)
+    const { parts, undecided, skipped } = await sortByTopic(io.openInput(path), request, scratch)
+    if (topic !== undefined && parts.length + undecided + skipped === 0)
       throw new BrokerError('BAD_REQUEST', `${path} has no message of topic "${topic}"`)
-    return { ...(await sendParts(parts, scratch, request, io)), undecided }
+    return { ...(await sendParts(parts, scratch, request, io)), undecided, skipped }
   })
 }
 
 /** Checks the whole file before anything is sent. */
 async function sortByTopic(
   input: Input,
-  selected: string | undefined,
+  { topic: selected, skipsConsumed = false }: ResendRequest,
   scratch: Kv,
-): Promise<{ readonly parts: readonly Part[]; readonly undecided: number }> {
+): Promise<{ readonly parts: readonly Part[]; readonly undecided: number; readonly skipped: number }> {
   const parts = new Map<string, Part>()
-  let [number, undecided] = [0, 0]
+  let [number, undecided, skipped] = [0, 0, 0]
   for await (const lines of readLines(input, LINE_BYTES_MAX, 'text')) {
     for (const value of lines) {
       number++
@@ -70,12 +72,16 @@ async function sortByTopic(
         undecided++
         continue
       }
+      if (skipsConsumed && line.consumed === true) {
+        skipped++
+        continue
+      }
       const part = parts.get(`${group}/${topic}`) ?? { group, topic, creation, id: parts.size }
       parts.set(`${group}/${topic}`, part)
       await scratch.batch([{ key: lineKey(part, number), value }])
     }
   }
-  return { parts: [...parts.values()], undecided }
+  return { parts: [...parts.values()], undecided, skipped }
 }
 
 async function sendParts(

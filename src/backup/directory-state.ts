@@ -1,0 +1,124 @@
+/** Brings the data of a stopped member to the end of its log, in spare tables, and reads the messages of that state. */
+import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
+import type { LedgerMachine } from '../broker/api/ledger.ts'
+import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
+import { type BrokerMachine, type MachineView, machineOf, type Pointer } from '../broker/api/state.ts'
+import { LOG_FOLDER, type LogShape } from '../dledger/log/files/segment.ts'
+import { LogReader } from '../dledger/log/log-reader.ts'
+import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
+import { isPartial, setPartial } from '../dledger/log/partial-marker.ts'
+import { readCut } from '../dledger/set-aside/log-cut.ts'
+import { installSnapshot, isSnapshotReceived } from '../dledger/snapshot/snapshot-install.ts'
+import { hasCode } from '../store/has-code.ts'
+import { verifiedTables } from './backup-save.ts'
+import { applyRecords, checkedRecords } from './export-messages.ts'
+
+export interface SourceDirectory {
+  /** Its files are only read, but they are renamed and removed, so a real directory needs a view that only records that. */
+  readonly disk: Disk
+  /** A copy of its tables, which is changed; `undefined` if they are too damaged to open. */
+  readonly kv: Kv | undefined
+  /** Empty tables, for a state from another source. */
+  readonly spareKv: Kv
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly limits: Omit<LogShape, 'segmentBytes'>
+}
+
+export type Extent = Pick<Pointer, 'position' | 'size'>
+
+/** Valid only during the callback that receives it. */
+export interface DirectoryState {
+  readonly view: MachineView
+  readonly ledgers: LedgerMachine
+  readonly kv: Kv
+  /** The directory holds only the end of a log, and its cluster kept everything below this position. Otherwise 0. */
+  readonly startPosition: number
+  /** The verified bytes; `undefined` if they are damaged or gone. */
+  readonly read: (pointer: Extent) => Promise<Uint8Array | undefined>
+  /** Why the state may lack messages that the member accepted. */
+  readonly warnings: readonly string[]
+}
+
+/**
+ * The whole log counts, because a member cannot know which of its last entries were acknowledged. Throws DATA_DAMAGED if
+ * neither the tables nor the checkpoint are usable and retention has deleted the start of the log.
+ */
+export async function withDirectoryState<Result>(
+  source: SourceDirectory,
+  use: (state: DirectoryState) => Promise<Result>,
+): Promise<Result> {
+  const { disk, clock, limits, spareKv } = source
+  const warnings: string[] = []
+  const ownKv = await afterSnapshot(source)
+  if (await isPartial(disk)) {
+    warnings.push('the member had deleted old segments to make room, so it lacks messages')
+    await setPartial(disk, false)
+  }
+  const tables = await verifiedTables(disk, ownKv)
+  if (tables.kv === undefined) {
+    for await (const rows of tables.rows()) await spareKv.batch(rows.map(([key, value]) => ({ key, value })))
+  }
+  const kv = tables.kv ?? spareKv
+  const { machine, ledgers } = await machineOf(tables.rows())
+  const startPosition = (await readCut(disk))?.keptPosition ?? 0
+  // A scan of the whole log would end at the first damaged record.
+  const log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
+  try {
+    const { lastIndex } = log.index
+    const reader = new LogReader(log.files, log.index, log.shape.segmentBytes)
+    if (log.damage !== undefined) warnings.push(`the log is damaged after entry ${lastIndex}: ${log.damage}`)
+    await replay(machine, kv, reader, lastIndex)
+    if (machine.appliedIndex < lastIndex)
+      warnings.push(
+        `entry ${machine.appliedIndex + 1} is damaged, so the entries up to ${lastIndex} were not read`,
+      )
+    const read = (pointer: Extent): Promise<Uint8Array | undefined> =>
+      readMessage(log, reader, pointer).catch(ignoreDamage)
+    return await use({ view: machine, ledgers, kv, startPosition, read, warnings })
+  } finally {
+    await log.files.close()
+  }
+}
+
+/** Completes the installation of a snapshot that a crash interrupted, and returns the tables. */
+async function afterSnapshot({ disk, kv, spareKv, logger }: SourceDirectory): Promise<Kv | undefined> {
+  const isReceived = await isSnapshotReceived(disk)
+  if (isReceived || (await disk.list(LOG_FOLDER)).includes('state.moving'))
+    await installSnapshot(disk, spareKv, logger)
+  return isReceived ? spareKv : kv
+}
+
+/** Stops before a damaged record. */
+async function replay(machine: BrokerMachine, kv: Kv, reader: LogReader, lastIndex: number): Promise<void> {
+  let isNearDamage = false
+  while (machine.appliedIndex < lastIndex) {
+    const first = machine.appliedIndex + 1
+    const records = await checkedRecords(reader, first, isNearDamage ? first : lastIndex).catch(ignoreDamage)
+    if (records === undefined && isNearDamage) return
+    if (records === undefined) isNearDamage = true
+    else await kv.batch(applyRecords(machine, records))
+  }
+}
+
+async function readMessage(
+  { index }: OfflineLog,
+  reader: LogReader,
+  { position, size }: Extent,
+): Promise<Uint8Array | undefined> {
+  const first = position < index.base.position ? undefined : index.pageAt(position)
+  if (first === undefined) return undefined
+  const page = await reader.pageOf(first)
+  const location = index.locationIn(page, page.indexAt(position))
+  const record = reader.cached(location.index) ?? (await reader.record(location))
+  const start = position - location.position
+  const stored = Buffer.from(record.subarray(start, start + size))
+  // `produce --resend` refuses a whole file for one malformed message.
+  requireWellFormed(stored, headerOf(stored))
+  return stored
+}
+
+function ignoreDamage(error: unknown): undefined {
+  if (['DATA_DAMAGED', 'BAD_REQUEST', 'EIO'].some((code) => hasCode(error, code))) return undefined
+  throw error
+}

@@ -1,0 +1,45 @@
+/** The summary that `data export` prints. */
+import type { TopicCounts } from '../../backup/export-lacking.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import type { DirectoryExport } from '../../ops/data/export-directory.ts'
+import { countText } from '../../ops/format.ts'
+import { cliCommand } from '../../ops/program-path.ts'
+import { type Column, tableText } from '../output/text-table.ts'
+
+const NEVER_CARRIED = 'consumer positions, subscriptions, users and settings'
+const COUNTS = [
+  ['MISSING', 'missing'],
+  ['CONSUMED', 'consumed'],
+  ['DELAYED', 'delayed'],
+  ['DEAD', 'deadLetters'],
+  ['UNDECIDED', 'undecided'],
+  ['PRESENT', 'present'],
+  ['EXPIRED', 'expired'],
+] as const
+const COLUMNS: readonly Column<TopicCounts>[] = [
+  { head: 'TOPIC', cell: ({ topic }) => topic, worth: 1 },
+  ...COUNTS.map(([head, key]) => ({
+    head,
+    cell: (row: TopicCounts) => String(row[key]),
+    worth: 1,
+    right: true,
+  })),
+]
+
+/** `connection` has the flags that reach the cluster, each after a space. */
+export function exportText(result: DirectoryExport, connection: string): string {
+  const { output, messages, topics, notCarried } = result
+  const sum = (key: 'consumed' | 'undecided'): number => topics.reduce((all, one) => all + one[key], 0)
+  const create = topics.some(({ needsCreation }) => needsCreation) ? ' --create' : ''
+  const lines = [
+    topics.length > 0 && tableText(COLUMNS, topics),
+    `Wrote ${countText(messages, 'message')} that the cluster lacks to ${output}.`,
+    `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,
+    sum('undecided') > 0 &&
+      `${countText(sum('undecided'), 'open transaction')} will be left out. Set "undecided" to false in the lines that their producers committed.`,
+    messages > 0 && `Send them: ${cliCommand()} produce --resend ${shellWord(output)}${create}${connection}`,
+    sum('consumed') > 0 &&
+      `Add --skip-consumed to leave out the ${sum('consumed')} that their consumers had finished.`,
+  ]
+  return lines.filter((line) => line !== false).join('\n')
+}

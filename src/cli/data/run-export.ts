@@ -1,0 +1,21 @@
+/** Runs `data export` and prints its result. */
+import { shellWord } from '../../base/text/shell-word.ts'
+import { type ExportRequest, exportForCluster } from '../../ops/data/export-directory.ts'
+import { noteCoverage } from '../clients/cluster-scope.ts'
+import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
+import { progressFor } from '../output/progress.ts'
+import { note, say } from '../output/terminal.ts'
+import { exportText } from './export-text.ts'
+
+export interface ExportOptions extends CommonOptions, Omit<ExportRequest, 'directory'> {}
+
+export async function runExport(directory: string, options: ExportOptions): Promise<void> {
+  const result = await exportForCluster({ ...options, directory }, endpointsOf(options).addresses, {
+    note,
+    startProgress: () => progressFor(options),
+    onCoverage: noteCoverage,
+  })
+  for (const warning of result.warnings) note(`warning: ${warning}. Export another member's data too.`)
+  const connection = options.endpoints === undefined ? '' : ` -e ${shellWord(options.endpoints)}`
+  say(options.json === true ? JSON.stringify(result) : exportText(result, connection))
+}

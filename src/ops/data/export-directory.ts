@@ -1,0 +1,218 @@
+/** `data export`: writes the messages of any data directory that a running cluster lacks to a file of `produce --resend`. */
+import { open, realpath, rm, stat } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { type DirectoryState, withDirectoryState } from '../../backup/directory-state.ts'
+import { exportLacking, type TopicCounts } from '../../backup/export-lacking.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Logger } from '../../base/ports.ts'
+import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
+import { originOf } from '../../dledger/set-aside/copy-list.ts'
+import { refuseHalfMoved } from '../../dledger/set-aside/set-aside.ts'
+import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { renameDurably } from '../../store/durable-files.ts'
+import { ignoreMissing } from '../../store/has-code.ts'
+import { LevelKv } from '../../store/level-kv.ts'
+import { NodeDisk } from '../../store/node-disk.ts'
+import { RealClock } from '../../store/real-clock.ts'
+import { withScratch } from '../backup/verify-backup.ts'
+import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
+import { listBackupGroups } from '../clients/snapshot-client.ts'
+import { UsageError } from '../exit-codes.ts'
+import { countText } from '../format.ts'
+import { LOG_LIMITS } from '../member/offline-member.ts'
+import type { Operator } from '../operator.ts'
+import { leaderOf } from '../topic-restore/restore-topic.ts'
+import { describe } from '../topic-restore/target-topic.ts'
+import { type ClusterGroup, ClusterMessages } from './cluster-messages.ts'
+import { refuseUnfinished } from './delete-copy.ts'
+import { DirectoryView } from './directory-view.ts'
+
+const WRITE_BYTES = 1024 * 1024
+/** The result has the warnings. */
+const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => SILENT }
+
+export interface ExportRequest {
+  readonly directory: string
+  readonly output: string
+  readonly overwrite?: boolean | undefined
+  /** The broker group that is to get the messages. Default: the one with the directory's name, or else the first. */
+  readonly into?: string | undefined
+  /** The parent of the temporary directory. */
+  readonly scratch?: string | undefined
+}
+
+export type ExportIo = Pick<Operator, 'note' | 'startProgress'>
+
+export interface DirectoryExport {
+  /** Absolute. */
+  readonly output: string
+  /** The broker group that the lines name. */
+  readonly group: string
+  /** The number of lines. */
+  readonly messages: number
+  /** `needsCreation`: the topic has lines, and does not exist in the broker group. */
+  readonly topics: readonly (TopicCounts & { readonly needsCreation: boolean })[]
+  /** What the directory holds and the file cannot. */
+  readonly notCarried: readonly string[]
+  /** Why the file may lack messages that the member had accepted. */
+  readonly warnings: readonly string[]
+}
+
+/** As `exportDirectory`, against the cluster of these members. */
+export async function exportForCluster(
+  request: ExportRequest,
+  addresses: readonly string[],
+  io: ExportIo & { readonly onCoverage: CoverageListener },
+): Promise<DirectoryExport> {
+  const names = (await listBackupGroups(addresses)).map(({ name }) => name)
+  using admin = new AdminClient(addresses, io.onCoverage)
+  using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
+  const groups = names.map((name): ClusterGroup => {
+    const brokerGroups = names.length > 1 ? [name] : []
+    return {
+      name,
+      leader: leaderOf(storage, brokerGroups, () => undefined),
+      hasTopic: async (topic) => (await describe(admin, { name: topic, brokerGroups })) !== undefined,
+    }
+  })
+  return await exportDirectory(request, groups, io)
+}
+
+/** Changes neither the directory nor the cluster. The file gets its name only when it is complete. */
+export async function exportDirectory(
+  request: ExportRequest,
+  groups: readonly ClusterGroup[],
+  io: ExportIo,
+): Promise<DirectoryExport> {
+  const output = resolve(request.output)
+  await checkOutput(output, request.overwrite === true)
+  const { path, disk } = await openSource(request.directory)
+  const group = targetGroup(groups, request.into, (await originOf(path)).group)
+  using progress = io.startProgress()
+  progress.update(`Reading ${path}`)
+  return await withScratch(request.scratch ?? tmpdir(), async (scratch, folder) => {
+    await disk.copyTables(join(folder, 'saved'))
+    await using stores = new Stores()
+    const source = {
+      disk,
+      kv: await stores
+        .open(join(folder, 'saved'))
+        .catch((error: unknown) => (isCorruption(error) ? undefined : Promise.reject(error))),
+      spareKv: await stores.open(join(folder, 'spare')),
+      clock: new RealClock(),
+      logger: SILENT,
+      limits: LOG_LIMITS,
+    }
+    const cluster = new ClusterMessages(groups, scratch, {
+      note: io.note,
+      onProgress: (text) => progress.update(text),
+    })
+    return await withDirectoryState(source, async (state) => {
+      const takeMatch = (topic: string, fingerprint: string): Promise<boolean> =>
+        cluster.takeMatch(topic, fingerprint)
+      const counts = await writeWhole(output, (write) =>
+        exportLacking(state, { group, takeMatch, scratch, nowMs: Date.now(), write }),
+      )
+      const topics: DirectoryExport['topics'][number][] = []
+      for (const one of counts)
+        topics.push({ ...one, needsCreation: one.missing > 0 && !(await cluster.hasTopic(group, one.topic)) })
+      const sum = (key: 'missing' | 'unreadable'): number => counts.reduce((all, one) => all + one[key], 0)
+      const damage =
+        sum('unreadable') > 0 ? [`${countText(sum('unreadable'), 'message')} could not be read`] : []
+      const warnings = [...state.warnings, ...damage]
+      return { output, group, messages: sum('missing'), topics, notCarried: notCarried(state), warnings }
+    })
+  })
+}
+
+/** An earlier file may be the only place of its messages, if their directory has been deleted since. */
+async function checkOutput(output: string, mayOverwrite: boolean): Promise<void> {
+  const stats = await stat(output).catch(ignoreMissing)
+  if (stats === undefined) return
+  if (!stats.isFile()) throw new UsageError(`${output} is not a regular file`)
+  if (stats.size > 0 && !mayOverwrite)
+    throw new UsageError(
+      `${output} exists, and may hold messages that were not sent yet: choose another file, or add --overwrite`,
+    )
+}
+
+async function openSource(
+  directory: string,
+): Promise<{ readonly path: string; readonly disk: DirectoryView }> {
+  const path = await realpath(directory).catch(ignoreMissing)
+  const refusal = new BrokerError('FOLDER_REFUSED', `${directory} is not a data directory with a log.`)
+  if (path === undefined || !(await stat(path)).isDirectory()) throw refusal
+  await refuseUnfinished(path)
+  await refuseHalfMoved(new NodeDisk(path), path)
+  const disk = await DirectoryView.open(path)
+  if ((await disk.list(LOG_FOLDER)).length === 0) throw refusal
+  return { path, disk }
+}
+
+function targetGroup(
+  groups: readonly ClusterGroup[],
+  into: string | undefined,
+  saved: string | undefined,
+): string {
+  const names = groups.map(({ name }) => name)
+  const group = into ?? names.find((name) => name === saved) ?? names[0]
+  if (group !== undefined && names.includes(group)) return group
+  throw new UsageError(`the cluster has no broker group ${group}, only ${names.join(', ')}`)
+}
+
+function notCarried({ view, ledgers }: DirectoryState): string[] {
+  const used = [...ledgers.ledgers()].filter(({ entries }) => entries > 0)
+  const retained = view.counts.mqttRetained
+  return [
+    ...used.map(
+      ({ name, nextIndex }) => `the entries of ledger ${name}, which ends at index ${nextIndex - 1}`,
+    ),
+    ...(retained > 0 ? [`the retained state of ${countText(retained, 'MQTT name')}`] : []),
+  ]
+}
+
+async function writeWhole<Result>(
+  path: string,
+  produce: (write: (line: Uint8Array) => Promise<void>) => Promise<Result>,
+): Promise<Result> {
+  const part = `${path}.part`
+  await rm(part, { force: true })
+  const file = await open(part, 'wx', 0o600)
+  const lines: Uint8Array[] = []
+  let bytes = 0
+  const flush = (): Promise<void> => {
+    bytes = 0
+    return file.writeFile(Buffer.concat(lines.splice(0)))
+  }
+  try {
+    const result = await produce(async (line) => {
+      lines.push(line)
+      bytes += line.length
+      if (bytes >= WRITE_BYTES) await flush()
+    })
+    await flush()
+    await file.sync()
+    await renameDurably(part, path)
+    return result
+  } finally {
+    await file.close()
+    await rm(part, { force: true })
+  }
+}
+
+class Stores implements AsyncDisposable {
+  readonly #open: LevelKv[] = []
+
+  async open(path: string): Promise<LevelKv> {
+    const kv = await LevelKv.open(path)
+    this.#open.push(kv)
+    return kv
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const kv of this.#open) await kv.close()
+  }
+}

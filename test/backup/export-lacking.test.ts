@@ -1,0 +1,189 @@
+/** The lines of `data export` for the state of a stopped member, and their way back into another group. */
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { parseExportedLine } from '../../src/backup/exported-message.ts'
+import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
+import { parseTransactionId } from '../../src/broker/machine/index.ts'
+import { headerOf } from '../../src/broker/restore/restored-message.ts'
+import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
+import { segmentPath } from '../../src/dledger/log/files/segment.ts'
+import { ClusterMessages } from '../../src/ops/data/cluster-messages.ts'
+import { copyMissing } from '../../src/ops/topic-restore/copy-missing.ts'
+import { exportOf } from '../support/set-aside.ts'
+import { groupRequest, requestKey, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
+import { SimKv } from '../support/sim-kv.ts'
+import { SimMqtt } from '../support/sim-mqtt.ts'
+import { storedFor } from '../support/stored.ts'
+
+const topic = 'orders'
+
+async function start(options = {}): Promise<SimBroker> {
+  const sim = await SimBroker.start(options)
+  await sim.finish(sim.admin.createTopic(topic, TOPIC_TYPES.MIXED, 1))
+  return sim
+}
+
+async function send(sim: SimBroker, body: string, system = {}) {
+  const stored = storedFor({ messageId: body.trim(), ...system }, {}, body)
+  const messageTypes = new Set([headerOf(stored).messageType])
+  const request = {
+    topic,
+    count: 1,
+    messages: [stored],
+    bytes: stored.length,
+    messageTypes,
+    liteTopics: new Set(),
+  }
+  return (await sim.finish(sim.broker.operations.send(request)))[0]
+}
+
+/** Receives all messages, and acknowledges the first `count`. */
+async function consume(sim: SimBroker, group: string, count: number, attemptsMax = 9): Promise<void> {
+  await sim.finish(sim.admin.createGroup(groupRequest(group, 'earliest', 0, attemptsMax)))
+  const receipts = (await sim.finish(sim.receive({ topic, group })))
+    .slice(0, count)
+    .map(({ receipt }) => receipt)
+  await sim.finish(sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
+}
+
+async function stopped(sim: SimBroker) {
+  await sim.finish(sim.broker.close())
+  return { disk: sim.disk, kv: sim.kv, limits: SMALL_LOG }
+}
+
+/** Compares with the topics of these groups, as the command does. */
+function exportAgainst(source, sims: readonly SimBroker[]) {
+  const groups = sims.map((sim, n) => {
+    const leader = new TopicRestore(sim.broker)
+    return {
+      name: `group-${n}`,
+      leader: { scan: (scan) => sim.finish(leader.scan(scan)), append: (batch) => leader.append(batch) },
+      hasTopic: async (name: string) => sim.broker.machine.topic(name) !== undefined,
+    }
+  })
+  const cluster = new ClusterMessages(groups, new SimKv(), { note: () => {}, onProgress: () => {} })
+  return exportOf(source, (name, fingerprint) => cluster.takeMatch(name, fingerprint))
+}
+
+async function resend(sim: SimBroker, lines: readonly string[]): Promise<void> {
+  async function* messages() {
+    yield* lines.map((line) => parseExportedLine(line, 'a line')).filter(({ undecided }) => !undecided)
+  }
+  const copying = { name: topic, target: { count: 1, writableCount: 1 }, savedAtMs: 0, onProgress: () => {} }
+  await sim.finish(
+    copyMissing(messages(), { ...copying, leader: new TopicRestore(sim.broker), scratch: new SimKv() }),
+  )
+}
+
+const fields = (lines: readonly string[], ...names: string[]): unknown[] =>
+  lines.map((line) => [JSON.parse(line).preview.trim(), ...names.map((name) => JSON.parse(line)[name])])
+
+test.each(['current', 'behind the log', 'damaged'])(
+  'with tables that are %s, the file has what neither of two unrelated groups has, and nothing after a resend',
+  async (tables) => {
+    const [old, one, other] = [await start(), await start(), await start()]
+    for (const body of ['in one', 'lost', 'in other']) await send(old, body)
+    await old.run(12_000, 500)
+    const earlier = old.kv.copy()
+    for (const resolution of ['commit', 'rollback']) {
+      const { transactionId } = await send(old, resolution, { messageType: TOPIC_TYPES.TRANSACTION })
+      await old.finish(
+        old.broker.operations.endTransaction({ topic, id: parseTransactionId(transactionId), resolution }),
+      )
+    }
+    await send(old, 'open', { messageType: TOPIC_TYPES.TRANSACTION })
+    const deliveryTimestamp = { seconds: Math.ceil(old.broker.now() / 1000) + 600 }
+    await send(old, 'delayed', { messageType: TOPIC_TYPES.DELAY, deliveryTimestamp })
+    for (const body of ['newer', 'in one']) await send(one, body)
+    await send(other, 'in other')
+    const source = await stopped(old)
+    if (tables === 'behind the log') source.kv = earlier
+    if (tables === 'damaged') {
+      const [[key]] = (
+        await source.kv.scan(Uint8Array.of(2), Uint8Array.of(255))[Symbol.asyncIterator]().next()
+      ).value
+      await source.kv.batch([{ key, value: Uint8Array.of(1, 2, 3) }])
+    }
+
+    const { lines, topics, warnings } = await exportAgainst(source, [one, other])
+    expect(fields(lines, 'undecided')).toEqual([
+      ['lost', false],
+      ['commit', false],
+      ['delayed', false],
+      ['open', true],
+    ])
+    expect([topics, warnings]).toMatchObject([
+      [{ topic, missing: 4, present: 2, delayed: 1, undecided: 1 }],
+      [],
+    ])
+    await resend(one, lines)
+    expect(one.broker.machine.timers.count).toBe(1)
+    expect(fields((await exportAgainst(source, [one, other])).lines)).toEqual([['open']])
+  },
+)
+
+test('a message is consumed only if every group had finished it, and a dead letter is not', async () => {
+  const sim = await start()
+  for (const body of ['by both', 'by one', 'dead']) await send(sim, body)
+  await consume(sim, 'fast', 2, 1)
+  await consume(sim, 'slow', 1)
+  await sim.run(15_000, 500)
+  const { lines } = await exportOf(await stopped(sim))
+  expect(fields(lines, 'consumed', 'consumedBy', 'deadLetterOf')).toEqual([
+    ['by both', true, ['fast', 'slow'], undefined],
+    ['by one', false, ['fast'], undefined],
+    ['dead', false, [], ['fast']],
+  ])
+})
+
+test('a dead letter whose original is gone returns to the topic that it was sent to, once', async () => {
+  const [sim, running] = [await start(), await start()]
+  for (const body of ['acked', 'dead']) await send(sim, body)
+  await consume(sim, 'g', 1, 1)
+  await sim.run(15_000, 500)
+  await sim.finish(sim.broker.retention.purge.run(topic))
+  const source = await stopped(sim)
+  const { lines } = await exportAgainst(source, [running])
+  expect(fields(lines, 'topic', 'deadLetterOf')).toEqual([['dead', topic, ['g']]])
+  await resend(running, lines)
+  expect((await exportAgainst(source, [running])).lines).toEqual([])
+})
+
+test('an MQTT message is consumed once its subscribers have acknowledged it', async () => {
+  const mqtt = await SimMqtt.start()
+  await mqtt.sim.finish(mqtt.sim.admin.createTopic(topic, TOPIC_TYPES.MIXED, 1))
+  const device = await mqtt.connect({ clientId: 'device' })
+  const reader = await mqtt.connect({
+    clientId: 'reader',
+    clean: false,
+    properties: { sessionExpiryInterval: 3_600 },
+  })
+  await reader.subscribe(`${topic}/1`, { qos: 1 })
+  await device.publish(`${topic}/1`, 'received', { qos: 1 })
+  await reader.receive(1)
+  await mqtt.run(1_000)
+  await reader.disconnect()
+  await device.publish(`${topic}/1`, 'waiting', { qos: 1 })
+  await device.publish(`${topic}/2`, 'no subscriber', { qos: 1 })
+  expect(fields((await exportOf(await stopped(mqtt.sim))).lines, 'consumed')).toEqual([
+    ['received', true],
+    ['waiting', false],
+    ['no subscriber', false],
+  ])
+})
+
+test('a damaged record costs only its own message, and is counted', async () => {
+  const sim = await start({ segmentBytes: 1 << 17 })
+  for (let n = 0; n < 20; n++) await send(sim, `${n}`.padEnd(16_000))
+  await sim.run(12_000, 500)
+  const source = await stopped(sim)
+  source.disk.edit(segmentPath(0), (bytes) => bytes.with(25_000, 0))
+  expect((await exportOf(source)).topics).toMatchObject([{ missing: 19, unreadable: 1 }])
+  const { lines, warnings } = await exportOf({ ...source, kv: undefined })
+  expect([fields(lines), warnings]).toEqual([[['0']], [expect.stringContaining('were not read')]])
+})
+
+test('the marks are additional fields of a line of version 1', () => {
+  const lines = readFileSync('test/formats/exported-messages-1-marked.jsonl', 'utf8').trim().split('\n')
+  expect(lines.map((line) => parseExportedLine(line, 'a line').consumed)).toEqual([true, false, false])
+})

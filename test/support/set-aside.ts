@@ -1,0 +1,46 @@
+/** Reads set-aside data of the simulated disk as `data export` does. */
+import { withDirectoryState } from '../../src/backup/directory-state.ts'
+import { exportLacking, type LackingExport, type TopicCounts } from '../../src/backup/export-lacking.ts'
+import type { LogShape } from '../../src/dledger/log/files/segment.ts'
+import { ManualClock, QuietLogger } from './manual-clock.ts'
+import { SimDisk } from './sim-disk.ts'
+import { SimKv } from './sim-kv.ts'
+
+/** A disk of its own with the files of one copy. */
+export async function copyOn(disk: SimDisk, name: string): Promise<SimDisk> {
+  const copy = new SimDisk()
+  for (const path of disk.paths().filter((one) => one.includes(`${name}/`))) {
+    const file = await copy.open(path.replace(`${name}/`, ''), { create: true })
+    await file.write([disk.bytesOf(path)], 0)
+  }
+  return copy
+}
+
+export interface SimExport {
+  readonly lines: string[]
+  readonly topics: TopicCounts[]
+  readonly warnings: readonly string[]
+}
+
+/** By default, the cluster has no message. */
+export function exportOf(
+  source: { disk: SimDisk; kv: SimKv | undefined; limits: Omit<LogShape, 'segmentBytes'> },
+  takeMatch: LackingExport['takeMatch'] = async () => false,
+): Promise<SimExport> {
+  const own = { disk: source.disk.copy(), kv: source.kv?.copy(), spareKv: new SimKv() }
+  return withDirectoryState(
+    { ...source, ...own, clock: new ManualClock(), logger: new QuietLogger() },
+    async (state) => {
+      const lines: string[] = []
+      const write = async (line: Uint8Array): Promise<void> => void lines.push(Buffer.from(line).toString())
+      const topics = await exportLacking(state, {
+        group: 'a',
+        takeMatch,
+        scratch: new SimKv(),
+        nowMs: 0,
+        write,
+      })
+      return { lines, topics, warnings: state.warnings }
+    },
+  )
+}
