@@ -49,6 +49,6 @@ export function configurationSteps(
   const text = (members: readonly SavedPeer[]): string =>
     members.map((one) => `${one.id} at ${one.peer}`).join(', ')
   return [
-    `${path} lists ${text(file)}, but the saved group had ${text(saved)}. Every member's configuration must list the same under "members". If this one is outdated, correct it, empty the data directory and restore again.`,
+    `${path} lists ${text(file)}, but the saved group had ${text(saved)}. Every member's configuration must list the same under "members". If this one is outdated, correct it, run "dledger-cli data set-aside" and restore again.`,
   ]
 }

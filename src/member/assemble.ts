@@ -5,6 +5,7 @@ import { MemberQueries } from '../admin/member-queries.ts'
 import type { Journal } from '../health/monitor/journal.ts'
 import { CountLimits } from '../health/status/count-limits.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
+import { SetAsideWatch } from '../health/status/set-aside-watch.ts'
 import { DiskForecaster } from '../health/status/disk-forecast.ts'
 import { NameServerFailures } from '../health/status/name-server-failures.ts'
 import { Overload } from '../health/status/overload.ts'
@@ -84,6 +85,7 @@ export interface MemberParts extends Core {
   readonly events: Pick<MemberEvents, 'groupNameDisputed'>
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
+  readonly setAside: SetAsideWatch
   readonly recoveryPoint: RecoveryPoint
   readonly scrub: Scrub
   readonly nameServers: NameServerClients
@@ -355,6 +357,7 @@ export async function assemble(
       logger,
     }),
     forecaster: new DiskForecaster({ broker, retention: () => broker.settings.retention, clock, logger }),
+    setAside: new SetAsideWatch(config.dataFolder, clock),
     recoveryPoint: new RecoveryPoint({
       group: config.group,
       ownId,

@@ -124,6 +124,7 @@ class Member implements RunningMember {
     parts.countLimits.start()
     parts.quotaExchange.start()
     parts.forecaster.start()
+    parts.setAside.rounds.startNow()
     parts.recoveryPoint.rounds.start()
     const isStandby = (): boolean => standbyNotice(parts.members.members, parts.ownId) !== undefined
     this.#dismissal = standbyDismissal(clock, isStandby, () => {
@@ -183,6 +184,7 @@ class Member implements RunningMember {
     parts.countLimits.stop()
     parts.quotaExchange.stop()
     parts.forecaster.stop()
+    parts.setAside.rounds.stop()
     parts.recoveryPoint.rounds.stop()
     this.#dismissal?.stop()
     link.stopRepairs()

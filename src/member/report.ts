@@ -23,6 +23,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     classic: frontEnds.classic,
     scrub: scrub.state,
     diskForecast: parts.forecaster.forecast,
+    setAside: parts.setAside.copies,
     indexBehind: () => queries.index.behind,
     jobs: [
       ...broker.jobs,

@@ -36,6 +36,10 @@ test('the messages that a restore lost are exported from the set-aside data and 
   await group.leader()
   await online('produce orders meanwhile')
 
+  expect(await online('status')).toContain(`data delete ${path}`)
+  const shown = async (): Promise<unknown> => JSON.parse(await online('status --json')).groups[0].members[0].setAside
+  expect(await shown()).toMatchObject(JSON.parse((await offline('data list --json')).stdout).setAside)
+
   const summary = await online(`data export ${path} --output ${file}`)
   expect(summary).toMatch(/^orders +2 +1 +0 +0 +0 +1 +0$/m)
   expect(summary).toContain('ledger events')
@@ -55,4 +59,5 @@ test('the messages that a restore lost are exported from the set-aside data and 
   expect((await tryCli(['data', 'delete', path])).stderr).toContain('--yes')
   await runCli(['data', 'delete', path, '--yes'])
   expect(JSON.parse((await offline('data list --json')).stdout)).toEqual({ setAside: [] })
+  await expect.poll(shown, { timeout: Group.waitMsMax }).toEqual([])
 })

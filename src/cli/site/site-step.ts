@@ -42,7 +42,7 @@ export async function printLostMessages(path: string, flags: StepFlags): Promise
 export async function followHistory(path: string, flags: StepFlags): Promise<void> {
   if (flags.acceptDataLoss !== true)
     throw new UsageError(
-      'this deletes the entries that the new cluster lacks: save their messages with "site step export", then add --accept-data-loss',
+      'this sets aside the entries that the new cluster lacks: save their messages with "site step export", then add --accept-data-loss',
     )
   const failovers = await failoversIn(path)
   await followStep(loadBrokerConfig(flags.config), failovers)

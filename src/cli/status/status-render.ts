@@ -1,4 +1,5 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
+import { shellWord } from '../../base/text/shell-word.ts'
 import { bytesText, countText, durationText } from '../../ops/format.ts'
 import { retentionLines } from '../output/retention-text.ts'
 import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
@@ -91,6 +92,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
     ),
     ...notesOf(group),
     ...forecastLines(group.members),
+    ...setAsideLines(group.members),
     ...securityLines(group.members),
     ...remotingLines(group.members),
   ].join('\n')
@@ -109,6 +111,16 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
     ...retentionLines(state.retention),
     ...backupLines(state),
   ]
+}
+
+function setAsideLines(members: readonly MemberFacts[]): string[] {
+  return members.flatMap(({ id, status }) =>
+    (status?.setAside ?? []).flatMap(({ path, bytes, createdAtMs }) => [
+      `Member ${id} has ${bytesText(bytes)} set aside since ${new Date(createdAtMs).toISOString()}. On its host:`,
+      `  save its messages: dledger-cli data export ${shellWord(path)} --output lost.jsonl`,
+      `  free its space:    dledger-cli data delete ${shellWord(path)}`,
+    ]),
+  )
 }
 
 /** The disk that fills first, among the members that have a forecast. */

@@ -63,7 +63,7 @@ export function planJoin(reference: GroupInventory, groups: readonly GroupInvent
     (group) => group !== reference && group.groups.length > 0 && !lists(group, reference),
   )) {
     refusals.push(
-      `${nameOf(reference)} is not in the cluster of ${nameOf(member)}. If it was removed, found it again with empty data directories; if a join was interrupted, repeat that one`,
+      `${nameOf(reference)} is not in the cluster of ${nameOf(member)}. If it was removed, found it again with empty data directories ("data set-aside"); if a join was interrupted, repeat that one`,
     )
   }
   for (const [at, group] of joining.entries()) {
@@ -163,7 +163,7 @@ function clusterFaults(reference: GroupInventory, group: GroupInventory): string
   if (group.groups.length < 2) return []
   if (lists(group, reference)) {
     return [
-      `${nameOf(group)} was removed from this cluster, and its data is outdated: found it again with empty data directories`,
+      `${nameOf(group)} was removed from this cluster, and its data is outdated: found it again with empty data directories ("data set-aside")`,
     ]
   }
   const names = group.groups.map(({ name }) => name).join(', ')

@@ -87,7 +87,10 @@ export async function setAsideLogEnd(
 
 /** Completes or abandons an interrupted `setAsideLogEnd`. Call it before the tables or the log of a stopped member are opened. */
 export async function finishCut(disk: FolderDisk, clock: Clock): Promise<void> {
-  for (const copy of (await copyNames(disk)).filter((name) => name.endsWith(CUT_SUFFIX))) {
+  const names = await copyNames(disk)
+  // A killed run may have completed a copy without a sync.
+  if (names.length > 0) await disk.syncFolder('.')
+  for (const copy of names.filter((name) => name.endsWith(CUT_SUFFIX))) {
     await disk.syncFolder(copy)
     const cut = await readCut(disk, copy)
     if (cut === undefined) await removeCopies(disk, copy)

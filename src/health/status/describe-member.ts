@@ -12,6 +12,7 @@ import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 import { diskHealthProblems } from '../../dledger/replication/disk-health.ts'
 import { isStandby } from '../../dledger/membership/known-members.ts'
 import type { ScrubState } from '../../dledger/repair/scrub.ts'
+import type { SetAsideCopy } from '../../dledger/set-aside/copy-list.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 import type {
   DiskForecast,
@@ -61,6 +62,7 @@ export interface MemberFacts extends MembershipFacts {
   readonly startedMono: number
   readonly scrub: ScrubState
   readonly diskForecast?: DiskForecast | undefined
+  readonly setAside?: readonly SetAsideCopy[]
   /** Messages that the message index lacks yet. A function, because it visits every queue and only a scrape needs it. */
   readonly indexBehind: () => number
   readonly jobs: readonly JobHealth[]
@@ -129,6 +131,7 @@ export function describeMember(
     diskFreeBytes: freeBytes,
     diskTotalBytes: totalBytes,
     ...(facts.diskForecast && { diskForecast: facts.diskForecast }),
+    setAside: facts.setAside ?? [],
     logBytes: storage.log.end,
     version: PROGRAM_VERSION,
     processId: process.pid,

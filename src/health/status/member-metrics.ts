@@ -27,6 +27,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     ...consumeFamilies(facts),
     backupAge(facts),
     backupOverdue(facts),
+    setAsideBytes(facts),
     ...facts.overload.metrics(),
     ...processGauges(facts),
   ]
@@ -306,6 +307,11 @@ function backupAge({ broker, clock }: MemberFacts): Family {
     "The age of the group's last recorded backup; -1 if there is none.",
     savedAtMs === undefined ? -1 : Math.max(0, clock.wall() - savedAtMs) / 1000,
   )
+}
+
+function setAsideBytes({ setAside = [] }: MemberFacts): Family {
+  const bytes = setAside.reduce((sum, copy) => sum + copy.bytes, 0)
+  return gauge('set_aside_bytes', 'The size of the set-aside data in the data directory.', bytes)
 }
 
 function backupOverdue({ broker, clock }: MemberFacts): Family {

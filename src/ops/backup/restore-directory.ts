@@ -59,7 +59,7 @@ export async function restoreDirectory(
     if ((await disk.list('.')).includes(IDENTITY_PATH)) {
       throw new BrokerError(
         'FOLDER_REFUSED',
-        `${config.dataFolder} already contains member data; give an empty directory.`,
+        `${config.dataFolder} already contains member data; move it away with "dledger-cli data set-aside".`,
       )
     }
     const shape = { ...LOG_LIMITS, segmentBytes: config.log.segmentBytes }
