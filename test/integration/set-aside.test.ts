@@ -37,7 +37,8 @@ test('the messages that a restore lost are exported from the set-aside data and 
   await online('produce orders meanwhile')
 
   expect(await online('status')).toContain(`data delete ${path}`)
-  const shown = async (): Promise<unknown> => JSON.parse(await online('status --json')).groups[0].members[0].setAside
+  const shown = async (): Promise<unknown> =>
+    JSON.parse(await online('status --json')).groups[0].members[0].setAside
   expect(await shown()).toMatchObject(JSON.parse((await offline('data list --json')).stdout).setAside)
 
   const summary = await online(`data export ${path} --output ${file}`)

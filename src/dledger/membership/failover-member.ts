@@ -65,7 +65,8 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
     if (identity.clusterId !== last.clusterId) {
       const divergence = checkedDivergence(await surveyOf(member, log), failovers, last)
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
-      const isCut = divergence.commonIndex < log.index.lastIndex || log.damage !== undefined
+      // The source loses no readable entry, and the group continues from its tables.
+      const isCut = !isSource && (divergence.commonIndex < log.index.lastIndex || log.damage !== undefined)
       if (isCut) {
         await setAsideLogEnd(member, log, divergence.commonIndex, last.clusterId)
         await log.files.close()
