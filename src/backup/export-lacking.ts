@@ -202,8 +202,14 @@ class Exporter {
   #countsOf(topic: string): TopicCounts {
     const counts = this.counts.get(topic) ?? {
       topic,
-      ...{ missing: 0, consumed: 0, delayed: 0, undecided: 0, deadLetters: 0 },
-      ...{ present: 0, expired: 0, unreadable: 0 },
+      missing: 0,
+      consumed: 0,
+      delayed: 0,
+      undecided: 0,
+      deadLetters: 0,
+      present: 0,
+      expired: 0,
+      unreadable: 0,
     }
     this.counts.set(topic, counts)
     return counts

@@ -1,6 +1,6 @@
 /** `data delete`: the only code that deletes set-aside data. */
 import { lstat, readdir, realpath, rm } from 'node:fs/promises'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
 import { describeCopy, partsOnOtherDisks, type SetAsideCopy } from '../../dledger/set-aside/copy-list.ts'
 import { CUT_SUFFIX, isCopyName, PART_SUFFIX, STORE_FOLDERS } from '../../dledger/set-aside/layout.ts'

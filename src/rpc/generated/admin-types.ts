@@ -234,6 +234,18 @@ export interface MemberStatus {
   readonly lastBackupMs?: number
   /** Absent until the member has followed the log for two minutes, and from a member of an older version. */
   readonly diskForecast?: DiskForecast
+  /** The copies in the data directory, oldest first (docs/operating/set-aside-data.md). They do not affect the verdict. */
+  readonly setAside: readonly SetAsideData[]
+}
+
+export interface SetAsideData {
+  /** On the member's host. */
+  readonly path: string
+  readonly bytes: number
+  readonly createdAtMs: number
+  /** What the data belonged to. Absent if its identity is unreadable. */
+  readonly clusterId?: string
+  readonly group?: string
 }
 
 export interface DiskForecast {

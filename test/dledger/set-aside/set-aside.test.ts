@@ -6,8 +6,15 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 
 const MEMBER = [
-  ...['failovers.json', 'identity.json', 'index/000003.log', 'log/00000000000000000000.segment'],
-  ...['log/00000000000000004096.segment', 'log/synced', 'meta', 'tables/000005.ldb', 'tables/CURRENT'],
+  'failovers.json',
+  'identity.json',
+  'index/000003.log',
+  'log/00000000000000000000.segment',
+  'log/00000000000000004096.segment',
+  'log/synced',
+  'meta',
+  'tables/000005.ldb',
+  'tables/CURRENT',
 ]
 const [FIRST, SECOND] = ['before-a-00000001', 'before-a-00000002']
 

@@ -106,7 +106,7 @@ test('data on another disk stays there, outlasts a rebuild of the tables, and is
   await LevelKv.destroy(join(data, 'tables'))
   expect([await listCopies(data), (await exported(path)).topics]).toMatchObject([[{ bytes }], topics])
   await deleteCopy(await deletableCopy(path))
-  expect([await listCopies(data), readdirSync(other, { recursive: true }).sort()]).toEqual([
+  expect([await listCopies(data), readdirSync(other, { recursive: true, encoding: 'utf8' }).sort()]).toEqual([
     [],
     ['log', 'tables'],
   ])
