@@ -39,7 +39,7 @@ describe('three hosts', () => {
     // Every user can run this one, but not under the units' ProtectHome.
     await installNode('vm3', '~admin/node')
     await lab.run('workstation', 'dledger init --hosts vm1,vm2,vm3 --out conf')
-    expect(await operator.refusal(DEPLOY)).toMatch(/vm1: .*node/)
+    expect(await operator.refusal(DEPLOY)).toContain('node: Permission denied')
     await lab.install(['workstation'], copyPackage)
     for (const host of SERVERS) await lab.asRoot(host, MINIMAL)
   })
@@ -98,9 +98,14 @@ describe('a host with Debian 11', () => {
     )
     expect(await operator.deploy('--package archive.tar.gz --allow-downtime')).toContain('upload')
     await operator.expectServed('first')
-    const verify =
-      'systemd-analyze verify /etc/systemd/system/dledger-*.service /etc/systemd/system/dledger-*.timer'
-    expect(await lab.asRoot('vm1', `${verify} 2>&1`)).not.toContain('dledger')
+    // One unknown directive proves that systemd reports them.
+    const unknown = await lab.asRoot(
+      'vm1',
+      `echo ProtectNothing=yes >>/etc/systemd/system/dledger-backup.timer
+systemctl daemon-reload; systemctl show dledger-backup.service dledger-backup.timer >/dev/null
+journalctl --sync; journalctl --output cat | grep ^/etc/systemd/system/dledger | sort -u`,
+    )
+    expect(unknown.trim().split('\n')).toEqual([expect.stringContaining('ProtectNothing')])
 
     await lab.powerOff('vm1')
     await lab.boot('vm1', 'unmounted')
