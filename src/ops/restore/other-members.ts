@@ -4,10 +4,17 @@ import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan-group.ts'
-import { brokerUnitOf, memberConfigPathOf, neighborsOf } from '../deployment/host-set.ts'
+import {
+  brokerUnitOf,
+  isShared,
+  memberConfigPathOf,
+  neighborsOf,
+  TARGET_UNIT,
+} from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { deploymentIn, pullCommand } from '../record/check-directory.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
+import { deployedConfigs } from './former-hosts.ts'
 import type { Target } from './restore-plan.ts'
 
 export interface Evidence {
@@ -56,23 +63,34 @@ export async function checkOtherMembers(
   const states = await Promise.all(others.map(canStart))
   const up = others.filter((_, at) => states[at])
   if (up.length === 0)
-    return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and disable their dledger units.`
+    return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and run "${disableCommand(target)}" on them.`
   refuse(
-    `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "systemctl disable --now ${brokerUnitOf(set, group.name)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
+    `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "${disableCommand(target)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
   )
 }
 
-/** Every list of voters' hosts that the running members, the record or an installed configuration has. */
-function voterLists({ set, group }: Target, { record, facts, verdicts }: Evidence): (readonly string[])[] {
+/** The target would start the member at the next boot, and stopping the target would stop the host's other groups. */
+function disableCommand({ set, group }: Target): string {
+  const disable = `systemctl disable --now ${brokerUnitOf(set, group.name)}`
+  return isShared(set) ? `${disable} && systemctl disable ${TARGET_UNIT}` : disable
+}
+
+/** Every list of voters' hosts that the running members, the record or a configuration has. */
+function voterLists(
+  { set, group }: Target,
+  { directory, record, facts, verdicts }: Evidence,
+): (readonly string[])[] {
   const live = verdicts
     .filter((verdict) => verdict.group === group.name)
     .map(({ members }) => quorumOf(members).voters.map(({ endpoint }) => hostOf(endpoint)))
   const recorded = (record === undefined ? [] : deploymentIn(record).sets)
     .filter(({ groups }) => groups.some(({ name }) => name === group.name))
     .flatMap((old) => old.hosts.map((host) => neighborsOf(old, host)))
-  const configured = [...facts.values()].flatMap(({ files }) => {
-    const config = installedConfig(files.get(memberConfigPathOf(set, group.name)))
-    return config?.group === group.name ? [config.members.map(({ client }) => hostOf(client))] : []
-  })
+  const installed = [...facts.values()].flatMap(
+    ({ files }) => installedConfig(files.get(memberConfigPathOf(set, group.name))) ?? [],
+  )
+  const configured = [...installed, ...deployedConfigs(directory)]
+    .filter((config) => config.group === group.name)
+    .map(({ members }) => members.map(({ client }) => hostOf(client)))
   return [...live, ...recorded, ...configured]
 }

@@ -12,7 +12,7 @@ import { hasSteps } from '../deploy/deploy.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import { refreshDirectory } from '../deploy/deployment-directory.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
-import { recordFounded } from '../deploy/founded-record.ts'
+import { readFounded, recordFounded } from '../deploy/founded-record.ts'
 import { openDeployment, type OpenedDeployment, scopeOf } from '../deploy/open-deployment.ts'
 import { confirmMarks, type DescribedMark, describedMarks, reportMarks } from '../deploy/plan-marks.ts'
 import { stepText } from '../deploy/plan-text.ts'
@@ -22,6 +22,7 @@ import { onAll } from '../hosts/hosts.ts'
 import { clusterText } from '../record/check-directory.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
+import { formerHosts, informFormerHosts } from './former-hosts.ts'
 import { checkOtherMembers } from './other-members.ts'
 import { type Installation, planInstallations } from './restore-hosts.ts'
 import { planJobs } from './restore-jobs.ts'
@@ -30,6 +31,9 @@ import { restoreMarks } from './restore-marks.ts'
 import { type Job, pendingHosts, restoreMembers, type RestorePorts } from './restore-members.ts'
 import { planText, type Target } from './restore-plan.ts'
 import { optionsText, type RestoreRequest, targetsOf } from './restore-request.ts'
+
+const OTHER_GROUPS_HINT =
+  '\nThe restored group rejoins only while every other group has a leader. If one has lost its data too, repeat the command without --broker-group.'
 
 export interface RestoreResult {
   readonly groups: Journal['groups']
@@ -83,7 +87,11 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
     report: (line) => operator.report(line),
   }
   const warnings = await checkForSecondCluster(run, targets)
-  const installations = await planInstallations({ ...run, facts: claim.facts }, targets, clock.wall())
+  const installations = await planInstallations(
+    { ...run, facts: claim.facts, formerHosts: claim.formerHosts },
+    targets,
+    clock.wall(),
+  )
   const unfinished = unfinishedRestore(directory, claim.keeper.record?.unfinished.restore, claim.facts)
   const jobs = await planJobs(targets, { ...run, facts: claim.facts, unfinished })
   run.report(`Plan for ${clusterText(withObservedIds(run, jobs))}, revision ${claim.proposed.revision}:`)
@@ -226,10 +234,12 @@ async function replace(
     ({ before: { host, files } }) =>
       [host, files.filter(({ path }) => path.startsWith(SECRETS_DIRECTORY))] as const,
   )
+  const former = formerHosts(directory, claim.keeper.record, claim.proposed)
   if (secrets.some(([, files]) => files.length > 0))
     refreshDirectory(directory, deployment.sets, new Map(secrets), run.ports.clock.wall())
   for (const { group } of jobs) recordFounded(directory, group.name, 'founded')
   await claim.keeper.write(recordOf(run, jobs))
+  await informFormerHosts(former, claim.keeper.record ?? claim.proposed, run.ports)
   removeDirectoryJournal(directory)
   await restoreMembers(jobs, run)
   for (const { after } of installations) if (after.enables.length > 0) await agent.run(after)
@@ -250,9 +260,13 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   const [{ joins }] = deployment.sets
   // A host that was left out may have a member of the replaced cluster.
   const own = deployment.sets.flatMap((set) =>
-    set.groups.map((group) =>
-      endpointsOf(set, group).filter((endpoint) => !isOnHosts([...leftOut, ...run.unlistedHosts], endpoint)),
-    ),
+    set.groups
+      .filter(({ name }) => isFounded(run, name))
+      .map((group) =>
+        endpointsOf(set, group).filter(
+          (endpoint) => !isOnHosts([...leftOut, ...run.unlistedHosts], endpoint),
+        ),
+      ),
   )
   const targets = joins === undefined ? own : [joins, ...own]
   let needsJoin = targets.length > 1
@@ -264,7 +278,7 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
           ports.operator.note(`warning: ${warning}`)
     } catch (error) {
       if (accessFailureOf(error) === 'unauthenticated') throw error
-      return messageOf(error)
+      return messageOf(error) + (request.brokerGroup === undefined ? '' : OTHER_GROUPS_HINT)
     }
     needsJoin = false
     const all = await cluster.check()
@@ -283,6 +297,15 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   }
   const last = await pollUntil(check, (obstacle) => obstacle === undefined, request.waitMs, ports.clock)
   if (last !== undefined) throw new BrokerError('TIMEOUT', last)
+}
+
+/** The file may list a group that no deploy has founded yet. */
+function isFounded({ claim: { keeper, facts }, directory }: Run, group: string): boolean {
+  return (
+    keeper.record?.groups[group] !== undefined ||
+    readFounded(directory).has(group) ||
+    [...facts.values()].some(({ identities }) => (identities.get(group)?.startCount ?? 0) > 1)
+  )
 }
 
 function leftOutBy(jobs: readonly Job[]): string[] {

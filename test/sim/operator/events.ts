@@ -1,0 +1,187 @@
+/** What the operator and the hardware do between commands. Each event is a sentence, so a sequence can be printed and replayed. */
+import { parseRecord, RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
+import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { FOUNDED_FILE } from '../../../src/ops/deploy/founded-record.ts'
+import { hostsIn as hostsInRecord } from '../../../src/ops/record/check-directory.ts'
+import { setAside } from './agent.ts'
+import { backUp } from './backups.ts'
+import { join } from './cluster.ts'
+import { edit, firstFile, hostsIn, replaceHosts } from './edits.ts'
+import { forgiveDestroyed, send } from './messages.ts'
+import { changeSeats, settle } from './replication.ts'
+import { Session } from './session.ts'
+import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
+import { copyOf, emptyWorld, type Host, hostNamed, type Workspace, type World } from './world.ts'
+
+type Event = (world: World, ...words: string[]) => void
+
+const EVENTS: readonly (readonly [RegExp, Event])[] = [
+  [/^create (\w+) for (\S+)(?: and (\S+))?$/, create],
+  [/^copy (\w+) to (\w+)$/, (world, from, to) => (world.directories[to] = copyOf(directory(world, from)))],
+  [/^lose (\w+)$/, (world, name) => destroy(world, () => (directory(world, name).files = {}))],
+  [
+    /^in (\w+) raise (\w+)$/,
+    (world, name, key) =>
+      edit(
+        directory(world, name),
+        ({ settings: { retention } }) => (retention[key] = (retention[key] ?? 0) + 1),
+      ),
+  ],
+  [
+    /^in (\w+) replace (\S+) with (\S+)$/,
+    (world, name, old, fresh) =>
+      edit(directory(world, name), (file) => replaceHosts(file, old.split(','), fresh.split(','))),
+  ],
+  [
+    /^in (\w+) add (\w+)$/,
+    (world, name, group) =>
+      edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group })),
+  ],
+  [/^in (\w+) undo the additions$/, undoAdditions],
+  [/^join the groups$/, joinByHand],
+  [/^upgrade the workstation$/, (world) => (world.version = `${Number.parseInt(world.version) + 1}.0.0`)],
+  [/^leave everything as 0\.3\.0 does$/, forgetRecords],
+  [/^send$/, send],
+  [/^back up$/, (world) => settle(world).forEach((leader) => backUp(world, leader))],
+  [/^power off (\S+)$/, onHosts((_, host) => powerOff(host))],
+  [/^power on (\S+)$/, onHosts((world, host) => host.isOn || host.isGone === true || boot(world, host))],
+  [/^cut off (\S+)$/, onHosts((_, host) => (host.isCutOff = true))],
+  [/^reconnect (\S+)$/, onHosts((_, host) => (host.isCutOff = false))],
+  [/^reboot (\S+) without the disk$/, onHosts((world, host) => boot(world, host, false))],
+  [/^reboot (\S+) with the disk$/, onHosts((world, host) => boot(world, host, true))],
+  [
+    /^replace the disk of (\S+)$/,
+    onHosts((world, host) => destroy(world, () => boot(world, Object.assign(host, { disk: {} }), true))),
+  ],
+  [/^reinstall (\S+)$/, onHosts((world, { name }) => destroy(world, () => delete world.hosts[name]))],
+  [/^renumber (\S+)$/, onHosts(renumber)],
+  [
+    /^start the members on (\S+)$/,
+    onHosts((world, host) => memberUnits(host).forEach((unit) => startUnit(world, host, unit))),
+  ],
+  [
+    /^on (\S+) run (systemctl .*)$/,
+    (world, names, script) => onHosts((_, host) => systemctl(host, script))(world, names),
+  ],
+  [/^on (\w+) set aside (\S+)$/, setAsideByHand],
+  [/^remove member (\d+) of (\w+)$/, removeMember],
+]
+
+/** Returns false if `sentence` is no event. */
+export function happen(world: World, sentence: string): boolean {
+  for (const [pattern, event] of EVENTS) {
+    const match = pattern.exec(sentence)
+    if (match === null) continue
+    event(world, ...match.slice(1))
+    settle(world)
+    return true
+  }
+  return false
+}
+
+export function directory({ directories }: World, name: string): Workspace {
+  return (directories[name] ??= { owner: 'production', files: {} })
+}
+
+function onHosts(change: (world: World, host: Host) => unknown): Event {
+  return (world, names) => {
+    for (const name of names.split(',')) change(world, hostNamed(world, name))
+  }
+}
+
+function create(world: World, name: string, east: string, west?: string): void {
+  const hosts =
+    west === undefined
+      ? { hosts: east.split(',') }
+      : { sites: { east: east.split(','), west: west.split(',') } }
+  const owner = name === 'staging' ? name : 'production'
+  world.directories[name] = { owner, files: { 'deployment.yaml': firstFile(hosts) } }
+}
+
+/** The host reboots with a new address, which is its name with a 2. */
+function renumber(world: World, host: Host): void {
+  const name = `${host.name}2`
+  world.hosts[name] = { ...host, name }
+  world.hosts[host.name] = { ...hostNamed(emptyWorld(), host.name), isOn: false, isGone: true }
+  boot(world, hostNamed(world, name))
+}
+
+/** Takes back the new hosts and groups that no deploy has recorded, but not the new addresses. */
+function undoAdditions(world: World, name: string): void {
+  const workspace = directory(world, name)
+  const record = workspace.files[RECORD_FILE]
+  const former = record === undefined ? [] : hostsInRecord(parseRecord(record, RECORD_FILE))
+  edit(workspace, (file) => {
+    const hosts = hostsIn(file)
+    const kept = hosts.map((host, at) =>
+      hostNamed(world, host).program === '' ? (former[at] ?? host) : host,
+    )
+    replaceHosts(
+      file,
+      hosts,
+      kept.map((host) => (hostNamed(world, host).isGone ? `${host}2` : host)),
+    )
+    if (workspace.files[FOUNDED_FILE]?.includes('g1') !== true) file.hostSets[0].groups.splice(1)
+  })
+}
+
+/** `dledger-cli cluster join`, with the newest cluster of each group. */
+function joinByHand(world: World): void {
+  const leaders = settle(world)
+    .filter(({ data }) => data.owner === 'production')
+    .toSorted((a, b) => a.data.folderId - b.data.folderId)
+  const targets = new Map(leaders.map(({ data, address }) => [data.group, [address.client]]))
+  try {
+    join(new Session(world, 'production', undefined), [...targets.values()])
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+  }
+}
+
+function destroy(world: World, destruction: () => unknown): void {
+  destruction()
+  forgiveDestroyed(world)
+}
+
+/** That version keeps no record and no drop-in, and has the journal of a restore only in the directory that began it. */
+function forgetRecords(world: World): void {
+  for (const host of Object.values(world.hosts)) {
+    host.record = undefined
+    for (const path of Object.keys(host.files)) if (path.endsWith(MOUNT_DROP_IN)) delete host.files[path]
+  }
+  for (const { files } of Object.values(world.directories)) {
+    const text = files[RECORD_FILE]
+    const journal = text === undefined ? undefined : parseRecord(text, RECORD_FILE).unfinished.restore
+    if (journal !== undefined) files['unfinished-restore.json'] = JSON.stringify(journal)
+    delete files[RECORD_FILE]
+  }
+  // Without a record, nothing shows which of two files is the newer one.
+  world.settings = {}
+}
+
+/** `script` is calls of `stop` and `disable`, joined by `&&`. */
+function systemctl(host: Host, script: string): void {
+  for (const [, verb, ...words] of script.split(' && ').map((call) => call.split(' ')))
+    for (const unit of words) {
+      if (verb === 'stop') delete host.running[unit]
+      else if (words.includes('--now')) disableUnit(host, unit)
+      else delete host.enabled[unit]
+    }
+}
+
+function memberUnits({ enabled }: Host): string[] {
+  return Object.keys(enabled).filter(isMemberUnit)
+}
+
+function setAsideByHand(world: World, name: string, path: string): void {
+  const host = hostNamed(world, name)
+  for (const unit of Object.keys(host.running).filter(isMemberUnit))
+    if (configIn(host.files[configPathOf(unit)] ?? '').data === path) delete host.running[unit]
+  setAside(world, host, path)
+}
+
+function removeMember(world: World, id: string, group: string): void {
+  const leader = settle(world).find(({ data }) => data.owner === 'production' && data.group === group)
+  if (leader !== undefined) changeSeats(leader, (seats) => seats.filter((seat) => seat.id !== Number(id)))
+}
