@@ -18,9 +18,10 @@ const HELP = `npm run mutate -- [--since COMMIT] [PATH...] [options]
   --seed TEXT     selects the sample (1)
   --only ID,ID    these mutants of an earlier run instead of a sample
   --tests PATH    only the test files below PATH, which may include fuzzers and simulator runs; can be repeated
-  --seconds S     starts no further test file for a mutant after its tests have run this long (20)
+  --files N       tries only the N nearest test files for a mutant (40)
+  --seconds S     starts no further test file for a mutant after its tests have run this long (10)
   --list          prints the sample and runs no test
-  --verbose       also prints each killed mutant and its killer
+  --verbose       also prints each killed mutant with its killer, and the slowest test files
 
 Exits with 0 if every mutant is killed, 1 if one is not, and 2 after an error.`
 
@@ -30,7 +31,8 @@ const OPTIONS = {
   seed: { type: 'string', default: '1' },
   only: { type: 'string' },
   tests: { type: 'string', multiple: true },
-  seconds: { type: 'string', default: '20' },
+  files: { type: 'string', default: '40' },
+  seconds: { type: 'string', default: '10' },
   list: { type: 'boolean', default: false },
   verbose: { type: 'boolean', default: false },
   help: { type: 'boolean', default: false },
@@ -51,8 +53,8 @@ export async function main(args: readonly string[]): Promise<number> {
       console.log(HELP)
       return values.help ? 0 : 2
     }
-    if (!/^[1-9]\d*$/.test(values.count)) throw new Error('--count needs a positive whole number')
-    if (!(Number(values.seconds) > 0)) throw new Error('--seconds needs a positive number')
+    for (const name of ['count', 'files', 'seconds'] as const)
+      if (!/^[1-9]\d*$/.test(values[name])) throw new Error(`--${name} needs a positive whole number`)
     const { texts, sample } = draw(positionals, values)
     if (!values.list) return await judgeAll(texts, sample, values)
     for (const mutant of sample) console.log(nameOf(texts, mutant))
@@ -96,11 +98,14 @@ async function judgeAll(texts: Texts, sample: readonly Mutant[], options: Option
   })
   const tester = await Tester.start(new Map(sources))
   const trials = new Trials(tester, isolated)
+  const limits = { filesMax: Number(options.files), msMax: Number(options.seconds) * 1000 }
   const outcomes = new Map<Mutant, Outcome>()
   const start = performance.now()
   // The report is also printed after an interruption.
   process.on('exit', () => {
     tester.close()
+    const slowest = [...trials.baselineMs].sort(([, a], [, b]) => b - a).slice(0, options.verbose ? 10 : 0)
+    for (const [file, ms] of slowest) console.log(`Slow: ${file} (${(ms / 1000).toFixed(1)} s)`)
     for (const [file, error] of trials.unusable)
       console.log(`Not used, fails without a mutant: ${file} [${error}]`)
     console.log(summaryOf(outcomes, sample.length, performance.now() - start))
@@ -109,7 +114,7 @@ async function judgeAll(texts: Texts, sample: readonly Mutant[], options: Option
     process.prependListener(signal as NodeJS.Signals, () => process.exit(130))
 
   for (const mutant of sample) {
-    const outcome = await trials.judge(mutant.id, order.testsOf(mutant.file), Number(options.seconds) * 1000)
+    const outcome = await trials.judge(mutant.id, order.testsOf(mutant.file), limits)
     outcomes.set(mutant, outcome)
     if (outcome.type === 'killed' && !options.verbose) continue
     console.log(

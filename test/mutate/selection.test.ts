@@ -50,7 +50,9 @@ test('a seed fixes the sample, a larger count extends it, and mutants that do no
 
 test('the tests of a source file are those that import its code, the nearest first', () => {
   const texts: Record<string, string> = {
-    'test/far/a.test.ts': "import { x } from '../../src/a/x.ts'",
+    'test/far/direct.test.ts': "import { x } from '../../src/a/x.ts'",
+    'test/b/a.test.ts': "import { y } from '../../src/a/y.ts'",
+    'test/far/a/b.test.ts': "import { y } from '../../../src/a/y.ts'",
     'test/a/indirect.test.ts': "import {\n  y,\n} from '../../src/a/y.ts'",
     'test/a/types.test.ts': "import type { X } from '../../src/a/x.ts'",
     'test/a/with-x.test.ts': "await import('../../src/a/x.ts')",
@@ -61,7 +63,9 @@ test('the tests of a source file are those that import its code, the nearest fir
   expect(new TestOrder(tests, (file) => texts[file] ?? '').testsOf('src/a/x.ts')).toEqual([
     'test/a/x.test.ts',
     'test/a/with-x.test.ts',
+    'test/far/direct.test.ts',
     'test/a/indirect.test.ts',
-    'test/far/a.test.ts',
+    'test/far/a/b.test.ts',
+    'test/b/a.test.ts',
   ])
 })

@@ -19,7 +19,10 @@ export class TestOrder {
     }
   }
 
-  /** The file's own test comes first, then the tests of the nearest directories, then those with the fewest imports between. */
+  /**
+   * The file's own test comes first, then the tests of the nearest directories, then those with the fewest imports between.
+   * A test that imports the file itself, or lies in a directory of the same name, is as near as those beside its own test.
+   */
   testsOf(source: string): string[] {
     const distances = new Map([[source, 0]])
     for (const [file, distance] of distances) {
@@ -27,8 +30,12 @@ export class TestOrder {
         if (!distances.has(importer)) distances.set(importer, distance + 1)
     }
     const mirror = source.replace(/^src\/(.*)\.ts$/, 'test/$1.test.ts').split('/')
-    const nearness = (test: string): number =>
-      [...test.split('/'), ''].findIndex((name, at) => name !== mirror[at])
+    const nearness = (test: string): number => {
+      const names = test.split('/')
+      const shared = [...names, ''].findIndex((name, at) => name !== mirror[at])
+      const isRelated = distances.get(test) === 1 || names.at(-2) === mirror.at(-2)
+      return isRelated ? Math.max(shared, mirror.length - 1) : shared
+    }
     const distanceOf = (test: string): number => distances.get(test) ?? Number.POSITIVE_INFINITY
     return this.#tests
       .filter((test) => distances.has(test))

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import type { TestRequest, TestTrace } from './tester.ts'
 import { Trials } from './trials.ts'
 
+const LIMITS = { filesMax: 10, msMax: 10_000 }
+
 /** `fails` says which runs fail. Each file has a quick and a slow test that mutant `m` affects, and one that only reaches `r`. */
 function trialsWith(fails: (request: TestRequest) => boolean): { trials: Trials; runs: string[] } {
   const tests: TestTrace[] = [
@@ -20,32 +22,35 @@ function trialsWith(fails: (request: TestRequest) => boolean): { trials: Trials;
 
 test('only affected tests run, the quick ones first, and the killer must pass without the mutant', async () => {
   const { trials, runs } = trialsWith(({ mutant, tests }) => mutant === 'm' && tests?.[0] === 'slow')
-  expect(await trials.judge('m', ['a', 'b'], 10_000)).toEqual({ type: 'killed', reason: 'a > slow [wrong]' })
+  expect(await trials.judge('m', ['a', 'b'], LIMITS)).toEqual({ type: 'killed', reason: 'a > slow [wrong]' })
   expect(runs).toEqual(['a null all', 'a m quick', 'a m slow', 'a null slow'])
 })
 
 test('a test that fails only because it runs alone kills nothing', async () => {
   const { trials } = trialsWith(({ tests }) => tests !== null)
-  expect(await trials.judge('m', ['a'], 10_000)).toMatchObject({ type: 'survived' })
+  expect(await trials.judge('m', ['a'], LIMITS)).toMatchObject({ type: 'survived' })
 })
 
 test('a file that fails without a mutant kills nothing, and is reported', async () => {
   const { trials } = trialsWith(() => true)
-  expect(await trials.judge('m', ['a'], 10_000)).toMatchObject({ type: 'not covered' })
+  expect(await trials.judge('m', ['a'], LIMITS)).toMatchObject({ type: 'not covered' })
   expect([...trials.unusable]).toEqual([['a', 'wrong']])
 })
 
 test('one run of a file serves every mutant, and one that no test affects costs no further run', async () => {
   const { trials, runs } = trialsWith(() => false)
-  expect(await trials.judge('r', ['a'], 10_000)).toMatchObject({ type: 'survived' })
-  expect(await trials.judge('unreached', ['a'], 10_000)).toMatchObject({ type: 'not covered' })
+  expect(await trials.judge('r', ['a'], LIMITS)).toMatchObject({ type: 'survived' })
+  expect(await trials.judge('unreached', ['a'], LIMITS)).toMatchObject({ type: 'not covered' })
   expect(runs).toEqual(['a null all'])
 })
 
-test('a survivor says how many files its time did not reach', async () => {
-  const { trials } = trialsWith(() => false)
-  expect(await trials.judge('m', ['a', 'b', 'c'], 2000)).toEqual({
-    type: 'survived',
-    reason: '2 tests passed; no time for 2 more files',
-  })
-})
+test.each([{ msMax: 2000 }, { filesMax: 1 }])(
+  'a survivor says how many files the limit %j left untried',
+  async (limit) => {
+    const { trials } = trialsWith(() => false)
+    expect(await trials.judge('m', ['a', 'b', 'c'], { ...LIMITS, ...limit })).toEqual({
+      type: 'survived',
+      reason: '2 tests passed (tried 1 of the 3 test files that import it)',
+    })
+  },
+)

@@ -6,6 +6,12 @@ export interface Outcome {
   readonly reason: string
 }
 
+/** The limits of the search for one mutant. `msMax` counts only the runs with the mutant. */
+export interface Limits {
+  readonly filesMax: number
+  readonly msMax: number
+}
+
 /** The part of `Tester` that a trial needs. */
 export interface TestProcess {
   run(request: TestRequest, testMsMax: number): Promise<TestRun>
@@ -22,6 +28,8 @@ const HANG_MS_MIN = 5000
 export class Trials {
   /** The test files that do not pass without a mutant, and why. They kill nothing. */
   readonly unusable = new Map<string, string>()
+  /** The duration of each file's run without a mutant. */
+  readonly baselineMs = new Map<string, number>()
   readonly #process: TestProcess
   readonly #isolated: ReadonlySet<string>
   readonly #baselines = new Map<string, readonly TestTrace[]>()
@@ -32,17 +40,13 @@ export class Trials {
     this.#isolated = isolated
   }
 
-  /** Tries `files` in order, and starts no further file once the tests have run for `msMax` with the mutant. */
-  async judge(mutant: string, files: readonly string[], msMax: number): Promise<Outcome> {
+  /** Tries `files` in order, and starts no further file once a limit is reached. */
+  async judge(mutant: string, files: readonly string[], { filesMax, msMax }: Limits): Promise<Outcome> {
     let isReached = false
-    let passed = 0
-    let spentMs = 0
-    for (const [at, file] of files.entries()) {
-      if (spentMs >= msMax)
-        return {
-          type: 'survived',
-          reason: `${passed} tests passed; no time for ${files.length - at} more files`,
-        }
+    let [passed, spentMs, tried] = [0, 0, 0]
+    for (const file of files) {
+      if (tried >= filesMax || spentMs >= msMax) break
+      tried++
       const all = await this.#baselineOf(file)
       isReached ||= all.some(({ reached }) => reached.includes(mutant))
       const covering = all.filter(({ effective }) => effective.includes(mutant))
@@ -58,9 +62,11 @@ export class Trials {
         spentMs += result
       }
     }
-    if (passed > 0) return { type: 'survived', reason: `${passed} tests passed` }
-    if (isReached) return { type: 'survived', reason: 'no test has a case in which the change matters' }
-    return { type: 'not covered', reason: `none of ${files.length} test files runs this code` }
+    const extent = `(tried ${tried} of the ${files.length} test files that import it)`
+    if (passed > 0) return { type: 'survived', reason: `${passed} tests passed ${extent}` }
+    if (isReached)
+      return { type: 'survived', reason: `no test has a case in which the change matters ${extent}` }
+    return { type: 'not covered', reason: `no test runs this code ${extent}` }
   }
 
   /** Returns the kill, or the duration of tests that passed. */
@@ -87,6 +93,7 @@ export class Trials {
       run = await this.#run(request, BASELINE_TEST_MS_MAX)
     }
     if (run.failure !== null) this.unusable.set(file, run.failure.error)
+    this.baselineMs.set(file, run.ms)
     const traces = run.failure === null ? run.tests : []
     this.#baselines.set(file, traces)
     return traces
