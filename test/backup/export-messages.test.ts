@@ -108,3 +108,50 @@ test('a line that is cut, altered or newer is refused by its number', () => {
   for (const text of [line.slice(0, -9), line.replace(/.{8}"}$/, '"}'), line.replace(':1,', ':2,'), 'null'])
     expect(() => parseExportedLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
 })
+
+async function exported(sim: SimBroker, fork: number, changes = {}) {
+  const { disk, kv, clock } = sim
+  const folder = { disk, kv, clock, identity: { group: 'broker-a' }, limits: SMALL_LOG, ...changes }
+  const bodies: string[] = []
+  const write = async (chunks) => void bodies.push(JSON.parse(chunks.join('')).preview.replace(/x+$/, ''))
+  return { ...(await exportMessagesAfter(folder, fork, write)), bodies }
+}
+
+test('a log that ends at the fork has nothing to export, and one that is damaged at its end says so', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic(topic, 0, 1))
+  await sim.send(topic, ['before'])
+  const fork = sim.broker.machine.appliedIndex
+  await sim.send(topic, ['after'])
+  await sim.finish(sim.broker.close())
+  const { lastIndex, end } = sim.log
+  expect(await exported(sim, lastIndex)).toEqual({ messages: 0, undecided: 0, warnings: [], bodies: [] })
+  expect(await exported(sim, fork)).toMatchObject({ bodies: ['after'], warnings: [] })
+  sim.disk.edit(segmentPath(0), (bytes) => bytes.with(end - 1, bytes[end - 1] ^ 1))
+  expect((await exported(sim, lastIndex)).warnings).toEqual([
+    expect.stringContaining(`the log is damaged after entry ${lastIndex - 1}`),
+  ])
+})
+
+test('after retention has passed the state at the fork, the export has what the topics still hold', async () => {
+  const segmentBytes = 1 << 17
+  const sim = await SimBroker.start({
+    segmentBytes,
+    retention: { hours: 1_000, bytes: 2 * segmentBytes, awayBytes: 0 },
+  })
+  await sim.finish(sim.admin.createTopic(topic, 0, 1))
+  const indexes: number[] = []
+  for (let n = 0; n < 40; n++) {
+    await sim.send(topic, [`${n}`.padEnd(16_000, 'x')])
+    indexes.push(sim.broker.machine.appliedIndex)
+  }
+  await sim.run(25_000, 500)
+  const { minOffset } = sim.broker.machine.queue(1)
+  await sim.finish(sim.broker.close())
+  const from = (first: number): string[] => Array.from({ length: 40 - first }, (_, at) => `${first + at}`)
+  const warnings = [expect.stringContaining('retention has replaced the state')]
+  expect(minOffset).toBeGreaterThan(2)
+  expect(await exported(sim, indexes[37])).toEqual({ messages: 2, undecided: 0, bodies: from(38), warnings })
+  expect(await exported(sim, indexes[0])).toMatchObject({ bodies: from(minOffset), warnings })
+  await expect(exported(sim, indexes[0], { kv: undefined })).rejects.toThrow('The tables are damaged')
+})

@@ -331,3 +331,54 @@ test('a member that deleted segments after the fork cannot keep its state', () =
     divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
   expect([4_096, 8_192].map(lacks)).toEqual([false, true])
 })
+
+test('a member with a defect is neither the source nor decides the floor, and a site of such members is refused', () => {
+  const broken = surveyed(4, '1111', 1, { defect: 'is damaged', startPosition: 9_000 })
+  const others = [
+    surveyed(5, '11', 1, { startPosition: 100 }),
+    surveyed(6, '1', 1, { startPosition: 200, term: 8 }),
+  ]
+  expect(planFailover([broken, ...others], '00000000').failover).toMatchObject({
+    sourceId: 5,
+    floor: 200,
+    term: 9,
+  })
+  expect(() => planFailover([broken], '00000000')).toThrow('restore a backup: member 4 is damaged')
+})
+
+test('a member that the source does not know is left out, and another cluster has no divergence', () => {
+  const { followers, excluded, failovers } = planFailover(
+    [surveyed(4, '111', 1), surveyed(7, '11', 1)],
+    '00000000',
+  )
+  expect([followers, excluded]).toEqual([[4], [7]])
+  expect(divergenceOf(surveyed(1, '1', 1, { clusterId: 'other' }), failovers)).toBeUndefined()
+})
+
+test('a member far behind the recorded terms keeps what it has applied, and has no entries of its own', () => {
+  const runs = [{ first: 10, term: 2 }]
+  const { failovers } = planFailover([surveyed(4, '', 12, { log: { runs, lastIndex: 12 } })], '00000000')
+  expect(divergenceOf(surveyed(1, '1111', 2), failovers)).toMatchObject({
+    commonIndex: 2,
+    hasOwnEntries: false,
+  })
+})
+
+test('a member does not follow a failover that it has no part in, and a source does not after its log has changed', async () => {
+  const { group, west } = await twoSites()
+  await stop(group.members)
+  const [source, other] = west
+  const [failover] = planFailover([await surveyOf(source)], '00000000').failovers
+  const refusalOf = (member: SimMember, changes: object) =>
+    follow([member], [{ ...failover, ...changes }]).catch(String)
+  expect(await refusalOf(other, { formerClusterId: 'other' })).toContain('is not part of the failovers')
+  expect(await refusalOf(other, { details: { members: [] } })).toContain('is not part of the failovers')
+  for (const lastIndex of [failover.log.lastIndex - 1, failover.log.lastIndex + 1])
+    expect(await refusalOf(source, { log: { ...failover.log, lastIndex } })).toContain('has changed since')
+  expect(await refusalOf(source, { floor: -1 })).toContain('has changed since')
+  expect(await surveyOf(source)).toMatchObject({ clusterId: 'prod', fenced: undefined, defect: undefined })
+  const ahead = { ...(await offline(source)), tablesIndex: logIndex(failover.log.lastIndex + 1) }
+  expect((await surveyMember(ahead)).defect).toContain('has a log that is damaged')
+  const stranger = { ...ahead, identity: { ...ahead.identity, memberId: nodeId(9) } }
+  expect((await surveyMember(stranger)).defect).toBe('has not copied the log yet')
+})

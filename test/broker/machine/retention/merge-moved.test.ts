@@ -90,3 +90,12 @@ test('a message that moves again before the deletion of its row is drained has o
   // The harness refuses a drain that repeats a key.
   expect(scene.reload().movedCount).toBe(1)
 })
+
+test('a merge is refused below its level, and skips a queue that is gone', () => {
+  const old = new Scene({ dedupeIdsMax: 1 << 12, requestsMax: 1 << 10 })
+  old.one({ type: 'activate', level: MERGE_MOVED_LEVEL - 1 })
+  const command: Command = { type: 'mergeMoved', pages: [{ queue: 99, page: 0, row: new Uint8Array() }] }
+  expect(old.one(command)).toMatchObject({ code: 'NOT_IMPLEMENTED' })
+  old.one({ type: 'activate', level: MERGE_MOVED_LEVEL })
+  expect(old.one(command)).toEqual({ type: 'done' })
+})
