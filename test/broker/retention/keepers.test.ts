@@ -1,6 +1,8 @@
 /** Whom a topic keeps its messages for, from which offset, and how large they are, on a made-up view. */
 import { expect, test } from 'vitest'
 import { DESTINATION_KINDS } from '../../../src/base/attributes/topic.ts'
+import { QUEUE_PAGE_POINTERS } from '../../../src/base/limits.ts'
+import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
 import { KEPT_MESSAGES_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { keepersByTopic, undeliveredFrom } from '../../../src/broker/retention/keepers.ts'
 import { KeptMessages } from '../../../src/broker/retention/kept-messages.ts'
@@ -108,12 +110,16 @@ test.each([
     blockAt: () => ({ end: 8, laterBytes: 1_700 }),
     entryInPage: (_, offset) => ({ size: 100 * offset }),
   })
+  let units = 0
   const reader = {
-    pace: async () => {},
+    pace: async (charged) => (units += charged),
     read: async () => undefined,
     page: async () => [],
     pointer: async (_, offset) => ({ size: 100 * offset }),
   }
   const kept = new KeptMessages({ view, reader, expiryTime: () => -1 })
   expect(await kept.bytesOf({ topic: KEEPING, longerMs: 0, groups })).toBe(600 + 700 + 1_700 + heldBytes)
+  const samples =
+    groups.filter(({ held }) => held.inFlight ?? held.parked).length * Math.max(1, claims.length)
+  expect(units).toBe(QUEUE_PAGE_POINTERS + (1 + samples) * ITEM_UNITS)
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { judgeStandby, standbySites } from '../../../src/health/status/standby-verdict.ts'
+import { judgeStandby, recoveryFindings, standbySites } from '../../../src/health/status/standby-verdict.ts'
 import { clientAddresses, standbyNotice } from '../../../src/routing/standby-clients.ts'
 import { state, up } from '../../cli/made-up.ts'
 
@@ -24,13 +24,23 @@ test('each site is as far behind as its own most advanced member, if one is know
 
 test.each([
   [[1_000, 1_000, 1_000], []],
-  [[1_000, 1_001, 1_000], ['is 1.1 s behind']],
-  [[1_000, 1_000, 1_001], ['site north is 1.1 s, above the objective of 1 s']],
-])('the lags %j are judged against an objective of a second', (lags, reasons) => {
+  [[1_000, 1_001, 1_000], [{ code: 'standby-behind', behindMs: 1_001 }]],
+  [[1_000, 1_000, 1_001], [{ code: 'site-behind', site: 'north' }]],
+])('the lags %j are judged against an objective of a second', (lags, findings) => {
   const leader = state(1, { peers: peersOf(...lags), recoveryPointMsMax: 1_000 })
-  expect(judgeStandby(LISTED, [up(2), up(3), up(4)], leader, [])).toMatchObject({
+  expect(recoveryFindings(LISTED, [up(2), up(3), up(4)], leader)).toMatchObject(findings)
+})
+
+test('without a leader, the standbys supply the objective and the time of their newest entry', () => {
+  const standbys = [
+    up(2, { logTimeMs: 5, recoveryPointMsMax: 9 }),
+    up(3, { logTimeMs: 7 }),
+    up(4, { logTimeMs: 1 }),
+  ]
+  expect(recoveryFindings(LISTED, standbys, undefined)).toMatchObject([{ logTimeMs: 7 }, { logTimeMs: 1 }])
+  expect(judgeStandby(LISTED, standbys, undefined, [])).toMatchObject({
     activeSites: ['east'],
-    reasons: reasons.map((reason) => expect.stringContaining(reason)),
+    objectiveMs: 9,
   })
 })
 

@@ -64,7 +64,7 @@ function setUp(hostSets = '{hosts: [a], groups: [{name: g}]}', keys = '') {
         clusterId,
         verdict: world.verdict,
         members: [],
-        reasons: ['a fault'],
+        reasons: [],
       })),
     list: async () => undefined,
     async rejoin(targets) {

@@ -96,6 +96,14 @@ test('from level 15, a trim of a recreated topic counts once as a loss of a grou
   expect(catalog.lostAfterTrim(queue, 4)).toBe(3)
 })
 
+test('at that level, a group with a position loses what lies between that and the new minimum', () => {
+  const catalog = new Catalog('latest', RECREATED_TOPIC_LOSSES_LEVEL)
+  const queue = catalog.create()
+  catalog.start()
+  catalog.one(sendMany(1, 5, 5))
+  expect([catalog.lostAfterTrim(queue, 5), catalog.lostAfterTrim(queue, 7)]).toEqual([0, 2])
+})
+
 test('a group loses nothing by a purge of a recreated topic, or in a topic that it has left or never read', () => {
   const catalog = new Catalog('latest', RECREATED_TOPIC_LOSSES_LEVEL)
   catalog.deleteUnderGroup()

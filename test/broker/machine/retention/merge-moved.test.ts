@@ -99,3 +99,11 @@ test('a merge is refused below its level, and skips a queue that is gone', () =>
   old.one({ type: 'activate', level: MERGE_MOVED_LEVEL })
   expect(old.one(command)).toEqual({ type: 'done' })
 })
+
+test('a trim past a merged message takes it out of the moved bytes', () => {
+  const scene = start()
+  scene.apply([move(scene, 5), merge(scene, 5)])
+  expect(scene.machine.movedBytes).toBeGreaterThan(0)
+  scene.one({ type: 'trim', queues: [{ queue: 1, minOffset: queueOffset(6) }] })
+  expect(scene.machine.movedBytes).toBe(0)
+})
