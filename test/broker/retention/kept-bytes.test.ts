@@ -1,6 +1,6 @@
 /** The leader's account of kept bytes, with measurements that the test ends. */
 import { expect, test } from 'vitest'
-import { DESTINATION_KINDS } from '../../../src/base/attributes/topic.ts'
+import { DESTINATION_KINDS, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { KEPT_MESSAGES_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { KeptBytes } from '../../../src/broker/retention/kept-bytes.ts'
@@ -108,4 +108,13 @@ test("the budget measures again beyond its half, and a topic's delayed messages 
   view.timerBytesByTopic.set(1, 740)
   expect(budget.tryKeep(topic, 1)).toMatchObject({ code: 'LIMIT_REACHED' })
   expect(budget.tryKeep({ ...topic, id: 2 }, 1)).toBeUndefined()
+})
+
+test('a delayed or half message is not charged as a kept one, because its own admission counts it', () => {
+  const { account, view } = setUp()
+  const budget = new RetainedBudget(view, () => 1_000, account)
+  const topic = { ...TOPIC, keepUnconsumed: true }
+  for (const type of [TOPIC_TYPES.DELAY, TOPIC_TYPES.TRANSACTION, TOPIC_TYPES.NORMAL])
+    budget.keep(topic, { messageTypes: new Set([type]), bytes: 10 })
+  expect(account.total).toBe(10)
 })

@@ -20,7 +20,7 @@ import { encodeDetails, type GroupDetails } from '../../../src/dledger/membershi
 import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
 import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
 import { isSnapshotReceived } from '../../../src/dledger/snapshot/snapshot-install.ts'
-import { removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
+import { readCheckpointIndex, removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -381,4 +381,39 @@ test('a member does not follow a failover that it has no part in, and a source d
   expect((await surveyMember(ahead)).defect).toContain('has a log that is damaged')
   const stranger = { ...ahead, identity: { ...ahead.identity, memberId: nodeId(9) } }
   expect((await surveyMember(stranger)).defect).toBe('has not copied the log yet')
+})
+
+test.each([
+  [0, false],
+  [-1, true],
+])(
+  'a member without a state keeps its log only if twice its size is free (%i bytes more)',
+  async (surplus, isEmptied) => {
+    const { group, east, west } = await twoSites()
+    const [old] = east
+    await write(group, `floor ${old.log?.end}`)
+    await group.until('segments are deleted', () => group.members.every(({ log }) => log?.base.index !== 0))
+    await stop(west)
+    await write(group, 'east alone')
+    const bytes = old.log.end - old.log.base.position
+    await stop(east)
+    await removeCheckpoint(old.disk)
+    const failovers = await failOver(west)
+    old.disk.space = async () => ({ freeBytes: 2 * bytes + surplus, totalBytes: 2 ** 30 })
+    await follow([old], failovers)
+    expect((await surveyOf(old)).log.lastIndex).toBe(isEmptied ? 0 : failovers[0]?.log.lastIndex)
+  },
+)
+
+test('a return deletes a checkpoint from after the fork', async () => {
+  const { group, east, west } = await twoSites()
+  const [old] = east
+  await stop(west)
+  await write(group, 'east alone')
+  await write(group, `floor ${old.log?.end}`)
+  await group.until('segments are deleted', () => old.log?.base.index !== 0)
+  await stop(east)
+  expect(await readCheckpointIndex(old.disk)).toBeDefined()
+  await follow([old], await failOver(west))
+  expect(await readCheckpointIndex(old.disk)).toBeUndefined()
 })

@@ -1,10 +1,13 @@
-/** How commands name a bucket. Opening one sends no request. */
+/** How commands name a bucket. Opening one sends no request, and a listing goes to a local server. */
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '../../../src/ops/backup/store-options.ts'
 import { parseLocation } from '../../../src/ops/restore/backup-source.ts'
+import { temporaryDirectory } from '../sites/two-sites.ts'
 
 const ENV = { AWS_ENDPOINT_URL: 'https://s3.invalid', AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
 
@@ -52,3 +55,44 @@ test.for([
   writeFileSync(s3Config, JSON.stringify(settings))
   await expect(openStore(`s3://${bucket}/p`, { s3Config }, ENV)).rejects.toThrow(text)
 })
+
+test.each([
+  [{}, {}, 'Credential=a/DATE/us-east-1/'],
+  [{ AWS_DEFAULT_REGION: 'd' }, {}, 'Credential=a/DATE/d/'],
+  [{ AWS_DEFAULT_REGION: 'd', AWS_REGION: 'r', AWS_SESSION_TOKEN: 't' }, {}, 'Credential=a/DATE/r/ t'],
+  [
+    { AWS_REGION: 'r', AWS_SESSION_TOKEN: 't' },
+    { region: 'f', accessKey: 'k', secretKey: 's' },
+    'Credential=k/DATE/f/',
+  ],
+])('the environment %j and the file %j sign as %s', async (env, settings, expected) => {
+  const signatures: string[] = []
+  const server = createServer(({ headers }, response) => {
+    const credential = /Credential=(\w+)\/\d+\/([\w-]+\/)/.exec(headers.authorization ?? '')
+    signatures.push(
+      `Credential=${credential?.[1]}/DATE/${credential?.[2]} ${headers['x-amz-security-token'] ?? ''}`.trim(),
+    )
+    response.end('<ListBucketResult></ListBucketResult>')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const s3Config = join(temporaryDirectory(), 's3.yaml')
+  writeFileSync(s3Config, JSON.stringify(settings))
+  const endpoint = {
+    AWS_ENDPOINT_URL: 'invalid',
+    AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${server.address().port}`,
+  }
+  await (
+    await openStore('s3://b', {}, { ...ENV, ...endpoint, ...env, DLEDGER_S3_CONFIG: s3Config })
+  ).children()
+  expect(signatures).toEqual([expected])
+})
+
+test.each(['secretKey: [hidden', 'hidden', ''])(
+  'the S3 settings %j are refused without being quoted',
+  async (text) => {
+    const s3Config = join(temporaryDirectory(), 's3.yaml')
+    writeFileSync(s3Config, text)
+    await expect(openStore('s3://b', { s3Config }, ENV)).rejects.toThrow(/^\S+ is not a valid YAML mapping$/)
+  },
+)

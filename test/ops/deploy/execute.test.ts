@@ -126,6 +126,17 @@ describe('a restart', () => {
     expect((await run([restartOf(2)], { members, allowsDegraded: true })).events).toEqual(events)
   })
 
+  test('of one of two voters waits, although the other is current', async () => {
+    const two = { members: up(1).status.members.slice(0, 2) }
+    const members = [1, 2].map((id) =>
+      up(id, { ...two, peers: [{ id: 3 - id, connected: true, refusal: '' }] }),
+    )
+    expect(await run([restartOf(2)], { members })).toMatchObject({
+      events: [],
+      error: expect.stringContaining('--allow-downtime'),
+    })
+  })
+
   test('waits while the members disagree on their state', async () => {
     const members = [up(1), up(2), up(3, { digests: [{ index: 2_048, digest: 'bbbb' }] })]
     expect((await run([restartOf(2)], { members, allowsDegraded: true })).events).toEqual([])

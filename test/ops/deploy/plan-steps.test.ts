@@ -199,6 +199,23 @@ describe('the steps', () => {
     ])
   })
 
+  test('replace a standby at its site in one change, and leave a permanent learner alone', async () => {
+    const learner = { id: 9, host: 'z', role: 'learner', replaces: 0, clientEndpoint: 'z:1' }
+    const add = ({ groups }) => groups.get('g0').members.push(learner)
+    const texts = await textsOf(sites, deploymentOf('east: [a, b, c], west: [y]'), add)
+    expect(texts.filter((text) => /member \d|standby/.test(text))).toEqual([
+      'x: disable the former member 4 of g0, if the host answers',
+      'y: replace member 4 with the new member 5 of g0, as a standby at west',
+    ])
+  })
+
+  test('start a stopped member only after the replacement of another', async () => {
+    const texts = await textsOf(one, deploymentOf('a, b, d'), (model) =>
+      model.host('a').active.delete('dledger-namesrv'),
+    )
+    expect(texts.slice(0, 3).map((text) => text[0])).toEqual(['d', 'd', 'd'])
+  })
+
   test('for a stopped cluster with sites start the site with data, and need a second plan', async () => {
     const stopped = await planOf(sites, SITES, (model) => (stopAll(model), emptyDisk(model, 'x')))
     expect([stopped.isPartial, stopped.steps.map(({ host }) => host)]).toEqual([true, ['a', 'b', 'c']])

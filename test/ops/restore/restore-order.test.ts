@@ -196,6 +196,13 @@ test.each([
   await expect(setUp(TWO_SETS).attempt(request)).rejects.toThrow(reason)
 })
 
+test('a member whose restored data is gone is not started', async () => {
+  const { world, attempt } = setUp()
+  world.restored.set = () => world.restored
+  await expect(attempt()).rejects.toThrow('has lost its restored data')
+  expect(world.events.at(-1)).toBe('restore a')
+})
+
 test('a host of another deployment is refused', async () => {
   const { world, attempt } = setUp()
   world.facts += '\nmasked dledger-broker@g'

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { parseBrokerConfig } from '../../../src/config/config-file.ts'
+import { memberConfig } from '../../../src/ops/deployment/host-files.ts'
 import { planRestore, planText } from '../../../src/ops/restore/restore-plan.ts'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 
@@ -37,4 +39,18 @@ test('the copies of earlier restores are named, and expired ones make room for t
   expect(text(21, true)).toMatch(/keeps its present data.*\n.*DELETES \S+g0.before-x/)
   expect(text(21, false)).toMatch(/DELETES its present data.*\n.*keeps \S+g0.before-x/)
   expect(() => text(5, false)).toThrow('g1/before-x')
+})
+
+test('the limits are exact: the backups need their size, and keeping needs a quarter more than they and the reserves', () => {
+  const { diskReserveBytes } = parseBrokerConfig(memberConfig(set, set.groups[0], 'a'), 'file').log
+  const neededGib = 1.25 * (20 + (2 * diskReserveBytes) / GIB)
+  expect([fates(neededGib, 1)[0], fates(neededGib - 1 / GIB, 1)[0]]).toEqual(['kept', 'deleted'])
+  expect([fates(10, 5)[0], fates(20, 0)[0]]).toEqual(['deleted', 'none'])
+})
+
+test('the groups of another host set need no room on this one', () => {
+  const rooms = new Map([['a', { freeBytes: 10 * GIB, asideFreeBytes: 0, usedBytes: 0, copies: [] }]])
+  const point = { savedAtMs: 1, segmentBytes: GIB / 16, bytes: 10 * GIB }
+  const surveys = set.groups.map((group) => ({ set: { ...set }, group, point, rooms }))
+  expect(planRestore(surveys).map(({ oldData }) => oldData)).toEqual([{ a: 'none' }, { a: 'none' }])
 })

@@ -1,5 +1,5 @@
 /** What a failover and a return refuse, and what they tell the operator. */
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/deployed-sites.ts'
@@ -187,6 +187,19 @@ describe('on a deployment', () => {
     })
     expect(scripts.filter((script) => script.startsWith('h4'))).toEqual(['h4 true'])
     expect(ports.lines[0]).toMatch(/^g continues/)
+  })
+
+  test('each group rejoins from the addresses at its active site, or from all if it has no leader', async () => {
+    const { sites, ports, directory, failover } = setUp(SITES)
+    const path = join(directory, 'deployment.yaml')
+    writeFileSync(
+      path,
+      readFileSync(path, 'utf8').replace('{name: g}]}', '{name: g}]}, {hosts: [o], groups: [{name: h}]}'),
+    )
+    const targets: unknown[] = []
+    Object.assign(ports.openCluster(), { rejoin: async (groups) => (targets.push(...groups), []) })
+    await failover()
+    expect([targets, sites.stopped]).toEqual([[['h4:8081', 'h5:8081', 'h6:8081'], ['o:8081']], []])
   })
 
   test('a failover is unfinished until the site has the leader', async () => {
