@@ -7,7 +7,7 @@ import { StoreError } from '../../src/backup/storage/backup-store.ts'
 const idOf = (second: number): string => backupId(1_000 * (second + 10), undefined)
 
 /** Backup N is saved at second N. It has the entries after `N - 2` up to `N + 1`, and its own state and last log file. */
-function storeWith(count: number, chainOf = (_: number): number => 0) {
+function storeWith(count: number, chainOf: (n: number) => number = () => 0) {
   const files = new Map<string, Uint8Array | Error>()
   const reads: string[] = []
   for (let n = 0; n < count; n++) {

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { basename } from 'node:path'
 import { type ESTree, parseSync } from 'rolldown/utils'
+import { unreachable } from '../../src/base/assert.ts'
 
 export interface Span {
   readonly start: number
@@ -99,6 +100,8 @@ function replacementOf(text: string, { start, end, change }: Site): string {
       return `Math.${change.to}`
     case 'removal':
       return '{}'
+    default:
+      return unreachable(change)
   }
 }
 
@@ -139,26 +142,18 @@ function editsOf(node: Node, text: string): Site[] {
 
 /** Types, assertions, log lines and the wording of messages are not behavior. */
 function isExempt(node: Node, text: string): boolean {
-  switch (node.type) {
-    case 'TemplateLiteral':
-    case 'TSLiteralType':
-      return true
-    case 'ConditionalExpression':
-      return (
-        [node.consequent, node.alternate].some(isMessage) && [node.consequent, node.alternate].every(isText)
-      )
-    case 'CallExpression':
-      return ASSERTION_OR_LOG.test(text.slice(node.callee.start, node.callee.end))
-    case 'ExpressionStatement':
-    case 'ChainExpression':
-      return isExempt(node.expression, text)
-    case 'BlockStatement':
-      return node.body.length > 0 && node.body.every((statement) => isExempt(statement, text))
-    case 'IfStatement':
-      return node.alternate === null && isExempt(node.consequent, text)
-    default:
-      return false
+  if (node.type === 'TemplateLiteral' || node.type === 'TSLiteralType') return true
+  if (node.type === 'ConditionalExpression') {
+    const branches = [node.consequent, node.alternate]
+    return branches.some(isMessage) && branches.every(isText)
   }
+  if (node.type === 'CallExpression')
+    return ASSERTION_OR_LOG.test(text.slice(node.callee.start, node.callee.end))
+  if (node.type === 'ExpressionStatement' || node.type === 'ChainExpression')
+    return isExempt(node.expression, text)
+  if (node.type === 'BlockStatement')
+    return node.body.length > 0 && node.body.every((statement) => isExempt(statement, text))
+  return node.type === 'IfStatement' && node.alternate === null && isExempt(node.consequent, text)
 }
 
 function isText(node: Node): boolean {

@@ -2,6 +2,7 @@
  * Compiles all mutants of a sample into their source file as probes, of which one at a time can be switched on. A
  * process can therefore test many mutants without loading the sources again.
  */
+import { unreachable } from '../../src/base/assert.ts'
 import type { Mutant, Operator } from './mutants.ts'
 
 /** The name of the global `Probes` object that instrumented code calls. */
@@ -89,5 +90,7 @@ function wrapperOf({ id, change }: Mutant): [before: string, after: string] {
       return [`${PROBES}.extreme('${id}', '${change.to}', `, ')']
     case 'removal':
       return [`{ if (${PROBES}.keeps('${id}')) `, ' }']
+    default:
+      return unreachable(change)
   }
 }

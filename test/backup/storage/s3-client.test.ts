@@ -1,7 +1,7 @@
 /** The S3 client against a scripted HTTP server. test/object-storage uses a real store. */
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { createServer, type ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { PART_BYTES, s3Client, xmlElements, xmlText } from '../../../src/backup/storage/s3-client.ts'
@@ -13,13 +13,14 @@ const errorOf = (code: string): string => `<Error><Code>${code}</Code><Message>a
 /** The last answer is repeated. */
 async function storeWith(answers: readonly Answer[], { scheme = 'http', ...settings } = {}) {
   const [requests, pauses] = [[], []]
-  const server = createServer(async (request, response) => {
+  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { method, url, headers } = request
     const answer = answers[requests.length] ?? answers.at(-1)
     requests.push({ method, url, headers, body: String(await buffer(request)) })
     if (typeof answer === 'function') answer(response)
     else response.writeHead(answer[0], { etag: 'e' }).end(answer[1])
-  })
+  }
+  const server = createServer((request, response) => void serve(request, response))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
   const endpoint = `${scheme}://127.0.0.1:${server.address().port}`

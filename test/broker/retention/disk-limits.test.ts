@@ -118,7 +118,12 @@ test.each([
 ])('a follower with %i free bytes learns the floors %j from the peers that answer', async (bytes, floors) => {
   const { own, spaces, clock } = await setUp(bytes, 9_000, undefined)
   const released: number[] = []
-  floorLearnerJob({ own, spaces, clock, retained: { releaseBelow: (floor) => released.push(floor) } }).start()
+  await floorLearnerJob({
+    own,
+    spaces,
+    clock,
+    retained: { releaseBelow: (floor) => released.push(floor) },
+  }).start()
   await settle()
   expect(released).toEqual(floors)
 })

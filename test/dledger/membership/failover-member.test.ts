@@ -395,8 +395,8 @@ test.each([
     await group.until('segments are deleted', () => group.members.every(({ log }) => log?.base.index !== 0))
     await stop(west)
     await write(group, 'east alone')
-    const bytes = old.log.end - old.log.base.position
     await stop(east)
+    const bytes = old.log.end - (await surveyOf(old)).startPosition
     await removeCheckpoint(old.disk)
     const failovers = await failOver(west)
     old.disk.space = async () => ({ freeBytes: 2 * bytes + surplus, totalBytes: 2 ** 30 })

@@ -16,7 +16,7 @@ beforeAll(() => Promise.all([one.deploy(ONE), two.deploy(TWO), sites.deploy(SITE
 async function planOf(
   start: DeploymentModel,
   deployment,
-  change = (_: DeploymentModel): unknown => 0,
+  change: (model: DeploymentModel) => unknown = () => 0,
   desired = {},
 ) {
   const model = start.copy()

@@ -96,22 +96,23 @@ test('everything is verified before a member stops, and all members stop before 
   )
   expect(world.scripts.get('start a')).toContain('\nid: 7\n')
   expect(world.scripts.get('install a')).not.toContain('systemctl start')
-  expect(world.rejoins).toEqual(Array(2).fill([['a:8081'], ['b:8081']]))
+  expect(world.rejoins).toEqual([1, 2].map(() => [['a:8081'], ['b:8081']]))
   expect(JSON.parse(readFileSync(join(directory, 'founded.json'), 'utf8'))).toEqual({
     g: 'founded',
     h: 'founded',
   })
   expect(ports.lines.filter((line) => !line.includes('write ')).map((line) => line.split('\n')[0])).toEqual([
     ...['g', 'h'].map((group) => `Restore ${group} to 1970-01-01T00:00:00.000Z (0 B):`),
-    ...['Verifying the backup of g', 'Verifying the backup of h', 'Stopping g on a', 'Stopping h on b'],
-    ...[
-      'Restoring g on a',
-      'Restoring h on b',
-      'Starting g',
-      'Starting h',
-      'Rejoining the groups',
-      'warning: a warning',
-    ],
+    'Verifying the backup of g',
+    'Verifying the backup of h',
+    'Stopping g on a',
+    'Stopping h on b',
+    'Restoring g on a',
+    'Restoring h on b',
+    'Starting g',
+    'Starting h',
+    'Rejoining the groups',
+    'warning: a warning',
   ])
 })
 

@@ -194,12 +194,21 @@ describe('on a deployment', () => {
     const path = join(directory, 'deployment.yaml')
     writeFileSync(
       path,
-      readFileSync(path, 'utf8').replace('{name: g}]}', '{name: g}]}, {hosts: [o], groups: [{name: h}]}'),
+      readFileSync(path, 'utf8').replace(
+        '{name: g}]}',
+        '{name: g}]}, {sites: {east: [o], west: [p]}, groups: [{name: h}]}',
+      ),
     )
     const targets: unknown[] = []
     Object.assign(ports.openCluster(), { rejoin: async (groups) => (targets.push(...groups), []) })
-    await failover()
-    expect([targets, sites.stopped]).toEqual([[['h4:8081', 'h5:8081', 'h6:8081'], ['o:8081']], []])
+    await failover({ brokerGroup: 'g' })
+    expect([targets, sites.stopped]).toEqual([
+      [
+        ['h4:8081', 'h5:8081', 'h6:8081'],
+        ['o:8081', 'p:8081'],
+      ],
+      [],
+    ])
   })
 
   test('a failover is unfinished until the site has the leader', async () => {
