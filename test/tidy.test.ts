@@ -165,7 +165,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'ops/backup/back-up-groups.ts',
     'ops/backup/restore-directory.ts',
     'ops/backup/save-backup.ts',
-    'ops/backup/verify-backup.ts',
     'ops/bench/',
     'ops/dev/',
     'ops/doctor/file-check.ts',
@@ -174,7 +173,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'ops/restart/restart-ports.ts',
     'ops/sites/member-steps.ts',
     'ops/topic-restore/resend.ts',
-    'ops/topic-restore/restore-topic.ts',
   ].map((path) => [path, 'test/integration runs their commands'] as const),
   ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
     (path) =>

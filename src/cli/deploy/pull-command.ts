@@ -42,8 +42,7 @@ async function runPull(directory: string, flags: PullFlags): Promise<void> {
   const result = await pull({ directory, host: flags.host }, realPorts(terminalOperator(flags), flags))
   if (flags.json === true) return say(JSON.stringify(result))
   const { cluster, revision, hosts, kept } = result
-  if (kept.length > 0)
-    say(`Kept ${kept.length} replaced ${kept.length === 1 ? 'file' : 'files'} as NAME.before-pull.`)
+  if (kept.length > 0) say(['The replaced files are kept as:', ...kept].join('\n  '))
   say(
     `${directory} has ${revision === null ? '' : `revision ${revision} of `}cluster ${cluster}, on ${hosts.join(', ')}.`,
   )

@@ -41,7 +41,7 @@ export function generatedHostSet(directory: string): HostSet {
   const paths = memberConfigsIn(directory)
   if (paths.length === 0)
     throw new UsageError(
-      `${directory} has neither ${DEPLOYMENT_FILE} nor HOST/member.yaml: give the output directory of "dledger init"`,
+      `${directory} has neither ${DEPLOYMENT_FILE} nor HOST/member.yaml: give the output directory of "dledger init", or rebuild a lost one with "dledger pull ${directory} --host HOST"`,
     )
   const configs = paths.map((path) => parseBrokerConfig(readFileSync(path, 'utf8'), path))
   const hosts = configs[0]?.members.map(({ client }) => hostOf(client)) ?? []

@@ -4,9 +4,9 @@ import { hostOf } from '../hosts/ssh-template.ts'
 import type { Plan } from './plan.ts'
 import { refuse } from './plan-group.ts'
 import { levelRises } from './plan-levels.ts'
-import { updatesIn } from './plan-marks.ts'
+import { configMarks, updatesIn } from './plan-marks.ts'
 import { stepText } from './plan-text.ts'
-import type { Canary, Desired, Facts, Step } from './steps.ts'
+import type { Canary, Desired, Facts, Step, Update } from './steps.ts'
 
 /** The other steps change the members of a group or their data, which a later deploy cannot take back. */
 const ACCEPTED: readonly Step['type'][] = ['record', 'upload', 'update', 'place', 'backup', 'removeCaKey']
@@ -32,6 +32,13 @@ export function canaryPlan(whole: Plan, desired: Desired, facts: Facts, recorded
     refuse(
       `the update of ${host} would raise the format level of ${rise.group}, which cannot be undone. Deploy without --canary.`,
     )
+  if (
+    deferred.length > 0 &&
+    configMarks(updatesIn(steps), facts.hosts).some(({ type }) => type === 'deletesMessages')
+  )
+    refuse(
+      `${host} would delete messages for its whole group as soon as it leads, which cannot be undone. Deploy without --canary.`,
+    )
   return deferred.length === 0 ? whole : { ...whole, steps, isPartial: false, canary: { host, deferred } }
 }
 
@@ -46,12 +53,16 @@ export interface CanaryResult {
   readonly remainingHosts: readonly string[]
 }
 
-/** A plan restarts impaired members first and leaders last. A standby serves no clients, so it would prove little. */
+/** The first of the plan's hosts that lead the fewest groups. A standby serves no clients, so it would prove little. */
 function firstHost(steps: readonly Step[], { groups }: Facts): string | undefined {
   const standbyHosts = [...groups.values()]
     .flatMap(({ list }) => list?.members ?? [])
     .flatMap(({ standby, clientEndpoint }) => (standby ? hostOf(clientEndpoint) : []))
   const updates = updatesIn(steps)
-  const restarting = updates.filter(({ restarts }) => restarts.length > 0)
+  const ledCount = ({ interrupts }: Update): number =>
+    interrupts.filter(({ group, id }) => groups.get(group)?.list?.leaderId === id).length
+  const restarting = updates
+    .filter(({ restarts }) => restarts.length > 0)
+    .sort((a, b) => ledCount(a) - ledCount(b))
   return (restarting.find(({ host }) => !standbyHosts.includes(host)) ?? restarting[0] ?? updates[0])?.host
 }

@@ -160,9 +160,10 @@ function currentRecord({ claim: { keeper, proposed } }: Pick<Run, 'claim'>): Dep
   return keeper.hasWritten && keeper.record !== undefined ? keeper.record : proposed
 }
 
-/** Includes the groups that the plan founds or adopts. */
-function groupsOf({ sets }: Plan): DeploymentRecord['groups'] {
-  const groups = sets.flatMap((set) => set.groups)
+/** Includes the groups that the plan adopts. A new group gets its cluster id only from the run that founds it. */
+function groupsOf({ sets, steps }: Plan): DeploymentRecord['groups'] {
+  const isNew = (name: string): boolean => steps.some((step) => step.type === 'found' && step.group === name)
+  const groups = sets.flatMap((set) => set.groups).filter(({ name }) => !isNew(name))
   return Object.fromEntries(groups.map(({ name, clusterId }) => [name, { clusterId, state: 'founded' }]))
 }
 

@@ -58,10 +58,7 @@ function updateText({ files, program, restarts, enables, interrupts }: Update): 
     names.length === 0 ? [] : [`${verb} ${names.join(', ')}`]
   return [
     ...(program === undefined ? [] : ['switch to the uploaded version']),
-    ...clause(
-      'write',
-      files.map(({ path }) => posix.basename(path)),
-    ),
+    ...clause('write', [...new Set(files.map(({ path }) => posix.basename(path)))]),
     ...clause(interrupts.length === 0 ? 'start' : 'restart', restarts),
     ...clause(
       'enable',

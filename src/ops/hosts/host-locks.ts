@@ -51,7 +51,7 @@ export async function lockHosts(
     })
   await onAll(names, lock).catch((cause: unknown) => {
     release()
-    const message = `nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).\n${messageOf(cause)}`
+    const message = `nothing was changed, because not every host can be locked. Repeat this command when the other one has ended; the lock of a lost connection expires in ${SILENCE_SECONDS_MAX} s.\n${messageOf(cause)}`
     throw new BrokerError('ILLEGAL_OPERATION', message, { cause })
   })
   return {

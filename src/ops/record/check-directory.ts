@@ -67,7 +67,11 @@ export function isOutdated({ file, saved }: Directory, applied: DeploymentRecord
 }
 
 /** Throws ILLEGAL_OPERATION, with the difference between the two files. */
-export function refuseOutdated(directory: Directory, applied: DeploymentRecord): never {
+export function refuseOutdated(
+  directory: Directory,
+  applied: DeploymentRecord,
+  named: number | undefined,
+): never {
   const { path, file, saved } = directory
   const base =
     saved === undefined
@@ -78,7 +82,7 @@ export function refuseOutdated(directory: Directory, applied: DeploymentRecord):
       `the hosts have revision ${applied.revision} of ${clusterText(applied)}, but ${path} ${base}. Its ${DEPLOYMENT_FILE} would change these lines:`,
       ...linesOnlyIn(applied.file, file).map((line) => `  - ${line}`),
       ...linesOnlyIn(file, applied.file).map((line) => `  + ${line}`),
-      `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}.`,
+      `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}${named === undefined ? '' : ` instead of ${named}`}.`,
     ].join('\n'),
   )
 }
@@ -135,6 +139,21 @@ export function deploymentIn({ file }: DeploymentRecord): Deployment {
 export function clusterText(record: DeploymentRecord): string {
   const ids = Object.entries(record.groups).map(([name, { clusterId }]) => `${name}: ${clusterId}`)
   return `cluster ${deploymentIn(record).sets[0].cluster}${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`
+}
+
+/** One line for each operation that the record lists as unfinished, apart from a restore, which its own refusal names. */
+export function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
+  const { deploy, canary, failover, return: isReturning } = record?.unfinished ?? {}
+  const interrupted = [
+    ...(deploy === undefined || canary !== undefined ? [] : [`the deploy of revision ${record?.revision}`]),
+    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
+    ...(isReturning === undefined ? [] : ['the return of a site']),
+  ].map((operation) => `note: ${operation} was begun and has not finished`)
+  if (canary === undefined) return interrupted
+  return [
+    `note: revision ${record?.revision} is a canary on ${canary}. A deploy without --canary reaches all hosts.`,
+    ...interrupted,
+  ]
 }
 
 export function pullCommand(directory: string): string {

@@ -24,6 +24,7 @@ import {
   pullCommand,
   type Records,
   refuseOutdated,
+  unfinishedNotes,
 } from './check-directory.ts'
 import { checkMounts, mountsOf } from './check-mounts.ts'
 import {
@@ -192,7 +193,7 @@ function deploymentToUse(
   // Edits that were never deployed describe no host.
   if (!scope.appliesFile) return deploymentIn(applied)
   if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
-    refuseOutdated(directory, applied)
+    refuseOutdated(directory, applied, request.replaceRevision)
   return own
 }
 
@@ -264,13 +265,4 @@ function refuseUnreachable(
     ...(hint === undefined ? [] : [hint(hosts)]),
   ]
   throw new BrokerError('ILLEGAL_OPERATION', lines.join('\n').trimEnd())
-}
-
-function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
-  const { deploy, failover, return: isReturning } = record?.unfinished ?? {}
-  return [
-    ...(deploy === undefined ? [] : [`the deploy of revision ${record?.revision}`]),
-    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
-    ...(isReturning === undefined ? [] : ['the return of a site']),
-  ].map((operation) => `note: ${operation} was begun and has not finished`)
 }

@@ -13,6 +13,7 @@ import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
+import { unfinishedNotes } from './check-directory.ts'
 import { buildsOn, RECORD_FILE, recordText } from './deployment-record.ts'
 import { FileKeeper } from './file-keeper.ts'
 import { checkSameDeployment, readLocal } from './pull-directory.ts'
@@ -66,6 +67,7 @@ export async function pull({ directory, host }: PullRequest, ports: Ports): Prom
 
   const warnings = [...found.warnings, ...missing, ...(await liveWarnings(directory, deployment, ports))]
   for (const warning of warnings) ports.operator.note(`warning: ${warning}`)
+  for (const line of unfinishedNotes(record)) ports.operator.note(line)
   return {
     cluster: deployment.sets[0].cluster,
     revision: record?.revision ?? null,

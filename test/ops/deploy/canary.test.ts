@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { deployedModel, ModelDeployer } from './model-deployer.ts'
+import { directoryWith, edit, Workstation } from './workstation.ts'
 
 const canary = true
 
@@ -48,4 +49,23 @@ test('a canary neither changes the members nor raises the format level', async (
   }
   await expect(deployer.write().deploy('2.0.0')).rejects.toThrow('interrupted')
   await expect(deployer.deploy('2.0.0', { canary })).rejects.toThrow('would raise the format level of g0')
+})
+
+test('a canary never shortens retention, because it would delete for its whole group', async () => {
+  const deployer = (await deployedModel()).write('settings: {retention: {hours: 1}}')
+  await expect(deployer.deploy('1.0.0', { canary })).rejects.toThrow('would delete messages')
+  expect(deployer.restarted).toEqual([])
+})
+
+test('with two groups the canary is the host that leads neither, and later commands name it', async () => {
+  const [station, conf] = [new Workstation(), directoryWith()]
+  edit(conf, 'single}', 'single}, {name: g1}')
+  await station.deploy(conf)
+  station.model.groups.get('g1').leaderId = 2
+  edit(conf, 'info', 'error')
+  expect((await station.deploy(conf, { canary })).canary.host).toBe('c')
+  await station.deploy(conf, { dryRun: true })
+  expect(station.ports.lines.filter((line) => line.startsWith('note'))).toEqual([
+    'note: revision 2 is a canary on c. A deploy without --canary reaches all hosts.',
+  ])
 })

@@ -21,7 +21,9 @@ describe.each(COMMANDS)('%s', (command) => {
     await expect(station[command](old)).rejects.toThrow(
       /have revision 2 of cluster c \(g0: g0-\w+\), but \S+ last saw revision 1.*\n {2}- .*error}\n {2}\+ .*info}\nRun "dledger pull .*--replace-revision 2\./,
     )
-    await expect(station[command](old, { replaceRevision: 1 })).rejects.toThrow('have revision 2')
+    await expect(station[command](old, { replaceRevision: 1 })).rejects.toThrow(
+      '--replace-revision 2 instead of 1.',
+    )
     expect([station.logLevels()[0], station.setAside, station.ports.locked.size]).toEqual(['error', [], 0])
     await station[command](old, { replaceRevision: 2 })
     expect([station.logLevels()[0], station.recordOn('b').revision]).toEqual(['info', 3])

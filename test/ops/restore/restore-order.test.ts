@@ -1,8 +1,9 @@
 /** The order of the scripts of a restore, and what a repeat does, on hosts that remember only their restored members. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
+import { sshAgent } from '../../../src/ops/deploy/ssh-agent.ts'
 import { backupSource, parseLocation } from '../../../src/ops/restore/backup-source.ts'
 import { restore } from '../../../src/ops/restore/restore.ts'
 import { optionsText } from '../../../src/ops/restore/restore-request.ts'
@@ -17,10 +18,9 @@ const KINDS = Object.entries({
   check: /--print-config$/,
   restore: /snapshot restore/,
   start: /enable --quiet --now/,
-  keep: /mkdir -p \S*before-/,
-  clear: /^umask 077/m,
+  keep: /data set-aside/,
+  delete: /data delete/,
   stop: /^systemctl stop dledger-broker/m,
-  prune: /^rm -rf --one-file-system/m,
   enable: /systemctl --quiet enable/,
   install: /daemon-reload/,
 })
@@ -36,28 +36,35 @@ function setUp(hostSets = '{hosts: [a], groups: [{name: g}]}', keys = '') {
     restored: new Map<string, string>(),
     scripts: new Map<string, string>(),
     failing: '',
-    facts: 'program dledger\nactive dledger-namesrv',
-    room: `${99 * GIB_IN_KIB} 1 ${99 * GIB_IN_KIB}`,
+    facts: 'program /p/dledger\nactive dledger-namesrv',
+    room: `${99 * GIB_IN_KIB} 1`,
     verdict: 'healthy',
     rejoins: [] as unknown[],
   }
   const run = async (host: string, script: string, { input, output } = {}): Promise<string> => {
     const kind = KINDS.find(([, pattern]) => pattern.test(script))?.[0]
     const event = `${kind} ${host}`
-    const key = `${host} ${/\ngroup: (\w+)/.exec(script)?.[1] ?? /\/(\w+)\/identity/.exec(script)?.[1]}`
+    const key = `${host} ${/\ngroup: (\w+)/.exec(script)?.[1]}`
     if (kind !== undefined) world.events.push(event)
     world.scripts.set(event, script)
     if (world.failing === event) throw new Error(`${event} failed`)
     if (kind === 'restore' && (await text(input)) === 'bytes')
       world.restored.set(key, /--cluster-id (\S+)/.exec(script)[1])
     if (script.includes('snapshot export')) output.write('bytes')
-    if (script.includes('echo end facts')) return `${world.facts}\nend facts`
+    if (script.includes('echo end facts')) return [world.facts, ...identitiesOn(host), 'end facts'].join('\n')
+    if (kind === 'keep') return JSON.stringify({ path: world.room.endsWith(' 0') ? null : '/d/before-x' })
     if (script.includes('df -Pk')) return world.room
     if (script.includes('snapshot list')) return '{"groups": [{"backups": [{"id": "newest"}]}]}'
     if (script.includes('snapshot inspect')) return `{"savedAtMs": 0, "segmentBytes": ${2 ** 26}}`
-    return world.restored.has(key) ? JSON.stringify({ clusterId: world.restored.get(key), memberId: 7 }) : ''
+    return ''
   }
-  const ports = new FakePorts(run, {
+  const identitiesOn = (host: string): string[] =>
+    [...world.restored].flatMap(([key, clusterId]) => {
+      const identity = { group: key.slice(2), clusterId, memberId: 7, startCount: 1, members: [7] }
+      return key[0] === host ? `identity ${identity.group} ${btoa(JSON.stringify(identity))}` : []
+    })
+  const { lock: _lock, readRecord: _read, writeRecord: _write, ...scripts } = sshAgent({ run })
+  const ports = new FakePorts(scripts, {
     check: async () =>
       [...world.restored].map(([key, clusterId]) => ({
         group: key.slice(2),
@@ -72,6 +79,7 @@ function setUp(hostSets = '{hosts: [a], groups: [{name: g}]}', keys = '') {
       return ['a warning']
     },
   })
+  ports.openBackups = (location, options) => backupSource(location, options, { run })
   ports.readRelease = () => ({
     version: '1',
     program: '/p/dledger',
@@ -90,9 +98,9 @@ const TWO_SETS = '{hosts: [a], groups: [{name: g}]}, {hosts: [b], groups: [{name
 test('everything is verified before a member stops, and all members stop before any data changes', async () => {
   const { directory, world, ports, attempt } = setUp(TWO_SETS, 'backupHost: b,')
   expect(await attempt()).toMatchObject({ dryRun: false, needsDeploy: true, hasStandbySite: false })
-  expect(world.events.join(', ')).toBe(
-    'pause a, pause b, verify a, verify a, install a, install b, check a, check b, stop a, stop b, prune a, prune b, ' +
-      'keep a, restore a, keep b, restore b, start a, start b, enable a, enable b, resume a, timer b',
+  expect(world.events.filter((event) => !event.startsWith('upload')).join(', ')).toBe(
+    'pause a, pause b, verify a, verify a, install a, install b, check a, check b, stop a, stop b, ' +
+      'keep a, keep b, restore a, restore b, start a, start b, enable a, enable b, resume a, timer b',
   )
   expect(world.scripts.get('start a')).toContain('\nid: 7\n')
   expect(world.scripts.get('install a')).not.toContain('systemctl start')
@@ -102,11 +110,14 @@ test('everything is verified before a member stops, and all members stop before 
     h: 'founded',
   })
   expect(ports.lines.filter((line) => !line.includes('write ')).map((line) => line.split('\n')[0])).toEqual([
+    'Plan for cluster c, revision 1:',
     ...['g', 'h'].map((group) => `Restore ${group} to 1970-01-01T00:00:00.000Z (0 B):`),
     'Verifying the backup of g',
     'Verifying the backup of h',
     'Stopping g on a',
     'Stopping h on b',
+    'a: the former data of g is in /d/before-x',
+    'b: the former data of h is in /d/before-x',
     'Restoring g on a',
     'Restoring h on b',
     'Starting g',
@@ -124,15 +135,14 @@ test('one group is restored without the hosts of the others, except that of the 
 
 test('a new host gets the program and its name server first, and a single group needs no rejoin', async () => {
   const { world, ports, attempt } = setUp()
-  Object.assign(world, { facts: '', room: `${GIB_IN_KIB} 0 ${GIB_IN_KIB}` })
+  Object.assign(world, { facts: '', room: `${GIB_IN_KIB} 0` })
   await attempt()
-  expect(world.events.slice(2, 9)).toEqual([
+  expect(world.events.slice(2, 8)).toEqual([
     'upload a',
     'install a',
     'check a',
     'stop a',
-    'prune a',
-    'clear a',
+    'keep a',
     'restore a',
   ])
   expect(world.scripts.get('install a').match(/^systemctl start \S+/gm)).toEqual([
@@ -145,25 +155,25 @@ test('a new host gets the program and its name server first, and a single group 
 })
 
 test.each([
-  [`${GIB_IN_KIB} 1 1`, ['stop x', 'prune x', 'clear x']],
-  [`${GIB_IN_KIB} 0 1`, []],
+  ['1 1', ['upload x', 'stop x', 'keep x', 'delete x']],
+  [`${GIB_IN_KIB} 0`, ['upload x', 'stop x', 'keep x']],
 ])('a standby with the room %s is only emptied, and its backups are not enabled', async (room, events) => {
   const { world, attempt } = setUp(
     '{sites: {east: [x], west: [a]}, groups: [{name: g}]}',
     'backupHost: [a, x],',
   )
   world.room = room
-  expect(await attempt({ site: 'west' })).toMatchObject({ hasStandbySite: true })
+  expect(await attempt({ site: 'west', deletePresentData: true })).toMatchObject({ hasStandbySite: true })
   expect(world.events.filter((event) => event.endsWith(' x'))).toEqual(['pause x', ...events, 'resume x'])
 })
 
 test('a dry run only verifies, and a declined plan does nothing', async () => {
-  const { directory, world, ports, attempt } = setUp()
+  const { world, ports, attempt } = setUp()
   expect(await attempt({ dryRun: true })).toMatchObject({ dryRun: true, needsDeploy: undefined })
   expect(world.events).toEqual(['verify a'])
   ports.answer = false
   await expect(attempt({ yes: false })).rejects.toThrow('not confirmed')
-  expect([world.events, existsSync(join(directory, 'unfinished-restore.json'))]).toEqual([[], false])
+  expect([world.events, ports.records.size]).toEqual([[], 0])
 })
 
 test('a repeat skips the restored group and keeps its cluster id, but other options start anew', async () => {
@@ -219,7 +229,7 @@ test('a location is a host and a path as for scp, and the journal records it in 
   expect(optionsText({ from: { path: '/b' }, time: 0 })).toBe('--from /b --time 1970-01-01T00:00:00.000Z')
 })
 
-test('local backups are read with absolute paths, and a time needs the room of the backup that covers it', async () => {
+test('a time needs the room of the backup that covers it, and paths on a host stay as they are', async () => {
   const scripts: string[] = []
   const backups = [1, 5, 9].map((savedAtMs) => ({
     id: `b${savedAtMs}`,
@@ -230,14 +240,11 @@ test('local backups are read with absolute paths, and a time needs the room of t
     scripts.push(`${host} ${script}`),
     JSON.stringify({ groups: [{ backups }], savedAtMs: 5, segmentBytes: 1 })
   )
-  const options = { scratch: 's', backupKeyFile: 'key' }
-  const point = await backupSource({ path: '/b' }, options, { localShell: { run } }).find('g', { time: 5 })
+  const source = backupSource({ host: 'vm', path: '/b' }, { scratch: 's', backupKeyFile: 'key' }, { run })
+  const point = await source.find('g', { time: 5 })
   expect(point).toMatchObject({ backup: undefined, bytes: 50 })
-  await backupSource({ host: 'vm', path: '/b' }, options, { hosts: { run } }).verify(point)
-  expect(scripts[0]).toMatch(
-    /^localhost \S+ \S+dledger-cli\.cjs snapshot list \/b --backup-key-file \/\S+\/key /,
-  )
-  expect(scripts[2]).toBe(
+  await source.verify(point)
+  expect(scripts.at(-1)).toBe(
     'vm dledger-cli snapshot verify /b --backup-key-file key --broker-group g --time 1970-01-01T00:00:00.005Z --scratch s',
   )
 })

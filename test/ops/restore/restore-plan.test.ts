@@ -49,8 +49,16 @@ test('the limits are exact: the backups need their size, and keeping needs a qua
 })
 
 test('the groups of another host set need no room on this one', () => {
-  const rooms = new Map([['a', { freeBytes: 10 * GIB, asideFreeBytes: 0, usedBytes: 0, copies: [] }]])
+  const room = { freeBytes: 10 * GIB, usedBytes: 0, copies: [] }
   const point = { savedAtMs: 1, segmentBytes: GIB / 16, bytes: 10 * GIB }
-  const surveys = set.groups.map((group) => ({ set: { ...set }, group, point, rooms }))
-  expect(planRestore(surveys).map(({ oldData }) => oldData)).toEqual([{ a: 'none' }, { a: 'none' }])
+  const surveys = ['a', 'b'].map((host, at) => ({
+    set: { ...set, hosts: [host] },
+    group: set.groups[at],
+    point,
+    rooms: new Map([[host, room]]),
+  }))
+  expect(surveys.map((one) => planRestore(one, surveys, false).oldData)).toEqual([
+    { a: 'none' },
+    { b: 'none' },
+  ])
 })

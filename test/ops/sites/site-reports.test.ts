@@ -158,7 +158,7 @@ describe('on a deployment', () => {
     const memberOn = (host: string) => {
       contacted.push(host)
       const member = sites.members.find((one) => one.host === host)
-      if (member.failing === 'all') throw new Error('no route')
+      if (member?.failing === 'all') throw new Error('no route')
       return member
     }
     const agent = {
@@ -205,7 +205,8 @@ describe('on a deployment', () => {
       ),
     )
     const targets: unknown[] = []
-    Object.assign(ports.openCluster(), { rejoin: async (groups) => (targets.push(...groups), []) })
+    const cluster = { ...ports.openCluster(), rejoin: async (groups) => (targets.push(...groups), []) }
+    Object.assign(ports, { openCluster: () => cluster })
     await failover({ brokerGroup: 'g' })
     expect([targets, sites.stopped]).toEqual([
       [
