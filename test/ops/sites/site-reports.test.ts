@@ -1,5 +1,5 @@
 /** What a failover and a return refuse, and what they tell the operator. */
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/deployed-sites.ts'
@@ -158,7 +158,7 @@ describe('on a deployment', () => {
     const memberOn = (host: string) => {
       contacted.push(host)
       const member = sites.members.find((one) => one.host === host)
-      if (member.failing === 'all') throw new Error('no route')
+      if (member?.failing === 'all') throw new Error('no route')
       return member
     }
     const agent = {
@@ -192,6 +192,29 @@ describe('on a deployment', () => {
     })
     expect(contacted.filter((host) => host === 'h4')).toEqual(['h4'])
     expect(ports.lines[1]).toMatch(/^g continues/)
+  })
+
+  test('each group rejoins from the addresses at its active site, or from all if it has no leader', async () => {
+    const { sites, ports, directory, failover } = setUp(SITES)
+    const path = join(directory, 'deployment.yaml')
+    writeFileSync(
+      path,
+      readFileSync(path, 'utf8').replace(
+        '{name: g}]}',
+        '{name: g}]}, {sites: {east: [o], west: [p]}, groups: [{name: h}]}',
+      ),
+    )
+    const targets: unknown[] = []
+    const cluster = { ...ports.openCluster(), rejoin: async (groups) => (targets.push(...groups), []) }
+    Object.assign(ports, { openCluster: () => cluster })
+    await failover({ brokerGroup: 'g' })
+    expect([targets, sites.stopped]).toEqual([
+      [
+        ['h4:8081', 'h5:8081', 'h6:8081'],
+        ['o:8081', 'p:8081'],
+      ],
+      [],
+    ])
   })
 
   test('a failover is unfinished until the site has the leader', async () => {
