@@ -171,6 +171,11 @@ async function fromRecords(source: string, survey: Survey): Promise<Found> {
   const warnings = [
     ...survey.warnings,
     ...survey.absences(deployment),
+    ...(hosts.includes(source) || hosts.every((host) => facts.has(host))
+      ? []
+      : [
+          `the file does not list ${source}. If hosts have new addresses, put those into ${DEPLOYMENT_FILE}, and deploy.`,
+        ]),
     ...foreign.map((host) => `${host} belongs to another deployment by now, and is ignored`),
   ]
   return { source, record, file: record.file, deployment, facts, secrets, warnings }

@@ -2,13 +2,16 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse } from 'yaml'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { writeFiles } from '../../../src/ops/deployment/output-directory.ts'
 import { Secrets } from '../../../src/ops/deployment/secrets.ts'
 import { pull, type PullResult } from '../../../src/ops/record/pull.ts'
 import { copyOf, deployed, directoryWith, edit, Workstation } from '../deploy/workstation.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
+
+// A process signs each certificate.
+vi.setConfig({ testTimeout: 120_000 })
 
 const read = (...path: string[]): string => readFileSync(join(...path), 'utf8')
 const missingDirectory = (): string => join(temporaryDirectory(), 'conf')
@@ -20,7 +23,8 @@ function pullInto({ model, ports }: Workstation, directory: string, host?: strin
         .filter(([path]) => path.includes('/secrets/'))
         .map(([path, text]) => [basename(path), text]),
     )
-  return pull({ directory, host }, { ...ports, agent: { ...ports.agent, readSecrets } })
+  Object.assign(ports.agent, { readSecrets })
+  return pull({ directory, host }, ports)
 }
 
 async function secureDirectory(security: string): Promise<string> {
@@ -57,7 +61,7 @@ test('a lost directory is rebuilt with its secrets, without a change of any host
   expect((await station.deploy(fresh)).steps).toEqual([])
 })
 
-test('an offline CA key is reported as lost, and the own key and profile of a directory stay', async () => {
+test('an offline CA key and a changed secret are reported, and the own key and profile of a directory stay', async () => {
   const { station, conf } = await deployedSecurely('offlineCa')
   const fresh = missingDirectory()
   expect((await pullInto(station, fresh, 'a')).warnings).toEqual([expect.stringContaining('the CA key')])
@@ -68,6 +72,9 @@ test('an offline CA key is reported as lost, and the own key and profile of a di
   )
   expect(await pullInto(station, conf)).toMatchObject({ kept: [], warnings: [] })
   expect(parse(read(conf, 'admin.yaml')).secretKey).toBe('rotated')
+  const members = [{ id: 0, endpoint: 'a:8081', error: 'wrong signature', denied: 'credentials' }]
+  station.model.check = async () => [{ group: '', members }]
+  expect((await pullInto(station, fresh)).warnings.at(-1)).toContain('admin.yaml does not work')
 })
 
 test('an older copy finds the newest revision on hosts that it does not list, and keeps its own file', async () => {
