@@ -65,7 +65,8 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
     if (identity.clusterId !== last.clusterId) {
       const divergence = checkedDivergence(await surveyOf(member, log), failovers, last)
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
-      const isCut = divergence.commonIndex < log.index.lastIndex || log.damage !== undefined
+      // The successor starts from the source's log and tables, which a copy would take. No export reads past damage.
+      const isCut = divergence.commonIndex < log.index.lastIndex || (log.damage !== undefined && !isSource)
       if (isCut) {
         await setAsideLogEnd(member, log, divergence.commonIndex, last.clusterId)
         await log.files.close()

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { assert, expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { segmentPath, segmentStart } from '../../../src/dledger/log/files/segment.ts'
 import { shapeOf } from '../../../src/dledger/log/log-options.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
 import {
@@ -193,6 +194,36 @@ test('a failover finishes after a power failure at any operation', async () => {
     },
   )
 })
+
+test.each(['little disk space', 'no checkpoint'])(
+  'a source with a damaged log end and %s keeps its intact log and its state',
+  async (lack) => {
+    const { group, west } = await twoSites()
+    const [source] = west
+    await write(group, `floor ${source.log?.end}`)
+    await group.until('segments are deleted', () => source.log?.base.index !== 0)
+    await stop([source])
+    const tables = source.kv.copy()
+    await start(group, [source])
+    await write(group, 'not applied')
+    await group.converge()
+    const lastByte = (source.log?.end ?? 0) - 1
+    await stop(group.members)
+    source.kv = tables
+    const first = segmentStart(lastByte, SHAPE.segmentBytes)
+    source.disk.edit(segmentPath(first), (bytes) => bytes.fill(0xff, lastByte - first - 8, lastByte - first))
+    if (lack === 'no checkpoint') await removeCheckpoint(source.disk)
+    else source.disk.capacityBytes = source.disk.usedBytes + 7 * SHAPE.segmentBytes
+    const before = await surveyOf(source)
+    expect(before.defect).toBeUndefined()
+    await failOver([source])
+    expect(await surveyOf(source)).toMatchObject({
+      defect: undefined,
+      quorums: [[4]],
+      log: { lastIndex: before.log.lastIndex + 1 },
+    })
+  },
+)
 
 test('a survey reports only an identity that survives a power failure', async () => {
   const { group, west } = await twoSites()
