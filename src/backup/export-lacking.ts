@@ -5,6 +5,7 @@
  * A retry, a dead letter and an entry of an MQTT feed are not messages of their own: each marks its original as unconsumed.
  * Only if the topic no longer has the original is the message exported from there, under the topic that it was sent to.
  */
+import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { logPosition } from '../base/brand.ts'
 import { utf8, utf8Text } from '../base/bytes.ts'
@@ -12,7 +13,7 @@ import type { Kv } from '../base/ports.ts'
 import { holdsOldMessages, isDeadLetterTopic, MESSAGE_TYPE_NORMAL } from '../broker/api/catalog.ts'
 import { expiresAtOf } from '../broker/api/delivery.ts'
 import { messageIdOf, topicOf } from '../broker/api/messages.ts'
-import { fingerprintOf } from '../broker/api/queries.ts'
+import { fingerprintOf, headerOf } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
 import { type Consumption, consumptionOf, owedToMqtt, readersOf, UNCONSUMED } from './consumed-messages.ts'
 import type { DirectoryState, Extent } from './directory-state.ts'
@@ -210,9 +211,12 @@ class Exporter {
   }
 }
 
-/** A classic consumer's retry has other bytes than its original, but the same topic and id. */
+/** A classic consumer's retry has other bytes than its original, but the same topic, id and body. Producers can reuse an id. */
 function owedKey(stored: Uint8Array): Uint8Array {
-  return utf8(`${OWED_START}${topicOf(stored)}/${messageIdOf(stored) || fingerprintOf(stored)}`)
+  const { headerBytes, bodyStart, bodyLength } = headerOf(stored)
+  const body = stored.subarray(headerBytes + bodyStart, headerBytes + bodyStart + bodyLength)
+  const bodyHash = createHash('sha256').update(body).digest('base64')
+  return utf8(`${OWED_START}${topicOf(stored)}/${messageIdOf(stored) || fingerprintOf(stored)}/${bodyHash}`)
 }
 
 /** The consumer group of `%DLQ%group`, `%RETRY%group` or `%RETRY%group+topic`. */

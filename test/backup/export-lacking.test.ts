@@ -149,6 +149,21 @@ test('a dead letter whose original is gone returns to the topic that it was sent
   expect((await exportAgainst(source, [running])).lines).toEqual([])
 })
 
+test('dead letters that share their id with other messages are all exported', async () => {
+  const sim = await start()
+  for (const body of ['first', 'second']) await send(sim, body, { messageId: 'reused' })
+  await consume(sim, 'g', 0, 1)
+  await sim.run(15_000, 500)
+  await sim.finish(sim.broker.retention.purge.run(topic))
+  await send(sim, 'third', { messageId: 'reused' })
+  const { lines } = await exportOf(await stopped(sim))
+  expect(fields(lines, 'deadLetterOf').sort()).toEqual([
+    ['first', ['g']],
+    ['second', ['g']],
+    ['third', undefined],
+  ])
+})
+
 test('an MQTT message is consumed once its subscribers have acknowledged it', async () => {
   const mqtt = await SimMqtt.start()
   await mqtt.sim.finish(mqtt.sim.admin.createTopic(topic, TOPIC_TYPES.MIXED, 1))
