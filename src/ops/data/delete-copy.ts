@@ -9,13 +9,21 @@ import { refuseInUse } from '../../store/folder-lock.ts'
 import { ignoreMissing } from '../../store/has-code.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 
+/** Excludes an export that was written into a copy, and the files of a copy's part on another disk, which has the same name. */
+const OWN_ENTRY = /^(?:(?:identity|restore|failovers|cut)\.json.*|meta(?:\..+)?|lock[.-].+|ballast|tls)$/
+
 /** Throws FOLDER_REFUSED unless `given` is set-aside data that may be deleted. */
 export async function deletableCopy(given: string): Promise<SetAsideCopy> {
   const path = resolve(given)
   const stats = await lstat(path).catch(ignoreMissing)
   if (stats === undefined) refuse(`${path} does not exist`)
-  const isCopy = stats.isDirectory() && isCopyName(basename(path)) && (await hasLayoutOfCopy(path))
-  if (!isCopy) refuse(`${path} is not set-aside data: "dledger-cli data list" shows what is`)
+  if (!stats.isDirectory() || !isCopyName(basename(path)))
+    refuse(`${path} is not set-aside data: "dledger-cli data list" shows what is`)
+  const foreign = (await readdir(path)).find((name) => !STORE_FOLDERS.includes(name) && !OWN_ENTRY.test(name))
+  if (foreign !== undefined)
+    refuse(
+      `${path} is not set-aside data alone: it has ${foreign}. If "dledger-cli data list" shows this path, move that file away first`,
+    )
   await refuseUnfinished(path)
   await refuseInUse(path)
   if ((await readdir(path)).some((name) => /^lock\.\d+$/.test(name)))
@@ -37,13 +45,6 @@ export async function refuseUnfinished(path: string): Promise<void> {
   const directory = dirname(await realpath(path))
   if (path.endsWith(PART_SUFFIX)) await refuseHalfMoved(new NodeDisk(directory), directory)
   if (path.endsWith(CUT_SUFFIX)) refuse(`${path} is unfinished: repeat "site failover" or "site return"`)
-}
-
-/** The part of a copy on another disk has the same name, but holds the files of one store directory. */
-async function hasLayoutOfCopy(path: string): Promise<boolean> {
-  const isOwn = (name: string): boolean =>
-    STORE_FOLDERS.includes(name) || /^(?:\w+\.json.*|meta.*|lock[.-].+|ballast|tls)$/.test(name)
-  return (await readdir(path)).every(isOwn)
 }
 
 function refuse(reason: string): never {
