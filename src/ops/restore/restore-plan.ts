@@ -89,7 +89,7 @@ export function planText(
 ): string {
   const fates = {
     none: 'has no data',
-    kept: `keeps its present data in ${dataDirectoryOf(set, group)}/before-${clusterId}`,
+    kept: `keeps its present data in ${dataDirectoryOf(set, group)}/before-${clusterId}-*`,
     deleted: 'DELETES its present data, because the disk has no room for both',
   }
   return [

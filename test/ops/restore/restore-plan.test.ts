@@ -34,7 +34,7 @@ test('a backup that a member could not take is refused', () => {
 test('earlier copies are named and kept, and a refusal offers to delete them', () => {
   const text = (freeGib: number): string =>
     planText(set, plans(freeGib, 5, undefined, [{ name: 'before-x', bytes: 5 * GIB, isExpired: false }])[0])
-  expect(text(30)).toMatch(/keeps its present data.*\n.*keeps \S+g0.before-x/)
+  expect(text(30)).toMatch(/keeps its present data in \S+before-\S+-\*\n.*keeps \S+g0.before-x/)
   expect(text(21)).toMatch(/DELETES its present data.*\n.*keeps \S+g0.before-x/)
   expect(() => text(5)).toThrow('"dledger-cli data delete /var/lib/dledger/g1/before-x" on a')
 })
