@@ -1,6 +1,7 @@
 /** Decides which backup each group gets, and which hosts still need it. */
 import { messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { majorityOf } from '../../health/status/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts, MemberIdentity } from '../deploy/observe.ts'
 import { refuse } from '../deploy/plan-group.ts'
@@ -28,7 +29,9 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
   const left = unfinished?.groups.find((plan) => !targets.some(({ group }) => group.name === plan.group))
   if (left !== undefined)
     refuse(`the restore of ${left.group} is unfinished: repeat it with ${unfinished?.options}`)
-  const continued = unfinished?.options === optionsText(request) ? unfinished.groups : []
+  const continued = (unfinished?.options === optionsText(request) ? unfinished.groups : []).filter((plan) =>
+    targets.some((one) => one.group.name === plan.group && canFinish(one, plan.clusterId, inputs.facts)),
+  )
   if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
@@ -49,6 +52,13 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     ...survey,
     plan: planRestore(survey, surveys, request.deletePresentData === true),
   }))
+}
+
+/** A restored group that has lost the data of most members elects no leader. A host that is off may still have its data. */
+function canFinish(target: Target, clusterId: string, facts: JobInputs['facts']): boolean {
+  const { hosts } = target.set
+  const absent = hosts.filter((host) => !facts.has(host))
+  return hostsOf(target, clusterId, facts).restoredHosts.length + absent.length >= majorityOf(hosts.length)
 }
 
 /**

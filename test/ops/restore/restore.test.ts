@@ -85,6 +85,20 @@ test('once the restored group has run, a repeat leaves a lost member to deploy',
   expect(station.model.host('c').identities.get('g0').memberId).toBe(4)
 })
 
+test('a repeat starts anew if the restored group has run and has lost its majority', async () => {
+  const { station, conf } = await deployed()
+  station.failOnce('startRestored', 'c')
+  await expect(station.restore(conf)).rejects.toThrow('unfinished')
+  const { clusterId } = station.recordOn('a').groups['g0']
+  for (const { identities, active } of ['b', 'c'].map((host) => station.model.host(host))) {
+    identities.clear()
+    active.clear()
+  }
+  await expect(station.deploy(conf)).rejects.toThrow('a restore is unfinished: repeat')
+  expect(await station.restore(conf)).toMatchObject({ leftOut: [], needsDeploy: false })
+  expect(station.setAside.at(-1)).toBe(`a ${clusterId}`)
+})
+
 test('without room for both, the present data is deleted only on request', async () => {
   const { station, conf } = await deployed()
   station.freeBytes = 10
