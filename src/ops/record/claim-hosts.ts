@@ -115,7 +115,7 @@ export async function claimHosts(
         `warning: ${directory.path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(directory.path)}" updates the directory.`,
       )
     const known = knownRecord(directory, applied)
-    const facts = await observeHosts(deployment.sets, agent, present)
+    const { facts, failures } = await observeEach(deployment, agent, present, required)
     checkUnrecordedHosts(directory, deployment, facts, records, known)
     const formerHosts = formerHostsOf(deployment.sets, facts, records, known)
     const mounts = movedMounts(known, formerHosts)
@@ -128,7 +128,7 @@ export async function claimHosts(
       deployment,
       agent,
       facts,
-      unreachable: survey.unreachable,
+      unreachable: new Map([...survey.unreachable, ...failures]),
       formerHosts,
       keeper: new RecordKeeper(known, options),
       proposed: proposedRecord(directory, deployment, facts, known && { ...known, mounts }),
@@ -177,6 +177,27 @@ async function surveyRecords(
     hosts = named(ownRecord(directory, listed, records)).filter((host) => !asked.has(host))
   }
   return { records, unreachable }
+}
+
+/** A host can answer although its data disk fails. Unless the host is required, it then counts as unreachable. */
+async function observeEach(
+  { sets }: Deployment,
+  agent: HostAgent,
+  hosts: readonly string[],
+  required: readonly string[],
+): Promise<{ readonly facts: Claim['facts']; readonly failures: Claim['unreachable'] }> {
+  const failures = new Map<string, string>()
+  const ordered = sets.flatMap((set) => set.hosts).filter((host) => hosts.includes(host))
+  const observed = await onAll(ordered, async (host) => {
+    try {
+      return [...(await observeHosts(sets, agent, [host]))]
+    } catch (error) {
+      if (required.includes(host)) throw error
+      failures.set(host, messageOf(error))
+      return []
+    }
+  })
+  return { facts: new Map(observed.flat()), failures }
 }
 
 function deploymentToUse(

@@ -90,6 +90,17 @@ test.each([true, false])(
   },
 )
 
+test('a host whose data disk fails is left out', async () => {
+  const { groups, ports, failOver } = setUp()
+  ports.beforeCall = (method, host) => {
+    if (method === 'observe' && host === 'h4') throw new Error('h4: Input/output error')
+  }
+  expect(await failOver()).toMatchObject({
+    groups: [{ absent: [{ host: 'h4', reason: 'h4: Input/output error' }] }],
+  })
+  expect(groups.g.moved).toEqual([5, 6])
+})
+
 test('a host of the site that is off is left out', async () => {
   const { groups, ports, failOver } = setUp()
   ports.off.add('h4')
