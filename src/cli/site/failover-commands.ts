@@ -14,6 +14,7 @@ export function addFailoverCommands(site: Command): void {
       .description(description)
       .argument('<DIR>', 'output directory of init')
       .option('--broker-group <NAME>', 'only this broker group')
+      .option('--trust-directory', "take the hosts and groups from DIR instead of the hosts' record")
       .option('--ssh <COMMAND>', 'as for deploy')
       .option('--json', 'print the result as JSON')
   deployed('failover', 'make a standby site the active one after the loss of the other, over ssh')

@@ -61,6 +61,16 @@ export function isOutdated({ file, saved }: Directory, applied: DeploymentRecord
   return !isSameFile(file, applied.file) && (saved === undefined || !buildsOn(saved, applied))
 }
 
+/** For a command that follows the hosts' file. An interrupted deploy, or one of version 0.3.0, can leave that file wrong. */
+export function ignoredFileWarnings(directory: Directory, applied: DeploymentRecord): string[] {
+  if (isSameFile(directory.file, applied.file)) return []
+  const { path } = directory
+  const fact = isOutdated(directory, applied)
+    ? `${path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(path)}" updates the directory.`
+    : `${fileIn(directory)} differs from the hosts' revision ${applied.revision}, which is used.`
+  return [`warning: ${fact} If only the directory lists the members as they are, add --trust-directory.`]
+}
+
 /** Throws ILLEGAL_OPERATION, with the difference between the two files. */
 export function refuseOutdated(directory: Directory, applied: DeploymentRecord): never {
   const { path, file, saved } = directory

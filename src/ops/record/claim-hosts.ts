@@ -18,9 +18,9 @@ import {
   checkUnrecordedHosts,
   deploymentIn,
   type Directory,
+  ignoredFileWarnings,
   isOutdated,
   ownRecord,
-  pullCommand,
   type Records,
   refuseOutdated,
 } from './check-directory.ts'
@@ -39,11 +39,12 @@ import { RecordKeeper } from './record-keeper.ts'
 
 type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
 
-/** The fields have the names and the meanings of the options of `dledger deploy`. */
+/** The fields have the names and the meanings of the options of `dledger deploy` and `site failover`. */
 export interface ClaimRequest {
   readonly dryRun?: boolean
   readonly replaceRevision?: number
   readonly allowNewMount?: boolean
+  readonly trustDirectory?: boolean
 }
 
 /** What was read from the operator's directory. */
@@ -110,13 +111,12 @@ export async function claimHosts(
     const applied = ownRecord(directory, present, records)
     deploymentToUse(directory, opened.deployment, applied, request, scope)
     const isCurrent = applied === undefined || !isOutdated(directory, applied)
-    if (!isCurrent && !scope.appliesFile)
-      ports.operator.note(
-        `warning: ${directory.path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(directory.path)}" updates the directory.`,
-      )
+    const isTrusted = !scope.appliesFile && request.trustDirectory === true
+    if (applied !== undefined && !scope.appliesFile && !isTrusted)
+      for (const line of ignoredFileWarnings(directory, applied)) ports.operator.note(line)
     const known = knownRecord(directory, applied)
     const { facts, failures } = await observeEach(deployment, agent, present, required)
-    checkUnrecordedHosts(directory, deployment, facts, records, known)
+    if (!isTrusted) checkUnrecordedHosts(directory, deployment, facts, records, known)
     const formerHosts = formerHostsOf(deployment.sets, facts, records, known)
     const mounts = movedMounts(known, formerHosts)
     if (scope.appliesFile && request.allowNewMount !== true) checkMounts(deployment.sets, facts, mounts)
@@ -209,7 +209,7 @@ function deploymentToUse(
 ): Deployment {
   if (applied === undefined) return own
   // Edits that were never deployed describe no host.
-  if (!scope.appliesFile) return deploymentIn(applied)
+  if (!scope.appliesFile) return request.trustDirectory === true ? own : deploymentIn(applied)
   if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
     refuseOutdated(directory, applied)
   return own

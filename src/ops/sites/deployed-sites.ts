@@ -24,6 +24,8 @@ interface Selection {
   readonly directory: string
   /** Default: all groups. */
   readonly brokerGroup?: string
+  /** Takes the hosts and groups from the directory's file instead of the hosts' record. */
+  readonly trustDirectory?: boolean
 }
 
 export interface DeployedFailoverRequest extends Selection, FailoverRequest {
@@ -115,7 +117,7 @@ async function checkOtherGroups(
 
 /** Works on the deployment that the hosts have, whatever the directory's age. Contacts no host outside `onlySite` over ssh. */
 async function openDeployed(
-  { directory, brokerGroup }: Selection,
+  { directory, brokerGroup, trustDirectory = false }: Selection,
   ports: DeploymentPorts,
   onlySite?: string,
 ): Promise<Deployed> {
@@ -132,7 +134,7 @@ async function openDeployed(
     appliesFile: false,
     hostsIn: (one: Deployment) => (hostsIn(one).length > 0 ? hostsIn(one) : hostsOf(one)),
   } as const
-  const claim = await claimHosts(opened, {}, scope, ports)
+  const claim = await claimHosts(opened, { trustDirectory }, scope, ports)
   try {
     const deployment = withInstalledGroups(claim.deployment, claim.facts)
     const places = deployment.sets.flatMap((set) =>

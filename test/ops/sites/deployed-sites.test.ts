@@ -109,3 +109,16 @@ test('a host of the site that is off is left out', async () => {
   })
   expect(groups.g.moved).toEqual([5, 6])
 })
+
+test("--trust-directory reaches the members that the hosts' file does not list", async () => {
+  const { directory, groups, model, ports, failOver } = setUp()
+  // A deploy that was to replace the hosts of west has recorded its file, and the operator has undone the edit.
+  const record = recordText(firstRecord('l', 'r', FILE.replace('h4, h5, h6', 'h7, h8, h9')))
+  writeFileSync(join(directory, 'applied.json'), record)
+  for (const host of ['h7', 'h8', 'h9']) ports.records.set(host, record)
+  for (const host of WEST) model.host(host).identities.set('g', { group: 'g', clusterId: 'prod' })
+  await expect(failOver()).rejects.toThrow('no member of the site is present')
+  expect(ports.lines[0]).toContain('add --trust-directory')
+  await failOver({ trustDirectory: true })
+  expect(groups.g.moved).toEqual([4, 5, 6])
+})
