@@ -23,6 +23,11 @@ export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string 
   return goal === 'healthy' ? groups.flatMap((group) => pendingSetup(group) ?? [])[0] : undefined
 }
 
+/** Adds the most urgent remedy that `status` has for the group. */
+export function withAdvice(obstacle: string, { advice: [advice] }: GroupVerdict): string {
+  return advice === undefined ? obstacle : `${obstacle}; ${advice}`
+}
+
 /** Returns the first result of `check` that reaches `goal`, or the first that completes after `timeoutMs`. */
 export function waitForVerdict(
   check: () => Promise<readonly GroupVerdict[]>,

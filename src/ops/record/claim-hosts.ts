@@ -9,6 +9,7 @@ import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { FOUNDED_FILE } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { type HostFacts, observeHosts } from '../deploy/observe.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -23,6 +24,7 @@ import {
   ownRecord,
   type Records,
   refuseOutdated,
+  unfinishedNotes,
 } from './check-directory.ts'
 import { checkMounts, mountsOf } from './check-mounts.ts'
 import {
@@ -146,7 +148,8 @@ function readDirectory({ directory: path, file }: Opened, ports: Ports): Directo
     ? parsed(readFileSync(recordPath, 'utf8'), recordPath, ports.operator)
     : undefined
   const hasFiles = (name: string): boolean => existsSync(join(path, name, INSTALL_SCRIPT))
-  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles) }
+  const hasFounded = existsSync(join(path, FOUNDED_FILE))
+  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles), hasFounded }
 }
 
 /** Also asks the hosts that only a record lists, because they may be the only ones that know of a newer revision. */
@@ -211,7 +214,7 @@ function deploymentToUse(
   // Edits that were never deployed describe no host.
   if (!scope.appliesFile) return request.trustDirectory === true ? own : deploymentIn(applied)
   if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
-    refuseOutdated(directory, applied)
+    refuseOutdated(directory, applied, request.replaceRevision)
   return own
 }
 
@@ -283,13 +286,4 @@ function refuseUnreachable(
     ...(hint === undefined ? [] : [hint(hosts)]),
   ]
   throw new BrokerError('ILLEGAL_OPERATION', lines.join('\n').trimEnd())
-}
-
-function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
-  const { deploy, failover, return: isReturning } = record?.unfinished ?? {}
-  return [
-    ...(deploy === undefined ? [] : [`the deploy of revision ${record?.revision}`]),
-    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
-    ...(isReturning === undefined ? [] : ['the return of a site']),
-  ].map((operation) => `note: ${operation} was begun and has not finished`)
 }

@@ -33,6 +33,7 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     targets.some((one) => one.group.name === plan.group && canFinish(one, plan.clusterId, inputs.facts)),
   )
   if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
+  const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
     const { name } = target.group
@@ -40,7 +41,7 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     const clusterId = earlier?.clusterId ?? newClusterId(name)
     const point = earlier
       ? POINT.parse(earlier)
-      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error)))
+      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error) + hint))
     const { pending, restoredHosts } = hostsOf(target, clusterId, inputs.facts)
     const rooms = await onAll(
       pending,

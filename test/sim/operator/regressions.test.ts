@@ -1,0 +1,89 @@
+/** The sequences with which the operator's simulator has found faults. */
+import { afterAll, expect, test } from 'vitest'
+import { failureText } from './run.ts'
+import { Search } from './search.ts'
+
+const search = new Search()
+afterAll(() => search[Symbol.dispose]())
+
+const CASES: readonly (readonly [claim: string, start: string, steps: readonly string[]])[] = [
+  [
+    'an interrupted deploy continues',
+    'one site',
+    ['in conf raise hours; deploy conf; killed before c: stop'],
+  ],
+  [
+    'the warning of a restore names the units that end the second cluster, also after a reboot',
+    'two sites',
+    ['restore conf --from /backups --without-site east', 'power on a,b,c'],
+  ],
+  ['a deploy leads on when the active site is off', 'two healthy sites', ['power off a,b,c']],
+  [
+    'a deploy leads to a failover when the active site has lost its disks',
+    'two healthy sites',
+    ['replace the disk of a,b,c'],
+  ],
+  [
+    'an older copy of 0.3.0 is told to add the group that it lacks',
+    'two sites of 0.3.0',
+    ['power on a,b,c; deploy copy'],
+  ],
+  [
+    'a restore onto new hosts finds the old hosts in a directory of 0.3.0',
+    'one site of 0.3.0',
+    ['in conf replace a,b,c with g,h,i; restore conf --from /backups'],
+  ],
+  [
+    'a restore does not wait for a group that was never founded',
+    'one site',
+    ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
+  ],
+  [
+    'an older copy does not revive the hosts that a restore has left',
+    'one site',
+    [
+      'on a,b,c run systemctl disable --now dledger-broker',
+      'in conf replace a,b,c with g,h,i; restore conf --from /backups',
+      'deploy copy',
+    ],
+  ],
+  [
+    'a copy of 0.3.0 does not restore onto the hosts that another restore has left',
+    'one site of 0.3.0',
+    [
+      'replace the disk of a,b,c',
+      'in conf replace a,b,c with g,h,i; restore conf --from /backups',
+      'restore copy --from /backups',
+    ],
+  ],
+  [
+    'a site returns after one group failed over and another was restored',
+    'two sites',
+    ['failover conf --to west', 'restore conf --from /backups --without-site east --broker-group g0'],
+  ],
+  [
+    'the restore of one group leads on when another has lost its majority',
+    'two groups',
+    ['replace the disk of a,b', 'restore conf --from /backups --broker-group g0'],
+  ],
+  [
+    'a new group waits for the repair of the active site',
+    'two healthy sites',
+    ['replace the disk of a,b,c', 'in conf add g1; deploy conf'],
+  ],
+  [
+    'hosts with new addresses and new disks can be restored',
+    'two groups',
+    ['replace the disk of a,b,c', 'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf'],
+  ],
+  [
+    'a deploy leads to the join that a restore from an older copy has left out',
+    'two sites of 0.3.0',
+    ['restore copy --from /backups --without-site east'],
+  ],
+]
+
+test.each(CASES)('%s', async (_, start, steps) => {
+  const failure = await search.replay(start, steps)
+  expect(failure && failureText(failure)).toBeUndefined()
+})
