@@ -19,9 +19,9 @@ import {
   checkUnrecordedHosts,
   deploymentIn,
   type Directory,
+  ignoredFileWarnings,
   isOutdated,
   ownRecord,
-  pullCommand,
   type Records,
   refuseOutdated,
   unfinishedNotes,
@@ -41,11 +41,12 @@ import { RecordKeeper } from './record-keeper.ts'
 
 type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
 
-/** The fields have the names and the meanings of the options of `dledger deploy`. */
+/** The fields have the names and the meanings of the options of `dledger deploy` and `site failover`. */
 export interface ClaimRequest {
   readonly dryRun?: boolean
   readonly replaceRevision?: number
   readonly allowNewMount?: boolean
+  readonly trustDirectory?: boolean
 }
 
 /** What was read from the operator's directory. */
@@ -112,13 +113,12 @@ export async function claimHosts(
     const applied = ownRecord(directory, present, records)
     deploymentToUse(directory, opened.deployment, applied, request, scope)
     const isCurrent = applied === undefined || !isOutdated(directory, applied)
-    if (!isCurrent && !scope.appliesFile)
-      ports.operator.note(
-        `warning: ${directory.path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(directory.path)}" updates the directory.`,
-      )
+    const isTrusted = !scope.appliesFile && request.trustDirectory === true
+    if (applied !== undefined && !scope.appliesFile && !isTrusted)
+      for (const line of ignoredFileWarnings(directory, applied)) ports.operator.note(line)
     const known = knownRecord(directory, applied)
-    const facts = await observeHosts(deployment.sets, agent, present)
-    checkUnrecordedHosts(directory, deployment, facts, records, known)
+    const { facts, failures } = await observeEach(deployment, agent, present, required)
+    if (!isTrusted) checkUnrecordedHosts(directory, deployment, facts, records, known)
     const formerHosts = formerHostsOf(deployment.sets, facts, records, known)
     const mounts = movedMounts(known, formerHosts)
     if (scope.appliesFile && request.allowNewMount !== true) checkMounts(deployment.sets, facts, mounts)
@@ -130,7 +130,7 @@ export async function claimHosts(
       deployment,
       agent,
       facts,
-      unreachable: survey.unreachable,
+      unreachable: new Map([...survey.unreachable, ...failures]),
       formerHosts,
       keeper: new RecordKeeper(known, options),
       proposed: proposedRecord(directory, deployment, facts, known && { ...known, mounts }),
@@ -182,6 +182,27 @@ async function surveyRecords(
   return { records, unreachable }
 }
 
+/** A host can answer although its data disk fails. Unless the host is required, it then counts as unreachable. */
+async function observeEach(
+  { sets }: Deployment,
+  agent: HostAgent,
+  hosts: readonly string[],
+  required: readonly string[],
+): Promise<{ readonly facts: Claim['facts']; readonly failures: Claim['unreachable'] }> {
+  const failures = new Map<string, string>()
+  const ordered = sets.flatMap((set) => set.hosts).filter((host) => hosts.includes(host))
+  const observed = await onAll(ordered, async (host) => {
+    try {
+      return [...(await observeHosts(sets, agent, [host]))]
+    } catch (error) {
+      if (required.includes(host)) throw error
+      failures.set(host, messageOf(error))
+      return []
+    }
+  })
+  return { facts: new Map(observed.flat()), failures }
+}
+
 function deploymentToUse(
   directory: Directory,
   own: Deployment,
@@ -191,7 +212,7 @@ function deploymentToUse(
 ): Deployment {
   if (applied === undefined) return own
   // Edits that were never deployed describe no host.
-  if (!scope.appliesFile) return deploymentIn(applied)
+  if (!scope.appliesFile) return request.trustDirectory === true ? own : deploymentIn(applied)
   if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
     refuseOutdated(directory, applied, request.replaceRevision)
   return own
