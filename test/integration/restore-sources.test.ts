@@ -48,7 +48,7 @@ test('a file is found, verified and exported, and a replaced one is noticed', as
 
 test('a file holds one group at one time, and a damaged one is refused', async () => {
   const source = sourceAt(FILE)
-  await expect(source.find('other', {})).rejects.toThrow(`only of ${GROUP}. Add --broker-group`)
+  await expect(source.find('other', {})).rejects.toThrow(`only of ${GROUP}. Name that group`)
   await expect(source.find(GROUP, { time: 1 })).rejects.toThrow('omit --time')
   const path = join(temporaryDirectory(), 'cut.dls')
   writeFileSync(path, readFileSync(FILE).subarray(0, -9))

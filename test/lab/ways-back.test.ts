@@ -35,16 +35,12 @@ function copyOn(host: string, output: string): string {
   return pattern.exec(output)?.[1] ?? expect.fail(`${host} has set nothing aside:\n${output}`)
 }
 
-/** Sends the messages of the copy on `host` that the cluster lacks, and deletes the copy. Resolves with the export's summary. */
-function resend(host: string, copy: string): Promise<string> {
-  return lab.asRoot(
-    host,
-    `export DLEDGER_PROFILE=/etc/dledger/secrets/first-user.yaml DLEDGER_CA=/etc/dledger/secrets/ca.crt
-export DLEDGER_ENDPOINTS=${host}:8081
-dledger-cli data export ${copy} --output /tmp/lost.jsonl --overwrite
-dledger-cli produce --resend /tmp/lost.jsonl
-dledger-cli data delete ${copy} --yes`,
-  )
+/** Sends the messages of the copy on `host` that the cluster lacks, and deletes the copy, as `status` advises. Resolves with the export's summary. */
+async function resend(host: string, copy: string): Promise<string> {
+  const lines = (await operator.run('dledger-cli status')).split('\n')
+  const at = lines.findIndex((line) => line.includes(`data export ${copy} `) && line.includes(`-e ${host}:`))
+  const commands = lines.slice(at, at + 3).map((line) => line.slice(line.indexOf('dledger-cli')))
+  return lab.asRoot(host, `cd "$(mktemp -d)"\n${commands.join('\n')} --yes`)
 }
 
 beforeAll(async () => {

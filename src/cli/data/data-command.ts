@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
-import { listCopies } from '../../dledger/set-aside/copy-list.ts'
+import { listCopiesBelow } from '../../dledger/set-aside/copy-list.ts'
 import { deletableCopy, deleteCopy } from '../../ops/data/delete-copy.ts'
 import { setAsideDirectory, type SetAsideOptions } from '../../ops/data/set-aside-directory.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
@@ -32,7 +32,7 @@ export function addDataCommand(program: Command): void {
     .option('--label <WORD>', 'part of the name of the copy (default: the time)', labelOption)
     .option('--unless-cluster <ID>', 'do nothing if the directory holds a complete member of this cluster')
     .action(setAside)
-  onDirectory('list', 'list the set-aside data in a data directory').action(list)
+  onDirectory('list', 'list the set-aside data in a data directory, or in the parent of several').action(list)
   withCommonOptions(data.command('export <DIR>'))
     .description('save the messages of a set-aside or foreign data directory that the running cluster lacks')
     .requiredOption('-o, --output <FILE>', 'the file to write, for "produce --resend"')
@@ -61,7 +61,7 @@ async function setAside(options: DirectoryOptions & SetAsideOptions): Promise<vo
 }
 
 async function list(options: DirectoryOptions): Promise<void> {
-  const copies = await listCopies(directoryOf(options))
+  const copies = await listCopiesBelow(directoryOf(options))
   if (options.json === true) return say(JSON.stringify({ setAside: copies }))
   for (const { path, bytes, createdAtMs, clusterId, group } of copies) {
     const origin = clusterId === undefined ? '' : `  group ${group} of cluster ${clusterId}`
@@ -82,7 +82,7 @@ async function remove(given: string, options: { readonly yes?: true; readonly js
 function nextSteps(path: string): string {
   return `\
 Save the messages that the cluster lacks: ${cliCommand()} data export ${path} --output lost.jsonl
-Then free the space: ${cliCommand()} data delete ${path}`
+Then send them with "produce --resend", and free the space: ${cliCommand()} data delete ${path}`
 }
 
 function directoryOf({ config, data }: DirectoryOptions): string {

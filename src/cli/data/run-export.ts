@@ -1,5 +1,6 @@
 /** Runs `data export` and prints its result. */
 import { shellWord } from '../../base/text/shell-word.ts'
+import type { SecurityFlags } from '../../ops/clients/security.ts'
 import { type ExportRequest, exportForCluster } from '../../ops/data/export-directory.ts'
 import { noteCoverage } from '../clients/cluster-scope.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
@@ -7,7 +8,7 @@ import { progressFor } from '../output/progress.ts'
 import { note, say } from '../output/terminal.ts'
 import { exportText } from './export-text.ts'
 
-export interface ExportOptions extends CommonOptions, Omit<ExportRequest, 'directory'> {}
+export interface ExportOptions extends CommonOptions, SecurityFlags, Omit<ExportRequest, 'directory'> {}
 
 export async function runExport(directory: string, options: ExportOptions): Promise<void> {
   const result = await exportForCluster({ ...options, directory }, endpointsOf(options).addresses, {
@@ -16,6 +17,14 @@ export async function runExport(directory: string, options: ExportOptions): Prom
     onCoverage: noteCoverage,
   })
   for (const warning of result.warnings) note(`warning: ${warning}. Export another member's data too.`)
-  const connection = options.endpoints === undefined ? '' : ` -e ${shellWord(options.endpoints)}`
-  say(options.json === true ? JSON.stringify(result) : exportText(result, connection))
+  say(options.json === true ? JSON.stringify(result) : exportText(result, connectionFlags(options)))
+}
+
+/** The flags with which this command reached the cluster, each after a space. */
+function connectionFlags({ endpoints, profile, tls, ca, cert, keyFile }: ExportOptions): string {
+  const values = { '-e': endpoints, '--profile': profile, '--ca': ca, '--cert': cert, '--key-file': keyFile }
+  const flags = Object.entries(values).flatMap(([flag, value]) =>
+    value === undefined ? [] : ` ${flag} ${shellWord(value)}`,
+  )
+  return flags.join('') + (tls === true ? ' --tls' : '')
 }

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { type PortOptions, realPorts } from '../../ops/deploy/real-ports.ts'
-import { serverCommand } from '../../ops/program-path.ts'
+import { cliCommand, serverCommand } from '../../ops/program-path.ts'
 import { parseLocation } from '../../ops/restore/backup-source.ts'
 import { restore } from '../../ops/restore/restore.ts'
 import type { RestoreRequest } from '../../ops/restore/restore-request.ts'
@@ -74,6 +74,10 @@ async function runRestore(directory: string, flags: RestoreFlags): Promise<void>
       dryRun
         ? 'Dry run: the backups restore, and nothing was changed.'
         : `The restored groups ${leftOut.length === 0 ? 'are healthy' : 'serve'}.`,
+    )
+  if (!dryRun && groups.some(({ oldData }) => Object.values(oldData).includes('kept')))
+    operator.report(
+      `The messages after the backups are in the data that was set aside. "${cliCommand()} status" shows how to send them again.`,
     )
   if (leftOut.length > 0 && !dryRun)
     operator.report(

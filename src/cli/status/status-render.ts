@@ -1,5 +1,4 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
-import { shellWord } from '../../base/text/shell-word.ts'
 import { bytesText, countText, durationText } from '../../ops/format.ts'
 import { retentionLines } from '../output/retention-text.ts'
 import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
@@ -12,6 +11,7 @@ import {
   worstOf,
 } from '../../health/status/status-facts.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import { setAsideLines } from './set-aside-text.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { secondsText } from '../../health/findings/standby-declarations.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
@@ -111,16 +111,6 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
     ...retentionLines(state.retention),
     ...backupLines(state),
   ]
-}
-
-function setAsideLines(members: readonly MemberFacts[]): string[] {
-  return members.flatMap(({ id, status }) =>
-    (status?.setAside ?? []).flatMap(({ path, bytes, createdAtMs }) => [
-      `Member ${id} has ${bytesText(bytes)} set aside since ${new Date(createdAtMs).toISOString()}. On its host:`,
-      `  save its messages: dledger-cli data export ${shellWord(path)} --output lost.jsonl`,
-      `  free its space:    dledger-cli data delete ${shellWord(path)}`,
-    ]),
-  )
 }
 
 /** The disk that fills first, among the members that have a forecast. */

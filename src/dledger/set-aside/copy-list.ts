@@ -30,6 +30,17 @@ export async function listCopies(directory: string): Promise<SetAsideCopy[]> {
   return copies.sort((a, b) => a.createdAtMs - b.createdAtMs)
 }
 
+/** Also looks one level down, where a host with several broker groups has their data directories. */
+export async function listCopiesBelow(directory: string): Promise<SetAsideCopy[]> {
+  const entries = (await readdir(directory, { withFileTypes: true }).catch(ignoreMissing)) ?? []
+  const children = entries
+    .filter((entry) => entry.isDirectory() && entry.name !== 'lost+found')
+    .filter(({ name }) => !isCopyName(name) && !STORE_FOLDERS.includes(name))
+  const copies = await listCopies(directory)
+  for (const { name } of children) copies.push(...(await listCopies(join(directory, name))))
+  return copies
+}
+
 export async function describeCopy(path: string): Promise<SetAsideCopy> {
   const createdAtMs = Math.floor((await lstat(path)).mtimeMs)
   let bytes = await bytesBelow(path)

@@ -144,7 +144,12 @@ async function openSource(
 ): Promise<{ readonly path: string; readonly disk: DirectoryView }> {
   const path = await realpath(directory).catch(ignoreMissing)
   const refusal = new BrokerError('FOLDER_REFUSED', `${directory} is not a data directory with a log.`)
-  if (path === undefined || !(await stat(path)).isDirectory()) throw refusal
+  if (path === undefined)
+    throw new BrokerError(
+      'FOLDER_REFUSED',
+      `${directory} does not exist here. Run the command on the host that has it.`,
+    )
+  if (!(await stat(path)).isDirectory()) throw refusal
   await refuseUnfinished(path)
   await refuseHalfMoved(new NodeDisk(path), path)
   const disk = await DirectoryView.open(path)

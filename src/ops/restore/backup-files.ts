@@ -73,7 +73,7 @@ function onlyPointOf(group: string, found: readonly Point[], path: string): Poin
   const [point, ...others] = found.filter((one) => one.group === group)
   if (point === undefined)
     refuse(
-      `${path} has no backup of ${group}, only of ${listText([...new Set(found.map((one) => one.group))])}. Add --broker-group to restore one group, or give a directory with one .dls file of each group.`,
+      `${path} has no backup of ${group}, only of ${listText([...new Set(found.map((one) => one.group))])}. Name that group with --broker-group, or give a directory with one .dls file of each group.`,
     )
   if (others.length > 0) {
     const names = [point, ...others].map(

@@ -34,6 +34,8 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
   )
   if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
   const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
+  else if (unfinished !== undefined)
+    inputs.report(`This replaces the unfinished restore with ${unfinished.options}, whose data is set aside too.`)
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
     const { name } = target.group

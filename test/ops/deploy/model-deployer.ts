@@ -52,6 +52,7 @@ export class ModelDeployer {
       readRecord: async (host) => this.#records.get(host),
       writeRecord: async (host, text) => void this.#records.set(host, text),
       observe: async (_, host) => structuredClone(model.host(host)),
+      upload: async () => {},
       run: async (step) => {
         if (step.restarts?.length > 0) this.restarted.push(step.host)
         model.run(step)
