@@ -33,9 +33,11 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     targets.some((one) => one.group.name === plan.group && canFinish(one, plan.clusterId, inputs.facts)),
   )
   if (continued.length > 0) inputs.report('Continuing an unfinished restore.')
-  const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
   else if (unfinished !== undefined)
-    inputs.report(`This replaces the unfinished restore with ${unfinished.options}, whose data is set aside too.`)
+    inputs.report(
+      `This replaces the unfinished restore with ${unfinished.options}, whose data is set aside too.`,
+    )
+  const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
     const { name } = target.group
