@@ -62,9 +62,13 @@ function create({ path, mode, size, type, linkpath }) {
   if (type === TYPE.directory) return
   // The file may be the Node that runs this program.
   fs.rmSync(place, { force: true })
-  if (type === TYPE.link) return fs.linkSync(placeOf(linkpath), place)
-  if (type === TYPE.symlink) return fs.symlinkSync(linkpath, place)
-  if (type !== TYPE.file) throw new Error(`${path} is not a file`)
+  if (type === TYPE.link) fs.linkSync(placeOf(linkpath), place)
+  else if (type === TYPE.symlink) fs.symlinkSync(linkpath, place)
+  else if (type === TYPE.file) writeFile(place, mode, size)
+  else throw new Error(`${path} is not a file`)
+}
+
+function writeFile(place, mode, size) {
   const file = fs.openSync(place, 'wx', mode & 0o100 ? 0o755 : 0o644)
   for (let left = size; left > 0; left -= CHUNK_BYTES)
     fs.writeFileSync(file, read(Math.min(left, CHUNK_BYTES)))
