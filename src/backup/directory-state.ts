@@ -2,7 +2,7 @@
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import type { LedgerMachine } from '../broker/api/ledger.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
-import { type BrokerMachine, machineOf, type MachineView, type Pointer } from '../broker/api/state.ts'
+import { type BrokerMachine, type MachineView, machineOf, type Pointer } from '../broker/api/state.ts'
 import { LOG_FOLDER, type LogShape } from '../dledger/log/files/segment.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
 import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'

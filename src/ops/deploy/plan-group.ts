@@ -18,6 +18,7 @@ import {
   memberConfigPathOf,
   siteOf,
 } from '../deployment/host-set.ts'
+import { Memo } from '../deployment/memo.ts'
 import { FOUNDED_FILE } from './founded-record.ts'
 import type { HostFacts } from './observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
@@ -46,6 +47,8 @@ const installedSchema = z.looseObject({
   data: z.string(),
   members: z.array(z.object({ id: z.int(), client: z.string(), peer: z.string() })),
 })
+
+const INSTALLED = new Memo<z.output<typeof installedSchema> | undefined>()
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
@@ -97,6 +100,8 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const { name } = group
   const site = foundingSite(set, name, facts)
   const founders = atSite(set, site).hosts
+  // `startableHosts` leaves out a site too, while a group has no leader.
+  if (founders.length === 0 && facts.founded.size > 0) checkLeaderForAddition(facts)
   if (founders.length === 0) refuse(`${name} must be founded at ${site}, which --without-site leaves out`)
   const standbyHosts = hostsOutside(set, site)
   const memberIds = set.hosts.map((host) => votersFirst(set.hosts, standbyHosts).indexOf(host) + 1)
@@ -109,6 +114,14 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const admissions = standbyHosts.map((host) => admissionOn(set, planned, host, standbyHosts))
   const siteChanges = placements(set, planned, admissions, undefined)
   return { group: planned, isNew: true, standbyHosts, admissions, retirements: [], siteChanges }
+}
+
+/** Throws ILLEGAL_OPERATION unless some group has a leader. */
+export function checkLeaderForAddition({ groups }: Facts): void {
+  if (![...groups.values()].some(({ list }) => list))
+    refuse(
+      'a group can only be added while the cluster has a leader, which confirms that the group is new. Deploy first without that edit.',
+    )
 }
 
 function hostsOutside(set: HostSet, site: string | undefined): string[] {
@@ -129,11 +142,13 @@ export function factsOf({ hosts }: Pick<Facts, 'hosts'>, host: string): HostFact
 
 /** A member's configuration as it is written; `undefined` if it is missing or malformed. */
 export function installedConfig(text: string = ''): z.output<typeof installedSchema> | undefined {
-  try {
-    return installedSchema.parse(parse(text))
-  } catch {
-    return undefined
-  }
+  return INSTALLED.get(text, () => {
+    try {
+      return installedSchema.parse(parse(text))
+    } catch {
+      return undefined
+    }
+  })
 }
 
 /** Any one of these signs forbids a founding. */

@@ -25,6 +25,8 @@ export interface Directory {
   readonly saved: DeploymentRecord | undefined
   /** The names of its hosts' directories, which `init` and each deploy write. */
   readonly hostDirectories: readonly string[]
+  /** Whether it has founded a group, so that those hosts were deployed. */
+  readonly hasFounded: boolean
 }
 
 /** By host, the records that were found. */
@@ -32,7 +34,7 @@ export type Records = ReadonlyMap<string, DeploymentRecord>
 
 /**
  * The newest record of the directory's deployment among `records`. Throws ILLEGAL_OPERATION if one of the `listed` hosts
- * belongs to another deployment. A host that its deployment has replaced is free.
+ * belongs to another deployment. A host that its deployment has replaced is free, except to a directory that deployed it.
  */
 export function ownRecord(
   directory: Directory,
@@ -44,7 +46,10 @@ export function ownRecord(
   )
   const lineage =
     (directory.saved ?? claims[0]?.[1])?.lineage ??
-    [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage
+    [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage ??
+    [...records].find(
+      ([host]) => directory.hasFounded && directory.hostDirectories.includes(directoryOf(host)),
+    )?.[1].lineage
   const foreign = claims.find(([, record]) => record.lineage !== lineage)
   if (foreign !== undefined) {
     const [host, record] = foreign
@@ -61,8 +66,22 @@ export function isOutdated({ file, saved }: Directory, applied: DeploymentRecord
   return !isSameFile(file, applied.file) && (saved === undefined || !buildsOn(saved, applied))
 }
 
+/** For a command that follows the hosts' file. An interrupted deploy, or one of version 0.3.0, can leave that file wrong. */
+export function ignoredFileWarnings(directory: Directory, applied: DeploymentRecord): string[] {
+  if (isSameFile(directory.file, applied.file)) return []
+  const { path } = directory
+  const fact = isOutdated(directory, applied)
+    ? `${path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(path)}" updates the directory.`
+    : `${fileIn(directory)} differs from the hosts' revision ${applied.revision}, which is used.`
+  return [`warning: ${fact} If only the directory lists the members as they are, add --trust-directory.`]
+}
+
 /** Throws ILLEGAL_OPERATION, with the difference between the two files. */
-export function refuseOutdated(directory: Directory, applied: DeploymentRecord): never {
+export function refuseOutdated(
+  directory: Directory,
+  applied: DeploymentRecord,
+  named: number | undefined,
+): never {
   const { path, file, saved } = directory
   const base =
     saved === undefined
@@ -73,7 +92,7 @@ export function refuseOutdated(directory: Directory, applied: DeploymentRecord):
       `the hosts have revision ${applied.revision} of ${clusterText(applied)}, but ${path} ${base}. Its ${DEPLOYMENT_FILE} would change these lines:`,
       ...linesOnlyIn(applied.file, file).map((line) => `  - ${line}`),
       ...linesOnlyIn(file, applied.file).map((line) => `  + ${line}`),
-      `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}.`,
+      `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}${named === undefined ? '' : ` instead of ${named}`}.`,
     ].join('\n'),
   )
 }
@@ -130,6 +149,21 @@ export function deploymentIn({ file }: DeploymentRecord): Deployment {
 export function clusterText(record: DeploymentRecord): string {
   const ids = Object.entries(record.groups).map(([name, { clusterId }]) => `${name}: ${clusterId}`)
   return `cluster ${deploymentIn(record).sets[0].cluster}${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`
+}
+
+/** One line for each operation that the record lists as unfinished, apart from a restore, which its own refusal names. */
+export function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
+  const { deploy, canary, failover, return: isReturning } = record?.unfinished ?? {}
+  const interrupted = [
+    ...(deploy === undefined || canary !== undefined ? [] : [`the deploy of revision ${record?.revision}`]),
+    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
+    ...(isReturning === undefined ? [] : ['the return of a site']),
+  ].map((operation) => `note: ${operation} was begun and has not finished`)
+  if (canary === undefined) return interrupted
+  return [
+    `note: revision ${record?.revision} is a canary on ${canary}. A deploy without --canary reaches all hosts.`,
+    ...interrupted,
+  ]
 }
 
 export function pullCommand(directory: string): string {

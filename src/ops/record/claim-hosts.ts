@@ -9,6 +9,7 @@ import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
+import { FOUNDED_FILE } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { type HostFacts, observeHosts } from '../deploy/observe.ts'
 import type { Deployment } from '../deployment/deployment.ts'
@@ -18,11 +19,12 @@ import {
   checkUnrecordedHosts,
   deploymentIn,
   type Directory,
+  ignoredFileWarnings,
   isOutdated,
   ownRecord,
-  pullCommand,
   type Records,
   refuseOutdated,
+  unfinishedNotes,
 } from './check-directory.ts'
 import { checkMounts, mountsOf } from './check-mounts.ts'
 import {
@@ -39,11 +41,12 @@ import { RecordKeeper } from './record-keeper.ts'
 
 type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
 
-/** The fields have the names and the meanings of the options of `dledger deploy`. */
+/** The fields have the names and the meanings of the options of `dledger deploy` and `site failover`. */
 export interface ClaimRequest {
   readonly dryRun?: boolean
   readonly replaceRevision?: number
   readonly allowNewMount?: boolean
+  readonly trustDirectory?: boolean
 }
 
 /** What was read from the operator's directory. */
@@ -110,13 +113,12 @@ export async function claimHosts(
     const applied = ownRecord(directory, present, records)
     deploymentToUse(directory, opened.deployment, applied, request, scope)
     const isCurrent = applied === undefined || !isOutdated(directory, applied)
-    if (!isCurrent && !scope.appliesFile)
-      ports.operator.note(
-        `warning: ${directory.path} is older than the hosts, so their revision ${applied.revision} is used. "${pullCommand(directory.path)}" updates the directory.`,
-      )
+    const isTrusted = !scope.appliesFile && request.trustDirectory === true
+    if (applied !== undefined && !scope.appliesFile && !isTrusted)
+      for (const line of ignoredFileWarnings(directory, applied)) ports.operator.note(line)
     const known = knownRecord(directory, applied)
-    const facts = await observeHosts(deployment.sets, agent, present)
-    checkUnrecordedHosts(directory, deployment, facts, records, known)
+    const { facts, failures } = await observeEach(deployment, agent, present, required)
+    if (!isTrusted) checkUnrecordedHosts(directory, deployment, facts, records, known)
     const formerHosts = formerHostsOf(deployment.sets, facts, records, known)
     const mounts = movedMounts(known, formerHosts)
     if (scope.appliesFile && request.allowNewMount !== true) checkMounts(deployment.sets, facts, mounts)
@@ -128,7 +130,7 @@ export async function claimHosts(
       deployment,
       agent,
       facts,
-      unreachable: survey.unreachable,
+      unreachable: new Map([...survey.unreachable, ...failures]),
       formerHosts,
       keeper: new RecordKeeper(known, options),
       proposed: proposedRecord(directory, deployment, facts, known && { ...known, mounts }),
@@ -146,7 +148,8 @@ function readDirectory({ directory: path, file }: Opened, ports: Ports): Directo
     ? parsed(readFileSync(recordPath, 'utf8'), recordPath, ports.operator)
     : undefined
   const hasFiles = (name: string): boolean => existsSync(join(path, name, INSTALL_SCRIPT))
-  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles) }
+  const hasFounded = existsSync(join(path, FOUNDED_FILE))
+  return { path, file, saved, hostDirectories: readdirSync(path).filter(hasFiles), hasFounded }
 }
 
 /** Also asks the hosts that only a record lists, because they may be the only ones that know of a newer revision. */
@@ -179,6 +182,27 @@ async function surveyRecords(
   return { records, unreachable }
 }
 
+/** A host can answer although its data disk fails. Unless the host is required, it then counts as unreachable. */
+async function observeEach(
+  { sets }: Deployment,
+  agent: HostAgent,
+  hosts: readonly string[],
+  required: readonly string[],
+): Promise<{ readonly facts: Claim['facts']; readonly failures: Claim['unreachable'] }> {
+  const failures = new Map<string, string>()
+  const ordered = sets.flatMap((set) => set.hosts).filter((host) => hosts.includes(host))
+  const observed = await onAll(ordered, async (host) => {
+    try {
+      return [...(await observeHosts(sets, agent, [host]))]
+    } catch (error) {
+      if (required.includes(host)) throw error
+      failures.set(host, messageOf(error))
+      return []
+    }
+  })
+  return { facts: new Map(observed.flat()), failures }
+}
+
 function deploymentToUse(
   directory: Directory,
   own: Deployment,
@@ -188,9 +212,9 @@ function deploymentToUse(
 ): Deployment {
   if (applied === undefined) return own
   // Edits that were never deployed describe no host.
-  if (!scope.appliesFile) return deploymentIn(applied)
+  if (!scope.appliesFile) return request.trustDirectory === true ? own : deploymentIn(applied)
   if (isOutdated(directory, applied) && request.replaceRevision !== applied.revision)
-    refuseOutdated(directory, applied)
+    refuseOutdated(directory, applied, request.replaceRevision)
   return own
 }
 
@@ -262,13 +286,4 @@ function refuseUnreachable(
     ...(hint === undefined ? [] : [hint(hosts)]),
   ]
   throw new BrokerError('ILLEGAL_OPERATION', lines.join('\n').trimEnd())
-}
-
-function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
-  const { deploy, failover, return: isReturning } = record?.unfinished ?? {}
-  return [
-    ...(deploy === undefined ? [] : [`the deploy of revision ${record?.revision}`]),
-    ...(failover === undefined ? [] : [`the failover to ${failover}`]),
-    ...(isReturning === undefined ? [] : ['the return of a site']),
-  ].map((operation) => `note: ${operation} was begun and has not finished`)
 }

@@ -1,6 +1,7 @@
 /** Runs `site failover` and `site return` on the hosts of a deployment. */
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
@@ -24,6 +25,8 @@ interface Selection {
   readonly directory: string
   /** Default: all groups. */
   readonly brokerGroup?: string
+  /** Takes the hosts and groups from the directory's file instead of the hosts' record. */
+  readonly trustDirectory?: boolean
 }
 
 export interface DeployedFailoverRequest extends Selection, FailoverRequest {
@@ -115,7 +118,7 @@ async function checkOtherGroups(
 
 /** Works on the deployment that the hosts have, whatever the directory's age. Contacts no host outside `onlySite` over ssh. */
 async function openDeployed(
-  { directory, brokerGroup }: Selection,
+  { directory, brokerGroup, trustDirectory = false }: Selection,
   ports: DeploymentPorts,
   onlySite?: string,
 ): Promise<Deployed> {
@@ -132,13 +135,14 @@ async function openDeployed(
     appliesFile: false,
     hostsIn: (one: Deployment) => (hostsIn(one).length > 0 ? hostsIn(one) : hostsOf(one)),
   } as const
-  const claim = await claimHosts(opened, {}, scope, ports)
+  const claim = await claimHosts(opened, { trustDirectory }, scope, ports)
   try {
     const deployment = withInstalledGroups(claim.deployment, claim.facts)
     const places = deployment.sets.flatMap((set) =>
       set.groups.flatMap((group) => set.hosts.map((host) => ({ set, group, host }))),
     )
-    const chosen = places.filter(
+    const returnable = onlySite === undefined ? withoutReplacedData(places, claim) : places
+    const chosen = returnable.filter(
       ({ set, group, host }) => isChosen(set, host) && group.name === (brokerGroup ?? group.name),
     )
     if (chosen.length === 0) refuseSelection(directory, places)
@@ -152,6 +156,17 @@ async function openDeployed(
     claim[Symbol.dispose]()
     throw error
   }
+}
+
+/** A member that has missed a restore has no failover to follow. `deploy` sets its data aside. */
+function withoutReplacedData(places: readonly HostMember[], { facts, keeper }: Claim): HostMember[] {
+  const idAt = ({ host, group }: HostMember): string | undefined =>
+    facts.get(host)?.identities.get(group.name)?.clusterId
+  const isReplaced = (place: HostMember): boolean =>
+    keeper.record?.replacedClusterIds.includes(rootOf(idAt(place) ?? '')) === true
+  const hasSuccessor = ({ group }: HostMember): boolean =>
+    places.some((one) => one.group === group && idAt(one) !== undefined && !isReplaced(one))
+  return places.filter((place) => !isReplaced(place) || !hasSuccessor(place))
 }
 
 function refuseSelection(directory: string, places: readonly HostMember[]): never {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { assert, expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { segmentPath, segmentStart } from '../../../src/dledger/log/files/segment.ts'
 import { shapeOf } from '../../../src/dledger/log/log-options.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
 import {
@@ -20,7 +21,7 @@ import { encodeDetails, type GroupDetails } from '../../../src/dledger/membershi
 import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
 import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
 import { isSnapshotReceived } from '../../../src/dledger/snapshot/snapshot-install.ts'
-import { removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
+import { readCheckpointIndex, removeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { ListMachine, SimGroup, type SimMember, TINY } from '../../support/sim-group.ts'
 import { SimKv } from '../../support/sim-kv.ts'
@@ -194,6 +195,36 @@ test('a failover finishes after a power failure at any operation', async () => {
   )
 })
 
+test.each(['little disk space', 'no checkpoint'])(
+  'a source with a damaged log end and %s keeps its intact log and its state',
+  async (lack) => {
+    const { group, west } = await twoSites()
+    const [source] = west
+    await write(group, `floor ${source.log?.end}`)
+    await group.until('segments are deleted', () => source.log?.base.index !== 0)
+    await stop([source])
+    const tables = source.kv.copy()
+    await start(group, [source])
+    await write(group, 'not applied')
+    await group.converge()
+    const lastByte = (source.log?.end ?? 0) - 1
+    await stop(group.members)
+    source.kv = tables
+    const first = segmentStart(lastByte, SHAPE.segmentBytes)
+    source.disk.edit(segmentPath(first), (bytes) => bytes.fill(0xff, lastByte - first - 8, lastByte - first))
+    if (lack === 'no checkpoint') await removeCheckpoint(source.disk)
+    else source.disk.capacityBytes = source.disk.usedBytes + 7 * SHAPE.segmentBytes
+    const before = await surveyOf(source)
+    expect(before.defect).toBeUndefined()
+    await failOver([source])
+    expect(await surveyOf(source)).toMatchObject({
+      defect: undefined,
+      quorums: [[4]],
+      log: { lastIndex: before.log.lastIndex + 1 },
+    })
+  },
+)
+
 test('a survey reports only an identity that survives a power failure', async () => {
   const { group, west } = await twoSites()
   await stop(group.members)
@@ -330,4 +361,90 @@ test('a member that deleted segments after the fork cannot keep its state', () =
   const lacks = (startPosition: number): unknown =>
     divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
   expect([4_096, 8_192].map(lacks)).toEqual([false, true])
+})
+
+test('a member with a defect is neither the source nor decides the floor, and a site of such members is refused', () => {
+  const broken = surveyed(4, '1111', 1, { defect: 'is damaged', startPosition: 9_000 })
+  const others = [
+    surveyed(5, '11', 1, { startPosition: 100 }),
+    surveyed(6, '1', 1, { startPosition: 200, term: 8 }),
+  ]
+  expect(planFailover([broken, ...others], '00000000').failover).toMatchObject({
+    sourceId: 5,
+    floor: 200,
+    term: 9,
+  })
+  expect(() => planFailover([broken], '00000000')).toThrow('restore a backup: member 4 is damaged')
+})
+
+test('a member that the source does not know is left out, and another cluster has no divergence', () => {
+  const { followers, excluded, failovers } = planFailover(
+    [surveyed(4, '111', 1), surveyed(7, '11', 1)],
+    '00000000',
+  )
+  expect([followers, excluded]).toEqual([[4], [7]])
+  expect(divergenceOf(surveyed(1, '1', 1, { clusterId: 'other' }), failovers)).toBeUndefined()
+})
+
+test('a member far behind the recorded terms keeps what it has applied, and has no entries of its own', () => {
+  const runs = [{ first: 10, term: 2 }]
+  const { failovers } = planFailover([surveyed(4, '', 12, { log: { runs, lastIndex: 12 } })], '00000000')
+  expect(divergenceOf(surveyed(1, '1111', 2), failovers)).toMatchObject({
+    commonIndex: 2,
+    hasOwnEntries: false,
+  })
+})
+
+test('a member does not follow a failover that it has no part in, and a source does not after its log has changed', async () => {
+  const { group, west } = await twoSites()
+  await stop(group.members)
+  const [source, other] = west
+  const [failover] = planFailover([await surveyOf(source)], '00000000').failovers
+  const refusalOf = (member: SimMember, changes: object) =>
+    follow([member], [{ ...failover, ...changes }]).catch(String)
+  expect(await refusalOf(other, { formerClusterId: 'other' })).toContain('is not part of the failovers')
+  expect(await refusalOf(other, { details: { members: [] } })).toContain('is not part of the failovers')
+  for (const lastIndex of [failover.log.lastIndex - 1, failover.log.lastIndex + 1])
+    expect(await refusalOf(source, { log: { ...failover.log, lastIndex } })).toContain('has changed since')
+  expect(await refusalOf(source, { floor: -1 })).toContain('has changed since')
+  expect(await surveyOf(source)).toMatchObject({ clusterId: 'prod', fenced: undefined, defect: undefined })
+  const ahead = { ...(await offline(source)), tablesIndex: logIndex(failover.log.lastIndex + 1) }
+  expect((await surveyMember(ahead)).defect).toContain('has a log that is damaged')
+  const stranger = { ...ahead, identity: { ...ahead.identity, memberId: nodeId(9) } }
+  expect((await surveyMember(stranger)).defect).toBe('has not copied the log yet')
+})
+
+test.each([
+  [0, false],
+  [-1, true],
+])(
+  'a member without a state keeps its log only if twice its size is free (%i bytes more)',
+  async (surplus, isEmptied) => {
+    const { group, east, west } = await twoSites()
+    const [old] = east
+    await write(group, `floor ${old.log?.end}`)
+    await group.until('segments are deleted', () => group.members.every(({ log }) => log?.base.index !== 0))
+    await stop(west)
+    await write(group, 'east alone')
+    await stop(east)
+    const bytes = old.log.end - (await surveyOf(old)).startPosition
+    await removeCheckpoint(old.disk)
+    const failovers = await failOver(west)
+    old.disk.space = async () => ({ freeBytes: 2 * bytes + surplus, totalBytes: 2 ** 30 })
+    await follow([old], failovers)
+    expect((await surveyOf(old)).log.lastIndex).toBe(isEmptied ? 0 : failovers[0]?.log.lastIndex)
+  },
+)
+
+test('a return deletes a checkpoint from after the fork', async () => {
+  const { group, east, west } = await twoSites()
+  const [old] = east
+  await stop(west)
+  await write(group, 'east alone')
+  await write(group, `floor ${old.log?.end}`)
+  await group.until('segments are deleted', () => old.log?.base.index !== 0)
+  await stop(east)
+  expect(await readCheckpointIndex(old.disk)).toBeDefined()
+  await follow([old], await failOver(west))
+  expect(await readCheckpointIndex(old.disk)).toBeUndefined()
 })

@@ -90,6 +90,17 @@ test.each([true, false])(
   },
 )
 
+test('a host whose data disk fails is left out', async () => {
+  const { groups, ports, failOver } = setUp()
+  ports.beforeCall = (method, host) => {
+    if (method === 'observe' && host === 'h4') throw new Error('h4: Input/output error')
+  }
+  expect(await failOver()).toMatchObject({
+    groups: [{ absent: [{ host: 'h4', reason: 'h4: Input/output error' }] }],
+  })
+  expect(groups.g.moved).toEqual([5, 6])
+})
+
 test('a host of the site that is off is left out', async () => {
   const { groups, ports, failOver } = setUp()
   ports.off.add('h4')
@@ -97,4 +108,17 @@ test('a host of the site that is off is left out', async () => {
     groups: [{ absent: [{ host: 'h4', reason: 'h4: no route to host' }] }],
   })
   expect(groups.g.moved).toEqual([5, 6])
+})
+
+test("--trust-directory reaches the members that the hosts' file does not list", async () => {
+  const { directory, groups, model, ports, failOver } = setUp()
+  // A deploy that was to replace the hosts of west has recorded its file, and the operator has undone the edit.
+  const record = recordText(firstRecord('l', 'r', FILE.replace('h4, h5, h6', 'h7, h8, h9')))
+  writeFileSync(join(directory, 'applied.json'), record)
+  for (const host of ['h7', 'h8', 'h9']) ports.records.set(host, record)
+  for (const host of WEST) model.host(host).identities.set('g', { group: 'g', clusterId: 'prod' })
+  await expect(failOver()).rejects.toThrow('no member of the site is present')
+  expect(ports.lines[0]).toContain('add --trust-directory')
+  await failOver({ trustDirectory: true })
+  expect(groups.g.moved).toEqual([4, 5, 6])
 })
