@@ -1,4 +1,5 @@
-/** An operator who does what the messages say, and knows nothing else but which hosts are off or lack their disk. */
+/** An operator who does what the messages say, and otherwise knows only the state of the hardware and what was restored. */
+import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
@@ -29,8 +30,12 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [/is unfinished: repeat it with (.+)/, ({ name }, options) => [`restore ${name} ${options}`]],
   [/Run "dledger (pull \w+)", and make your edits again/, (_, command) => [command]],
   [
-    /run "dledger pull NEW_DIRECTORY (--host \w+)"/i,
-    ({ name }, host) => (name === 'staging' ? [] : [`lose ${name}; pull ${name} ${host}`]),
+    /with the cluster id (\S+), which .* run "dledger pull NEW_DIRECTORY --host (\w+)".*--data ([^"]+)"/,
+    ({ world, line }, clusterId, host, path) => [
+      world.abandoned.includes(rootOf(clusterId))
+        ? `on ${host} set aside ${path}; ${line}`
+        : `pull fresh --host ${host}`,
+    ],
   ],
   [
     /runs dledger-broker@(\w+), which is not in the file. If the file is an older copy/,

@@ -1,7 +1,9 @@
 /** Implements `HostAgent` on the simulated hosts. Each method follows its script in `ssh-agent.ts`. */
 import { text as textOf } from 'node:stream/consumers'
 import { withSavedIds } from '../../../src/backup/restored-members.ts'
+import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import type { MemberAddresses } from '../../../src/dledger/membership/member-details.ts'
 import type { HostAgent, HostMember } from '../../../src/ops/deploy/host-agent.ts'
 import type { HostFacts } from '../../../src/ops/deploy/observe.ts'
 import { memberConfig } from '../../../src/ops/deployment/host-files.ts'
@@ -15,7 +17,17 @@ import { enable, install, runStep } from './host-steps.ts'
 import { fail, type Immediate, type Session } from './session.ts'
 import { runSiteStep } from './site-steps.ts'
 import { configIn, isInstalled, startUnit } from './units.ts'
-import { answers, directoryAt, type Host, hostNamed, MOUNT, newData, visibleOn, type World } from './world.ts'
+import {
+  type Address,
+  answers,
+  directoryAt,
+  type Host,
+  hostNamed,
+  MOUNT,
+  newData,
+  visibleOn,
+  type World,
+} from './world.ts'
 
 /** `locked`: the hosts whose locks this agent holds. */
 export function simulatedAgent(session: Session, locked: readonly string[] = []): HostAgent {
@@ -115,9 +127,8 @@ function factsOf(host: Host, set: HostSet): HostFacts {
     const data = visibleOn(host)[dataDirectoryOf(set, name)]?.data
     if (data === undefined) return []
     const { clusterId, group, memberId, startCount, members, foundedAt, fenced } = data
-    return [
-      [name, { clusterId, group, memberId, startCount, members: [...members], foundedAt, fenced }] as const,
-    ]
+    const identity = { clusterId, group, memberId, startCount, members: [...members], foundedAt, fenced }
+    return [[name, identity] as const]
   })
   return {
     program: host.program,
@@ -150,7 +161,8 @@ function restoreMember(
   session.point(`restore ${group.name}`, host)
   const directory = directoryAt(host, config.data)
   if (directory.data !== undefined) fail(host, `${config.data} already contains member data`)
-  const known = withSavedIds(config.members as Parameters<typeof withSavedIds>[0], voters)
+  const branded = (one: Address): MemberAddresses => ({ ...one, id: nodeId(one.id) })
+  const known = withSavedIds(config.members.map(branded), voters.map(branded))
   const members = (known ?? config.members).map((one) => one.id)
   const memberId = members[config.members.findIndex((one) => one.id === config.id)] ?? config.id
   const data = newData(world, { owner, group: group.name, memberId, clusterId, members })

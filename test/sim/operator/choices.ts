@@ -43,6 +43,7 @@ export function choicesIn(world: World): string[] {
       .filter(([name]) => isInformed(world, name))
       .flatMap(([name, setting]) => commandsFrom(world, name, setting)),
     ...('staging' in world.directories ? mistakesOfStaging(world) : []),
+    `lose fresh; pull fresh --host ${sitesOf(world).flat().findLast(answers)?.name ?? 'a'}`,
     'copy conf to copy',
     'back up',
   ]
@@ -87,7 +88,7 @@ function hardwareEvents(world: World): string[] {
 function commandsFrom(world: World, name: string, setting: string): string[] {
   const file = fileOf(directory(world, name))
   const [hosts, sites] = [hostsIn(file), Object.entries(file.hostSets[0].sites ?? {})]
-  const listed = Object.values(world.directories).flatMap((one) => hostsIn(fileOf(one)))
+  const listed = Object.keys(SETTINGS).flatMap((one) => hostsIn(fileOf(directory(world, one))))
   const spare = SPARE_HOSTS.filter(
     (host) => !listed.includes(host) && (world.hosts[host]?.program ?? '') === '',
   )

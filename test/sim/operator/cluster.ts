@@ -108,7 +108,9 @@ function listOf(leader: Leader): MemberList {
     ...addressOf(seat),
     connected: leader.followers.some(({ data }) => data.memberId === seat.id),
     matchIndex: leader.followers.some(({ data }) => data.memberId === seat.id) ? log.length : 0,
-  })) as MemberList['members']
+    refusal: '',
+    needsState: false,
+  }))
   const progress = { lastIndex: log.length, index: 0, committed: true, ownTransfer: null }
   return {
     clusterId,

@@ -1,5 +1,6 @@
 /** Runs a command line of the operator through the real procedure of `ops`, with the simulated ports. */
 import { parseArgs } from 'node:util'
+import { millis } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { deploy } from '../../../src/ops/deploy/deploy.ts'
 import type { DeploymentPorts } from '../../../src/ops/deploy/deployment-ports.ts'
@@ -135,7 +136,7 @@ function portsOf(session: Session, lines: string[]): DeploymentPorts {
       confirm: () => Promise.resolve(false),
     },
     clock: {
-      mono: () => world.nowMs,
+      mono: () => millis(world.nowMs),
       wall: () => START_MS + ++world.nowMs,
       timer(ms, fire) {
         world.nowMs += Math.max(ms, TIMER_MS_MIN)

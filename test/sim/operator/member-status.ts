@@ -41,7 +41,15 @@ export function statusOf(member: Member, all: readonly Member[], leaders: readon
   })
 }
 
-export function addressOf({ id, client, peer, isVoter, goal, replaces, site }: Seat): MemberAddress {
+export function addressOf({
+  id,
+  client,
+  peer,
+  isVoter,
+  goal,
+  replaces,
+  site,
+}: Seat): Required<MemberAddress> {
   return {
     id,
     clientEndpoint: client,

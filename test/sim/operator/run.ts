@@ -33,22 +33,27 @@ export async function runOperator(args: readonly string[]): Promise<number> {
   for (const name of ['depth', 'seeds', 'first'] as const)
     if (!/^\d+$/.test(values[name])) throw new Error(`--${name} takes a whole number`)
   using search = new Search()
-  const failures: Failure[] = []
+  const kinds = new Set<string>()
+  let failedCount = 0
+  const report = async (failure: Failure | undefined): Promise<void> => {
+    if (failure === undefined) return
+    failedCount++
+    if (kinds.size < kinds.add(kindOf(failure)).size) console.log(failureText(await search.shrink(failure)))
+  }
   if (values.step !== undefined) {
     search.count++
-    failures.push(...[(await search.replay(values.start[0] ?? '', values.step)) ?? []].flat())
+    await report(await search.replay(values.start[0] ?? '', values.step))
   } else {
-    for (const start of values.start) {
+    for (const start of values.depth === '0' ? [] : values.start) {
       const before = search.count
-      for await (const failure of search.enumerate(start, Number(values.depth))) failures.push(failure)
+      for await (const failure of search.enumerate(start, Number(values.depth))) await report(failure)
       console.log(`${start}: ${search.count - before} sequences of up to ${values.depth} steps`)
     }
     for (let at = 0; at < Number(values.seeds); at++)
-      failures.push(...[(await search.draw(Number(values.first) + at)) ?? []].flat())
+      await report(await search.draw(Number(values.first) + at))
   }
-  for (const failure of shortestOfEachKind(failures)) console.log(failureText(failure))
-  console.log(`${search.count - failures.length} passed, ${failures.length} failed`)
-  return failures.length === 0 && search.count > 0 ? 0 : 1
+  console.log(`${search.count - failedCount} passed, ${failedCount} failed`)
+  return failedCount === 0 && search.count > 0 ? 0 : 1
 }
 
 export function failureText({ start, steps, violation, story }: Failure): string {
@@ -57,11 +62,7 @@ export function failureText({ start, steps, violation, story }: Failure): string
 }
 
 /** Failures are of one kind if their violations and last errors differ only in names and numbers. */
-function shortestOfEachKind(failures: readonly Failure[]): Failure[] {
-  const kindOf = ({ violation, story }: Failure): string => {
-    const errors = story.slice(story.findLastIndex((line) => !line.startsWith(' ')) + 1)
-    return `${violation} ${errors[0] ?? ''}`.replace(/\S*\d\S*|\b(?:\w|conf|copy|east|west)\b|[ ,]/g, '')
-  }
-  const longestFirst = failures.toReversed().toSorted((a, b) => b.steps.length - a.steps.length)
-  return [...new Map(longestFirst.map((failure) => [kindOf(failure), failure])).values()]
+function kindOf({ violation, story }: Failure): string {
+  const error = story[story.findLastIndex((line) => !line.startsWith(' ')) + 1] ?? ''
+  return `${violation} ${error}`.replace(/\S*\d\S*|\b(?:\w|conf|copy|east|west)\b|[ ,]/g, '')
 }

@@ -57,7 +57,7 @@ export class Search implements Disposable {
     }
   }
 
-  /** Resolves with the shrunk failure of the sequence that `seed` determines. */
+  /** Resolves with the failure of the sequence that `seed` determines. */
   async draw(seed: number): Promise<Failure | undefined> {
     const random = new Prng(seed)
     const sequence = await this.at(random.pick(Object.keys(STARTS)))
@@ -72,15 +72,15 @@ export class Search implements Disposable {
       }
       failure = await sequence.attempt([step])
     }
-    failure ??= await sequence.attemptRecovery(this.#healed)
-    return failure && this.#shrink(failure)
+    return failure ?? sequence.attemptRecovery(this.#healed)
   }
 
   [Symbol.dispose](): void {
     this.#workstation[Symbol.dispose]()
   }
 
-  async #shrink(failure: Failure): Promise<Failure> {
+  /** Leaves out the steps and interruptions that the violation does not need. */
+  async shrink(failure: Failure): Promise<Failure> {
     const { start, steps } = failure
     const without = steps.map((_, at) => steps.toSpliced(at, 1))
     const whole = steps.flatMap((step, at) =>
@@ -88,7 +88,7 @@ export class Search implements Disposable {
     )
     for (const shorter of [...without.toReversed(), ...whole]) {
       const other = await this.replay(start, shorter)
-      if (other?.violation === failure.violation) return this.#shrink(other)
+      if (other?.violation === failure.violation) return this.shrink(other)
     }
     return failure
   }

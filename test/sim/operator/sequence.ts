@@ -1,4 +1,5 @@
 /** A world together with the steps that have led to it. */
+import { DEPLOYMENT_FILE } from '../../../src/ops/deployment/deployment-file.ts'
 import { STARTS } from './choices.ts'
 import type { Outcome } from './commands.ts'
 import { recover } from './recovery.ts'
@@ -55,7 +56,9 @@ export class Sequence {
     this.outcome = await takeStep(this.world, this.#workstation, step)
     const { command, error = '' } = this.outcome ?? {}
     if (error !== '') this.#story = [...this.#story, ...error.split('\n').map((line) => `    ${line}`)]
-    if (command !== undefined && command.directory !== 'staging') this.directory = command.directory
+    const { owner, files = {} } = this.world.directories[command?.directory ?? ''] ?? {}
+    if (command !== undefined && owner === 'production' && DEPLOYMENT_FILE in files)
+      this.directory = command.directory
   }
 
   /** Resolves with the first broken invariant. */
