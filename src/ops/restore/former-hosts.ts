@@ -1,8 +1,7 @@
 /** The hosts that a restore onto other hosts leaves behind. */
 import { readFileSync } from 'node:fs'
-import { messageOf } from '../../base/errors.ts'
-import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { readFounded } from '../deploy/founded-record.ts'
+import type { HostAgent } from '../deploy/host-agent.ts'
 import { installedConfig } from '../deploy/plan-group.ts'
 import { allConfigsIn } from '../deployment/member-config-file.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
@@ -36,7 +35,7 @@ export function formerHosts(
 export async function informFormerHosts(
   hosts: readonly string[],
   record: DeploymentRecord,
-  { agent, operator }: Pick<DeploymentPorts, 'agent' | 'operator'>,
+  agent: HostAgent,
 ): Promise<void> {
   const inform = async (host: string): Promise<void> => {
     const held = await agent.readRecord(host)
@@ -44,9 +43,6 @@ export async function informFormerHosts(
     if (held === undefined || parseRecord(held, host).lineage === record.lineage)
       await agent.writeRecord(host, recordText(record))
   }
-  const warn = (error: unknown): void =>
-    operator.note(
-      `warning: a former host has not learned of this restore, so use no older copy of the directory. ${messageOf(error)}`,
-    )
-  await Promise.all(hosts.map((host) => inform(host).catch(warn)))
+  // `checkOtherMembers` has warned of the unreachable hosts, if they are enough for a cluster.
+  await Promise.allSettled(hosts.map(inform))
 }

@@ -239,7 +239,7 @@ async function replace(
     refreshDirectory(directory, deployment.sets, new Map(secrets), run.ports.clock.wall())
   for (const { group } of jobs) recordFounded(directory, group.name, 'founded')
   await claim.keeper.write(recordOf(run, jobs))
-  await informFormerHosts(former, claim.keeper.record ?? claim.proposed, run.ports)
+  await informFormerHosts(former, claim.keeper.record ?? claim.proposed, run.ports.agent)
   removeDirectoryJournal(directory)
   await restoreMembers(jobs, run)
   for (const { after } of installations) if (after.enables.length > 0) await agent.run(after)

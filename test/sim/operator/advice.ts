@@ -51,6 +51,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     ({ line }, hosts, script) => [`on ${hosts.replaceAll(' ', '')} run ${script}; ${line}`],
   ],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
+  [
+    /Run "dledger pull NEW_DIRECTORY (--host \w+)"/,
+    ({ name }, host) => (name === 'staging' ? [] : [`pull fresh ${host}`]),
+  ],
   [/add (--without-host [\w,]+)/, ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`]],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
