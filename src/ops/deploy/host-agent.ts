@@ -32,7 +32,7 @@ export interface HostAgent {
   setAside(step: SetAside): Promise<string | undefined>
   /** Deletes data that was set aside. `program` is as in `SetAside`. */
   deleteSetAside(host: string, program: string, path: string): Promise<void>
-  /** Does nothing if the member is stopped. */
+  /** Does nothing if the member is stopped or not installed. */
   stop(member: HostMember): Promise<void>
   /** Does not wait for the member. Does nothing if it runs. */
   start(member: HostMember): Promise<void>

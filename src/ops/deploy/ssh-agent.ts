@@ -77,7 +77,7 @@ ${program}-cli data set-aside --data ${dataDirectoryOf(set, group)} --label ${cl
     },
     deleteSetAside: (host, program, path) =>
       run(host, `${program}-cli data delete ${shellWord(path)} --yes`, long),
-    stop: (member) => run(member.host, `systemctl stop ${unitOf(member)}`),
+    stop: (member) => run(member.host, `systemctl stop ${unitOf(member)} || [ $? = 5 ]`),
     start: (member) =>
       run(
         member.host,

@@ -76,7 +76,6 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
     },
     stop(member) {
       const [host, unit] = [reach(member.host), unitOf(member)]
-      if (!isInstalled(host, unit)) fail(host, `Unit ${unit} not loaded.`)
       if (unit in host.running) session.point(`stop ${member.group.name}`, host)
       delete host.running[unit]
     },

@@ -81,6 +81,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites of 0.3.0',
     ['restore copy --from /backups --without-site east'],
   ],
+  [
+    'a restore passes a standby host that has no unit yet',
+    'two healthy sites',
+    ['reinstall d', 'restore conf --from /backups --site east'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
