@@ -156,22 +156,15 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
       ] as const,
   ),
   ['admin/mqtt-totals.ts', 'test/frontends/mqtt/admin uses it through its service'],
-  ['ops/backup/prune-backups.ts', 'test/object-storage prunes backups'],
-  ...['ops/deploy/connect-cluster.ts', 'ops/deploy/real-ports.ts'].map(
-    (path) => [path, 'test/lab deploys real hosts'] as const,
-  ),
+  ['ops/deploy/real-ports.ts', 'test/lab deploys real hosts'],
   ...[
     'observe/result-file.ts',
-    'ops/backup/back-up-groups.ts',
-    'ops/backup/restore-directory.ts',
-    'ops/backup/save-backup.ts',
     'ops/bench/',
     'ops/dev/',
     'ops/doctor/file-check.ts',
     'ops/import/',
     'ops/member/init-member.ts',
     'ops/restart/restart-ports.ts',
-    'ops/sites/member-steps.ts',
     'ops/topic-restore/resend.ts',
   ].map((path) => [path, 'test/integration runs their commands'] as const),
   ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(

@@ -12,6 +12,7 @@ import { wholeSeconds } from '../options/duration-option.ts'
 import { note, say } from '../output/terminal.ts'
 import { terminalOperator } from '../terminal-operator.ts'
 import { withClaimOptions } from './claim-options.ts'
+import { withRepeatAdvice } from './interruption.ts'
 
 const WAIT_SECONDS = 900
 
@@ -57,16 +58,7 @@ export function addDeployCommand(program: Command): void {
       'install an older version than the hosts have, if it supports their format level',
     )
     .addHelpText('before', examples)
-    .action(async (directory: string, flags: DeployFlags) => {
-      process.once('SIGINT', exitInterrupted)
-      await runDeploy(directory, flags).finally(() => process.off('SIGINT', exitInterrupted))
-    })
-}
-
-/** Raises the signal again, so that a calling shell stops too. */
-function exitInterrupted(): void {
-  note('Interrupted. Repeat the command to continue.')
-  process.kill(process.pid, 'SIGINT')
+    .action((directory: string, flags: DeployFlags) => withRepeatAdvice(() => runDeploy(directory, flags)))
 }
 
 async function runDeploy(directory: string, flags: DeployFlags): Promise<void> {

@@ -13,6 +13,7 @@ import { timeOption } from '../options/time-option.ts'
 import { say } from '../output/terminal.ts'
 import { terminalOperator } from '../terminal-operator.ts'
 import { withClaimOptions } from './claim-options.ts'
+import { withRepeatAdvice } from './interruption.ts'
 
 const WAIT_SECONDS = 900
 
@@ -58,7 +59,7 @@ export function addRestoreCommand(program: Command): void {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print the result as JSON')
     .addHelpText('before', examples)
-    .action(runRestore)
+    .action((directory: string, flags: RestoreFlags) => withRepeatAdvice(() => runRestore(directory, flags)))
 }
 
 async function runRestore(directory: string, flags: RestoreFlags): Promise<void> {

@@ -45,6 +45,8 @@ export const MEMBER_DECLARATIONS = {
         'start-member',
         'stop-occupant',
         'replace-by-occupant',
+        'keep-occupant',
+        'set-occupant-aside',
       ),
       occupantId: optional(NUMBER),
     },
@@ -69,6 +71,10 @@ export const MEMBER_DECLARATIONS = {
           return `stop the process at ${endpoint}, and start member ${memberId} there with its own configuration and data directory (${runbook('wrong-process-at-an-address')})`
         case 'replace-by-occupant':
           return `if member ${member.occupantId} is to take the place of member ${memberId}, ${replaceAdvice(member, cli)}`
+        case 'keep-occupant':
+          return 'most addresses of this group belong to another cluster of it, which has probably replaced this one in a restore. Do not stop that cluster: "dledger deploy" sets the outdated members aside'
+        case 'set-occupant-aside':
+          return `the process at ${endpoint} has the data of another cluster of this group. If its host missed a restore, "dledger deploy" sets that data aside and adds a new member. Otherwise stop that process, and start member ${memberId} there with its own data directory (${runbook('wrong-process-at-an-address')})`
         default:
           return unreachable(remedy)
       }

@@ -22,8 +22,8 @@ export interface MemberFacts {
   readonly error: string
   /** Set if the member is running but did not serve the call. */
   readonly denied?: Denial | undefined
-  /** The other member that answers at its address. A foreign one belongs to another cluster or group. */
-  readonly occupant?: { readonly id: number; readonly isForeign: boolean }
+  /** The other member that answers at its address. A foreign one belongs to another cluster or group; a namesake to a group of the same name. */
+  readonly occupant?: { readonly id: number; readonly isForeign: boolean; readonly isNamesake?: true }
 }
 
 /** One broker group with all its listed members, reachable or not, in the order of their ids. */

@@ -142,6 +142,10 @@ function absenceRemedy(
   if (members.some(({ status }) => isConnected(status, member.id))) return 'read-log'
   if (quorum.standbys.includes(member)) return 'start-standby'
   if (member.occupant === undefined) return 'start-member'
+  const isNamesake = ({ occupant }: MemberFacts): boolean => occupant?.isNamesake === true
+  const isOutvoted = quorum.voters.filter(isNamesake).length >= majorityOf(quorum.voters.length)
+  if (isNamesake(member) && isOutvoted) return 'keep-occupant'
+  if (isNamesake(member) && quorum.missing === undefined) return 'set-occupant-aside'
   // Ids only increase, so a member with a lower id cannot be a successor: it was removed, or has the wrong address.
   const { id: occupantId, isForeign } = member.occupant
   return isForeign || members.some(({ id }) => id >= occupantId) ? 'stop-occupant' : 'replace-by-occupant'

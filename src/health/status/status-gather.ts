@@ -212,7 +212,17 @@ function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | un
   if (!isForeign && status.id === id) return { id, endpoint, status, error: '' }
   const origin = isForeign ? ` of group ${status.group} in cluster "${status.clusterId}"` : ''
   const error = `member ${status.id}${origin} has its address`
-  return { id, endpoint, status: undefined, error, occupant: { id: status.id, isForeign } }
+  return {
+    id,
+    endpoint,
+    status: undefined,
+    error,
+    occupant: {
+      id: status.id,
+      isForeign,
+      ...(isForeign && status.group === listing.group && { isNamesake: true }),
+    },
+  }
 }
 
 function failure(address: string, error: BrokerError): Answer {

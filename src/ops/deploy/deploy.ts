@@ -148,10 +148,14 @@ async function observe(run: Run): Promise<Map<string, HostFacts>> {
 }
 
 /** The groups of an unfinished restore may have both old and restored members. */
-function refuseUnfinishedRestore({ directory }: OpenedDeployment, { keeper, facts }: Claim): void {
+function refuseUnfinishedRestore(
+  { directory, absentHosts }: OpenedDeployment,
+  { keeper, facts }: Claim,
+): void {
   const journal = unfinishedRestore(directory, keeper.record?.unfinished.restore, facts)
   if (journal === undefined) return
-  const command = `${serverCommand()} restore ${shellWord(directory)} ${journal.options}`
+  const absent = absentHosts.length === 0 ? '' : ` --without-host ${absentHosts.join(',')}`
+  const command = `${serverCommand()} restore ${shellWord(directory)} ${journal.options}${absent}`
   throw new BrokerError('ILLEGAL_OPERATION', `a restore is unfinished: repeat "${command}"`)
 }
 

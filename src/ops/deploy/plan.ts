@@ -155,8 +155,8 @@ class PlanBuilder {
       const state = this.#facts.groups.get(name)
       if (!factsOf(this.#facts, host).active.has(brokerUnitOf(set, name))) return 0
       const id = memberIds?.[set.hosts.indexOf(host)]
-      if (impairedVoters(state?.members ?? []).some((member) => member.id === id)) return 1
-      if (!state?.answering.includes(endpointOf(host, ports.client))) return 2
+      if (!state?.answering.includes(endpointOf(host, ports.client))) return 1
+      if (impairedVoters(state.members ?? []).some((member) => member.id === id)) return 2
       return state.list?.leaderId === id ? 4 : 3
     }
     const rank = (host: string): number => Math.min(4, ...existing.map(({ group }) => rankOf(group, host)))

@@ -1,6 +1,6 @@
 /**
  * What was last applied to a deployment. Every host has this record, and the operator's directory has a copy of the last one
- * that it saw. The hosts' copies are the truth; the directory's copy only shows on which revision its edits build. Pure.
+ * that it saw. The hosts' copies are the truth; the directory's copy only shows on which revision its edits build.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'

@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { listText } from '../format.ts'
-import type { BackupSource, Point } from './backup-source.ts'
+import type { BackupSource, Point } from './backup-point.ts'
 
 const MANIFEST = z.object({ group: z.string(), savedAtMs: z.int(), segmentBytes: z.int() })
 const VERIFIED = z.object({ groups: z.tuple([MANIFEST.pick({ savedAtMs: true })]) })

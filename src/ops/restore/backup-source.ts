@@ -2,37 +2,19 @@
 import { dirname, join, resolve } from 'node:path'
 import type { Writable } from 'node:stream'
 import { z } from 'zod'
-import type { PointChoice } from '../../backup/backup-reader.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { isStoreUrl, storeFilesOf, type StoreOptions } from '../backup/store-options.ts'
 import { parseHost } from '../deployment/value-parsers.ts'
 import { PROGRAM_PATH } from '../program-path.ts'
 import { type Hosts, sshHosts } from '../hosts/hosts.ts'
 import { withBackupFiles } from './backup-files.ts'
+import { type BackupSource, MANIFEST, type Point } from './backup-point.ts'
 
 /** The limit for a script that reads or moves all data of a group. */
 export const COPY_MS_MAX = 24 * 3_600_000
 
-const MANIFEST = z.object({ savedAtMs: z.int(), segmentBytes: z.int() })
 const BACKUP = z.object({ id: z.string(), savedAtMs: z.int().default(0), restoredBytes: z.int().default(0) })
 const LIST = z.object({ groups: z.tuple([z.object({ backups: z.array(BACKUP) })]) })
-
-/** Rule: a point names a backup, a file or a time, so that later backups do not change what it means. */
-export const POINT = MANIFEST.extend({
-  group: z.string(),
-  backup: z.string().optional(),
-  file: z.string().optional(),
-  bytes: z.int(),
-})
-export type Point = z.output<typeof POINT>
-
-export interface BackupSource {
-  /** Rejects unless the directory has the chosen point with intact checksums. */
-  find(group: string, choice: PointChoice): Promise<Point>
-  /** Restores the point into a temporary directory and applies its log. */
-  verify(point: Point): Promise<unknown>
-  export(point: Point, output: Writable): Promise<unknown>
-}
 
 export interface SourceOptions extends StoreOptions {
   /** Where a backup is verified. */

@@ -4,7 +4,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { MemberIdentity } from '../deploy/observe.ts'
 import { onAll } from '../hosts/hosts.ts'
-import type { BackupSource } from './backup-source.ts'
+import type { BackupSource } from './backup-point.ts'
 import type { GroupPlan, Target } from './restore-plan.ts'
 
 export interface Job extends Target {

@@ -6,7 +6,7 @@ import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { memberConfig } from '../deployment/host-files.ts'
 import { bytesText } from '../format.ts'
 import { refuse } from '../deploy/plan-group.ts'
-import { type Point, POINT } from './backup-source.ts'
+import { type Point, POINT } from './backup-point.ts'
 import { COPY, type Copy, type Room } from './data-scripts.ts'
 
 /** The old data stays only if this multiple of the needed space is free, so that the restored group can grow. */

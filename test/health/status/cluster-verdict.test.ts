@@ -17,7 +17,7 @@ import type {
   TopicPlacementSummary,
 } from '../../../src/rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
-import { state } from '../../cli/made-up.ts'
+import { peersOf, state } from '../../cli/made-up.ts'
 
 const NAME_SERVER = 'namesrv:1'
 
@@ -236,4 +236,26 @@ test('an unfinished removal is drift', async () => {
   const before = [a, draining, c]
   const groups = await status('a:1', [member('a', before), member('b', before), member('c', [a, c])])
   expect(verdicts(groups)).toEqual(['a healthy', 'b degraded', 'c degraded'])
+})
+
+test('after a restore that one host has missed, no advice stops the restored members', async () => {
+  const clusterIdOf = (id: number): string => (id === 3 ? 'old' : 'restored')
+  const members = [1, 2, 3].map((id) =>
+    state(id, {
+      clusterId: clusterIdOf(id),
+      ...(id === 3 ? { role: 'follower', leaderId: 0 } : peersOf(id, [3 - id])),
+    }),
+  )
+  const endpoints = members[0].members.map(({ clientEndpoint }) => clientEndpoint)
+  const facts = await gather(endpoints, {
+    describeMember: async (address) => members[endpoints.indexOf(address)],
+  })
+  const remedies = judgeCluster(facts).map(({ clusterId, findings }) => [
+    clusterId,
+    findings.flatMap((finding) => (finding.code === 'member-absent' ? finding.remedy : [])),
+  ])
+  expect(Object.fromEntries(remedies)).toEqual({
+    restored: ['set-occupant-aside'],
+    old: ['keep-occupant', 'keep-occupant'],
+  })
 })

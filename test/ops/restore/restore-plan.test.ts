@@ -52,8 +52,8 @@ test('the groups of another host set need no room on this one', () => {
   const room = { freeBytes: 10 * GIB, usedBytes: 0, copies: [] }
   const point = { savedAtMs: 1, segmentBytes: GIB / 16, bytes: 10 * GIB }
   const surveys = ['a', 'b'].map((host, at) => ({
-    set: { ...set, hosts: [host] },
-    group: set.groups[at],
+    set: parseDeployment(FILE.replace('[a]', `[${host}]`), 'file').sets[0],
+    group: parseDeployment(FILE.replace('[a]', `[${host}]`), 'file').sets[0].groups[at],
     point,
     rooms: new Map([[host, room]]),
   }))

@@ -23,6 +23,7 @@ test('any copy of the directory continues an interrupted restore, and no member 
   station.failOnce('restore', 'c')
   await expect(station.restore(conf)).rejects.toThrow('The restore is unfinished')
   await expect(station.deploy(copy)).rejects.toThrow(`repeat "dledger restore ${copy} --from /backups"`)
+  await expect(station.deploy(copy, { withoutHost: ['c'] })).rejects.toThrow('/backups --without-host c"')
   await station.restore(copy)
   expect(station.ports.lines).toContain('Continuing an unfinished restore.')
   expect([station.restored, station.setAside.length]).toEqual([['a', 'b', 'c'], 3])

@@ -1,6 +1,6 @@
 /** Saves the logs of the simulated groups, and implements `BackupSource` on them. */
 import { BrokerError } from '../../../src/base/errors.ts'
-import type { BackupSource } from '../../../src/ops/restore/backup-source.ts'
+import type { BackupSource } from '../../../src/ops/restore/backup-point.ts'
 import { type Leader, membershipOf } from './replication.ts'
 import type { Owner, World } from './world.ts'
 
