@@ -2,6 +2,7 @@
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { SecurityFlags } from '../../ops/clients/security.ts'
 import { type ExportRequest, exportForCluster } from '../../ops/data/export-directory.ts'
+import { EXIT } from '../../ops/exit-codes.ts'
 import { noteCoverage } from '../clients/cluster-scope.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { progressFor } from '../output/progress.ts'
@@ -17,6 +18,8 @@ export async function runExport(directory: string, options: ExportOptions): Prom
     onCoverage: noteCoverage,
   })
   for (const warning of result.warnings) note(`warning: ${warning}. Export another member's data too.`)
+  // A script must not delete a copy that the file does not replace.
+  if (result.warnings.length > 0) process.exitCode = EXIT.failed
   say(options.json === true ? JSON.stringify(result) : exportText(result, connectionFlags(options)))
 }
 

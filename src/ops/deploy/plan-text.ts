@@ -30,7 +30,7 @@ export function stepText(step: Step): string {
     case 'join':
       return `join ${step.groups.join(', ')} to the cluster, and extend all topics`
     case 'setAside':
-      return `${step.host}: set aside the data that ${step.group} had before its restore`
+      return `${step.host}: stop the member of ${step.group} that a restore has replaced, and set its data aside`
     case 'backup':
       return `${step.host}: ${step.isEnabled ? 'enable' : 'disable'} the backup timer`
     case 'removeCaKey':

@@ -243,7 +243,7 @@ test('after a restore that one host has missed, no advice stops the restored mem
   const members = [1, 2, 3].map((id) =>
     state(id, {
       clusterId: clusterIdOf(id),
-      ...(id === 3 ? { role: 'follower', leaderId: 0 } : peersOf(id, [3 - id])),
+      ...(id === 3 ? { role: 'follower', leaderId: 0, ...peersOf(id, []) } : peersOf(id, [3 - id])),
     }),
   )
   const endpoints = members[0].members.map(({ clientEndpoint }) => clientEndpoint)
