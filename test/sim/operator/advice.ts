@@ -87,6 +87,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [/run "dledger-cli cluster join -e"/, ({ line }) => [`join the groups; ${line}`]],
   [/repeat the command without --broker-group/, ({ line }) => [line.replace(/ --broker-group \S+/, '')]],
+  [
+    /--allow-degraded continues/,
+    ({ line }) => (line.includes('--allow-degraded') ? [] : [`${line} --allow-degraded`]),
+  ],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
     /use "dledger restore"/,

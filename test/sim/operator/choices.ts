@@ -3,6 +3,7 @@ import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { isInformed } from './informed.ts'
 import { dataIn } from './messages.ts'
+import { isMemberUnit } from './units.ts'
 import { answers, type Host, hostNamed, type World } from './world.ts'
 
 const STAGING = ['create staging for x,y,z; deploy staging']
@@ -61,10 +62,14 @@ function hardwareEvents(world: World): string[] {
   const faults = sites.flatMap((site) => {
     const intact = site.filter((host) => answers(host) && host.isMounted && host.program !== '')
     const [first, last, all] = [intact.slice(0, 1), intact.slice(-1), intact].map(namesOf)
-    if (intact.length === 0) return []
+    // Without a record, only the members on other hosts show that a disk is missing.
+    const isRecorded = site.every(({ record }) => record !== undefined)
+    const hasWitnesses = site.every((host) => Object.keys(host.running).some(isMemberUnit))
+    if (intact.length === 0 || (!isRecorded && site.some(({ isMounted }) => !isMounted))) return []
+    const unmountable = isRecorded ? [last, all] : hasWitnesses ? [last] : []
     return [
       ...[first, last, all].map((names) => `power off ${names}`),
-      ...[last, all].map((names) => `reboot ${names} without the disk`),
+      ...unmountable.map((names) => `reboot ${names} without the disk`),
       ...[last, all].map((names) => `replace the disk of ${names}`),
       `reinstall ${first}`,
       ...(sites.length > 1 ? [`cut off ${all}`] : []),

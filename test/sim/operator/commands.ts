@@ -23,7 +23,7 @@ const START_MS = Date.UTC(2027, 0)
 
 const OPTIONS = {
   'allow-downtime': { type: 'boolean' },
-  'allow-minority': { type: 'boolean' },
+  'allow-degraded': { type: 'boolean' },
   'broker-group': { type: 'string' },
   canary: { type: 'boolean' },
   from: { type: 'string' },

@@ -41,7 +41,7 @@ export function checkSuccess(world: World, { verb, directory: name, flags }: Com
       ({ host, data }) => answers(host) && data.owner === workspace.owner && data.group === group,
     )
     if (leaders.length === 0) throw new Violation(`${verb} succeeds, but ${group} does not serve`)
-    if (verb !== 'deploy' || Object.keys(flags).some((flag) => flag !== 'allow-downtime')) continue
+    if (verb !== 'deploy' || Object.keys(flags).some((flag) => !flag.startsWith('allow-'))) continue
     const matches = (leader: Leader): boolean =>
       isDeepStrictEqual(hostsOf(leader), hostsIn(file).toSorted()) &&
       membershipOf(leader).seats.length === leader.followers.length &&
