@@ -109,7 +109,9 @@ function unitOf({ set, group }: HostMember): string {
 
 function startRestoredScript(member: HostMember): string {
   const [path, unit] = [memberConfigPathOf(member.set, member.group.name), unitOf(member)]
-  return `install ${INSTALL_OPTIONS.private} "$config" ${path}
+  // A member that a reboot or an earlier run has started would keep its former configuration.
+  return `[ "$(cat "$config")" = "$(cat ${path})" ] || systemctl stop ${unit}
+install ${INSTALL_OPTIONS.private} "$config" ${path}
 sync ${path}
 systemctl enable --quiet --now ${unit} || fail "$(journalctl --unit ${unit} --lines 5 --output cat)"
 rm -f ${PENDING_DIRECTORY}/${unit}`

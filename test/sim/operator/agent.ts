@@ -101,7 +101,9 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
     startRestored(member) {
       const [host, { set, group }] = [reach(member.host), member]
       session.point(`start the restored ${group.name}`, host)
-      install(session, host, memberConfigPathOf(set, group.name), memberConfig(set, group, host.name))
+      const [path, text] = [memberConfigPathOf(set, group.name), memberConfig(set, group, host.name)]
+      if (host.files[path] !== text) delete host.running[unitOf(member)]
+      install(session, host, path, text)
       enable(session, host, unitOf(member))
       const refusal = startUnit(world, host, unitOf(member))
       if (refusal !== undefined) fail(host, refusal)

@@ -86,6 +86,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two healthy sites',
     ['reinstall d', 'restore conf --from /backups --site east'],
   ],
+  [
+    'the repeat of a restore leaves no member running with another configuration than its file',
+    'one site',
+    [
+      'restore conf --from /backups; killed before c: start the restored g0',
+      'in conf raise hours; restore conf --from /backups',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
