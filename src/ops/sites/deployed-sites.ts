@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { awaitsRejoin } from '../../health/status/cluster-findings.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
@@ -67,9 +68,20 @@ export async function returnDeployment(
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ return: true })
   const output = request.output ?? join(request.directory, 'LOST')
   const groups = await returnSite({ ...deployed, onChange }, { ...request, output })
+  await finishRejoin(deployed, ports.operator)
   if (groups.every(({ absent }) => absent.length === 0))
     await deployed.keeper.setUnfinished({ return: undefined })
   return groups
+}
+
+/** A failover that was interrupted after its elections leaves groups that refuse sends. */
+async function finishRejoin({ cluster, targets, leaderSites }: Deployed, operator: Operator): Promise<void> {
+  if (!(await cluster.check()).some(awaitsRejoin)) return
+  const warnings = await cluster.rejoin(targets(await leaderSites())).catch((cause: unknown) => {
+    const message = `${messageOf(cause)}\nThe groups refuse sends until they have rejoined. Fix the cause, and repeat the command.`
+    throw new BrokerError('INCOMPLETE', message, { cause })
+  })
+  for (const warning of warnings) operator.note(`note: ${warning}`)
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */

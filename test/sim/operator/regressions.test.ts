@@ -94,6 +94,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in conf raise hours; restore conf --from /backups',
     ],
   ],
+  [
+    'a return after an interrupted failover leaves the groups serving',
+    'two sites',
+    ['failover conf --to west; killed before record the groups in g0', 'power on a,b,c; return conf'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
