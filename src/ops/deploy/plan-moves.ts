@@ -129,7 +129,11 @@ function checkSet(desired: Desired, set: HostSet, facts: Facts, moves: readonly 
       refuse(
         `${added} has no member of ${name}, and hosts are added or replaced only after the others have their new addresses. Deploy first without that edit; if a host is lost, keep its former name and add --without-host.`,
       )
-    if (new Set(memberIds).size < memberIds.length) refuse(`two hosts of ${name} hold the same member`)
+    // A host that a restore has emptied is still configured for its former id.
+    const held = memberIds.filter(
+      (_, at) => facts.hosts.get(set.hosts[at] ?? '')?.identities.has(name) === true,
+    )
+    if (new Set(held).size < held.length) refuse(`two hosts of ${name} hold the same member`)
   }
 }
 

@@ -99,6 +99,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites',
     ['failover conf --to west; killed before record the groups in g0', 'power on a,b,c; return conf'],
   ],
+  [
+    'hosts get new addresses between a restore and its deploy',
+    'two healthy sites',
+    [
+      'restore conf --from /backups --site west',
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
