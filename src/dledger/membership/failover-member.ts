@@ -67,12 +67,13 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
       // The source loses no readable entry, and the group continues from its tables.
       const isCut = !isSource && (divergence.commonIndex < log.index.lastIndex || log.damage !== undefined)
+      const logBytes = log.index.end - log.index.base.position
       if (isCut) {
         await setAsideLogEnd(member, log, divergence.commonIndex, last.clusterId)
         await log.files.close()
         log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
       }
-      await rewind(isCut ? { ...member, tablesIndex: undefined } : member, log, divergence)
+      await rewind(isCut ? { ...member, tablesIndex: undefined } : member, log, divergence, logBytes)
       await resetVote(member, last)
       await writeFailovers(disk, failovers)
       // The old configurations lose their effect, or their voters could elect a second leader under the new id.
@@ -140,10 +141,15 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
 }
 
 /** Deletes the state before the log, because a repeat recognizes state that is ahead by the log. */
-async function rewind(member: OfflineMember, log: OfflineLog, divergence: Divergence): Promise<void> {
+async function rewind(
+  member: OfflineMember,
+  log: OfflineLog,
+  divergence: Divergence,
+  logBytes: number,
+): Promise<void> {
   const { disk, clock, tablesIndex = Infinity } = member
   const { lacksSegments } = divergence
-  const { base, lastIndex, end } = log.index
+  const { base, lastIndex } = log.index
   // On a tight disk, the set-aside copy has taken common entries too.
   const commonIndex = logIndex(Math.min(divergence.commonIndex, lastIndex))
   await IncomingSnapshot.discard(disk)
@@ -155,7 +161,7 @@ async function rewind(member: OfflineMember, log: OfflineLog, divergence: Diverg
   if (!keepsTables) await member.dropTables()
   const needsSnapshot = base.index > 0 && !keepsCheckpoint && !(keepsTables && tablesIndex >= base.index)
   // A snapshot is assembled beside the log, and the successor's log may have grown.
-  const lacksRoom = needsSnapshot && (await disk.space()).freeBytes < 2 * (end - base.position)
+  const lacksRoom = needsSnapshot && (await disk.space()).freeBytes < 2 * logBytes
   await cutOfflineLog(log, clock, lacksRoom ? logIndex(0) : commonIndex)
 }
 

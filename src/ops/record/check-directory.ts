@@ -93,6 +93,11 @@ export function refuseOutdated(
       ...linesOnlyIn(applied.file, file).map((line) => `  - ${line}`),
       ...linesOnlyIn(file, applied.file).map((line) => `  + ${line}`),
       `Run "${pullCommand(path)}", and make your edits again. To apply this file all the same, add --replace-revision ${applied.revision}${named === undefined ? '' : ` instead of ${named}`}.`,
+      ...(saved === undefined
+        ? [
+            `If ${path} is new output of "dledger init", leave it, and run "${pullCommand('NEW_DIRECTORY')} --host ${hostsIn(applied)[0]}".`,
+          ]
+        : []),
     ].join('\n'),
   )
 }
@@ -151,11 +156,12 @@ export function clusterText(record: DeploymentRecord): string {
   return `cluster ${deploymentIn(record).sets[0].cluster}${ids.length === 0 ? '' : ` (${ids.join(', ')})`}`
 }
 
-/** One line for each operation that the record lists as unfinished, apart from a restore, which its own refusal names. */
+/** One line for each operation that the record lists as unfinished. */
 export function unfinishedNotes(record: DeploymentRecord | undefined): string[] {
-  const { deploy, canary, failover, return: isReturning } = record?.unfinished ?? {}
+  const { deploy, canary, restore, failover, return: isReturning } = record?.unfinished ?? {}
   const interrupted = [
     ...(deploy === undefined || canary !== undefined ? [] : [`the deploy of revision ${record?.revision}`]),
+    ...(restore === undefined ? [] : [`the restore with ${restore.options}`]),
     ...(failover === undefined ? [] : [`the failover to ${failover}`]),
     ...(isReturning === undefined ? [] : ['the return of a site']),
   ].map((operation) => `note: ${operation} was begun and has not finished`)

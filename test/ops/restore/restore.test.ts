@@ -36,6 +36,9 @@ test('a restore that has restored nothing blocks no deploy', async () => {
   station.failOnce('stop', 'c')
   await expect(station.restore(conf)).rejects.toThrow('unfinished')
   await station.deploy(conf)
+  expect(station.ports.lines).toContain(
+    'note: the restore with --from /backups was begun and has not finished',
+  )
   expect(station.setAside).toEqual([])
   expect(station.recordOn('a')).toMatchObject({ groups: { g0: { clusterId } }, replacedClusterIds: [] })
 })
