@@ -3,6 +3,7 @@ import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
+import { dataIn } from './messages.ts'
 import { configIn, configPathOf, isMemberUnit } from './units.ts'
 import { answers, type Host, hostNamed, type Warning, type World } from './world.ts'
 
@@ -50,11 +51,18 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /has members on (.*?), which this restore.* or run "(.*?)" on them/,
     ({ line }, hosts, script) => [`on ${hosts.replaceAll(' ', '')} run ${script}; ${line}`],
   ],
-  [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [
     /Run "dledger pull NEW_DIRECTORY (--host \w+)"/,
     ({ name }, host) => (name === 'staging' ? [] : [`pull fresh ${host}`]),
   ],
+  [
+    /(\w+)2 has no member of .* if a host is lost, keep its former name/,
+    ({ name, line }, host) => [`in ${name} replace ${host}2 with ${host}; ${line} --without-host ${host}`],
+  ],
+  [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
+  [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
+  [/still has a leader at site east.*stop the members there first/, stopFormerSite],
+  [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [/add (--without-host [\w,]+)/, ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`]],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
@@ -144,6 +152,32 @@ export function powerUps(world: World): string[] {
       ),
     ),
   ]
+}
+
+/** A host whose address is gone gets its new one. */
+function replaceFormerAddresses({ world, name, line }: Reading): string[] {
+  const gone = hostsIn(fileOf(directory(world, name))).filter((host) => hostNamed(world, host).isGone)
+  return andRepeat(
+    gone.map((host) => `in ${name} replace ${host} with ${host}2`),
+    line,
+  )
+}
+
+function setAsideOutdated({ world, line }: Reading, path: string): string[] {
+  const outdated = Object.values(world.hosts).filter(({ disk }) =>
+    world.abandoned.includes(rootOf(disk[path]?.data?.clusterId ?? '')),
+  )
+  return andRepeat(
+    outdated.map(({ name }) => `on ${name} set aside ${path}`),
+    line,
+  )
+}
+
+/** Only a failover that has changed data must be finished. */
+function stopFormerSite({ world, name, line }: Reading): string[] {
+  const east = fileOf(directory(world, name)).hostSets[0].sites?.['east'] ?? []
+  const stop = `on ${east.join(',')} run systemctl stop dledger-broker dledger-broker@g1`
+  return andRepeat(dataIn(world).some(({ failovers }) => failovers.length > 0) ? [stop] : [], line)
 }
 
 function mounts(world: World): string[] {

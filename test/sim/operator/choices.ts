@@ -1,4 +1,5 @@
 /** The situations from which sequences start, and the steps that can follow a given state. */
+import { RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
 import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { isInformed } from './informed.ts'
@@ -109,6 +110,11 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
   const [deploy, restore] = [`deploy ${name}${without}`, `restore ${name} --from /backups${without}`]
   const restores =
     sites.length === 0 || lostSite ? [restore] : sites.map(([site]) => `${restore} --site ${site}`)
+  // With other edits, or from a stale file, new addresses and a restore onto new hosts have no single meaning.
+  const isApplied = hosts.every((host) => {
+    const { record, program } = hostNamed(world, host)
+    return program !== '' && record === directory(world, name).files[RECORD_FILE]
+  })
   const isFailedOver =
     dataIn(world).some(({ failovers }) => failovers.length > 0) &&
     !Object.values(world.hosts).some(({ record }) => record?.includes('"failover":'))
@@ -121,10 +127,10 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
       : [`in ${name} add g1; ${deploy}`]),
     ...restores,
     ...(name === 'conf'
-      ? [`in ${name} raise ${setting}; ${deploy} --canary`, ...renumberings(world, hosts)]
+      ? [`in ${name} raise ${setting}; ${deploy} --canary`, ...(isApplied ? renumberings(world, hosts) : [])]
       : []),
     ...(name === 'conf' ? [`upgrade the workstation; ${deploy}`] : [`pull ${name}`]),
-    ...(name === 'conf' && spare.length >= 3 && sites.length === 0
+    ...(name === 'conf' && isApplied && spare.length >= 3 && sites.length === 0
       ? [`${replace(0, 3)}; restore ${name} --from /backups`]
       : []),
     ...(sites.length === 0
@@ -152,6 +158,10 @@ function renumberings(world: World, hosts: readonly string[]): string[] {
 function mistakesOfStaging(world: World): string[] {
   const [own, other] = ['staging', 'conf'].map((name) => hostsIn(fileOf(directory(world, name))))
   if (own?.join() !== 'x,y,z' || other === undefined) return []
+  // A host with neither a record nor data shows no owner.
+  const isOwned = ({ record, disk, isMounted }: Host): boolean =>
+    record !== undefined || (isMounted && Object.values(disk).some(({ data }) => data !== undefined))
+  if (!other.every((host) => isOwned(hostNamed(world, host)))) return []
   const all = `in staging replace x,y,z with ${other.slice(0, 3).join(',')}`
   return [
     `in staging raise hours; ${all}; deploy staging`,

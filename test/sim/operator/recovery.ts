@@ -7,7 +7,9 @@ import type { Sequence } from './sequence.ts'
 import { fingerprintOf, Violation, type World } from './world.ts'
 
 /** The commands that an operator may need to reach health. */
-export const COMMANDS_MAX = 12
+const COMMANDS_MAX = 12
+/** Advice for a lost majority that the model cannot follow, which ends the recovery without a verdict. */
+const UNMODELLED = /member recover -c|add --allow-minority/
 
 /** `healed` has the states from which an earlier recovery has succeeded, and gets those of this one. Throws `Violation`. */
 export async function recover(sequence: Sequence, healed: Set<string>): Promise<void> {
@@ -33,7 +35,9 @@ function nextStep({ world, outcome, directory }: Sequence): string | undefined {
   if (status === 'killed') return command.line
   if (status === 'done') return afterSuccess(world, outcome, deploy)
   // An operator whom a message gives no way on abandons the command, and sees what a plain deploy says.
-  const step = adviceAfter(world, outcome) ?? (command.line === deploy ? undefined : deploy)
+  const advised = adviceAfter(world, outcome)
+  if (advised === undefined && UNMODELLED.test(outcome.error)) return undefined
+  const step = advised ?? (command.line === deploy ? undefined : deploy)
   if (step === undefined) throw new Violation('deploy fails, and its message gives no advice that applies')
   return step
 }

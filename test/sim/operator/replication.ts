@@ -67,6 +67,9 @@ export function peerAt(
 ): Member | undefined {
   const ownSeatAt = (other: Member): Seat | undefined =>
     membershipOf(other).seats.find(({ id }) => id === from.data.memberId)
+  // The model assumes that a standby learns the voters' new addresses from their appends.
+  const isStandby = (other: Member): boolean =>
+    membershipOf(from).seats.some(({ id, goal }) => id === other.data.memberId && goal === 'standby')
   return all.find(
     (other) =>
       other.data.memberId === seat.id &&
@@ -75,7 +78,7 @@ export function peerAt(
       other.host.isCutOff === from.host.isCutOff &&
       (from.data.peers[seat.id] ?? other.data.folderId) === other.data.folderId &&
       dials(from, other, seat.peer) &&
-      dials(other, from, ownSeatAt(other)?.peer ?? from.address.peer),
+      (isStandby(other) || dials(other, from, ownSeatAt(other)?.peer ?? from.address.peer)),
   )
 }
 
