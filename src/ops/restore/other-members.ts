@@ -37,9 +37,10 @@ export async function checkOtherMembers(
   agent: HostAgent,
 ): Promise<string | undefined> {
   const { set, group } = target
+  const lists = voterLists(target, evidence)
   const others = [
     ...new Set(
-      voterLists(target, evidence).flatMap((voters) => {
+      [...lists, ...(await furtherLists(target, lists.flat(), evidence, agent))].flatMap((voters) => {
         const untouched = voters.filter((host) => !evidence.facts.has(host))
         return untouched.length >= majorityOf(voters.length) ? untouched : []
       }),
@@ -73,6 +74,22 @@ export async function checkOtherMembers(
 function disableCommand({ set, group }: Target): string {
   const disable = `systemctl disable --now ${brokerUnitOf(set, group.name)}`
   return isShared(set) ? `${disable} && systemctl disable ${TARGET_UNIT}` : disable
+}
+
+/** The lists on the untouched ones of `hosts`. After an interrupted replacement, only these name the voters. */
+async function furtherLists(
+  { set, group }: Target,
+  hosts: readonly string[],
+  { facts, absent }: Evidence,
+  agent: HostAgent,
+): Promise<string[][]> {
+  const listOn = async (host: string): Promise<string[]> => {
+    const files = (await agent.observe(set, host).catch(() => undefined))?.files
+    const config = installedConfig(files?.get(memberConfigPathOf(set, group.name)))
+    return config?.group === group.name ? config.members.map(({ client }) => hostOf(client)) : []
+  }
+  const untouched = [...new Set(hosts)].filter((host) => !facts.has(host) && !absent.includes(host))
+  return Promise.all(untouched.map(listOn))
 }
 
 /** Every list of voters' hosts that the running members, the record or a configuration has. */

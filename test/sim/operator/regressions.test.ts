@@ -107,6 +107,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
     ],
   ],
+  [
+    'a restore onto new hosts finds the voters of an interrupted replacement',
+    'two groups',
+    [
+      'in conf replace b,c with g,h; deploy conf; power cut before h: install member-g1.yaml',
+      'in conf replace a,g,h with i,j,k; restore conf --from /backups',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
