@@ -118,3 +118,13 @@ test('a delayed or half message is not charged as a kept one, because its own ad
     budget.keep(topic, { messageTypes: new Set([type]), bytes: 10 })
   expect(account.total).toBe(10)
 })
+
+test('an append to a ledger needs pending memory and a share of the budget, which it holds while it runs', async () => {
+  const { account, view } = setUp()
+  Object.assign(view, { hasPendingMemory: ({ ledgerBytes }) => ledgerBytes < 100, memoryShare: () => 1 })
+  const budget = new RetainedBudget(view, () => 1_000, account)
+  const totalDuring = async (): Promise<number> => budget.demandOf(0).total
+  expect([await budget.admitEntries(99, 10, totalDuring), await totalDuring()]).toEqual([10, 0])
+  await expect(budget.admitEntries(100, 10, totalDuring)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
+  await expect(budget.admitEntries(0, 1_000, totalDuring)).rejects.toThrow('this ledger has no share left')
+})

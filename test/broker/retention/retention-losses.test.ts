@@ -1,9 +1,11 @@
 /** Whatever retention removes before it was consumed is counted in the replicated state, logged and reported. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { PHRASES } from '../../../src/base/health/event-phrases.ts'
 import { nodeId, queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { groupRequest, requestKey, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { sendMany } from '../machine/support/messages.ts'
 import { retentionStatus } from '../../../src/health/status/describe-member.ts'
 
 const SEGMENT_BYTES = 1 << 17
@@ -96,4 +98,32 @@ test('below format level 5 no counter enters the state, and the loss is still lo
   await expire(sim)
   expect(sim.broker.machine.losses().size).toBe(0)
   expect(sim.logger.phrases).toContain('retention deleted messages that a group had not received')
+})
+
+test('dead letters whose group is gone are logged without a group', async () => {
+  const sim = await start(9)
+  await sim.finish(
+    sim.broker.log.propose(
+      encodeCommand({ type: 'createTopic', name: '%DLQ%gone', messageType: 1, queueCount: 1 }),
+    ),
+  )
+  const { id } = sim.broker.machine.topic('%DLQ%gone')
+  await sim.finish(sim.broker.log.propose(encodeCommand(sendMany(id, 0, 2))))
+  await expire(sim)
+  expect(sim.logger.phrases).toContain(PHRASES.retentionLoss)
+})
+
+test('segments that a member lacks stay, up to retention.awayBytes', async () => {
+  const sim = await SimBroker.start({
+    ...OPTIONS,
+    retention: { hours: 1_000, bytes: 2 * SEGMENT_BYTES, awayBytes: 8 * SEGMENT_BYTES },
+  })
+  const lagging = vi.spyOn(sim.broker.log.retained, 'sharedEnd', 'get').mockReturnValue(0)
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  for (let count = 0; count < 16; count++) await sim.send('t', [`${count}`.padEnd(SEGMENT_BYTES / 4)])
+  await sim.finish(sim.broker.retention.deleteExpired())
+  expect(sim.broker.machine.floor).toBe(0)
+  lagging.mockRestore()
+  await sim.finish(sim.broker.retention.deleteExpired())
+  expect(sim.broker.machine.floor).toBeGreaterThan(0)
 })

@@ -417,3 +417,18 @@ test('a return deletes a checkpoint from after the fork', async () => {
   await follow([old], await failOver(west))
   expect(await readCheckpointIndex(old.disk)).toBeUndefined()
 })
+
+test('a member whose log a return has emptied cannot be the source of a failover', async () => {
+  const { group, east, west } = await twoSites()
+  const [old] = east
+  await stop(west)
+  await write(group, 'east alone')
+  await write(group, `floor ${old.log?.end}`)
+  await group.until('segments are deleted', () => old.log?.base.index !== 0)
+  await stop(east)
+  await follow([old], await failOver(west))
+  expect(await surveyOf(old)).toMatchObject({
+    defect: 'has not copied the log yet',
+    details: { highestId: 6 },
+  })
+})

@@ -18,13 +18,13 @@ const configurationOf = (...sites: string[]) => ({
 
 /** The standbys 2 and 3 share a site. A tick is a second, the leader has 1000 entries, and entry 11 has `bytes`. */
 function setUp({ spared = 0, bytes = 0 } = {}) {
-  const [logger, configuration] = [new QuietLogger(), configurationOf('b', 'b')]
+  const [logger, head] = [new QuietLogger(), { configuration: configurationOf('b', 'b') }]
   const state = { 2: { matchIndex: 10 }, 3: { matchIndex: 10 } }
   const peers = () =>
     [2, 3].map((peer) => ({ peer, state: 'replicate', silentTicks: 0, nextIndex: 50, ...state[peer] }))
   const plan = new RelayPlan({
     raft: {
-      head: () => ({ configuration: { configuration } }),
+      head: () => ({ configuration: head }),
       status: () => ({ peers: peers(), lastIndex: 1_000 }),
     },
     log: { lastIndex: 1_000, isIndexInMemory: () => true, sizeOf: (index) => (index === 11 ? bytes : 0) },
@@ -40,7 +40,7 @@ function setUp({ spared = 0, bytes = 0 } = {}) {
     }
     return [plan.relayOf(2), plan.relayOf(3)]
   }
-  return { plan, state, logger, tick }
+  return { plan, head, state, logger, tick }
 }
 
 test('a neighbour gets what the relay has, and replaces it only with more than the relay was sent', () => {
@@ -92,4 +92,11 @@ test('the standbys are grouped by site, without a voter that is on its way out',
   expect(standbySites(configuration)).toEqual([[2, 4, 5], [3]])
   expect([neighboursOf(4, configuration), neighboursOf(1, configuration)]).toEqual([[2, 5], []])
   expect(standbySites({ ...configuration, votersOutgoing: [4] })).toEqual([[2, 5], [3]])
+})
+
+test('a standby that leaves its site is no longer limited', () => {
+  const { plan, head } = setUp()
+  plan.tick(true)
+  head.configuration = configurationOf('b')
+  expect([...plan.tick(true).keys()]).toEqual([2])
 })

@@ -70,7 +70,7 @@ test.each([
   const server = createServer(({ headers }, response) => {
     const credential = /Credential=(\w+)\/\d+\/([\w-]+\/)/.exec(headers.authorization ?? '')
     signatures.push(
-      `Credential=${credential?.[1]}/DATE/${credential?.[2]} ${headers['x-amz-security-token'] ?? ''}`.trim(),
+      `Credential=${credential?.[1]}/DATE/${credential?.[2]} ${String(headers['x-amz-security-token'] ?? '')}`.trim(),
     )
     response.end('<ListBucketResult></ListBucketResult>')
   })

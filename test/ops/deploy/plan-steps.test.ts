@@ -64,6 +64,16 @@ describe('the steps', () => {
     ])
   })
 
+  test('switch the program before a founding, also if nothing else on the host changes', async () => {
+    const deployment = deploymentOf('a', '', 'nameServers: ["n:1"],')
+    const { files } = (await planOf(bare, deployment)).steps[1]
+    const install = (model) => files.forEach(({ path, text }) => model.host('a').files.set(path, text))
+    expect((await textsOf(bare, deployment, install)).slice(1, 3)).toEqual([
+      'a: switch to the uploaded version',
+      'a: found g0 in /var/lib/dledger',
+    ])
+  })
+
   test('of an interrupted founding keep its cluster id', async () => {
     const { steps } = await planOf(bare, ONE, (model) => beginFounding(model, 'ab'))
     expect(steps.filter(({ type }) => type === 'found')).toMatchObject([{ host: 'c', clusterId: 'begun' }])
@@ -282,6 +292,22 @@ describe('no plan exists', () => {
     await expect(planOf(one, TWO, stopAll)).rejects.toThrow('only be added while the cluster has a leader')
     const shrunk = { ...ONE, sets: [{ ...ONE.sets[0], hosts: ['a', 'b'] }] }
     await expect(planOf(one, shrunk, stopAll)).rejects.toThrow('needs a leader to change its hosts')
+  })
+
+  test('for bare hosts of a group that answers elsewhere without a leader', () => {
+    const hosts = new Map(hostsOf(ONE).map((name) => [name, bare.copy().host(name)]))
+    const facts = { hosts, groups: new Map([['g0', { answering: [] }]]), founded: new Map() }
+    const desired = { deployment: ONE, release: { version: '1.0.0' }, secrets: new Map() }
+    expect(() => plan(desired, facts)).toThrow('has run before')
+  })
+
+  test('if every member refuses the credentials, but silence is no refusal', async () => {
+    const observe = (...members: object[]) => observeGroups({ check: async () => [{ group: '', members }] })
+    await expect(observe({ endpoint: 'a' }, { endpoint: 'b', denied: 'credentials' })).rejects.toThrow(
+      'b refuses',
+    )
+    expect((await observe({ endpoint: 'a' })).size).toBe(0)
+    expect((await observe({ denied: 'credentials' }, { status: {} })).size).toBe(0)
   })
 
   test('if the hosts lead to two groups of one name, but silent members are no group', async () => {

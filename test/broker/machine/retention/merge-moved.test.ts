@@ -107,3 +107,12 @@ test('a trim past a merged message takes it out of the moved bytes', () => {
   scene.one({ type: 'trim', queues: [{ queue: 1, minOffset: queueOffset(6) }] })
   expect(scene.machine.movedBytes).toBe(0)
 })
+
+test('a page that is merged during a compaction counts among its copies', () => {
+  const scene = start()
+  scene.apply([{ type: 'compact', position: logPosition(1_000) }, move(scene, 5)])
+  const before = scene.machine.copiedBytesFrom(0)
+  const command = merge(scene, 5)
+  scene.one(command)
+  expect(scene.machine.copiedBytesFrom(0) - before).toBe(command.pages[0].row.byteLength)
+})
