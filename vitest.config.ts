@@ -21,7 +21,7 @@ const SLOW = [
   'frontends/{admin,amqp,classic,ledger,mqtt}/**/*',
   'broker/{*,!(machine)/**/*}',
   'cli/{completion,deploy}/*',
-  'ops/deploy/*',
+  'ops/deploy/**/*',
   'dledger/{membership,peers,relay,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',
   // Each of these files takes a second or more.

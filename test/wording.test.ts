@@ -11,7 +11,7 @@ const READERS: Readonly<Record<string, string>> = {
   'client/error-mapping.ts': 'grpc-js',
   'frontends/classic/failover/member-name.ts': 'Node',
   'namesrv/client.ts': 'grpc-js',
-  'ops/deploy/release-level.ts': 'the source code in an archive',
+  'ops/deploy/release/release-level.ts': 'the source code in an archive',
   'rpc/limits/file-descriptors.ts': 'Linux',
   'rpc/tls/tls-material.ts': 'OpenSSL',
   'store/level-kv.ts': 'LevelDB',

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
-import { formatLevelOf } from '../../src/ops/deploy/release-level.ts'
+import { formatLevelOf } from '../../src/ops/deploy/release/release-level.ts'
 import { temporaryDirectory } from '../ops/sites/two-sites.ts'
 
 const LEVELS = 'dist/broker/machine/levels.js'

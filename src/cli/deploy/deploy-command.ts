@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { shellWord } from '../../base/text/shell-word.ts'
-import type { CanaryResult } from '../../ops/deploy/canary.ts'
+import type { CanaryResult } from '../../ops/deploy/plan/canary.ts'
 import { deploy, type DeployRequest, type DeployResult } from '../../ops/deploy/deploy.ts'
 import { type PortOptions, realPorts } from '../../ops/deploy/real-ports.ts'
 import { DEPLOYMENT_FILE } from '../../ops/deployment/deployment-file.ts'

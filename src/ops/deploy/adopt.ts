@@ -34,7 +34,7 @@ import { isSection, settingsBetween } from '../deployment/settings.ts'
 import { parseDeployment } from '../deployment/deployment.ts'
 import { certificatesIn } from './certificates.ts'
 import { BACKUP_TIMER_UNIT, type HostFacts } from './observe.ts'
-import { refuse } from './plan-group.ts'
+import { refuse } from './plan/plan-group.ts'
 
 /** The host set as `init` generated it. Throws `UsageError` if `directory` is no output of `init`. */
 export function generatedHostSet(directory: string): HostSet {

@@ -8,7 +8,7 @@ import { type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../depl
 import { hostFiles, secretPath } from '../deployment/host-files.ts'
 import { firstUserText, furtherNames, Secrets } from '../deployment/secrets.ts'
 import type { HostFacts } from './observe.ts'
-import { refuse } from './plan-group.ts'
+import { refuse } from './plan/plan-group.ts'
 
 /** As for a server that renews its own certificate. */
 const RENEWAL_MS = 60 * 86_400_000

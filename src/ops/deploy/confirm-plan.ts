@@ -1,7 +1,7 @@
 /** The operator's consent to a plan that changes hosts. */
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
-import { refuse } from './plan-group.ts'
+import { refuse } from './plan/plan-group.ts'
 
 /** Throws `UsageError` if nobody can answer, and ILLEGAL_OPERATION if the operator declines. */
 export async function confirmPlan(operator: Operator, question: string): Promise<void> {

@@ -13,7 +13,7 @@ import { endpointOf, endpointsOf } from '../deployment/host-set.ts'
 import { joinCluster } from '../growth/join-cluster.ts'
 import { cliCommand } from '../program-path.ts'
 import type { DeployedCluster } from './deployed-cluster.ts'
-import type { Move } from './steps.ts'
+import type { Move } from './plan/steps.ts'
 
 const CALL = { timeoutMs: 20_000 }
 

@@ -12,9 +12,9 @@ import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import { type DeploymentRecord, recordText } from '../record/deployment-record.ts'
 import { confirmMoves, unfinishedMoves } from '../record/find-moves.ts'
 import { removeDirectoryJournal, unfinishedRestore } from '../restore/restore-journal.ts'
-import { canaryPlan, type CanaryResult, canaryResult } from './canary.ts'
+import { canaryPlan, type CanaryResult, canaryResult } from './plan/canary.ts'
 import { neededSecrets } from './certificates.ts'
-import { checkHostsOf } from './check-hosts.ts'
+import { checkHostsOf } from './release/check-hosts.ts'
 import { confirmPlan } from './confirm-plan.ts'
 import { type DeployedCluster, observeGroups, withoutReplaced } from './deployed-cluster.ts'
 import { refreshDirectory } from './deployment-directory.ts'
@@ -23,9 +23,9 @@ import { execute } from './execute.ts'
 import { readFounded, recordFounded } from './founded-record.ts'
 import { type HostFacts, observeHosts } from './observe.ts'
 import { openDeployment, type OpenedDeployment, type OpenRequest, scopeOf } from './open-deployment.ts'
-import { type Plan, plan } from './plan.ts'
-import { factsOf, refuse } from './plan-group.ts'
-import { levelRises } from './plan-levels.ts'
+import { type Plan, plan } from './plan/plan.ts'
+import { factsOf, refuse } from './plan/plan-group.ts'
+import { levelRises } from './plan/plan-levels.ts'
 import {
   configMarks,
   confirmMarks,
@@ -34,10 +34,10 @@ import {
   type PlanMark,
   reportMarks,
   updatesIn,
-} from './plan-marks.ts'
-import { planMoves } from './plan-moves.ts'
-import { changedLines, stepText } from './plan-text.ts'
-import type { Desired, Facts, FoundedState, HostStep, Move, Step } from './steps.ts'
+} from './plan/plan-marks.ts'
+import { planMoves } from './plan/plan-moves.ts'
+import { changedLines, stepText } from './plan/plan-text.ts'
+import type { Desired, Facts, FoundedState, HostStep, Move, Step } from './plan/steps.ts'
 
 /** The optional fields have the names and the meanings of the options of `dledger deploy`. */
 export interface DeployRequest extends OpenRequest {

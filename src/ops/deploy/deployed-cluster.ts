@@ -5,8 +5,8 @@ import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
-import { refuse } from './plan-group.ts'
-import type { Admission, GroupState, Placement, Readdress } from './steps.ts'
+import { refuse } from './plan/plan-group.ts'
+import type { Admission, GroupState, Placement, Readdress } from './plan/steps.ts'
 
 export interface DeployedCluster {
   check(): Promise<readonly GroupVerdict[]>

@@ -7,8 +7,8 @@ import type { BackupSource } from '../restore/backup-point.ts'
 import type { BackupLocation, SourceOptions } from '../restore/backup-source.ts'
 import type { DeployedCluster } from './deployed-cluster.ts'
 import type { HostAgent } from './host-agent.ts'
-import type { Release } from './release.ts'
-import type { Move } from './steps.ts'
+import type { Release } from './release/release.ts'
+import type { Move } from './plan/steps.ts'
 
 export interface DeploymentPorts {
   readonly operator: Operator

@@ -14,11 +14,11 @@ import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil, withAdvice } from '../clients/status-wait.ts'
 import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
-import { outdatedRecord, tryReaddress } from './move-steps.ts'
-import type { Plan } from './plan.ts'
-import { votingSites } from './plan-sites.ts'
-import { stepText } from './plan-text.ts'
-import { canSpare, impairedVoters, servingWithout } from './spare-member.ts'
+import { outdatedRecord, tryReaddress } from './plan/move-steps.ts'
+import type { Plan } from './plan/plan.ts'
+import { votingSites } from './plan/plan-sites.ts'
+import { stepText } from './plan/plan-text.ts'
+import { canSpare, impairedVoters, servingWithout } from './plan/spare-member.ts'
 import { checkCredentials, type DeployedCluster } from './deployed-cluster.ts'
 import type {
   Admission,
@@ -31,7 +31,7 @@ import type {
   SetAside,
   Step,
   Update,
-} from './steps.ts'
+} from './plan/steps.ts'
 
 /** Without steps, the groups get only the time to get over an election or a brief lag. */
 const IDLE_WAIT_MS_MAX = 10_000

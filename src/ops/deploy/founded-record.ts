@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
 import { replaceFile } from './deployment-directory.ts'
-import type { FoundedState } from './steps.ts'
+import type { FoundedState } from './plan/steps.ts'
 
 export const FOUNDED_FILE = 'founded.json'
 const schema = z.record(z.string(), z.enum(['joining', 'founded']))

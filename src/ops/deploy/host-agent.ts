@@ -6,8 +6,8 @@ import type { Readable, Writable } from 'node:stream'
 import type { Group, HostSet } from '../deployment/host-set.ts'
 import type { Room } from '../restore/data-scripts.ts'
 import type { HostFacts } from './observe.ts'
-import type { Release } from './release.ts'
-import type { HostStep, SetAside } from './steps.ts'
+import type { Release } from './release/release.ts'
+import type { HostStep, SetAside } from './plan/steps.ts'
 
 /** The place of a group's member on one host. */
 export interface HostMember {

@@ -14,7 +14,7 @@ import {
 import { secretPath } from '../deployment/host-files.ts'
 import { CREATE_USER, INSTALL_OPTIONS, ownerCheck } from '../deployment/install-script.ts'
 import { BACKUP_TIMER_UNIT, PENDING_DIRECTORY } from './observe.ts'
-import type { HostStep, Retirement, Update } from './steps.ts'
+import type { HostStep, Retirement, Update } from './plan/steps.ts'
 
 /** Has the former text of each replaced configuration and unit. */
 const PREVIOUS_DIRECTORY = '/etc/dledger/previous'

@@ -2,7 +2,7 @@
 import { type Group, type HostSet, memberConfigPathOf } from '../deployment/host-set.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import type { HostFacts } from './observe.ts'
-import { installedConfig } from './plan-group.ts'
+import { installedConfig } from './plan/plan-group.ts'
 
 type Hosts = ReadonlyMap<string, HostFacts>
 

@@ -15,7 +15,7 @@ import {
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
 import { floatingAddressFaults, floatingAddressScript } from './floating-address.ts'
-import { type HostFitness, parseFitness, REQUIREMENTS_SCRIPT } from './host-requirements.ts'
+import { type HostFitness, parseFitness, REQUIREMENTS_SCRIPT } from './release/host-requirements.ts'
 import { onAll } from '../hosts/hosts.ts'
 
 /** Has a file for each unit whose process may be older than its files. */

@@ -5,8 +5,8 @@ import type { Operator } from '../operator.ts'
 import { backupSource } from '../restore/backup-source.ts'
 import { connectCluster } from './connect-cluster.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
-import { archiveRelease, ownRelease } from './release.ts'
-import { formatLevelOf } from './release-level.ts'
+import { archiveRelease, ownRelease } from './release/release.ts'
+import { formatLevelOf } from './release/release-level.ts'
 import { sshAgent } from './ssh-agent.ts'
 
 export interface PortOptions {

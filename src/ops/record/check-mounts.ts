@@ -1,6 +1,6 @@
 /** Distinguishes a data disk that is not mounted from one that is empty. Pure. */
 import type { HostFacts } from '../deploy/observe.ts'
-import { refuse } from '../deploy/plan-group.ts'
+import { refuse } from '../deploy/plan/plan-group.ts'
 import { brokerUnitOf, dataDirectoryOf, type HostSet } from '../deployment/host-set.ts'
 import type { DeploymentRecord } from './deployment-record.ts'
 

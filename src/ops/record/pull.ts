@@ -8,7 +8,7 @@ import { refreshDirectory, replaceFile } from '../deploy/deployment-directory.ts
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { readFounded, recordFounded } from '../deploy/founded-record.ts'
 import { withInstalledIds } from '../deploy/installed-members.ts'
-import { linesOnlyIn } from '../deploy/plan-text.ts'
+import { linesOnlyIn } from '../deploy/plan/plan-text.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'

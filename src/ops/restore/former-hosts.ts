@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { readFounded } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
-import { installedConfig } from '../deploy/plan-group.ts'
+import { installedConfig } from '../deploy/plan/plan-group.ts'
 import { allConfigsIn } from '../deployment/member-config-file.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { hostsIn } from '../record/check-directory.ts'

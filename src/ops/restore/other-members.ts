@@ -3,7 +3,7 @@ import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
-import { installedConfig, refuse } from '../deploy/plan-group.ts'
+import { installedConfig, refuse } from '../deploy/plan/plan-group.ts'
 import {
   brokerUnitOf,
   isShared,

@@ -1,6 +1,6 @@
 /** The marks for the configurations that a restore writes. */
-import { configMarks, type PlanMark } from '../deploy/plan-marks.ts'
-import type { Facts } from '../deploy/steps.ts'
+import { configMarks, type PlanMark } from '../deploy/plan/plan-marks.ts'
+import type { Facts } from '../deploy/plan/steps.ts'
 import { memberConfig } from '../deployment/host-files.ts'
 import { memberConfigPathOf } from '../deployment/host-set.ts'
 import type { Installation } from './restore-hosts.ts'

@@ -5,7 +5,7 @@ import { allHostsOf, dataDirectoryOf, type HostSet, type Group } from '../deploy
 import { DEPLOYMENT_FILE } from '../deployment/deployment-file.ts'
 import { memberConfig } from '../deployment/host-files.ts'
 import { bytesText } from '../format.ts'
-import { refuse } from '../deploy/plan-group.ts'
+import { refuse } from '../deploy/plan/plan-group.ts'
 import { type Point, POINT } from './backup-point.ts'
 import { COPY, type Copy, type Room } from './data-scripts.ts'
 

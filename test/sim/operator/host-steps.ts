@@ -2,7 +2,7 @@
 import { posix } from 'node:path'
 import { unreachable } from '../../../src/base/assert.ts'
 import { BACKUP_TIMER_UNIT } from '../../../src/ops/deploy/observe.ts'
-import type { HostStep, Retirement, Update } from '../../../src/ops/deploy/steps.ts'
+import type { HostStep, Retirement, Update } from '../../../src/ops/deploy/plan/steps.ts'
 import {
   brokerUnitOf,
   dataDirectoryOf,

@@ -1,8 +1,8 @@
 /** Reads the highest format level that a release supports, without running it: an archive may be for another architecture. */
 import { spawnSync } from 'node:child_process'
 import { resolve } from 'node:path'
-import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
-import { UsageError } from '../exit-codes.ts'
+import { NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
+import { UsageError } from '../../exit-codes.ts'
 
 /** Every version that can build an archive ships this module. Rule: deployed versions read it here, so it must not move. */
 const LEVELS_MODULE = '*/lib/node_modules/dledger/dist/broker/machine/levels.js'

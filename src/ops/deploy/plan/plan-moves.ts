@@ -2,9 +2,9 @@
  * The plan for hosts that have new addresses. It needs no leader, and changes only those hosts; a second plan does the rest.
  * Rule: the record lists the moves until the last step has run, because a group without a leader cannot show its log. Pure.
  */
-import { broken } from '../../base/assert.ts'
-import { brokerUnitOf, endpointOf, type Group, type HostSet, neighborsOf } from '../deployment/host-set.ts'
-import { configOf, configuredHost, installedId, withInstalledIds } from './installed-members.ts'
+import { broken } from '../../../base/assert.ts'
+import { brokerUnitOf, endpointOf, type Group, type HostSet, neighborsOf } from '../../deployment/host-set.ts'
+import { configOf, configuredHost, installedId, withInstalledIds } from '../installed-members.ts'
 import type { Plan } from './plan.ts'
 import { checkMember, factsOf, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'

@@ -1,8 +1,8 @@
 /** Describes the steps of a plan. No text holds a secret. */
 import { posix } from 'node:path'
-import { unreachable } from '../../base/assert.ts'
-import { dataDirectoryOf } from '../deployment/host-set.ts'
-import { FOUNDED_FILE } from './founded-record.ts'
+import { unreachable } from '../../../base/assert.ts'
+import { dataDirectoryOf } from '../../deployment/host-set.ts'
+import { FOUNDED_FILE } from '../founded-record.ts'
 import type { Step, Update } from './steps.ts'
 
 export function stepText(step: Step): string {

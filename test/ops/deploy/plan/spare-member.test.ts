@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { deployedModel, ModelDeployer } from './model-deployer.ts'
+import { deployedModel, ModelDeployer } from '../model-deployer.ts'
 
 /** The disks of the model have 50 GB free. */
 const TOO_LARGE = '{log: {diskReserveBytes: 100000000000}}'

@@ -1,7 +1,7 @@
 /** The scripts that put a release on a host. Rule: a release gets its name only once it has run as the service user. */
-import { shellWord } from '../../base/text/shell-word.ts'
-import { SERVICE_USER } from '../deployment/host-set.ts'
-import { SANDBOX } from '../deployment/systemd-units.ts'
+import { shellWord } from '../../../base/text/shell-word.ts'
+import { SERVICE_USER } from '../../deployment/host-set.ts'
+import { SANDBOX } from '../../deployment/systemd-units.ts'
 
 export const RELEASES = '/opt/dledger/releases'
 export const PACKAGE = 'lib/node_modules/dledger'

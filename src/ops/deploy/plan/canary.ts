@@ -1,6 +1,6 @@
 /** Reduces a plan to the steps of one host, for `deploy --canary`. Pure. */
-import { hostsOf } from '../deployment/deployment.ts'
-import { hostOf } from '../hosts/ssh-template.ts'
+import { hostsOf } from '../../deployment/deployment.ts'
+import { hostOf } from '../../hosts/ssh-template.ts'
 import type { Plan } from './plan.ts'
 import { refuse } from './plan-group.ts'
 import { levelRises } from './plan-levels.ts'

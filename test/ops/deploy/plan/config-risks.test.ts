@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { memberRisks, nameServerRisks } from '../../../src/ops/deploy/config-risks.ts'
+import { memberRisks, nameServerRisks } from '../../../../src/ops/deploy/plan/config-risks.ts'
 
 const MEMBER = 'id: 1, data: /d, members: [{id: 1, client: "a:8081", peer: "a:40911"}]'
 const TLS = 'cert: /c, key: /k, ca: /a'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { checkHostsOf, withUploadsFirst } from '../../../src/ops/deploy/check-hosts.ts'
-import { parseFitness } from '../../../src/ops/deploy/host-requirements.ts'
-import type { HostFacts } from '../../../src/ops/deploy/observe.ts'
-import type { Step } from '../../../src/ops/deploy/steps.ts'
+import { checkHostsOf, withUploadsFirst } from '../../../../src/ops/deploy/release/check-hosts.ts'
+import { parseFitness } from '../../../../src/ops/deploy/release/host-requirements.ts'
+import type { HostFacts } from '../../../../src/ops/deploy/observe.ts'
+import type { Step } from '../../../../src/ops/deploy/plan/steps.ts'
 
 const uploadTo = (host: string): Step => ({ type: 'upload', host, version: '1.0.0' })
 

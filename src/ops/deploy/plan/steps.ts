@@ -1,9 +1,9 @@
 /** The inputs and the steps of a deployment plan. */
-import type { MemberFacts } from '../../health/status/status-facts.ts'
-import type { MemberList } from '../../rpc/generated/members-types.ts'
-import type { HostSet, HostFile } from '../deployment/host-set.ts'
-import type { Deployment } from '../deployment/deployment.ts'
-import type { HostFacts } from './observe.ts'
+import type { MemberFacts } from '../../../health/status/status-facts.ts'
+import type { MemberList } from '../../../rpc/generated/members-types.ts'
+import type { HostSet, HostFile } from '../../deployment/host-set.ts'
+import type { Deployment } from '../../deployment/deployment.ts'
+import type { HostFacts } from '../observe.ts'
 
 /** `joining`: founded, but not yet in the cluster. Only such a group is joined, so a removed group never returns. */
 export type FoundedState = 'joining' | 'founded'

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { pull } from '../../../src/ops/record/pull.ts'
-import { copyOf, deployed, directoryWith, edit, Workstation } from './workstation.ts'
+import { pull } from '../../../../src/ops/record/pull.ts'
+import { copyOf, deployed, directoryWith, edit, Workstation } from '../workstation.ts'
 
 /** Gives machines new names. Their members stop, because they cannot bind the former addresses. */
 function move(station: Workstation, moves: Record<string, string>): void {

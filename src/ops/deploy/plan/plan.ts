@@ -2,7 +2,7 @@
  * Derives the steps from the observed state to the desired one. Pure. Rule: the need for each step is observable, so a
  * new plan continues an interrupted one.
  */
-import { broken } from '../../base/assert.ts'
+import { broken } from '../../../base/assert.ts'
 import {
   brokerUnitOf,
   type HostSet,
@@ -11,11 +11,11 @@ import {
   memberConfigPathOf,
   neighborsOf,
   SECRET_FILES,
-} from '../deployment/host-set.ts'
-import { secretPath } from '../deployment/host-files.ts'
-import { keepsMajority } from './absent-hosts.ts'
-import { withUploadsFirst } from './check-hosts.ts'
-import { BACKUP_TIMER_UNIT } from './observe.ts'
+} from '../../deployment/host-set.ts'
+import { secretPath } from '../../deployment/host-files.ts'
+import { keepsMajority } from '../absent-hosts.ts'
+import { withUploadsFirst } from '../release/check-hosts.ts'
+import { BACKUP_TIMER_UNIT } from '../observe.ts'
 import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { checkLeaderForAddition, factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'

@@ -1,7 +1,7 @@
 /** The attempts with which the steps of a move are repeated. Each returns the obstacle that is left, if any. */
-import { BrokerError } from '../../base/errors.ts'
-import type { GroupVerdict } from '../../health/status/status-facts.ts'
-import type { DeployedCluster } from './deployed-cluster.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import type { GroupVerdict } from '../../../health/status/status-facts.ts'
+import type { DeployedCluster } from '../deployed-cluster.ts'
 import type { Readdress } from './steps.ts'
 
 /** The member may still be starting, and a leader hands over its role before its own address changes. */

@@ -3,7 +3,7 @@
  * one with `logLevel: warn` reports a problem.
  */
 import { expect, test, vi } from 'vitest'
-import { DeploymentModel, deploymentOf } from './deployment-model.ts'
+import { DeploymentModel, deploymentOf } from '../deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 /** With 1, a run is interrupted after every action. */

@@ -1,10 +1,10 @@
 /** The exact steps of plans, their texts, and the states for which there is no plan. */
 import { beforeAll, describe, expect, test } from 'vitest'
-import { observeGroups } from '../../../src/ops/deploy/deployed-cluster.ts'
-import { plan } from '../../../src/ops/deploy/plan.ts'
-import { changedLines, stepText } from '../../../src/ops/deploy/plan-text.ts'
-import { hostsOf, withoutSite } from '../../../src/ops/deployment/deployment.ts'
-import { DeploymentModel, deploymentOf } from './deployment-model.ts'
+import { observeGroups } from '../../../../src/ops/deploy/deployed-cluster.ts'
+import { plan } from '../../../../src/ops/deploy/plan/plan.ts'
+import { changedLines, stepText } from '../../../../src/ops/deploy/plan/plan-text.ts'
+import { hostsOf, withoutSite } from '../../../../src/ops/deployment/deployment.ts'
+import { DeploymentModel, deploymentOf } from '../deployment-model.ts'
 
 const ONE = deploymentOf('a, b, c')
 const TWO = deploymentOf('a, b, c', '{name: g1}')

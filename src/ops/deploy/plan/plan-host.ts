@@ -11,9 +11,9 @@ import {
   NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
   TARGET_UNIT,
-} from '../deployment/host-set.ts'
-import { configurationFiles } from '../deployment/host-files.ts'
-import { type HostFacts, MOUNT_DROP_IN } from './observe.ts'
+} from '../../deployment/host-set.ts'
+import { configurationFiles } from '../../deployment/host-files.ts'
+import { type HostFacts, MOUNT_DROP_IN } from '../observe.ts'
 import { installedConfig, refuse } from './plan-group.ts'
 import type { Desired, Update } from './steps.ts'
 

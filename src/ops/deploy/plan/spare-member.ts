@@ -1,8 +1,8 @@
 /** Decides whether a group keeps serving while one of its voters restarts. Pure. */
-import { committedBy, LAG_ENTRIES_MAX, lagOf, type MemberFacts } from '../../health/status/status-facts.ts'
-import { canElect, majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
-import { digestFault } from '../../health/status/status-verdict.ts'
-import { isOnHosts } from './absent-hosts.ts'
+import { committedBy, LAG_ENTRIES_MAX, lagOf, type MemberFacts } from '../../../health/status/status-facts.ts'
+import { canElect, majorityOf, quorumOf } from '../../../health/status/status-quorum.ts'
+import { digestFault } from '../../../health/status/status-verdict.ts'
+import { isOnHosts } from '../absent-hosts.ts'
 
 /**
  * Rule: a voter on which the group can depend stops only while every other voter has caught up. An impaired voter adds

@@ -1,6 +1,6 @@
 /** Compares the format level of a release with the active levels of the groups. Pure. */
-import { brokerUnitOf, type HostSet } from '../deployment/host-set.ts'
-import { hostOf } from '../hosts/ssh-template.ts'
+import { brokerUnitOf, type HostSet } from '../../deployment/host-set.ts'
+import { hostOf } from '../../hosts/ssh-template.ts'
 import { refuse } from './plan-group.ts'
 import type { Desired, Facts, Step } from './steps.ts'
 

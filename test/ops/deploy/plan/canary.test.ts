@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { deployedModel, ModelDeployer } from './model-deployer.ts'
-import { directoryWith, edit, Workstation } from './workstation.ts'
+import { deployedModel, ModelDeployer } from '../model-deployer.ts'
+import { directoryWith, edit, Workstation } from '../workstation.ts'
 
 const canary = true
 

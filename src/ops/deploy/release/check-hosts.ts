@@ -1,10 +1,10 @@
 /** Rule: a server or a file in use changes only after every host of the plan has run the release as the service user. */
-import { BrokerError, messageOf } from '../../base/errors.ts'
-import { onAll } from '../hosts/hosts.ts'
-import type { Operator } from '../operator.ts'
-import type { HostFacts } from './observe.ts'
-import { stepText } from './plan-text.ts'
-import type { Step } from './steps.ts'
+import { BrokerError, messageOf } from '../../../base/errors.ts'
+import { onAll } from '../../hosts/hosts.ts'
+import type { Operator } from '../../operator.ts'
+import type { HostFacts } from '../observe.ts'
+import { stepText } from '../plan/plan-text.ts'
+import type { Step } from '../plan/steps.ts'
 
 /** The steps that run the release on their host. */
 const RUNS_RELEASE: readonly Step['type'][] = ['upload', 'update', 'found', 'setAside']

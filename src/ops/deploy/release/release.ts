@@ -9,10 +9,10 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { pipeline, type Readable } from 'node:stream'
 import { createGzip } from 'node:zlib'
 import { z } from 'zod'
-import { PROGRAM_VERSION } from '../../observe/version.ts'
-import { UsageError } from '../exit-codes.ts'
-import { PROGRAM_PATH } from '../program-path.ts'
-import type { Hosts } from '../hosts/hosts.ts'
+import { PROGRAM_VERSION } from '../../../observe/version.ts'
+import { UsageError } from '../../exit-codes.ts'
+import { PROGRAM_PATH } from '../../program-path.ts'
+import type { Hosts } from '../../hosts/hosts.ts'
 import {
   archiveScript,
   commitScript,

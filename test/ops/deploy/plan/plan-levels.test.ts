@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { deployedModel } from './model-deployer.ts'
+import { deployedModel } from '../model-deployer.ts'
 
 test('the plan names the step at which the format level really rises', async () => {
   const deployer = await deployedModel()

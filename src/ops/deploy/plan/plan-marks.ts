@@ -1,11 +1,16 @@
 /** Marks what a plan does that weakens security, deletes messages or cannot be undone, and asks about it separately. */
-import { unreachable } from '../../base/assert.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { allHostsOf, type HostSet, memberConfigPathOf, NAMESRV_CONFIG_PATH } from '../deployment/host-set.ts'
-import { binaryText, listText } from '../format.ts'
-import type { Operator } from '../operator.ts'
+import { unreachable } from '../../../base/assert.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import {
+  allHostsOf,
+  type HostSet,
+  memberConfigPathOf,
+  NAMESRV_CONFIG_PATH,
+} from '../../deployment/host-set.ts'
+import { binaryText, listText } from '../../format.ts'
+import type { Operator } from '../../operator.ts'
 import { type ConfigRisk, memberRisks, nameServerRisks, type RiskValue } from './config-risks.ts'
-import { confirmPlan } from './confirm-plan.ts'
+import { confirmPlan } from '../confirm-plan.ts'
 import type { LevelRise } from './plan-levels.ts'
 import type { Facts, Step, Update } from './steps.ts'
 

@@ -1,8 +1,8 @@
 /** The part of a plan that concerns sites. Rule: the voters decide which site is active, and no plan changes that. */
-import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import type { MemberList } from '../../rpc/generated/members-types.ts'
-import { hostOf } from '../hosts/ssh-template.ts'
-import { atSite, type HostSet, type Group, siteOf } from '../deployment/host-set.ts'
+import { supersedes } from '../../../dledger/membership/cluster-lineage.ts'
+import type { MemberList } from '../../../rpc/generated/members-types.ts'
+import { hostOf } from '../../hosts/ssh-template.ts'
+import { atSite, type HostSet, type Group, siteOf } from '../../deployment/host-set.ts'
 import type { Admission, Facts, Step } from './steps.ts'
 
 /** The sites that have voters, by their names in the file. */

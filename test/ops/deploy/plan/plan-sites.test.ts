@@ -1,8 +1,8 @@
 /** The planner and the executor with a standby site, on a model of the hosts. */
 import { readFileSync } from 'node:fs'
 import { beforeAll, expect, test, vi } from 'vitest'
-import { parseDeployment, withoutSite } from '../../../src/ops/deployment/deployment.ts'
-import { DeploymentModel, deploymentOf } from './deployment-model.ts'
+import { parseDeployment, withoutSite } from '../../../../src/ops/deployment/deployment.ts'
+import { DeploymentModel, deploymentOf } from '../deployment-model.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 /** With 1, a run is interrupted after every action. */
@@ -134,7 +134,7 @@ test.each([
 })
 
 test("the manual's five voters on three sites are founded", async () => {
-  const page = readFileSync(new URL('../../../docs/operating/second-site.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../../docs/operating/second-site.md', import.meta.url), 'utf8')
   const example = /```yaml\n([^`]*priorities[^`]*)/.exec(page)?.[1]
   const model = new DeploymentModel()
   await model.deploy(parseDeployment(`version: 1\ncluster: c\nsecurity: open\n${example}`, 'page'))

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { deployedModel } from './model-deployer.ts'
+import { deployedModel } from '../model-deployer.ts'
 
 const ENFORCED = 'settings: {auth: {mode: enforce}}'
 

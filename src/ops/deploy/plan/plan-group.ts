@@ -1,12 +1,12 @@
 /** Decides whether a group is founded, and which member runs on each of its hosts. */
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { majorityOf } from '../../health/status/status-quorum.ts'
-import { broken } from '../../base/assert.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { IDENTITY_PATH } from '../../base/identity-path.ts'
-import type { MemberList } from '../../rpc/generated/members-types.ts'
-import { hostOf } from '../hosts/ssh-template.ts'
+import { majorityOf } from '../../../health/status/status-quorum.ts'
+import { broken } from '../../../base/assert.ts'
+import { BrokerError } from '../../../base/errors.ts'
+import { IDENTITY_PATH } from '../../../base/identity-path.ts'
+import type { MemberList } from '../../../rpc/generated/members-types.ts'
+import { hostOf } from '../../hosts/ssh-template.ts'
 import {
   atSite,
   brokerUnitOf,
@@ -17,10 +17,10 @@ import {
   GROUPS_SUFFIX,
   memberConfigPathOf,
   siteOf,
-} from '../deployment/host-set.ts'
-import { Memo } from '../deployment/memo.ts'
-import { FOUNDED_FILE } from './founded-record.ts'
-import type { HostFacts } from './observe.ts'
+} from '../../deployment/host-set.ts'
+import { Memo } from '../../deployment/memo.ts'
+import { FOUNDED_FILE } from '../founded-record.ts'
+import type { HostFacts } from '../observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
 import type { Admission, Facts, Retirement, Step } from './steps.ts'
 

@@ -1,5 +1,5 @@
 /** Finds the keys in which a new configuration is less secure than the installed one, or keeps fewer messages. Pure. */
-import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
+import { RETENTION_GRACE_HOURS_DEFAULT } from '../../../base/limits.ts'
 import {
   AUTH_MODES,
   type BrokerConfig,
@@ -9,10 +9,10 @@ import {
   PEER_TLS_MODES,
   splitEndpoint,
   TLS_MODES,
-} from '../../config/config.ts'
-import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
-import { isLoopback } from '../../rpc/bind-address.ts'
-import { Memo } from '../deployment/memo.ts'
+} from '../../../config/config.ts'
+import { parseBrokerConfig, parseNamesrvConfig } from '../../../config/config-file.ts'
+import { isLoopback } from '../../../rpc/bind-address.ts'
+import { Memo } from '../../deployment/memo.ts'
 
 /** An effective value, with defaults applied. `null`: the key has none. */
 export type RiskValue = string | number | boolean | readonly string[] | null

@@ -1,13 +1,13 @@
 /** Completes the observed facts for the planner: stand-ins for absent hosts, and hosts without their outdated data. Pure. */
-import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { rootOf } from '../../../dledger/membership/cluster-lineage.ts'
 import {
   brokerUnitOf,
   endpointOf,
   type Group,
   type HostSet,
   memberConfigPathOf,
-} from '../deployment/host-set.ts'
-import type { HostFacts, MemberIdentity } from './observe.ts'
+} from '../../deployment/host-set.ts'
+import type { HostFacts, MemberIdentity } from '../observe.ts'
 import { installedConfig, refuse } from './plan-group.ts'
 import type { Desired, Facts, SetAside } from './steps.ts'
 
