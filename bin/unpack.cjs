@@ -6,7 +6,7 @@
 'use strict'
 
 const fs = require('node:fs')
-const { dirname, join } = require('node:path')
+const paths = require('node:path')
 
 const BLOCK_BYTES = 512
 const CHUNK_BYTES = 1 << 20
@@ -58,7 +58,7 @@ function parsePax(bytes) {
 
 function create({ path, mode, size, type, linkpath }) {
   const place = placeOf(path)
-  fs.mkdirSync(type === TYPE.directory ? place : dirname(place), { recursive: true })
+  fs.mkdirSync(type === TYPE.directory ? place : paths.dirname(place), { recursive: true })
   if (type === TYPE.directory) return
   // The file may be the Node that runs this program.
   fs.rmSync(place, { force: true })
@@ -78,7 +78,7 @@ function writeFile(place, mode, size) {
 function placeOf(path) {
   const names = path.split('/')
   if (names.includes('..')) throw new Error(`${path} is outside it`)
-  return join(target, ...names.slice(Number(droppedCount)))
+  return paths.join(target, ...names.slice(Number(droppedCount)))
 }
 
 function read(size) {

@@ -2,7 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
-import { deploy, type DeployRequest, type DeployResult } from '../../../src/ops/deploy/deploy.ts'
+import { deploy, type DeployResult } from '../../../src/ops/deploy/deploy.ts'
+import type { DeployRequest } from '../../../src/ops/deploy/deploy-run.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 import { DeploymentModel } from './deployment-model.ts'
 

@@ -63,7 +63,10 @@ function setUp(hostSets = '{hosts: [a], groups: [{name: g}]}', keys = '') {
       const identity = { group: key.slice(2), clusterId, memberId: 7, startCount: 1, members: [7] }
       return key[0] === host ? `identity ${identity.group} ${btoa(JSON.stringify(identity))}` : []
     })
-  const { lock: _lock, readRecord: _read, writeRecord: _write, ...scripts } = sshAgent({ run })
+  const modelled = ['lock', 'readRecord', 'writeRecord']
+  const scripts = Object.fromEntries(
+    Object.entries(sshAgent({ run })).filter(([name]) => !modelled.includes(name)),
+  )
   const ports = new FakePorts(scripts, {
     check: async () =>
       [...world.restored].map(([key, clusterId]) => ({
