@@ -65,7 +65,7 @@ export async function checkOtherMembers(
   const up = others.filter((_, at) => states[at])
   if (up.length === 0)
     return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and run "${disableCommand(target)}" on them.`
-  refuse(
+  return refuse(
     `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "${disableCommand(target)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
   )
 }

@@ -137,7 +137,7 @@ function portsOf(session: Session, lines: string[]): DeploymentPorts {
     },
     clock: {
       mono: () => millis(world.nowMs),
-      wall: () => START_MS + ++world.nowMs,
+      wall: () => millis(START_MS + ++world.nowMs),
       timer(ms, fire) {
         world.nowMs += Math.max(ms, TIMER_MS_MIN)
         promoteLearners(world)

@@ -67,7 +67,7 @@ export function peerAt(
 ): Member | undefined {
   const ownSeatAt = (other: Member): Seat | undefined =>
     membershipOf(other).seats.find(({ id }) => id === from.data.memberId)
-  // The model assumes that a standby learns the voters' new addresses from their appends.
+  // A standby learns the new addresses of the voters from the peer that dials it.
   const isStandby = (other: Member): boolean =>
     membershipOf(from).seats.some(({ id, goal }) => id === other.data.memberId && goal === 'standby')
   return all.find(
