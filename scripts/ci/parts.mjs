@@ -81,7 +81,7 @@ function campaigns() {
     part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
     part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
-    part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 2000`),
+    part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250`),
     part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),

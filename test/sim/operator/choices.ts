@@ -96,7 +96,10 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
   const [hosts, sites] = [hostsIn(file), Object.entries(file.hostSets[0].sites ?? {})]
   const listed = Object.keys(SETTINGS).flatMap((one) => hostsIn(fileOf(directory(world, one))))
   const spare = SPARE_HOSTS.filter(
-    (host) => !listed.includes(host) && (world.hosts[host]?.program ?? '') === '',
+    (host) =>
+      !listed.includes(host) &&
+      (world.hosts[host]?.program ?? '') === '' &&
+      world.hosts[host]?.isGone !== true,
   )
   const replace = (start: number, end: number): string =>
     `in ${name} replace ${hosts.slice(start, end).join(',')} with ${spare.slice(0, end - start).join(',')}`

@@ -1,7 +1,7 @@
 /** `npm run sim -- --ring operator`: searches for a sequence of commands and faults that breaks an invariant. */
 import { parseArgs } from 'node:util'
 import { STARTS } from './choices.ts'
-import { Search } from './search.ts'
+import { kindOf, Search } from './search.ts'
 import type { Failure } from './sequence.ts'
 
 const HELP = `npm run sim -- --ring operator [options]
@@ -59,10 +59,4 @@ export async function runOperator(args: readonly string[]): Promise<number> {
 export function failureText({ start, steps, violation, story }: Failure): string {
   const replay = [`--start '${start}'`, ...steps.map((step) => `--step '${step}'`)].join(' ')
   return [`FAIL ${violation}`, ...story, `npm run sim -- --ring operator ${replay}`].join('\n  ')
-}
-
-/** Failures are of one kind if their violations and last errors differ only in names and numbers. */
-function kindOf({ violation, story }: Failure): string {
-  const error = story[story.findLastIndex((line) => !line.startsWith(' ')) + 1] ?? ''
-  return `${violation} ${error}`.replace(/\S*\d\S*|\b(?:\w|conf|copy|east|west)\b|[ ,]/g, '')
 }

@@ -88,10 +88,16 @@ export class Search implements Disposable {
     )
     for (const shorter of [...without.toReversed(), ...whole]) {
       const other = await this.replay(start, shorter)
-      if (other?.violation === failure.violation) return this.shrink(other)
+      if (other !== undefined && kindOf(other) === kindOf(failure)) return this.shrink(other)
     }
     return failure
   }
+}
+
+/** Failures are of one kind if their violations and last errors differ only in names and numbers. */
+export function kindOf({ violation, story }: Failure): string {
+  const error = story[story.findLastIndex((line) => !line.startsWith(' ')) + 1] ?? ''
+  return `${violation} ${error}`.replace(/\S*\d\S*|\b(?:\w|conf|copy|east|west)\b|[ ,]/g, '')
 }
 
 function interruptionsOf({ outcome }: Sequence): Interruption[] {
