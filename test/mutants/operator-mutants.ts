@@ -50,7 +50,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     'takes a disk that is not mounted for a lost one',
     ['record/check-mounts.ts', 'if (faults.length > 0)', 'if (faults.length < 0)'],
     [
-      'deploy/plan-host.ts',
+      'deploy/plan/plan-host.ts',
       "if (mount === '/' && !files.has(path)) return []",
       'if (!files.has(path)) return []',
     ],
