@@ -115,6 +115,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in conf replace a,g,h with i,j,k; restore conf --from /backups',
     ],
   ],
+  [
+    'a moved member and one that has stayed form the majority',
+    'replaced hosts',
+    ['replace the disk of h', 'renumber a; in conf replace a with a2; deploy conf'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -1,15 +1,29 @@
 /**
- * The plan for hosts that have new addresses. It needs no leader, and changes only those hosts; a second plan does the rest.
+ * The plan for hosts that have new addresses. It needs no leader, and changes as few hosts as it can; a second plan does the rest.
  * Rule: the record lists the moves until the last step has run, because a group without a leader cannot show its log. Pure.
  */
 import { broken } from '../../../base/assert.ts'
-import { brokerUnitOf, endpointOf, type Group, type HostSet, neighborsOf } from '../../deployment/host-set.ts'
+import { majorityOf } from '../../../health/status/status-quorum.ts'
+import {
+  brokerUnitOf,
+  endpointOf,
+  type Group,
+  type HostSet,
+  memberConfigPathOf,
+  neighborsOf,
+} from '../../deployment/host-set.ts'
 import { configOf, configuredHost, installedId, withInstalledIds } from '../installed-members.ts'
 import type { Plan } from './plan.ts'
 import { checkMember, factsOf, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
 import type { Desired, Facts, Member, Move, Readdress, Step, Update } from './steps.ts'
+
+interface HostPlan {
+  readonly secrets?: Update
+  readonly update: Update
+  readonly addresses: readonly Readdress[]
+}
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
 export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]): Plan {
@@ -20,17 +34,21 @@ export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]
   for (const set of sets) checkData(set, facts)
   for (const set of moved) checkSet(desired, set, facts, moves)
 
-  const hosts = moved.flatMap((set) =>
-    moves.filter(({ host }) => set.hosts.includes(host)).map((move) => planMove(desired, set, move, facts)),
-  )
+  const hosts = moved.flatMap((set) => [
+    ...planNeededVoters(desired, set, moves, facts),
+    ...moves
+      .filter(({ host }) => set.hosts.includes(host))
+      .map((move) => planMove(desired, set, move, facts)),
+  ])
   const down = hosts.filter(({ update }) => update.interrupts.length === 0)
   const serving = hosts.filter((one) => !down.includes(one))
   const groups = moved.flatMap((set) => runningGroups(set, facts).map(({ name }) => name))
   const steps: Step[] = [
-    ...moves
+    ...hosts
+      .map(({ update }) => update)
       .filter(({ host }) => factsOf(facts, host).program !== release.program)
       .map(({ host }): Step => ({ type: 'upload', host, version: release.version })),
-    ...hosts.map(({ secrets }) => secrets),
+    ...hosts.flatMap(({ secrets }) => secrets ?? []),
     // A group may need all of these members for the majority that records their addresses.
     ...down.map(({ update }) => update),
     ...down.flatMap(({ addresses }) => addresses),
@@ -45,7 +63,7 @@ function planMove(
   set: HostSet,
   { host, former, hasBoth }: Move,
   facts: Facts,
-): { readonly secrets: Update; readonly update: Update; readonly addresses: readonly Readdress[] } {
+): HostPlan {
   const own = factsOf(facts, host)
   const files = (secrets.get(host) ?? []).map((file) => ({ ...file, before: undefined }))
   const issued: Update = {
@@ -89,6 +107,41 @@ function planMove(
     }),
   )
   return { secrets: issued, update: { ...whole, interrupts, isMove: true }, addresses }
+}
+
+/**
+ * If neither the moved members of a group nor the others are a majority, no leader can record the new addresses.
+ * The others then learn them from their configuration, at a restart.
+ */
+function planNeededVoters(
+  { release }: Desired,
+  set: HostSet,
+  moves: readonly Move[],
+  facts: Facts,
+): HostPlan[] {
+  const isMoved = (host: string): boolean => moves.some((move) => move.host === host)
+  const holds = (host: string, group: string): boolean =>
+    facts.hosts.get(host)?.identities.has(group) === true
+  return set.hosts.flatMap((host): HostPlan[] => {
+    if (isMoved(host)) return []
+    const neighbors = neighborsOf(set, host)
+    const held = set.groups.map(({ name }) => name).filter((name) => holds(host, name))
+    const stalled = held.filter((name) => {
+      const holders = neighbors.filter((one) => holds(one, name))
+      const movedCount = holders.filter(isMoved).length
+      const hasLeader = (facts.groups.get(name)?.list?.leaderId ?? 0) !== 0
+      const largestPart = Math.max(movedCount, holders.length - movedCount)
+      return !hasLeader && movedCount > 0 && largestPart < majorityOf(neighbors.length)
+    })
+    if (stalled.length === 0) return []
+    const whole = planHost(set, host, factsOf(facts, host), release.program, held)
+    const outdated = stalled.filter((name) =>
+      whole.files.some(({ path }) => path === memberConfigPathOf(set, name)),
+    )
+    const restarts = [...new Set([...whole.restarts, ...outdated.map((name) => brokerUnitOf(set, name))])]
+    const interrupts = whole.interrupts.filter((member) => isServing(member, facts))
+    return [{ update: { ...whole, restarts, interrupts, isMove: true }, addresses: [] }]
+  })
 }
 
 /** The plan records each group's cluster id, so the hosts must agree on one. */
