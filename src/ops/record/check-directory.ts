@@ -1,6 +1,7 @@
 /** Decides whether the operator's directory describes the deployment that the hosts have, and its newest revision. */
 import { shellWord } from '../../base/text/shell-word.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { configuredHost } from '../deploy/installed-members.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { refuse } from '../deploy/plan/plan-group.ts'
 import { linesOnlyIn } from '../deploy/plan/plan-text.ts'
@@ -131,6 +132,12 @@ export function checkUnrecordedHosts(
     )
     if (foreign === undefined) continue
     const { host, group, clusterId } = foreign
+    const own = facts.get(host)
+    const former = own && configuredHost(set, group, own)
+    if (known === undefined && former !== undefined && hasFiles(former))
+      refuse(
+        `${host} is configured as ${former}, but no host has a record that shows it to be that machine. Correct the hosts in ${fileIn(directory)}, or follow "Changing addresses" in the manual.`,
+      )
     refuse(
       `${host} has a member of ${group} with the cluster id ${clusterId}, which ${directory.path} did not deploy. Correct the hosts in ${fileIn(directory)}. To manage that cluster, run "${pullCommand('NEW_DIRECTORY')} --host ${host}". If it is obsolete, stop that member and run "dledger-cli data set-aside --data ${dataDirectoryOf(set, group)}" on ${host}.`,
     )

@@ -14,8 +14,9 @@ type Facts = ReadonlyMap<string, HostFacts>
 export type FormerHosts = ReadonlyMap<string, string>
 
 /**
- * A host has moved if it has the deployment's record and no data of another cluster, and is configured for another address
- * that the deployment had. The record lists the moves that an interrupted deploy has begun. Pure.
+ * A host has moved if it belongs to the deployment, has no data of another cluster, and is configured for another address
+ * that the deployment had. The record lists the moves that an interrupted deploy has begun. A host from before the records
+ * belongs to the deployment by its data, so `checkUnrecordedHosts` must have passed. Pure.
  */
 export function formerHostsOf(
   sets: readonly HostSet[],
@@ -23,13 +24,12 @@ export function formerHostsOf(
   records: Records,
   known: DeploymentRecord | undefined,
 ): FormerHosts {
-  if (known === undefined) return new Map()
-  const begun = known.unfinished.moves ?? {}
-  const recorded = [...hostsIn(known), ...Object.values(begun)]
+  const begun = known?.unfinished.moves ?? {}
+  const recorded = known && [...hostsIn(known), ...Object.values(begun)]
   const isOwn = (host: string, { identities }: HostFacts): boolean =>
-    records.get(host)?.lineage === known.lineage &&
+    (records.get(host) === undefined ? identities.size > 0 : records.get(host)?.lineage === known?.lineage) &&
     [...identities].every(
-      ([group, { clusterId }]) => rootOf(clusterId) === rootOf(known.groups[group]?.clusterId ?? clusterId),
+      ([group, { clusterId }]) => rootOf(clusterId) === rootOf(known?.groups[group]?.clusterId ?? clusterId),
     )
   const formerOf = (set: HostSet, host: string): string | undefined => {
     const own = facts.get(host)
@@ -39,7 +39,7 @@ export function formerHostsOf(
       .find((one) => one !== host)
     if (former === undefined) return begun[host]
     // The record has the new address already if its deploy left out this host's site.
-    return recorded.includes(former) || recorded.includes(host) ? former : undefined
+    return recorded === undefined || recorded.includes(former) || recorded.includes(host) ? former : undefined
   }
   return new Map(
     sets.flatMap((set) =>

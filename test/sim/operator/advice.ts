@@ -63,7 +63,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
   [/still has a leader at site east.*stop the members there first/, stopFormerSite],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
-  [/add (--without-host [\w,]+)/, ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`]],
+  [
+    /add (--without-host [\w,]+(?: --without-site \w+)?)/,
+    ({ line }, flag) => [`${withoutAbsences(line)} ${flag}`],
+  ],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
   [/finish "site failover" first/, ({ name }) => [`failover ${name} --to west`]],

@@ -120,6 +120,20 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'replaced hosts',
     ['replace the disk of h', 'renumber a; in conf replace a with a2; deploy conf'],
   ],
+  [
+    'a host without a record gets a new address',
+    'leftover journal of 0.3.0',
+    ['renumber a; in conf replace a with a2; deploy conf', 'in copy replace b,c with g,h; deploy copy'],
+  ],
+  [
+    'a new group that has lost a founder before its first start is started without it',
+    'two healthy sites',
+    [
+      'restore conf --from /backups --site west',
+      'in copy add g1; deploy copy; killed before a: unmark dledger-broker@g1',
+      'reinstall d',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -16,9 +16,11 @@ import {
   type Group,
   GROUPS_SUFFIX,
   memberConfigPathOf,
+  neighborsOf,
   siteOf,
 } from '../../deployment/host-set.ts'
 import { Memo } from '../../deployment/memo.ts'
+import { keepsMajority } from '../absent-hosts.ts'
 import { FOUNDED_FILE } from '../founded-record.ts'
 import type { HostFacts } from '../observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
@@ -69,13 +71,7 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
 
   if (!hasRun(set, name, facts)) return planFounding(set, { ...group, clusterId }, facts)
   const empty = set.hosts.filter((_, at) => identities[at] === undefined)
-  if (list === undefined && empty.length > 0) {
-    refuse(
-      present.length < majorityOf(set.hosts.length)
-        ? `${name} has run before, but has no data on ${empty.join(', ')}. Mount the disks, or use "dledger restore" or "dledger-cli member recover". A group is founded only once, which ${FOUNDED_FILE} records.`
-        : `${name} needs a leader to replace its member on ${empty.join(', ')}: start its other members`,
-    )
-  }
+  if (list === undefined && empty.length > 0) refuse(leaderlessFault(set, name, empty, facts))
   const standbyHosts = list === undefined ? [] : hostsOutside(set, votingSites(set, list)[0])
   const nextId = Math.max(list?.nextId ?? 0, ...present.map(({ memberId }) => memberId + 1))
   const newcomers = votersFirst(empty, standbyHosts)
@@ -94,6 +90,30 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
         ? []
         : [...dismissalsOf(set, planned, admissions, list), ...placements(set, planned, admissions, list)],
   }
+}
+
+/** Only a leader can give ids to the members on `empty`. Stopped members that are a majority of their site can elect one. */
+function leaderlessFault(set: HostSet, name: string, empty: readonly string[], facts: Facts): string {
+  const stopped = set.hosts.find(
+    (host) =>
+      !empty.includes(host) &&
+      !factsOf(facts, host).active.has(brokerUnitOf(set, name)) &&
+      keepsMajority(set, host, empty),
+  )
+  if (stopped === undefined && set.hosts.length - empty.length < majorityOf(set.hosts.length))
+    return `${name} has run before, but has no data on ${empty.join(', ')}. Mount the disks, or use "dledger restore" or "dledger-cli member recover". A group is founded only once, which ${FOUNDED_FILE} records.`
+  const fault = `${name} needs a leader to replace its member on ${empty.join(', ')}: start its other members`
+  if (stopped === undefined) return fault
+  const neighbors = neighborsOf(set, stopped)
+  const otherSite = set.hosts.flatMap((host) =>
+    neighbors.includes(host) ? [] : (siteOf(set, host) ?? []),
+  )[0]
+  const skipped = empty.filter((host) => neighbors.includes(host))
+  const flags = [
+    ...(skipped.length > 0 ? [`--without-host ${skipped.join(',')}`] : []),
+    ...(otherSite === undefined ? [] : [`--without-site ${otherSite}`]),
+  ]
+  return `${fault}. To let deploy start them, add ${flags.join(' ')}.`
 }
 
 function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {

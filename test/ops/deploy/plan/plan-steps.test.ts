@@ -297,7 +297,7 @@ describe('no plan exists', () => {
   test('for bare hosts of a group that answers elsewhere without a leader', () => {
     const hosts = new Map(hostsOf(ONE).map((name) => [name, bare.copy().host(name)]))
     const facts = { hosts, groups: new Map([['g0', { answering: [] }]]), founded: new Map() }
-    const desired = { deployment: ONE, release: { version: '1.0.0' }, secrets: new Map() }
+    const desired = { deployment: ONE, release: { version: '1.0.0' }, absentHosts: [], secrets: new Map() }
     expect(() => plan(desired, facts)).toThrow('has run before')
   })
 
