@@ -67,6 +67,7 @@ test('an export rebuilds tables that do not open, and keeps an earlier file', as
   writeFileSync(join(data, 'tables', 'CURRENT'), 'damaged')
   expect((await exported(data)).topics).toEqual(topics)
   await expect(exported(data, output)).rejects.toThrow('--overwrite')
+  await expect(exported(data, temporary())).rejects.toThrow('is not a regular file')
   await expect(exported(temporary())).rejects.toThrow('not a data directory')
 })
 

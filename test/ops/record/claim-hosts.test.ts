@@ -164,3 +164,12 @@ test('a record of version 1 keeps its meaning', async () => {
     'have revision 2 of cluster c (g0: g0-89abcdef)',
   )
 })
+
+test('a repeated restore does not record its own cluster as replaced', async () => {
+  const { station, conf } = await deployed()
+  const former = station.recordOn('a').groups['g0'].clusterId
+  station.failOnce('startRestored', 'b')
+  await expect(station.restore(conf)).rejects.toThrow('interrupted')
+  await station.restore(conf)
+  expect(station.recordOn('a').replacedClusterIds).toEqual([former])
+})

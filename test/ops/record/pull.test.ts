@@ -1,5 +1,14 @@
 /** `pull` on a model of the hosts. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { basename, join } from 'node:path'
 import { parse } from 'yaml'
 import { expect, test, vi } from 'vitest'
@@ -75,6 +84,7 @@ test('an offline CA key and a changed secret are reported, and the own key and p
   const members = [{ id: 0, endpoint: 'a:8081', error: 'wrong signature', denied: 'credentials' }]
   station.model.check = async () => [{ group: '', members }]
   expect((await pullInto(station, fresh)).warnings.at(-1)).toContain('admin.yaml does not work')
+  expect(station.ports.lines.at(-1)).toMatch(/^warning: .*admin.yaml does not work/)
 })
 
 test('an older copy finds the newest revision on hosts that it does not list, and keeps its own file', async () => {
@@ -144,4 +154,12 @@ test('nothing is created without a host that has a deployment', async () => {
   await expect(pullInto(station, fresh)).rejects.toThrow('add --host')
   await expect(pullInto(station, fresh, 'a')).rejects.toThrow('a: no member is installed')
   expect(existsSync(fresh)).toBe(false)
+})
+
+test('a file whose text is current loses the permissions that it should not have', async () => {
+  const { station, conf } = await deployed()
+  const path = join(conf, 'deployment.yaml')
+  chmodSync(path, 0o644)
+  expect((await pullInto(station, conf)).kept).toEqual([])
+  expect(statSync(path).mode & 0o777).toBe(0o600)
 })

@@ -1,5 +1,5 @@
 /** `deploy` for hosts with new addresses, on a model whose members follow the addresses in their log. */
-import { existsSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { pull } from '../../../../src/ops/record/pull.ts'
@@ -171,4 +171,38 @@ test('an outdated or foreign directory cannot move hosts, and a pull from a move
   edit(old, 'a, b, c', 'x, y, z')
   await station.deploy(old)
   expect(logged(station)).toEqual(['1 x', '2 y', '3 z'])
+})
+
+test('a replaced host that still answers is stopped, and gets the record', async () => {
+  const { station, conf } = await deployed()
+  edit(conf, 'a, b, c', 'a, b, d')
+  await station.deploy(conf)
+  expect(station.model.host('c').active).not.toContain('dledger-broker')
+  expect(station.recordOn('c').revision).toBe(2)
+})
+
+test('the record shows a deploy as unfinished between its move and its second plan', async () => {
+  const { station, conf } = await deployed()
+  move(station, { a: 'x' })
+  edit(conf, 'a, b, c', 'x, b, c')
+  station.ports.beforeCall = (method) => {
+    if (method === 'observe' && logged(station)[0] === '1 x') throw new Error('interrupted')
+  }
+  await expect(station.deploy(conf)).rejects.toThrow('interrupted')
+  expect(station.recordOn('b').unfinished).toEqual({ deploy: true })
+})
+
+test('hosts without a record move only while one of them keeps its address', async () => {
+  for (const moves of [
+    { a: 'x', b: 'y' },
+    { a: 'x', b: 'y', c: 'z' },
+  ]) {
+    const { station, conf } = await deployed()
+    station.forgetRecords()
+    rmSync(join(conf, 'applied.json'))
+    move(station, moves)
+    edit(conf, 'a, b, c', `x, y, ${moves.c ?? 'c'}`)
+    const outcome = await station.deploy(conf).then(() => logged(station).join(), String)
+    expect(outcome).toContain(moves.c ? 'x is configured as a, but no host has a record' : '1 x,2 y,3 c')
+  }
 })
