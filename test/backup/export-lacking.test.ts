@@ -157,7 +157,7 @@ test('dead letters that share their id with other messages are all exported', as
   await sim.finish(sim.broker.retention.purge.run(topic))
   await send(sim, 'third', { messageId: 'reused' })
   const { lines } = await exportOf(await stopped(sim))
-  expect(fields(lines, 'deadLetterOf').sort()).toEqual([
+  expect(fields(lines, 'deadLetterOf').sort((a, b) => String(a).localeCompare(String(b)))).toEqual([
     ['first', ['g']],
     ['second', ['g']],
     ['third', undefined],
