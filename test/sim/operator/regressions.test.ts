@@ -126,6 +126,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     ['renumber a; in conf replace a with a2; deploy conf', 'in copy replace b,c with g,h; deploy copy'],
   ],
   [
+    'a host without a record gets a new address while its disk is not mounted',
+    'leftover journal of 0.3.0',
+    [
+      'reboot a,b,c without the disk',
+      'renumber a; in conf replace a with a2; deploy conf',
+      'in copy replace b,c with g,h; deploy copy',
+    ],
+  ],
+  [
     'a new group that has lost a founder before its first start is started without it',
     'two healthy sites',
     [

@@ -221,10 +221,14 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
     ['peer address', own?.peer, endpointOf(host, ports.peer)],
     ['security', config['tls'] ? 'TLS' : 'open', set.security === 'open' ? 'open' : 'TLS'],
   ]
+  const notMoved =
+    identity === undefined
+      ? `: it has no data in ${data}. Mount the disk, or correct the hosts in the file.`
+      : NOT_MOVED
   for (const [what, is, wanted] of fixed) {
     if (is !== wanted)
       refuse(
-        `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}${what === 'client address' && hostOf(is ?? '') !== host ? NOT_MOVED : ''}`,
+        `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}${what === 'client address' && hostOf(is ?? '') !== host ? notMoved : ''}`,
       )
   }
 }
