@@ -294,10 +294,13 @@ function silentMember(
 }
 
 /** An interrupted join can leave a group degraded until the join is repeated. */
-function isHalfJoined({ verdict, members }: GroupVerdict): boolean {
+function isHalfJoined({ verdict, members, findings }: GroupVerdict): boolean {
+  const isRecordedElsewhere = findings.some(({ code }) => code === 'record-missing')
   return (
     verdict === 'degraded' &&
-    members.every(({ status }) => status !== undefined && status.brokerGroups.length > 0)
+    members.every(
+      ({ status }) => status !== undefined && (isRecordedElsewhere || status.brokerGroups.length > 0),
+    )
   )
 }
 

@@ -50,9 +50,9 @@ export async function openDeployment(request: OpenRequest, ports: AdoptionPorts)
       ? undefined
       : await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {})
   const deployment = withoutSite(whole, request.withoutSite)
-  const absentHosts = request.withoutHost ?? []
-  checkAbsentHosts(deployment, absentHosts)
   const unlistedHosts = hostsOf(whole).filter((host) => !hostsOf(deployment).includes(host))
+  const absentHosts = (request.withoutHost ?? []).filter((host) => !unlistedHosts.includes(host))
+  checkAbsentHosts(deployment, absentHosts)
   return { directory, file, deployment, security, absentHosts, unlistedHosts }
 }
 

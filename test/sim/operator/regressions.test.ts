@@ -143,6 +143,27 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'reinstall d',
     ],
   ],
+  [
+    'a join that only the old group has recorded is finished by a repeat',
+    'one site',
+    ['in conf add g1; deploy conf; killed before record the groups in g1'],
+  ],
+  [
+    'a host can be left out together with its site',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east --broker-group g0',
+      'in conf replace b,c with g,h; deploy conf',
+    ],
+  ],
+  [
+    'standbys that move after the loss of the active site lead to a failover',
+    'two healthy sites',
+    [
+      'replace the disk of a,b,c',
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

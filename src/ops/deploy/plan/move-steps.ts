@@ -1,6 +1,7 @@
 /** The attempts with which the steps of a move are repeated. Each returns the obstacle that is left, if any. */
 import { BrokerError } from '../../../base/errors.ts'
 import type { GroupVerdict } from '../../../health/status/status-facts.ts'
+import { withAdvice } from '../../clients/status-wait.ts'
 import type { DeployedCluster } from '../deployed-cluster.ts'
 import type { Readdress } from './steps.ts'
 
@@ -10,7 +11,8 @@ export async function tryReaddress(
   group: GroupVerdict,
   step: Readdress,
 ): Promise<string | undefined> {
-  if (group.leaderId === 0) return `${group.group} has no leader: ${group.reasons.join('; ')}`
+  if (group.leaderId === 0)
+    return withAdvice(`${group.group} has no leader: ${group.reasons.join('; ')}`, group)
   try {
     await cluster.readdress(group, step)
     return undefined
