@@ -22,7 +22,10 @@ export interface MemberFacts {
   readonly error: string
   /** Set if the member is running but did not serve the call. */
   readonly denied?: Denial | undefined
-  /** The other member that answers at its address. A foreign one belongs to another cluster or group; a namesake to a group of the same name. */
+  /**
+   * The other member that answers at its address. A foreign one belongs to another cluster or group. A namesake's group
+   * has the same name and another origin, as after a restore.
+   */
   readonly occupant?: { readonly id: number; readonly isForeign: boolean; readonly isNamesake?: true }
 }
 

@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../../base/errors.ts'
 import { describeError } from '../../client/error-description.ts'
-import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
 import { withoutRemoved } from './removed-groups.ts'
@@ -220,7 +220,8 @@ function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | un
     occupant: {
       id: status.id,
       isForeign,
-      ...(isForeign && status.group === listing.group && { isNamesake: true }),
+      ...(status.group === listing.group &&
+        rootOf(status.clusterId) !== rootOf(listing.clusterId) && { isNamesake: true }),
     },
   }
 }

@@ -56,7 +56,10 @@ export async function observeGroups(cluster: DeployedCluster): Promise<Map<strin
   for (const verdict of verdicts) {
     const { group, members, reasons } = verdict
     if (group === '') continue
-    if (states.has(group)) refuse(`the hosts lead to two different groups named ${group}`)
+    if (states.has(group))
+      refuse(
+        `the hosts lead to two different groups named ${group}. "dledger-cli status" shows the members of each: stop those of the outdated one.`,
+      )
     const answering = members.filter(({ status }) => status !== undefined).map(({ endpoint }) => endpoint)
     states.set(group, { list: await cluster.list(verdict), answering, members, reasons })
   }

@@ -45,6 +45,7 @@ export function ownRecord(
   const claims = [...records].filter(
     ([host, record]) => listed.includes(host) && hostsIn(record).includes(host),
   )
+  if (directory.saved === undefined) checkFoundedHosts(directory, claims[0])
   const lineage =
     (directory.saved ?? claims[0]?.[1])?.lineage ??
     [...records.values()].find((one) => isSameFile(one.file, directory.file))?.lineage ??
@@ -60,6 +61,20 @@ export function ownRecord(
     )
   }
   return newestOf([...records.values()].filter((record) => record.lineage === lineage))
+}
+
+/** A directory without a record that has deployed only other hosts describes another cluster, even if the files are equal. */
+function checkFoundedHosts(
+  directory: Directory,
+  claim: readonly [string, DeploymentRecord] | undefined,
+): void {
+  const { hasFounded, hostDirectories, path } = directory
+  if (claim === undefined || !hasFounded || hostDirectories.length === 0) return
+  const [host, record] = claim
+  if (hostsIn(record).some((one) => hostDirectories.includes(directoryOf(one)))) return
+  refuse(
+    `${host} belongs to ${clusterText(record)}, but ${path} has deployed only other hosts. Correct the hosts in ${fileIn(directory)}. To manage that cluster, run "${pullCommand('NEW_DIRECTORY')} --host ${host}".`,
+  )
 }
 
 /** Whether applying the directory's file would undo a revision that the directory has never seen. */

@@ -164,6 +164,34 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
     ],
   ],
+  [
+    'a directory of 0.3.0 cannot take the hosts of another deployment with an equal file',
+    'one site of 0.3.0',
+    [
+      'in conf raise hours; deploy conf',
+      'in staging raise hours; in staging replace x,y,z with a,b,c; deploy staging',
+    ],
+  ],
+  [
+    'a directory of 0.3.0 cannot restore onto the hosts of another deployment',
+    'one site of 0.3.0',
+    ['deploy conf', 'in staging replace x,y,z with a,b,c; restore staging --from /backups'],
+  ],
+  [
+    'members that run and elect no leader lead to a restore',
+    'replaced hosts of 0.3.0',
+    ['replace the disk of a,g,h', 'deploy copy'],
+  ],
+  [
+    'a new group waits while a host must be left out',
+    'replaced hosts of 0.3.0',
+    ['replace the disk of a,g,h', 'in copy add g1; deploy copy'],
+  ],
+  [
+    'a host with one group gets the unit for a second one that it joins',
+    'two sites of 0.3.0',
+    ['in copy replace c with g; deploy copy', 'restore copy --from /backups --site east'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

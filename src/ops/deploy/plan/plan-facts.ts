@@ -86,6 +86,8 @@ function listedIdentity(set: HostSet, { name, ports }: Group, host: string, fact
   const clusterId =
     list?.clusterId ?? others.flatMap(({ identities }) => identities.get(name) ?? [])[0]?.clusterId
   if (ids.length === 0 || clusterId === undefined)
-    refuse(`${name} has no member on ${host} yet, so --without-host cannot leave that host out`)
+    refuse(
+      `${name} has no member on ${host} yet, so --without-host cannot leave that host out${facts.founded.has(name) ? '' : '. Deploy first without that edit.'}`,
+    )
   return { clusterId, group: name, memberId: Math.max(...ids), startCount: 2, members: [] }
 }

@@ -102,8 +102,9 @@ function leaderlessFault(set: HostSet, name: string, empty: readonly string[], f
   )
   if (stopped === undefined && set.hosts.length - empty.length < majorityOf(set.hosts.length))
     return `${name} has run before, but has no data on ${empty.join(', ')}. Mount the disks, or use "dledger restore" or "dledger-cli member recover". A group is founded only once, which ${FOUNDED_FILE} records.`
-  const fault = `${name} needs a leader to replace its member on ${empty.join(', ')}: start its other members`
-  if (stopped === undefined) return fault
+  const fault = `${name} needs a leader to replace its member on ${empty.join(', ')}`
+  if (stopped === undefined)
+    return `${fault}, but its other members elect none. "dledger-cli status" shows why. If most of its voters are lost, use "dledger restore".`
   const neighbors = neighborsOf(set, stopped)
   const otherSite = set.hosts.flatMap((host) =>
     neighbors.includes(host) ? [] : (siteOf(set, host) ?? []),
@@ -113,7 +114,7 @@ function leaderlessFault(set: HostSet, name: string, empty: readonly string[], f
     ...(skipped.length > 0 ? [`--without-host ${skipped.join(',')}`] : []),
     ...(otherSite === undefined ? [] : [`--without-site ${otherSite}`]),
   ]
-  return `${fault}. To let deploy start them, add ${flags.join(' ')}.`
+  return `${fault}: start its other members. To let deploy start them, add ${flags.join(' ')}.`
 }
 
 function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {

@@ -141,7 +141,10 @@ class PlanBuilder {
       const paths = joiners.map((name) => memberConfigPathOf(set, name))
       this.#add({
         ...emptyUpdate(set, host),
-        files: whole.files.filter(({ path }) => paths.includes(path)),
+        // A host that has had only one group lacks the unit of further groups.
+        files: whole.files.filter(
+          ({ path, before }) => paths.includes(path) || (before === undefined && path.endsWith('@.service')),
+        ),
         restarts: joiners.map((name) => brokerUnitOf(set, name)),
       })
     }
