@@ -33,7 +33,9 @@ export function withoutReplaced(
   cluster: DeployedCluster,
   replacedClusterIds: readonly string[],
 ): DeployedCluster {
-  const isReplaced = ({ clusterId }: GroupVerdict): boolean => replacedClusterIds.includes(rootOf(clusterId))
+  // Another group's record of the former addresses yields a group in which no member answers, and so no cluster id.
+  const isReplaced = ({ group, clusterId }: GroupVerdict): boolean =>
+    (group !== '' && clusterId === '') || replacedClusterIds.includes(rootOf(clusterId))
   return {
     ...cluster,
     async check() {

@@ -192,6 +192,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites of 0.3.0',
     ['in copy replace c with g; deploy copy', 'restore copy --from /backups --site east'],
   ],
+  [
+    'a group that only the records of another one name does not block its successor',
+    'two sites of 0.3.0',
+    [
+      'in copy replace b,c with g,h; deploy copy',
+      'restore copy --from /backups --without-host a --site east',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
