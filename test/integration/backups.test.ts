@@ -110,6 +110,7 @@ test('a group is restored from an incremental backup with all its members, also 
 test('a purged topic is restored from a backup, and a repeat adds nothing', async () => {
   const [saved, common] = [join(folder, 'before-purge'), ['--profile', profile]]
   await must('topic', 'create', 'purged', ...common)
+  await must('group', 'create', 'reader', ...common)
   await must('produce', 'purged', 'kept', ...common)
   await must('snapshot', 'backup', saved, ...common)
   await must('topic', 'purge', 'purged', '--yes', ...common)
