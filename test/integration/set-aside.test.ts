@@ -19,7 +19,8 @@ test('the messages that a restore lost are exported from the set-aside data and 
   await online('consume orders --group billing --number 2')
   await online('produce orders waiting')
   await online('produce newer unknown --create')
-  await online('ledger append events entry --create')
+  await online('ledger create events')
+  await online('ledger append events entry')
   expect((await offline('data set-aside')).stderr).toContain('is in use')
   await member.signal('SIGKILL')
 
