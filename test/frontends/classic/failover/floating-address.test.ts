@@ -105,7 +105,7 @@ class Group {
   }
 
   problems(id: number): string[] {
-    return this.member(id).floating?.jobs.flatMap(({ problem }) => problem ?? []) ?? []
+    return this.member(id).floating?.jobs.flatMap(({ problem }) => problem?.text ?? []) ?? []
   }
 }
 
