@@ -6,7 +6,14 @@ test('a change of role is told with its reason', async () => {
   const { logger, broker } = await SimBroker.start()
   const { reason } = broker.log.role
   expect(reason).toMatch(/\w+ \w+/)
-  expect(logger.events).toContainEqual({ phrase: 'role changed', role: 'leader', term: 1, leader: 1, reason })
+  expect(logger.events).toContainEqual({
+    phrase: 'role changed',
+    cause: 'elected',
+    role: 'leader',
+    term: 1,
+    leader: 1,
+    reason,
+  })
 })
 
 test('a move of the retention floor is told once, with the new floor', async () => {
