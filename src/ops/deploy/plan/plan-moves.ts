@@ -113,12 +113,7 @@ function planMove(
  * If neither the moved members of a group nor the others are a majority, no leader can record the new addresses.
  * The others then learn them from their configuration, at a restart.
  */
-function planNeededVoters(
-  { release }: Desired,
-  set: HostSet,
-  moves: readonly Move[],
-  facts: Facts,
-): HostPlan[] {
+function planNeededVoters(desired: Desired, set: HostSet, moves: readonly Move[], facts: Facts): HostPlan[] {
   const isMoved = (host: string): boolean => moves.some((move) => move.host === host)
   const holds = (host: string, group: string): boolean =>
     facts.hosts.get(host)?.identities.has(group) === true
@@ -134,7 +129,8 @@ function planNeededVoters(
       return !hasLeader && movedCount > 0 && largestPart < majorityOf(neighbors.length)
     })
     if (stalled.length === 0) return []
-    const whole = planHost(set, host, factsOf(facts, host), release.program, held)
+    checkHost(desired, set, host, factsOf(facts, host))
+    const whole = planHost(set, host, factsOf(facts, host), desired.release.program, held)
     const outdated = stalled.filter((name) =>
       whole.files.some(({ path }) => path === memberConfigPathOf(set, name)),
     )

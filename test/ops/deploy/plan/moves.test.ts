@@ -206,3 +206,17 @@ test('hosts without a record move only while one of them keeps its address', asy
     expect(outcome).toContain(moves.c ? 'x is configured as a, but no host has a record' : '1 x,2 y,3 c')
   }
 })
+
+test('an unmoved voter that the move needs is not downgraded', async () => {
+  const { station, conf } = await deployed()
+  move(station, { a: 'x' })
+  station.powerOff('c')
+  edit(conf, 'a, b, c', 'x, b, c')
+  const agent = { ...station.ports.agent }
+  station.ports.agent.observe = async (set, host) => ({
+    ...(await agent.observe(set, host)),
+    ...(host === 'b' && { version: '2.0.0' }),
+  })
+  await expect(station.deploy(conf, { withoutHost: ['c'] })).rejects.toThrow('b has version 2.0.0')
+  expect(station.recordOn('b').revision).toBe(1)
+})
