@@ -14,8 +14,19 @@ import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 /** Relative to the data directory. */
 export const INDEX_FOLDER = 'index'
 
+export interface IndexStore {
+  open(path: string): Promise<Kv>
+  destroy(path: string): Promise<void>
+}
+
+const LEVEL_STORE: IndexStore = {
+  open: (path) => LevelKv.open(path, DEFER_OLDER_FILES),
+  destroy: (path) => LevelKv.destroy(path),
+}
+
 export interface MemberQueriesOptions {
   readonly dataFolder: string
+  readonly store?: IndexStore | undefined
   readonly broker: Broker
   /** Asks the leader for the index that a linearizable read starting now must wait for. */
   readonly readIndex: () => Promise<LogIndex>
@@ -98,16 +109,18 @@ export class MemberQueries {
 /** The LevelDB store of the message index. */
 class IndexDirectory {
   readonly #path: string
+  readonly #store: IndexStore
   readonly #options: MemberQueriesOptions
   #kv: Kv | undefined
 
   constructor(options: MemberQueriesOptions) {
     this.#path = join(options.dataFolder, INDEX_FOLDER)
+    this.#store = options.store ?? LEVEL_STORE
     this.#options = options
   }
 
   async open(): Promise<Kv> {
-    this.#kv = await LevelKv.open(this.#path, DEFER_OLDER_FILES)
+    this.#kv = await this.#store.open(this.#path)
     return this.#kv
   }
 
@@ -115,7 +128,7 @@ class IndexDirectory {
     this.#options.logger.warn({ error: reason }, 'rebuilding the message index')
     this.#options.rebuilds.indexCount++
     await this.close()
-    await LevelKv.destroy(this.#path)
+    await this.#store.destroy(this.#path)
     return this.open()
   }
 

@@ -44,9 +44,9 @@ import type { ProcessParts } from './console.ts'
 import { LeaderPriorities } from './leader-priorities.ts'
 import { FrontEnds } from './front-ends.ts'
 import { MemberMemory } from './memory/member-memory.ts'
-import { PROCESS_MEMORY } from './memory/process-memory.ts'
 import type { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
+import { NODE_PLATFORM, type Platform } from './platform.ts'
 import { shortageOf } from './shortage.ts'
 import { type MemberStorage, openScrub } from './storage.ts'
 
@@ -67,6 +67,7 @@ export interface MemberSetup extends ProcessParts {
   readonly rebuilds: Rebuilds
   readonly monitoring: Monitoring
   readonly journal: Journal
+  readonly platform?: Platform
 }
 
 /** The core, and the parts that front ends do not see. */
@@ -103,7 +104,7 @@ export async function assemble(
   link: PeerLink,
   factsOf: (parts: MemberParts) => MemberFacts,
 ): Promise<MemberParts> {
-  const { config, clock, logger, events, tls, monitoring, journal } = setup
+  const { config, clock, logger, events, tls, monitoring, journal, platform = NODE_PLATFORM } = setup
   const { machine, ledgers } = storage
   const { members, calls } = link
   const startedMono = clock.mono()
@@ -131,7 +132,7 @@ export async function assemble(
   const memoryLimit = new MemberMemory({
     config,
     machine,
-    process: PROCESS_MEMORY,
+    process: platform.memory,
     peers: activePeers,
     calls,
     capacityRose: () => broker.receivers.pumpAll(),
@@ -140,7 +141,7 @@ export async function assemble(
   })
 
   const priorities = new LeaderPriorities(config.raft.priorities)
-  const raft = openRaft(config, storage, priorities.byId)
+  const raft = openRaft(config, storage, priorities.byId, platform.seed())
   link.membersChanged(membersIn(raft))
   priorities.follow(members.inLog)
   // The broker reports to the parts that are built on it. It reports nothing before it starts.
@@ -199,6 +200,7 @@ export async function assemble(
       },
       memory: memoryLimit.group,
       relay: frontEnds,
+      schedule: platform.schedule,
       host,
     }),
     brokerEvents,
@@ -294,6 +296,7 @@ export async function assemble(
 
   const queries = await MemberQueries.open({
     dataFolder: config.dataFolder,
+    store: platform.indexStore,
     rebuilds: storage.rebuilds,
     broker,
     readIndex: () => admin.broker.readIndex(),

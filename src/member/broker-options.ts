@@ -1,5 +1,4 @@
 /** Builds the options of a member's broker and Raft core from its storage, peer link and configuration. */
-import { randomInt } from 'node:crypto'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import { readCredentialsFile } from '../config/credentials-file.ts'
@@ -29,6 +28,7 @@ export interface BrokerParts {
   /** Asks a producer for the outcome of a transaction. */
   readonly relay: BrokerOptions['relay']
   readonly host: BrokerOptions['host']
+  readonly schedule: NonNullable<BrokerOptions['schedule']>
   readonly admit: NonNullable<BrokerOptions['admit']>
   readonly memory: NonNullable<BrokerOptions['memory']>
 }
@@ -74,6 +74,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     },
     labelSetsMax: config.metrics.labelSetsMax,
     relay,
+    schedule: parts.schedule,
     admit,
     memory,
     firstUser: () => (firstUserFile === undefined ? undefined : readCredentialsFile(firstUserFile)),
@@ -85,13 +86,14 @@ export function openRaft(
   { id, raft: times }: BrokerConfig,
   storage: MemberStorage,
   priorities: ReadonlyMap<NodeId, number>,
+  seed: number,
 ): Raft {
   const { log, meta, machine, identity, configurations } = storage
   return new Raft({
     id: nodeId(id),
     voters: identity.identity.members,
     priorities,
-    seed: randomInt(2 ** 47),
+    seed,
     electionTicksMin: times.electionTicksMin,
     electionTicksMax: times.electionTicksMax,
     heartbeatTicks: times.heartbeatTicks,

@@ -9,7 +9,7 @@ import { addressOf } from '../routing/peer-link.ts'
 import { type CheckOptions, checkedMethods } from '../rpc/checks/checked-methods.ts'
 import { healthMethods } from '../rpc/health.ts'
 import { reflectionMethods } from '../rpc/reflection/reflection.ts'
-import type { Method } from '../rpc/service.ts'
+import type { Admit, Method } from '../rpc/service.ts'
 import { loadTransport } from '../rpc/transport/load-transport.ts'
 import { type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import type { MemberParts } from './assemble.ts'
@@ -31,6 +31,34 @@ export interface ClientPort {
 export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
   const { config, frontEnds, access, overload, tls, clock } = parts
   await tls.start()
+  const { methods, admit, statusPaths } = serveMethods(parts)
+  const server = await startRpcServer({
+    ...addressOf(config.listen.client),
+    transport: await loadTransport(config.transport),
+    tls: tls.clientPort,
+    proxyProtocol: config.proxyProtocol,
+    methods: metered(methods, parts.requests, clock),
+    otherProtocol: frontEnds.clientPortProtocol(),
+    http: frontEnds.http?.(methods),
+    admit,
+    isEnforcing: () => access.mode === 'enforce',
+    budget: overload.budget,
+    connectionLimit: overload.connections,
+    statusPaths,
+    clock,
+    logger: parts.logger.child({ part: 'rpc' }),
+  })
+  return { server, methods }
+}
+
+interface ServedMethods extends Pick<ClientPort, 'methods'> {
+  readonly admit: Admit
+  readonly statusPaths: ReadonlySet<string>
+}
+
+/** Adds the checks to the methods of all front ends, and serves the calls that other groups forward. Call it once. */
+export function serveMethods(parts: MemberParts): ServedMethods {
+  const { frontEnds, access } = parts
   const own = frontEnds.grpc()
   const all = [...own, standardServices(own, parts.cluster)]
   const bare = all.flatMap(({ methods }) => methods)
@@ -44,23 +72,8 @@ export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
   // The order is: scan the request, qualify its names, then check access against the qualified names.
   const qualified = all.reduce((inner, { withNamespaces }) => withNamespaces?.(inner) ?? inner, guarded)
   const methods = checkedMethods(qualified, checks)
-  const server = await startRpcServer({
-    ...addressOf(config.listen.client),
-    transport: await loadTransport(config.transport),
-    tls: tls.clientPort,
-    proxyProtocol: config.proxyProtocol,
-    methods: metered(methods, parts.requests, clock),
-    otherProtocol: frontEnds.clientPortProtocol(),
-    http: frontEnds.http?.(methods),
-    admit: admission(bare, rules, access),
-    isEnforcing: () => access.mode === 'enforce',
-    budget: overload.budget,
-    connectionLimit: overload.connections,
-    statusPaths: new Set(all.flatMap(({ statusPaths }) => statusPaths ?? [])),
-    clock,
-    logger: parts.logger.child({ part: 'rpc' }),
-  })
-  return { server, methods }
+  const statusPaths = new Set(all.flatMap((services) => services.statusPaths ?? []))
+  return { methods, admit: admission(bare, rules, access), statusPaths }
 }
 
 /** A member is healthy while it participates in its group and knows the leader. */

@@ -24,7 +24,7 @@ import {
   type PeerTls,
   PeerTransport,
 } from '../dledger/peers/index.ts'
-import type { GroupIdentity } from '../dledger/peers/api.ts'
+import type { GroupIdentity, PeerTransportOptions } from '../dledger/peers/api.ts'
 import type { ConfigurationAt } from '../raft/types.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
@@ -56,6 +56,8 @@ interface OpenedLink {
 /** A joining member that does not answer the greeting within this time is considered unreachable. */
 const MEET_MS_MAX = 5_000
 
+type Network = Pick<PeerTransportOptions, 'seed' | 'sockets'>
+
 type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
@@ -67,6 +69,7 @@ export class PeerLink {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #tls: () => PeerTls | undefined
+  readonly #network: Network
   /** The members as the configuration file lists them. */
   readonly #file: readonly MemberAddresses[]
   readonly #overridden: OverriddenAddresses
@@ -92,7 +95,9 @@ export class PeerLink {
     logger: Logger,
     tls: () => PeerTls | undefined,
     failed: (error: unknown) => void,
+    network: Network = { seed: randomInt(2 ** 47) },
   ) {
+    this.#network = network
     this.#boundary = new FailStopBoundary(failed)
     this.#tls = tls
     this.#config = config
@@ -110,7 +115,7 @@ export class PeerLink {
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onPendingOverflow = (): void => this.onPendingOverflow()
     const onMismatch = (other: GroupIdentity): string | undefined => this.onMismatch(other)
-    const parts = { identity, own, onPendingOverflow, onMismatch, tls: this.#tls }
+    const parts = { identity, own, onPendingOverflow, onMismatch, tls: this.#tls, network: this.#network }
     const { group, id } = this.#config
     const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
       judgePeer: (greeting) => judge.judge(greeting),
@@ -335,11 +340,12 @@ interface TransportParts {
   readonly onPendingOverflow: () => void
   readonly onMismatch: PeerLink['onMismatch']
   readonly tls: () => PeerTls | undefined
+  readonly network: Network
 }
 
 function openTransport(
   config: BrokerConfig,
-  { identity, own, onPendingOverflow, onMismatch, tls }: TransportParts,
+  { identity, own, onPendingOverflow, onMismatch, tls, network }: TransportParts,
   clock: Clock,
   logger: Logger,
   handlers: PeerHandlers,
@@ -358,7 +364,7 @@ function openTransport(
       version: PROGRAM_VERSION,
       clock,
       logger: logger.child({ part: 'peers' }),
-      seed: randomInt(2 ** 47),
+      ...network,
       redialMs: { min: 50, max: 1_000 },
       connectTimeoutMs: electionMs,
       silenceMs: electionMs,

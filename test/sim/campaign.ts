@@ -7,7 +7,8 @@ import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
 import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
-import { drawDirectedSettings, drawServiceSettings, drawSiteSettings } from './service/settings.ts'
+import { drawDirectedSettings, drawServiceSettings } from './service/settings.ts'
+import { drawSiteSettings } from './service/sites/plan.ts'
 import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 
 /**

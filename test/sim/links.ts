@@ -57,8 +57,6 @@ export class Links {
   readonly #cut = new Set<number>()
   /** Faults other than cuts occur only while this is set. */
   isFaulty = false
-  /** Whether the handshake between two members fails. */
-  refuses: (from: NodeId, to: NodeId) => boolean = () => false
 
   constructor(
     settings: LinkSettings,
@@ -94,7 +92,7 @@ export class Links {
   }
 
   isCut(from: NodeId, to: NodeId): boolean {
-    return this.#cut.has(keyOf(from, to)) || this.refuses(from, to)
+    return this.#cut.has(keyOf(from, to))
   }
 
   /** Dials all connections from and to a member that has started listening. */

@@ -2,6 +2,7 @@
  * The types and guarantees of the transport between the members of a group. The transport may silently lose any
  * message, which Raft tolerates. It never duplicates, reorders, truncates or merges messages, or misreports the sender.
  */
+import type { Server, ServerOpts, Socket, TcpNetConnectOpts } from 'node:net'
 import type { NodeId } from '../../base/brand.ts'
 import type { ProblemCode } from '../../base/health/problems.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -140,6 +141,12 @@ export interface PeerHandlers {
   onConnection(event: ConnectionEvent): void
 }
 
+/** The functions of `node:net` that open plaintext sockets. */
+export interface Sockets {
+  readonly connect: (target: TcpNetConnectOpts) => Socket
+  readonly createServer: (options: ServerOpts, accepted: (socket: Socket) => void) => Server
+}
+
 export interface PeerTransportOptions {
   readonly ownId: NodeId
   /** The initial members, which may include this one. See `PeerTransport.setMembers`. */
@@ -159,6 +166,8 @@ export interface PeerTransportOptions {
   readonly version: string
   readonly clock: Clock
   readonly logger: Logger
+  /** Default: `node:net`. */
+  readonly sockets?: Sockets
   /** Seed of the jitter of redials. */
   readonly seed: number
   /** The redial backoff. It doubles from `min` to `max`, and jitter subtracts up to half. */

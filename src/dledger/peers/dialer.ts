@@ -186,7 +186,7 @@ export class Dialer {
     const tls = this.#options.tls?.()
     const isTls = tls?.mode === 'required' || (tls?.mode === 'prefer' && !isFallback)
     if (!isFallback && !isTls) this.tlsFailure = ''
-    const socket = isTls ? connectTls(target, tls) : connect(target)
+    const socket = isTls ? connectTls(target, tls) : (this.#options.sockets?.connect ?? connect)(target)
     if (isTls) this.#watchHandshake(socket)
     const connection = new Connection(socket, {
       frame: (kind, body) => this.#answered(connection, kind, body),

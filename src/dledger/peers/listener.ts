@@ -66,7 +66,8 @@ export class Listener {
     this.#handlers = handlers
     this.#owner = owner
     this.#tlsRefusals = new RefusalLog(options.clock, options.logger, 'peer TLS refused a connection')
-    this.#server = createServer({ noDelay: true }, (socket) => this.#onConnection(socket))
+    const serve = options.sockets?.createServer ?? createServer
+    this.#server = serve({ noDelay: true }, (socket) => this.#onConnection(socket))
   }
 
   /** The port that is listened on; 0 before `start` and after `close`. */

@@ -23,6 +23,8 @@ export interface AmqpContext {
   readonly network: HolderNetwork
   readonly prng: Prng
   readonly credentials?: Credentials
+  /** The position of the member to connect to. Default: any. */
+  readonly place?: number
 }
 
 /** The connection has ended, or the client has given it up. */
@@ -56,8 +58,7 @@ export class AmqpConnection {
   readonly #isServed: () => boolean
   #changed: () => void = () => undefined
 
-  constructor({ cluster, network, prng }: AmqpContext) {
-    const place = prng.below(cluster.members.length)
+  constructor({ cluster, network, prng, place = prng.below(cluster.members.length) }: AmqpContext) {
     const service = cluster.members[place]?.service
     this.#cluster = cluster
     this.#isServed = () => cluster.members[place]?.service === service

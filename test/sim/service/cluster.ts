@@ -52,6 +52,7 @@ export class Cluster implements MemberEnvironment {
   lostBelow = 0
   checkTransaction: MemberEnvironment['checkTransaction'] = () => false
   watch: MemberEnvironment['watch'] = (_, broker) => this.accounts.watch(broker)
+  openService: MemberEnvironment['openService']
   readonly #trace: Trace
   readonly #prng: Prng
   #faultsActive = 0
@@ -106,6 +107,11 @@ export class Cluster implements MemberEnvironment {
   newGroup(name: string): Cluster {
     const retention = { hours: 72, bytes: undefined, awayBytes: 0 }
     const own = { nodeCount: 1, faults: new Set(['secondGroup'] as const), retention, upgradeMs: 0 }
+    return this.groupWith(name, own)
+  }
+
+  /** Another broker group, of stopped members. */
+  groupWith(name: string, own: Partial<ServiceSettings>): Cluster {
     return new Cluster({ ...this.settings, ...own }, this.#trace, name, this)
   }
 
@@ -203,12 +209,12 @@ export class Cluster implements MemberEnvironment {
     )
   }
 
-  loggerOf(id: NodeId): Logger {
+  loggerOf(id: NodeId, name = `member ${id}`): Logger {
     const log = (facts: Readonly<Record<string, unknown>>, phrase: string): void => {
       this.tally.add(`reached: ${phrase}`)
       // The fields are excluded from the hash: digests depend on request keys that the broker generates randomly.
       const line = (): string =>
-        `${(this.nowMs / 1000).toFixed(3)} s member ${id}: ${phrase} ${JSON.stringify(facts)}`
+        `${(this.nowMs / 1000).toFixed(3)} s ${name}: ${phrase} ${JSON.stringify(facts)}`
       this.#trace.note([this.scheduler.now, id, phrase.length], line)
     }
     const logger: Logger = { debug: () => undefined, info: log, warn: log, error: log, child: () => logger }

@@ -3,7 +3,7 @@ import { assert } from '../../../src/base/assert.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import { ackRequests } from '../../../src/frontends/grpc/codecs.ts'
 import { type Credentials, signatureHeaders } from '../../../src/rpc/client-security.ts'
-import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
+import type { Message, Status } from '../../../src/rpc/generated/apache-definition.ts'
 import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { sendBytes, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
@@ -39,18 +39,26 @@ export class GrpcClient {
 
   /** Receives and acknowledges one batch, in the consumer group that has the topic's name. Returns the message ids. */
   async consume(member: ServiceMember, name: string): Promise<readonly string[]> {
-    const [group, topic] = [{ name }, { name }]
+    const messages = await this.receive(member, name)
+    await this.acknowledge(member, name, messages)
+    return messages.flatMap(({ systemProperties }) => systemProperties?.messageId ?? [])
+  }
+
+  async receive(member: ServiceMember, name: string): Promise<readonly Message[]> {
     const request = receiveBytes({
-      group,
-      messageQueue: { topic },
+      group: { name },
+      messageQueue: { topic: { name } },
       invisibleDuration: { seconds: INVISIBLE_MS / 1000, nanos: 0 },
       longPollingTimeout: { seconds: 1, nanos: 0 },
     })
     const items = readItems(await this.#call(member, 'ReceiveMessage', request))
-    const entries = items.flatMap(({ message }) => message?.systemProperties ?? [])
+    return items.flatMap(({ message }) => message ?? [])
+  }
+
+  async acknowledge(member: ServiceMember, name: string, messages: readonly Message[]): Promise<void> {
+    const entries = messages.flatMap(({ systemProperties }) => systemProperties ?? [])
     if (entries.length > 0)
-      await this.#call(member, 'AckMessage', ackRequests.encode({ group, topic, entries }))
-    return entries.map(({ messageId }) => messageId)
+      await this.#call(member, 'AckMessage', ackRequests.encode({ group: { name }, topic: { name }, entries }))
   }
 
   async #call(member: ServiceMember, name: string, request: Buffer): Promise<readonly Uint8Array[]> {

@@ -182,14 +182,11 @@ export class HolderNetwork implements Network {
     const cluster = this.#cluster
     if (member.service !== service) return NEVER
     const submitAt = (leader: Service): Promise<Reply> => submitElecting(leader, submit)
-    const { clusterId } = member
-    const submitLate = (leader: Service): Promise<unknown> =>
-      cluster.leaders.every((one) => one.clusterId === clusterId) ? submitAt(leader) : Promise.resolve()
     if (this.#prng.chance(0.01))
       cluster.spawn(
         cluster
           .sleep(this.#prng.below(LATE_COPY_MS_MAX))
-          .then(async () => void (await cluster.call(submitLate))),
+          .then(async () => void (await cluster.call(submitAt))),
       )
     const leaderId = service.broker.log.role.leader
     if (leaderId === 0) throw new BrokerError('NO_LEADER', 'no leader is known')

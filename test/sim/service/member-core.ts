@@ -179,7 +179,7 @@ function openAccess({ machine, logger }: Broker, clock: Clock): AccessControl {
   })
 }
 
-function processMemoryOf(member: ServiceMember): ProcessMemory {
+export function processMemoryOf(member: ServiceMember): ProcessMemory {
   return {
     sample: () => ({
       heapBytes: member.heapBytes,

@@ -20,8 +20,8 @@ import { Sweeper } from '../../../src/frontends/ledger/sweeper.ts'
 import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
 import type { LedgersView } from '../../../src/broker/machine/ledger/view.ts'
 import { examineRows } from '../../../src/broker/load-machine.ts'
+import type { MemberParts } from '../../../src/member/assemble.ts'
 import { Rebuilds } from '../../../src/dledger/tables/rebuilds.ts'
-import { membersIn } from '../../../src/dledger/replication/commit-observer.ts'
 import { Raft } from '../../../src/raft/index.ts'
 import { hasCode } from '../../../src/store/has-code.ts'
 import type { DiskOperation } from '../../support/sim-disk.ts'
@@ -35,7 +35,6 @@ import type { CallNetwork } from './call-network.ts'
 import { DataDirectory, type OpenedDirectory } from './data-directory.ts'
 import { assembleCore, type MemberCore } from './member-core.ts'
 import { DISK_RESERVE_BYTES, RAFT_TIMES, type ServiceSettings, turnUnitsOf } from './settings.ts'
-import { identityOf, Membership } from './sites/membership.ts'
 import type { Watchdog } from './watchdog.ts'
 
 /** The operations that have latency on a healthy disk, besides reads. A write only reaches the page cache. */
@@ -60,7 +59,8 @@ export interface Service {
   readonly log: OpenedDirectory['log']
   readonly rebuilds: Rebuilds
   readonly jobs: readonly JobHealth[]
-  readonly changes: Membership['changes']
+  /** Only in a group with sites. */
+  readonly parts?: MemberParts
 }
 
 /** A member's interface to the simulated cluster. */
@@ -78,6 +78,8 @@ export interface MemberEnvironment {
   lostBelow: number
   /** Called for each process of a member, before it starts. */
   watch(member: ServiceMember, broker: Broker): void
+  /** Replaces the wiring of this file. Resolves to `undefined` if the data directory is refused. */
+  openService?: (member: ServiceMember, process: ProcessPorts) => Promise<Service | undefined>
   loggerOf(id: NodeId): Logger
   /** Adds a line to the trace. */
   note(line: string): void
@@ -87,13 +89,19 @@ export interface MemberEnvironment {
   checkTransaction(topic: string, id: string, stored: Uint8Array): boolean
 }
 
+export interface ProcessPorts extends Pick<Process, 'clock' | 'rebuilds'> {
+  readonly prng: Prng
+  readonly isOver: () => boolean
+  readonly schedule: (run: () => void) => void
+  readonly failed: (error: unknown) => void
+  readonly snapshotReceived: () => void
+}
+
 /** One incarnation of the member's process. */
 interface Process {
   readonly clock: MemberClock
   readonly rebuilds: Rebuilds
   core?: MemberCore
-  /** Only in a group with sites. */
-  membership?: Membership
   serve: Serve | null
   service: Service | null
 }
@@ -177,7 +185,9 @@ export class ServiceMember {
     }
     kv.hook = (call) =>
       this.#delay(process, (call === 'sync' ? this.syncFloorUs : 0) + this.#prng.below(300, 20))
-    this.#open(process).catch((error: unknown) => this.#failed(process, error))
+    const { openService } = this.#world
+    const opening = openService === undefined ? this.#open(process) : this.#openWith(openService, process)
+    opening.catch((error: unknown) => this.#failed(process, error))
   }
 
   /** Ends the process. With `losesPower`, some unsynced writes are lost too. */
@@ -244,16 +254,23 @@ export class ServiceMember {
     })
   }
 
+  async #openWith(open: NonNullable<MemberEnvironment['openService']>, process: Process): Promise<void> {
+    const service = await open(this, {
+      clock: process.clock,
+      rebuilds: process.rebuilds,
+      prng: this.#prng,
+      isOver: () => this.#process !== process,
+      schedule: (run) => this.#soon(process, run),
+      failed: (error) => this.#failed(process, error),
+      snapshotReceived: () => this.#snapshotReceived(process),
+    })
+    if (this.#process !== process) return
+    if (service === undefined) this.stop(false)
+    else process.service = service
+  }
+
   async #open(process: Process): Promise<void> {
     const { settings, links, calls } = this.#world
-    if (settings.siteEpisodes !== undefined) {
-      const identity = await identityOf(this.#world, this)
-      if (identity.fenced !== undefined) return this.stop(false)
-      // A real start makes the identity durable when it increments the start count.
-      await this.directory.disk.syncFolder('.')
-      this.clusterId = identity.clusterId
-      process.membership = new Membership(this.#world, identity)
-    }
     const peers = this.#world.ids.filter((id) => id !== this.id)
     const repair: LogRepair = {
       source: { peers, fetch: (peer, first, bytesMax) => calls.fetch(this.id, peer, first, bytesMax) },
@@ -262,8 +279,7 @@ export class ServiceMember {
         process.serve = serve
       },
     }
-    const snapshots: SnapshotOptions & { readonly foundedAt: number | undefined } = {
-      foundedAt: process.membership?.identity.foundedAt,
+    const snapshots: SnapshotOptions = {
       disk: this.directory.disk,
       link: { call: (to, request) => calls.state(this.id, to, request) },
       source: repair.source,
@@ -291,7 +307,6 @@ export class ServiceMember {
     })
     const { broker } = core
     process.core = core
-    process.membership?.attach(broker, process.clock)
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
     const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
     const { checkpoint } = broker.log.retained
@@ -326,7 +341,6 @@ export class ServiceMember {
       log: opened.log,
       rebuilds: process.rebuilds,
       jobs,
-      changes: process.membership?.changes,
     }
     links.started(this.id)
   }
@@ -339,13 +353,8 @@ export class ServiceMember {
     host: BrokerHost,
   ): Broker {
     const { settings, links, calls } = this.#world
-    const { membership } = process
-    const raft = this.#openRaft(opened, membership?.identity)
-    membership?.known.follow(membersIn(raft))
-    const peers = (): readonly NodeId[] =>
-      membership?.known.members.flatMap(({ id }) => (id === this.id ? [] : id)) ?? snapshots.source.peers
-    const isStandby = (id: NodeId): boolean => membership?.known.hasStandby(id) === true
-    const clockPeers = (): NodeId[] => peers().filter((id) => isStandby(id) === isStandby(this.id))
+    const raft = this.#openRaft(opened)
+    const peers = (): readonly NodeId[] => snapshots.source.peers
     const ask = <T>(peer: NodeId, read: (service: Service) => T): Promise<T> =>
       calls.call(this.id, peer, ({ service }) =>
         service === null ? undefined : Promise.resolve(read(service)),
@@ -357,7 +366,6 @@ export class ServiceMember {
         id: this.id,
         raft,
         host,
-        ...(membership && { clusterId: this.clusterId, foundedAt: membership.identity.foundedAt }),
         link: {
           sendRaft: (to, chunks, mayOvertake = false, sent = nothing) => {
             const isSent = this.#process === process && links.send(this.id, to, chunks, mayOvertake)
@@ -380,8 +388,7 @@ export class ServiceMember {
         diskReserveBytes: DISK_RESERVE_BYTES,
         memory,
         admit: (command) => (sentCount(command) === 0 ? null : memory.admit(sentCount(command))),
-        isStandby,
-        peerClocks: { peers: clockPeers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
+        peerClocks: { peers, ask: (peer) => ask(peer, ({ clock }) => clock.wall()) },
         peerLevels: { peers, levelOf: () => (this.#isUpgraded ? NEWEST_LEVEL : settings.releasedLevel) },
         peerSpaces: { peers, ask: (peer) => ask(peer, ({ broker }) => broker.diskSpace) },
         snapshots,
@@ -399,21 +406,21 @@ export class ServiceMember {
         leadingChanged: (leading) => {
           if (leading) memory.start()
           else memory.stop()
-          membership?.changes?.lead(leading)
           process.core?.leadershipChanged()
           this.#world.disturbed()
           this.onLeadership()
         },
-        membersChanged: (logged) => membership?.known.follow(logged),
         catalogChanged: nothing,
         applied: () => void opened.ledgers.takeChanged(),
-        snapshotReceived: () => {
-          this.#world.tally.add('reached: state taken')
-          this.#soon(process, () => this.#reopen(process))
-        },
+        snapshotReceived: () => this.#snapshotReceived(process),
         failed: (error) => this.#failed(process, error),
       },
     )
+  }
+
+  #snapshotReceived(process: Process): void {
+    this.#world.tally.add('reached: state taken')
+    this.#soon(process, () => this.#reopen(process))
   }
 
   /** Restarts the member, as `startMember` does after a snapshot transfer or detected corruption. */
@@ -422,11 +429,11 @@ export class ServiceMember {
     this.start(rebuilds)
   }
 
-  #openRaft({ log, meta, machine }: OpenedDirectory, identity?: Membership['identity']): Raft {
+  #openRaft({ log, meta, machine }: OpenedDirectory): Raft {
     return new Raft({
       ...RAFT_TIMES,
       id: this.id,
-      voters: identity?.members ?? this.#world.ids,
+      voters: this.#world.ids,
       priorities: this.#world.settings.priorities,
       seed: this.#prng.uint32(),
       inflightCountMax: 64,
@@ -439,8 +446,7 @@ export class ServiceMember {
         base: log.base,
         lastIndex: log.lastIndex,
         termRuns: log.termRuns,
-        configurations: log.configurations.filter(({ index }) => index > (identity?.foundedAt ?? 0)),
-        foundedAt: identity?.foundedAt,
+        configurations: log.configurations,
         appliedIndex: machine.appliedIndex,
         sizeOf: (index) => log.sizeAtMost(index),
       },

@@ -44,8 +44,10 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     }
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
-    const { verdict, reasons } = statusOf(cluster)
-    failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
+    if (settings.sites === undefined) {
+      const { verdict, reasons } = statusOf(cluster)
+      failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
+    }
   } finally {
     process.off('unhandledRejection', unhandled)
     stopWatchingDefects()
@@ -70,9 +72,8 @@ async function run(
   progress: { committed: number; terms: number; isDone: boolean },
 ): Promise<void> {
   const { settings, tally } = cluster
-  if (settings.siteEpisodes !== undefined) {
-    await new Sites(cluster).run()
-    await checkMembers(cluster)
+  if (settings.sites !== undefined) {
+    await new Sites(cluster, settings.sites).run()
     const { index, term } = newestOf(cluster)
     return void Object.assign(progress, { committed: index, terms: term, isDone: true })
   }

@@ -3,6 +3,7 @@ import type { NodeId } from '../../../src/base/brand.ts'
 import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { TURN_UNITS } from '../../../src/base/scheduler.ts'
+import type { SiteFeature, SitePlan } from './sites/plan.ts'
 
 /** The conditions that have their own load, episode and checks, in `conditions`. */
 export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
@@ -43,7 +44,7 @@ export const SERVICE_FAULTS = [
   ...CLIENT_CONDITIONS,
 ] as const
 
-export type ServiceFault = (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
+export type ServiceFault = (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number] | SiteFeature
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
 export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, writeBytesMax: 200_000 }
@@ -67,7 +68,7 @@ export const HOUR_MS = 3_600_000
 /** The retention time of the seeds that have no size limit. */
 export const RETENTION_MS = 60_000
 
-const BY_SIZE = { hours: 72, bytes: 8 * LOG_SHAPE.segmentBytes }
+export const BY_SIZE = { hours: 72, bytes: 8 * LOG_SHAPE.segmentBytes }
 
 export interface ServiceSettings {
   readonly seed: number
@@ -88,8 +89,8 @@ export interface ServiceSettings {
   readonly releasedLevel: number
   /** A directed seed has only the load of its conditions. */
   readonly isDirected?: boolean
-  /** The number of switches and failovers, in a seed whose members after the third are at a second site. */
-  readonly siteEpisodes?: number
+  /** Only in the site ring. */
+  readonly sites?: SitePlan
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 
@@ -155,24 +156,6 @@ export function drawDirectedSettings(seed: number, without: readonly string[] = 
     upgradeMs: faults.has('upgrade') ? prng.below(40_000, 1) : 0,
     releasedLevel: RELEASED_LEVELS.previous,
     isDirected: true,
-  }
-}
-
-/** `powerCut` interrupts failovers and returns, and `outage` lets retention pass a site that is cut off. */
-export function drawSiteSettings(seed: number, without: readonly string[] = []): ServiceSettings {
-  const prng = new Prng(seed * 7541 + 47)
-  const drawn = (['crash', 'powerCut', 'partition', 'breaks', 'outage'] as const).filter(() =>
-    prng.chance(0.7),
-  )
-  const settings = drawServiceSettings(seed)
-  return {
-    ...settings,
-    nodeCount: prng.pick([4, 5, 6, 6, 6]),
-    faults: new Set(drawn.filter((fault) => !without.includes(fault))),
-    retention: { ...settings.retention, ...BY_SIZE, bytes: prng.pick([4, 8, 64]) * LOG_SHAPE.segmentBytes },
-    linkUs: prng.pick([300, 3000, 30_000]),
-    upgradeMs: 0,
-    siteEpisodes: 4,
   }
 }
 

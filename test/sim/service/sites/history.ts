@@ -1,15 +1,27 @@
-/** The applied entries of one cluster id, and the messages that they appended to the checked topic. */
+/** The applied entries of one cluster id, and the messages that they appended to the checked topics. */
 import { assert } from '../../../../src/base/assert.ts'
 import type { QueueNumber } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
 import { keyOf, keysIn } from '../messages.ts'
+import { isChecked } from './topics.ts'
 
-export const TOPIC = 'sites'
+interface Appended {
+  readonly topic: string
+  readonly queue: QueueNumber
+  readonly offset: number
+  readonly position: number
+}
 
 interface Entry {
   readonly position: number
   readonly data: Buffer
-  readonly appended: { queue: QueueNumber; offset: number; position: number }[]
+  readonly appended: Appended[]
+}
+
+export interface StoredMessage {
+  readonly topic: string
+  readonly key: string
+  readonly isExpired: boolean
 }
 
 export class History {
@@ -20,6 +32,7 @@ export class History {
   forkAt(index: number): History {
     const fork = new History()
     for (const [at, entry] of this.#entries) if (at <= index) fork.#entries.set(at, entry)
+    fork.#newest = this.#newest
     return fork
   }
 
@@ -32,9 +45,11 @@ export class History {
         ...meta,
       })
       if (known !== undefined) return apply(meta, data)
-      const appended: Entry['appended'] = []
+      const appended: Appended[] = []
       const unwatch = machine.watchAppends((queue, offset, { position }) => {
-        if (machine.topic(TOPIC)?.queues.includes(queue)) appended.push({ queue, offset, position })
+        const topic = machine.topicById(machine.queue(queue)?.topicId ?? 0)
+        if (topic?.queues.includes(queue) && isChecked(topic.name))
+          appended.push({ topic: topic.name, queue, offset, position })
       })
       const replies = apply(meta, data)
       unwatch()
@@ -44,23 +59,25 @@ export class History {
     }
   }
 
-  /** The keys in the entries up to `last` that `other` never committed. */
-  keysUnknownTo(other: History, last: number): string[] {
+  /** The keys in the entries that `other` never committed. */
+  keysUnknownTo(other: History): string[] {
     return [...this.#entries].flatMap(([index, { data }]) =>
-      index <= last && other.#entries.get(index)?.data.equals(data) !== true ? keysIn(data) : [],
+      other.#entries.get(index)?.data.equals(data) === true ? [] : keysIn(data),
     )
   }
 
-  /** Every copy that has entered a queue. */
-  get messages(): { readonly key: string; readonly isExpired: boolean }[] {
+  /** Every copy that has entered a queue, unless its topic has been deleted. */
+  get messages(): StoredMessage[] {
     const entries = [...this.#entries.values()].sort((one, other) => one.position - other.position)
     return entries
       .flatMap(({ appended }) => appended)
-      .map(({ queue, offset, position }) => {
+      .flatMap(({ topic, queue, offset, position }) => {
+        const minOffset = this.#newest?.queue(queue)?.minOffset
+        if (minOffset === undefined) return []
         const entry = entries.findLast((one) => one.position <= position)
         assert(entry !== undefined, 'a pointer leads to an entry', { position })
-        const isExpired = offset < (this.#newest?.queue(queue)?.minOffset ?? 0)
-        return { key: keyOf(entry.data.subarray(position - entry.position)), isExpired }
+        const key = keyOf(entry.data.subarray(position - entry.position))
+        return { topic, key, isExpired: offset < minOffset }
       })
   }
 }

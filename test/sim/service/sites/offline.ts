@@ -1,67 +1,121 @@
-/** Runs the production steps of a failover or a return on a stopped member, and crashes inside them. */
+/** The commands that a failover or a return runs on the host of a member, with power cuts inside them. */
+import type { Writable } from 'node:stream'
+import { exportMessagesAfter } from '../../../../src/backup/export-messages.ts'
+import { assert, broken } from '../../../../src/base/assert.ts'
+import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { loadVerifiedMachine } from '../../../../src/broker/load-machine.ts'
-import type { Failover } from '../../../../src/dledger/membership/failover-history.ts'
+import { FAILOVER_HISTORY, readFailovers } from '../../../../src/dledger/membership/failover-history.ts'
 import {
   followFailovers,
   type OfflineMember,
   surveyMember,
 } from '../../../../src/dledger/membership/failover-member.ts'
-import type { MemberSurvey } from '../../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf } from '../../../../src/dledger/membership/failover-plan.ts'
+import { readIdentity } from '../../../../src/dledger/membership/identity-store.ts'
 import { finishCut } from '../../../../src/dledger/set-aside/log-cut.ts'
 import { installSnapshot, isSnapshotReceived } from '../../../../src/dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../../../src/dledger/tables/tables-damaged.ts'
-import type { Cluster } from '../cluster.ts'
-import type { ServiceMember } from '../member.ts'
 import { LOG_SHAPE } from '../settings.ts'
-import { identityOf } from './membership.ts'
+import type { Host } from './host.ts'
+import type { World } from './world.ts'
 
 /** About the number of disk changes in `followFailovers`. */
 const CHANGES_MAX = 80
 
-export async function openOffline(cluster: Cluster, member: ServiceMember): Promise<OfflineMember> {
-  member.stop(false)
-  const { id, directory } = member
+export class OfflineSteps {
+  /** The power cuts that the running command may still suffer. */
+  crashesLeft = 0
+  crashCount = 0
+  /** The cluster ids whose export warned that retention had passed the fork. */
+  readonly inexact = new Set<string>()
+  readonly #world: World
+  readonly #prng: Prng
+
+  constructor(world: World, prng: Prng) {
+    this.#world = world
+    this.#prng = prng
+  }
+
+  /** As `SiteMember.run`. */
+  async run(host: Host, words: readonly string[], input = '', output?: Writable): Promise<string> {
+    if (host.folderId === '') throw new BrokerError('FOLDER_REFUSED', `${host.name} contains no member data.`)
+    const command = words.slice(0, words[0] === 'site' ? 3 : 2).join(' ')
+    if (command === 'site step history') return JSON.stringify(await historyOf(host))
+    assert(!host.member.isUp, 'an offline step runs on a stopped member', { command, host: host.name })
+    if (command === 'site step survey') return JSON.stringify(await surveyMember(await openOffline(host)))
+    if (command === 'site step follow') await this.#follow(host, input)
+    else if (command === 'site step export') await this.#export(host, input, output ?? broken('an export has an output'))
+    else if (command === 'data set-aside') host.empty()
+    else broken('the simulator has the command', { command })
+    this.#world.first.tally.add(`reached: ${command}`)
+    return ''
+  }
+
+  /** The host can lose power after a completed step too. */
+  async #follow(host: Host, input: string): Promise<void> {
+    const [world, prng] = [this.#world, this.#prng]
+    const { member, cluster } = host
+    const { failovers } = FAILOVER_HISTORY.parse(JSON.parse(input))
+    const { clusterId, formerClusterId } = failovers.at(-1) ?? broken('there is a failover to follow')
+    const offline = await openOffline(host)
+    // The source follows first.
+    world.forked(clusterId, formerClusterId, (await surveyMember(offline)).appliedIndex)
+    const { disk } = member.directory
+    let changesLeft = this.crashesLeft > 0 && prng.chance(0.4) ? prng.below(CHANGES_MAX) : Infinity
+    disk.hook = ({ kind, path }) => {
+      if (kind === 'read' || kind === 'list' || kind === 'open' || changesLeft-- !== 0) return
+      cluster.note(`${host.name} crashes offline at ${kind} of ${path.replace(/[-.]r\d+.*/, '')}`)
+      cluster.tally.add('fault: crash in a failover or return')
+      this.crashesLeft--
+      this.crashCount++
+      disk.cutPower()
+    }
+    await followFailovers(offline, failovers).catch((error: unknown) => {
+      if (changesLeft >= 0) throw error
+    })
+    member.directory = member.directory.afterStop(world.has('powerCut') && prng.chance(0.7) ? prng : null)
+    if (changesLeft < 0) throw new BrokerError('INCOMPLETE', `${host.name} has lost power`)
+  }
+
+  async #export(host: Host, input: string, output: Writable): Promise<void> {
+    const offline = await openOffline(host)
+    const survey = await surveyMember(offline)
+    const divergence = divergenceOf(survey, FAILOVER_HISTORY.parse(JSON.parse(input)).failovers)
+    const afterIndex = divergence.hasOwnEntries ? divergence.commonIndex : survey.log.lastIndex
+    const folder = { ...offline, kv: host.member.directory.kv }
+    const exported = await exportMessagesAfter(folder, afterIndex, async (chunks) => {
+      output.write(Buffer.concat(chunks))
+    })
+    const { warnings } = exported
+    host.cluster.note(`${host.name} exports ${exported.messages} after ${afterIndex}: ${warnings.join()}`)
+    assert(
+      warnings.every((text) => text.startsWith('retention')),
+      'only retention limits an export',
+      { warnings },
+    )
+    if (warnings.length > 0) this.inexact.add(offline.identity.clusterId)
+    output.end(`${JSON.stringify(exported)}\n`)
+  }
+}
+
+/** Reads a copy of the disk, because the member may run. */
+async function historyOf({ member }: Host): Promise<object> {
+  const disk = member.directory.disk.copy()
+  const { clusterId } = await readIdentity(disk)
+  return { clusterId, version: 1, failovers: await readFailovers(disk, clusterId) }
+}
+
+async function openOffline({ cluster: { clock }, member, logger }: Host): Promise<OfflineMember> {
+  const { directory } = member
   const { disk } = directory
-  const logger = cluster.loggerOf(id)
-  await finishCut(disk, cluster.clock)
+  await finishCut(disk, clock)
   if (await isSnapshotReceived(disk)) directory.loseTables()
   await installSnapshot(disk, directory.kv, logger)
   const tablesIndex = await loadVerifiedMachine(directory.kv).then(
     ({ machine }) => machine.appliedIndex,
     (error: unknown) => (isCorruption(error) ? undefined : Promise.reject(error)),
   )
-  const identity = await identityOf(cluster, member)
   const dropTables = async (): Promise<void> => directory.loseTables()
-  return { disk, clock: cluster.clock, logger, limits: LOG_SHAPE, identity, tablesIndex, dropTables }
-}
-
-export async function survey(cluster: Cluster, members: readonly ServiceMember[]): Promise<MemberSurvey[]> {
-  const surveys: MemberSurvey[] = []
-  for (const member of members) surveys.push(await surveyMember(await openOffline(cluster, member)))
-  return surveys
-}
-
-/** Returns false if the step crashed. The host can lose power after a completed step too. */
-export async function follow(
-  cluster: Cluster,
-  member: ServiceMember,
-  failovers: readonly Failover[],
-  prng: Prng,
-): Promise<boolean> {
-  const offline = await openOffline(cluster, member)
-  const { disk } = member.directory
-  const crashes = cluster.settings.faults.has('powerCut')
-  let changesLeft = crashes && prng.chance(0.5) ? prng.below(CHANGES_MAX) : Number.POSITIVE_INFINITY
-  disk.hook = ({ kind, path }) => {
-    if (kind === 'read' || kind === 'list' || kind === 'open' || changesLeft-- !== 0) return
-    cluster.note(`member ${member.id} crashes offline at ${kind} of ${path}`)
-    cluster.tally.add('fault: crash in a failover or return')
-    disk.cutPower()
-  }
-  await followFailovers(offline, failovers).catch((error: unknown) => {
-    if (changesLeft >= 0) throw error
-  })
-  member.directory = member.directory.afterStop(crashes && prng.chance(0.7) ? prng : null)
-  return changesLeft >= 0
+  return { disk, clock, logger, limits: LOG_SHAPE, identity: await readIdentity(disk), tablesIndex, dropTables }
 }

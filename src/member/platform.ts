@@ -1,0 +1,19 @@
+/** What a member takes from its process besides its clock and its storage. The simulator supplies its own. */
+import { randomInt } from 'node:crypto'
+import type { IndexStore } from '../admin/member-queries.ts'
+import { PROCESS_MEMORY, type ProcessMemory } from './memory/process-memory.ts'
+
+export interface Platform {
+  /** A seed for the election timeouts. */
+  readonly seed: () => number
+  readonly schedule: (run: () => void) => void
+  readonly memory: ProcessMemory
+  /** Default: LevelDB in the data directory. */
+  readonly indexStore?: IndexStore
+}
+
+export const NODE_PLATFORM: Platform = {
+  seed: () => randomInt(2 ** 47),
+  schedule: (run) => void setImmediate(run),
+  memory: PROCESS_MEMORY,
+}

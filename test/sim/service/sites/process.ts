@@ -1,0 +1,170 @@
+/** One process of a member with a site: the production peer transport, `assemble` and front ends, started as in `Member`. */
+import { BrokerError } from '../../../../src/base/errors.ts'
+import { CatalogAdmin } from '../../../../src/broker/catalog/catalog-admin.ts'
+import { examineRows } from '../../../../src/broker/load-machine.ts'
+import { type BrokerConfig, CONFIG_DEFAULTS } from '../../../../src/config/config.ts'
+import { IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
+import type { Sockets } from '../../../../src/dledger/peers/api.ts'
+import { adminFrontEnd } from '../../../../src/frontends/admin/front-end.ts'
+import { amqpFrontEnd } from '../../../../src/frontends/amqp/front-end.ts'
+import { proxyFrontEnd } from '../../../../src/frontends/grpc/front-end.ts'
+import { LedgerLeader } from '../../../../src/frontends/ledger/ledger-leader.ts'
+import { mqttFrontEnd } from '../../../../src/frontends/mqtt/front-end.ts'
+import { Journal } from '../../../../src/health/monitor/journal.ts'
+import { AccessSetup } from '../../../../src/member/access.ts'
+import { assemble, type MemberParts, type MemberSetup } from '../../../../src/member/assemble.ts'
+import { serveMethods } from '../../../../src/member/client-port.ts'
+import { openPeerPort } from '../../../../src/member/peer-port.ts'
+import { memberFacts } from '../../../../src/member/report.ts'
+import type { MemberStorage } from '../../../../src/member/storage.ts'
+import { PeerLink } from '../../../../src/routing/peer-link.ts'
+import { SimKv } from '../../../support/sim-kv.ts'
+import type { ProcessPorts, Service } from '../member.ts'
+import { processMemoryOf } from '../member-core.ts'
+import { DISK_RESERVE_BYTES, LOG_SHAPE, RAFT_TIMES } from '../settings.ts'
+import { stub } from '../status.ts'
+import type { Host } from './host.ts'
+
+const FRONT_ENDS = [proxyFrontEnd, mqttFrontEnd, amqpFrontEnd, adminFrontEnd]
+const NO_TLS = {
+  mode: 'optional',
+  certificates: { warnings: [] },
+  peers: { mode: 'off', current: undefined, follow: () => undefined, portNotes: () => [] },
+}
+
+export interface ProcessWorld {
+  readonly sockets: Sockets
+  /** Forwards a transaction check to a producer. */
+  readonly checkTransaction: (id: string, stored: Uint8Array) => void
+}
+
+/** Resolves to `undefined` if the data directory is fenced. */
+export async function openProcess(
+  host: Host,
+  ports: ProcessPorts,
+  { sockets, checkTransaction }: ProcessWorld,
+): Promise<Service | undefined> {
+  const { cluster, member, logger } = host
+  const { clock, prng } = ports
+  const setup = setupOf(host, ports)
+  const network = { sockets, seed: prng.uint32() }
+  const link = new PeerLink(setup.config, clock, logger, () => undefined, ports.failed, network)
+  const storage = await openStorage(host, ports, link)
+  if (storage === undefined || ports.isOver()) return undefined
+  const parts = await assemble(setup, storage, link, memberFacts)
+  const { broker, frontEnds } = parts
+  for (const open of FRONT_ENDS) frontEnds.add(open(parts))
+  const check = async (_topic: string, id: string, stored: Uint8Array): Promise<boolean> => {
+    checkTransaction(id, stored)
+    return true
+  }
+  frontEnds.add({ clients: null, checkRelay: () => ({ check }) })
+  const service = serviceOf(parts)
+  cluster.watch(member, broker)
+  cluster.watchdog.watch(member, broker, clock, service.jobs)
+  const { signal } = new AbortController()
+  parts.memoryLimit.guard.start()
+  await openPeerPort(parts, signal)
+  parts.groups.start()
+  await broker.start()
+  await frontEnds.inTurn((frontEnd) => frontEnd.start?.())
+  parts.recoveryPoint.rounds.start()
+  cluster.spawn(frontEnds.together((frontEnd) => frontEnd.run?.(signal)))
+  return service
+}
+
+function setupOf(host: Host, ports: ProcessPorts): MemberSetup {
+  const { clock, prng, rebuilds, schedule, failed, snapshotReceived } = ports
+  const { cluster, logger } = host
+  const config = configOf(host)
+  return {
+    config,
+    clock,
+    logger,
+    rebuilds,
+    events: stub({
+      failed,
+      snapshotReceived,
+      roleChanged: ({ role, term }: MemberParts['broker']['log']['role']) => {
+        cluster.note(`${host.name} is ${role} in term ${term}`)
+        cluster.disturbed()
+      },
+    }),
+    tls: stub(NO_TLS),
+    monitoring: stub({ defects: { warnings: () => [] } }),
+    access: new AccessSetup(config, clock, logger),
+    journal: new Journal(host.name, clock),
+    platform: {
+      seed: () => prng.uint32(),
+      schedule,
+      memory: processMemoryOf(host.member),
+      indexStore: { open: async () => new SimKv(), destroy: async () => undefined },
+    },
+  }
+}
+
+function configOf({ cluster, id, listed, peer, client, name }: Host): BrokerConfig {
+  const defaults = CONFIG_DEFAULTS
+  return stub({
+    ...defaults,
+    group: cluster.group,
+    id,
+    members: listed,
+    listen: { peer, client },
+    dataFolder: `/simulated/${name}`,
+    nameServers: [],
+    raft: { ...RAFT_TIMES, priorities: {} },
+    log: { ...defaults.log, segmentBytes: LOG_SHAPE.segmentBytes, diskReserveBytes: DISK_RESERVE_BYTES },
+    retention: cluster.settings.retention,
+    transactions: { ...defaults.transactions, checkIntervalMs: 2000, checksMax: 1000 },
+  })
+}
+
+/** As the function of that name in `src/member`, which cannot run here because it opens real files. */
+async function openStorage(
+  { cluster, member, logger, id }: Host,
+  { clock, rebuilds, failed }: ProcessPorts,
+  link: PeerLink,
+): Promise<MemberStorage | undefined> {
+  const { disk } = member.directory
+  const expected = { group: cluster.group, memberId: id, members: [] }
+  const identity = await IdentityStore.load(disk, expected).catch((error: unknown) => {
+    if (!(error instanceof BrokerError) || error.code !== 'FOLDER_REFUSED') throw error
+  })
+  if (identity === undefined) return undefined
+  const { clusterId, foundedAt } = identity.identity
+  member.clusterId = clusterId
+  link.open(identity)
+  const snapshots = { ...link.snapshots(), foundedAt, disk, examine: examineRows, bytesPerSecond: 1 << 24 }
+  const { tailCacheBytesMax } = cluster.settings
+  const options = { clock, logger, snapshots, rebuilds, tailCacheBytesMax }
+  const opened = await member.directory.open({ ...options, repair: link.repair(), onFailure: failed })
+  const configurations = opened.log.configurations.filter(({ index }) => index > (foundedAt ?? 0))
+  return { ...opened, disk, identity, configurations, rebuilds, lock: stub({}) }
+}
+
+function serviceOf(parts: MemberParts): Service {
+  const { broker, storage, clock, ledgers } = parts
+  const { checkpoint } = broker.log.retained
+  return {
+    parts,
+    broker,
+    core: stub({ methods: serveMethods(parts).methods, host: {} }),
+    admin: new CatalogAdmin(broker.machine, broker.log, broker.settings.retention),
+    ledgers,
+    ledgerLeader: new LedgerLeader({
+      view: ledgers,
+      log: broker.log,
+      clock,
+      term: () => broker.log.role.term,
+      requireSpace: () => broker.groupSpace.requireSpace(),
+      room: broker.room,
+      repeats: broker.repeats,
+    }),
+    clock: stub(clock),
+    disk: stub(storage.disk),
+    log: storage.log,
+    rebuilds: storage.rebuilds,
+    jobs: [...broker.jobs, checkpoint.writeHealth, checkpoint.scrubHealth, storage.log.indexer.health],
+  }
+}
