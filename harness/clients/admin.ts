@@ -8,6 +8,7 @@ import { securityOf } from './security.ts'
 
 export interface MemberStatus {
   readonly id: number
+  readonly clusterId: string
   readonly role: string
   readonly term: number
   readonly leaderId: number

@@ -35,6 +35,14 @@ export function localMembers(context: FaultContext, members: readonly Member[]):
         states.flatMap((state) => (state?.role === 'leader' ? [[GROUP_NAME, siteOf(state.id)]] : [])),
       )
     },
+    answers: () =>
+      Promise.all(
+        context.cluster.members.map(async (member) => ({
+          group: GROUP_NAME,
+          site: siteOf(member.id),
+          clusterId: members.includes(member) ? (await context.stateOf(member))?.clusterId : undefined,
+        })),
+      ),
     report: (line) => console.log(`  ${line}`),
     clock: new RealClock(),
   }

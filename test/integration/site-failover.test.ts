@@ -56,6 +56,14 @@ test('a standby takes over, and the old site fences itself and returns with its 
           .filter(([, { role }]) => role === 'leader')
           .map(([one]) => ['g', one === east ? 'east' : 'west']),
       ),
+    async answers() {
+      const states = await group.states()
+      return [east, west].map((one) => ({
+        group: 'g',
+        site: one === east ? 'east' : 'west',
+        clusterId: states.get(one)?.clusterId,
+      }))
+    },
     report: () => {},
     clock: new RealClock(),
   }

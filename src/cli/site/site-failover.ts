@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { type PortOptions, realPorts } from '../../ops/deploy/real-ports.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { cliCommand } from '../../ops/program-path.ts'
+import { cliCommand, serverCommand } from '../../ops/program-path.ts'
 import {
   type DeployedFailoverRequest,
   type DeployedReturnRequest,
@@ -41,6 +41,8 @@ export async function siteReturn(directory: string, flags: ReturnFlags): Promise
   for (const { path, messages } of groups.flatMap(({ files }) => files))
     if (messages > 0)
       operator.report(`To send the saved messages: ${cliCommand()} produce --resend ${shellWord(path)}`)
+  if (groups.some(({ emptied }) => emptied.length > 0))
+    operator.report(`To give the empty hosts new members: ${serverCommand()} deploy ${shellWord(directory)}`)
   const absent = new Set(groups.flatMap((group) => group.absent.map(({ host }) => host)))
   if (absent.size > 0)
     throw new BrokerError('INCOMPLETE', `the return is unfinished on ${[...absent].join(', ')}`)

@@ -6,9 +6,10 @@ import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
-import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
+import { MEMBER_SURVEY } from '../../dledger/membership/member-survey.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { exportStep, followStep, historyStep, planStep, surveyStep } from '../../ops/sites/member-steps.ts'
+import { SURVIVOR } from '../../ops/sites/survivor.ts'
 import { note, say } from '../output/terminal.ts'
 
 export interface StepFlags {
@@ -23,7 +24,7 @@ export async function printSurvey(flags: StepFlags): Promise<void> {
 
 export async function printPlan(paths: readonly string[]): Promise<void> {
   const surveys = await Promise.all(paths.map((path) => readJson(path, MEMBER_SURVEY, 'survey')))
-  say(JSON.stringify(planStep(surveys)))
+  say(JSON.stringify(planStep(surveys, Date.now())))
 }
 
 export async function printHistory(flags: StepFlags): Promise<void> {
@@ -31,8 +32,8 @@ export async function printHistory(flags: StepFlags): Promise<void> {
 }
 
 export async function printLostMessages(path: string, flags: StepFlags): Promise<void> {
-  const failovers = await failoversIn(path)
-  const exported = await exportStep(loadBrokerConfig(flags.config), failovers, async (chunks) => {
+  const survivor = await readJson(path, SURVIVOR, 'history')
+  const exported = await exportStep(loadBrokerConfig(flags.config), survivor, async (chunks) => {
     if (!process.stdout.write(Buffer.concat(chunks))) await once(process.stdout, 'drain')
   })
   if (flags.json === true) say(JSON.stringify(exported))

@@ -1,26 +1,42 @@
 /**
- * Cluster ids after a recovery from a lost majority: `<original id>.r<generation>-<8 random hex digits>`. From the id
- * alone, every member of the recovered cluster, even one that joins later, recognizes a peer of a superseded cluster.
- * The random part distinguishes two recoveries of one cluster. Pure.
+ * Cluster ids after a site failover or a recovery from a lost majority: `<original id>.r<generation>-<8 random hex digits>`.
+ * The suffix is the epoch. Any two epochs of one original id are ordered, so from the ids alone two members that meet agree
+ * on which of them is superseded, even if neither has heard of the other's failover (docs/decisions/sites.md). Pure.
  */
 import { assert } from '../../base/assert.ts'
 
-const RECOVERED_ID = /^(.+)\.r(\d{1,9})-[0-9a-f]{8}$/
+const RECOVERED_ID = /^(.+)\.r(\d{1,9})-([0-9a-f]{8})$/
 /** With the longest suffix an id has the 100 characters that a configuration allows. */
 const ROOT_CHARACTERS_MAX = 80
+/** The start of 2026 in UTC. */
+const GENERATION_ZERO_MS = 1_767_225_600_000
+/** A clock advances the generation only up to here, so that a wrong one cannot use up the nine digits. */
+const TIMED_GENERATION_MAX = 900_000_000
 
-/** The cluster id after a recovery of `clusterId`. `random` is 8 hex digits. */
-export function successorOf(clusterId: string, random: string): string {
-  const { root, generation } = lineageOf(clusterId)
-  const successor = `${root}.r${generation + 1}-${random}`
+export interface Epoch {
+  readonly generation: number
+  /** 8 hex digits, which order equal generations. */
+  readonly random: string
+}
+
+/** A hybrid logical clock: the epoch follows those of `clusterIds`, and any unknown one that was founded before `nowMs`. */
+export function nextEpoch(clusterIds: readonly string[], nowMs: number, random: string): Epoch {
+  const seconds = Math.min(Math.floor((nowMs - GENERATION_ZERO_MS) / 1_000), TIMED_GENERATION_MAX)
+  return { generation: Math.max(1, seconds, ...clusterIds.map((id) => lineageOf(id).generation + 1)), random }
+}
+
+/** The id of the cluster that continues `clusterId` in a later epoch. */
+export function successorOf(clusterId: string, { generation, random }: Epoch): string {
+  const successor = `${rootOf(clusterId)}.r${generation}-${random}`
   assert(supersedes(successor, clusterId), 'a successor supersedes its cluster', { successor })
   return successor
 }
 
-/** Whether `clusterId` is of a later recovery of the same original cluster than `other`. */
+/** Whether `clusterId` is a later epoch of the same original cluster than `other`, which need not be its ancestor. */
 export function supersedes(clusterId: string, other: string): boolean {
   const [own, its] = [lineageOf(clusterId), lineageOf(other)]
-  return own.root === its.root && own.generation > its.generation
+  if (own.root !== its.root) return false
+  return own.generation === its.generation ? own.random > its.random : own.generation > its.generation
 }
 
 /** The id that a cluster had before all of its recoveries. */
@@ -36,7 +52,7 @@ export function supersededReason(clusterId: string, other: string): string {
   return `Superseded by a recovery: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
 }
 
-function lineageOf(clusterId: string): { readonly root: string; readonly generation: number } {
-  const [, root = clusterId, generation = '0'] = RECOVERED_ID.exec(clusterId) ?? []
-  return { root: root.slice(0, ROOT_CHARACTERS_MAX), generation: Number(generation) }
+function lineageOf(clusterId: string): Epoch & { readonly root: string } {
+  const [, root = clusterId, generation = '0', random = ''] = RECOVERED_ID.exec(clusterId) ?? []
+  return { root: root.slice(0, ROOT_CHARACTERS_MAX), generation: Number(generation), random }
 }

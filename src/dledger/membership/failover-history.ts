@@ -8,6 +8,7 @@ import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Disk } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
+import { supersedes } from './cluster-lineage.ts'
 
 const HISTORY_PATH = 'failovers.json'
 const WHOLE = z.int().min(0)
@@ -53,6 +54,12 @@ export type Failover = z.output<typeof FAILOVER>
 
 export const FAILOVER_HISTORY = z.object({ version: z.literal(1), failovers: z.array(FAILOVER) })
 
+/** The failovers among `known` that led to `clusterId`, oldest first. A member knows only those that it has followed. */
+export function ancestryOf(clusterId: string, known: readonly Failover[]): Failover[] {
+  const last = known.find((one) => one.clusterId === clusterId && supersedes(clusterId, one.formerClusterId))
+  return last === undefined ? [] : [...ancestryOf(last.formerClusterId, known), last]
+}
+
 /** The failovers that led to `clusterId`, oldest first. Safe while the member runs. Throws DATA_DAMAGED. */
 export async function readFailovers(disk: Disk, clusterId: string): Promise<Failover[]> {
   if (!(await disk.list('.')).includes(HISTORY_PATH)) return []
@@ -60,7 +67,7 @@ export async function readFailovers(disk: Disk, clusterId: string): Promise<Fail
   try {
     const text = utf8Text(await readFully(file, new Uint8Array(await file.size()), 0))
     const { failovers } = FAILOVER_HISTORY.parse(JSON.parse(text))
-    return failovers.slice(0, failovers.findIndex((one) => one.clusterId === clusterId) + 1)
+    return ancestryOf(clusterId, failovers)
   } catch (cause) {
     const message = `${HISTORY_PATH} in the data directory is unreadable; copy it from another member of the site: ${messageOf(cause)}`
     throw new BrokerError('DATA_DAMAGED', message, { cause })

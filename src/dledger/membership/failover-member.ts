@@ -22,11 +22,12 @@ import { removeCheckpoint } from '../tables/checkpoint-file.ts'
 import { usableCheckpoint } from '../tables/table-recovery.ts'
 import { supersededReason } from './cluster-lineage.ts'
 import { encodeConfiguration } from './configuration-codec.ts'
+import { type Divergence, divergenceOf, isListed } from './divergence.ts'
 import { type Failover, GROUP_DETAILS, readFailovers, writeFailovers } from './failover-history.ts'
-import { type Divergence, divergenceOf, type MemberSurvey } from './failover-plan.ts'
 import { membersOf } from './forced-recovery.ts'
-import { type Identity, IdentityStore } from './identity-store.ts'
+import { type Identity, IdentityStore, type PeerStart } from './identity-store.ts'
 import { encodeDetails } from './member-details.ts'
+import type { MemberSurvey } from './member-survey.ts'
 
 /** Rule: `finishCut` and `installSnapshot` have completed any interrupted cut and any received snapshot. */
 export interface OfflineMember {
@@ -63,7 +64,8 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
   let log = await openOfflineLog(disk, clock, limits, { trustsIndexFiles: true })
   try {
     if (identity.clusterId !== last.clusterId) {
-      const divergence = checkedDivergence(await surveyOf(member, log), failovers, last)
+      const survey = await surveyOf(member, log)
+      const divergence = checkedDivergence(survey, failovers, last)
       await IdentityStore.fenceStopped(disk, identity, supersededReason(last.clusterId, identity.clusterId))
       // The source loses no readable entry, and the group continues from its tables.
       const isCut = !isSource && (divergence.commonIndex < log.index.lastIndex || log.damage !== undefined)
@@ -75,10 +77,20 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
       }
       await rewind(isCut ? { ...member, tablesIndex: undefined } : member, log, divergence, logBytes)
       await resetVote(member, last)
-      await writeFailovers(disk, failovers)
+      // A repeat after a crash needs the member's own branch. Version 0.3.0 ignores whatever follows its cluster.
+      const discarded = survey.failovers.filter(
+        (own) => !failovers.some((one) => one.clusterId === own.clusterId),
+      )
+      await writeFailovers(disk, [...failovers, ...discarded])
       // The old configurations lose their effect, or their voters could elect a second leader under the new id.
       const known = last.details.members.map(({ id, peer, client }) => ({ id, peer, client }))
-      const founded = { ...identity, members: [], foundedAt: last.log.lastIndex, known }
+      const founded = {
+        ...identity,
+        members: [],
+        foundedAt: last.log.lastIndex,
+        known,
+        peers: survivingPeers(identity, last),
+      }
       await IdentityStore.succeed(disk, founded, last.clusterId)
     }
   } finally {
@@ -91,7 +103,7 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
 async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<MemberSurvey> {
   const { disk, logger, identity, tablesIndex = -1 } = member
   assert(!(await isSnapshotReceived(disk)), 'a received snapshot is installed before a survey')
-  const { memberId: id, clusterId, fenced } = identity
+  const { memberId: id, clusterId, folderId, fenced } = identity
   const { base, lastIndex } = index
   const meta = await MetaStore.open(disk, { create: false }, logger)
   await meta.close()
@@ -112,6 +124,7 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
   return {
     id,
     clusterId,
+    folderId,
     fenced,
     term: meta.hardState.term,
     log: { runs: [{ first: base.index, term: base.term }, ...index.termRuns], lastIndex },
@@ -127,8 +140,8 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
 function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[], last: Failover): Divergence {
   const { id, clusterId, log } = survey
   const divergence = divergenceOf(survey, failovers)
-  if (divergence === undefined || !last.details.members.some((one) => one.id === id)) {
-    const message = `member ${id} of cluster ${clusterId} is not part of the failovers that led to ${last.clusterId}: replace it with a new member`
+  if (divergence === undefined || !isListed(survey, failovers)) {
+    const message = `member ${id} of cluster ${clusterId} is not part of the failovers that led to ${last.clusterId}: give it the newest history. If it has that, save its messages with "site step export", run "data set-aside", and add it as a new member`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }
   const isAsPlanned = divergence.commonIndex === last.log.lastIndex && log.lastIndex === last.log.lastIndex
@@ -138,6 +151,13 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
       `the log of member ${id} has changed since the failover was planned`,
     )
   return divergence
+}
+
+/** The successor may give an id of the discarded branch to another data directory, which the old record would refuse. */
+function survivingPeers({ peers }: Identity, { details }: Failover): Identity['peers'] {
+  const isSurviving = ([id, start]: [string, PeerStart]): boolean =>
+    details.members.some((one) => String(one.id) === id && ['', start.folderId].includes(one.folderId))
+  return Object.fromEntries(Object.entries(peers).filter(isSurviving))
 }
 
 /** Deletes the state before the log, because a repeat recognizes state that is ahead by the log. */

@@ -60,6 +60,8 @@ export class Listener {
   readonly #refusals = new Map<string, RefusalLog>()
   #acceptor: TlsAcceptor | undefined
   #serial = 0
+  /** Why a later epoch has superseded this member's cluster. */
+  #fence: string | undefined
 
   constructor(options: PeerTransportOptions, handlers: PeerHandlers, owner: ListenerOwner) {
     this.#options = options
@@ -93,6 +95,11 @@ export class Listener {
   async close(): Promise<void> {
     this.dropPendingSockets('the transport is closing')
     await new Promise<void>((resolve) => void this.#server.close(() => resolve()))
+  }
+
+  /** Refuses the members of this cluster from now on, which fences those that the successor does not know or reach. */
+  passOnFence(reason: string): void {
+    this.#fence ??= reason
   }
 
   /** Closes every socket that has not been accepted yet. */
@@ -212,15 +219,22 @@ export class Listener {
 
   #greeted(pendingSocket: PendingSocket, connection: Connection, hello: Hello): void {
     const { clusterId, group, ownId } = this.#options
-    if (hello.group === group && supersedes(clusterId, hello.clusterId)) {
-      const reason = supersededReason(clusterId, hello.clusterId)
-      this.#refuse(connection, hello, { accepted: false, code: 'superseded', reason, folderRefused: true })
+    const fence = this.#fenceFor(hello)
+    if (fence !== undefined) {
+      this.#refuse(connection, hello, {
+        accepted: false,
+        code: 'superseded',
+        reason: fence,
+        folderRefused: true,
+      })
+      return
+    }
+    if (hello.group === group && supersedes(hello.clusterId, clusterId)) {
+      this.#greetedBySuccessor(connection, hello)
       return
     }
     const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
-    // A successor's member is checked like any other before its greeting fences this one.
-    const expectedId = supersedes(hello.clusterId, clusterId) ? hello.clusterId : clusterId
-    const greeting = checkHello(hello, { clusterId: expectedId, group, ownId, isMember })
+    const greeting = checkHello(hello, { clusterId, group, ownId, isMember })
     if ('reason' in greeting) {
       const isMismatch = hello.toId === ownId && (hello.group !== group || hello.clusterId !== clusterId)
       const reason =
@@ -247,10 +261,6 @@ export class Listener {
   ): Promise<void> {
     const verdict = await this.#handlers.judgePeer(greeting)
     if (connection.ended) return
-    if (hello.clusterId !== this.#options.clusterId) {
-      this.#greetedBySuccessor(connection, hello, verdict)
-      return
-    }
     if (!verdict.accepted) {
       this.#refuse(connection, hello, verdict)
       return
@@ -261,12 +271,22 @@ export class Listener {
     this.#owner.accepted(connection, greeting, pendingSocket.serial, hello.readsErrorDetail === true)
   }
 
-  /** Fences this member even if it cannot dial the successor. A superseded member's verdict must not stop the successor. */
-  #greetedBySuccessor(connection: Connection, hello: Hello, { accepted }: Verdict): void {
+  /** Why the greeting's cluster is superseded, if this member knows that it is. */
+  #fenceFor(hello: Hello): string | undefined {
+    const { clusterId, group } = this.#options
+    if (hello.group !== group) return undefined
+    if (supersedes(clusterId, hello.clusterId)) return supersededReason(clusterId, hello.clusterId)
+    return hello.clusterId === clusterId ? this.#fence : undefined
+  }
+
+  /**
+   * Fences this member even if it cannot dial the successor. Ids and data directories are not checked, because a superseded
+   * branch may have removed the sender or given its id to another member. Its refusal must not stop the successor either.
+   */
+  #greetedBySuccessor(connection: Connection, hello: Hello): void {
     const { clusterId, ownId } = this.#options
     const refusal = `Member ${ownId} still belongs to the superseded cluster "${clusterId}": run "site return"`
     this.#refuse(connection, hello, { accepted: false, reason: refusal, folderRefused: false })
-    if (!accepted || !this.#owner.isMember(hello.fromId)) return
     const about = { peer: hello.fromId, channel: 'raft', direction: 'in', refused: 'own' } as const
     const reason = supersededReason(hello.clusterId, clusterId)
     this.#handlers.onConnection({

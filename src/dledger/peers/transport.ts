@@ -12,6 +12,7 @@ import { Prng } from '../../base/prng.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import {
   type CallOptions,
+  type ConnectionEvent,
   type Ending,
   PEER_CHANNELS,
   type PeerAddress,
@@ -60,13 +61,13 @@ export class PeerTransport {
 
   constructor(options: PeerTransportOptions, handlers: PeerHandlers) {
     this.#options = options
-    this.#handlers = handlers
+    this.#handlers = { ...handlers, onConnection: (event) => this.#connectionChanged(handlers, event) }
     this.#tickMs = options.silenceMs / TICKS_PER_SILENCE
     this.#prng = new Prng(options.seed)
     this.#upgrade = new TlsUpgrade(options, handlers, new Prng(options.seed))
     this.#tls = options.tls?.()
     this.cluster = new ClusterChannel(options)
-    this.#listener = new Listener(options, handlers, {
+    this.#listener = new Listener(options, this.#handlers, {
       cluster: this.cluster,
       isMember: (id) => this.#dialers.raft.has(id),
       accepted: (...accepted) => this.#accepted(...accepted),
@@ -228,6 +229,14 @@ export class PeerTransport {
    */
   abandonCalls(to: NodeId, kind: number, reason: string): void {
     this.#dialers.call.get(to)?.abandonCalls(kind, reason)
+  }
+
+  /** A superseded member makes its peers dial again, and they then learn of the successor too. */
+  #connectionChanged(handlers: PeerHandlers, event: ConnectionEvent): void {
+    handlers.onConnection(event)
+    if (event.type !== 'refused' || event.refused !== 'own' || event.code !== 'superseded') return
+    this.#listener.passOnFence(event.reason)
+    for (const { connection } of this.#allInbound()) connection.end('local', 'the cluster is superseded')
   }
 
   get #closed(): boolean {

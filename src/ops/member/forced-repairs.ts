@@ -5,7 +5,7 @@ import { broken } from '../../base/assert.ts'
 import { nodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { openOfflineLog } from '../../dledger/log/offline-log.ts'
-import { successorOf } from '../../dledger/membership/cluster-lineage.ts'
+import { nextEpoch, successorOf } from '../../dledger/membership/cluster-lineage.ts'
 import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-recovery.ts'
 import { abandonDoubt, DOUBT_PATH, readDoubt } from '../../dledger/repair/doubt-file.ts'
 import type { Ask } from '../../health/status/status-gather.ts'
@@ -75,7 +75,8 @@ export async function recoverMember(
     removed,
   }
   if (!consent(plan)) return { plan }
-  const clusterId = successorOf(identity.clusterId, randomBytes(4).toString('hex'))
+  const epoch = nextEpoch([identity.clusterId], member.clock.wall(), randomBytes(4).toString('hex'))
+  const clusterId = successorOf(identity.clusterId, epoch)
   const own = file.find(({ id }) => id === config.id) ?? broken('a configuration lists its own member')
   const nextId = await forceSingleVoter({ ...member, shape, clusterId, own, appliedIndex: applied.index })
   return { plan, recovered: { clusterId, nextId, clientAddress: own.client } }

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { awaitsRejoin } from '../../health/status/cluster-findings.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
@@ -236,6 +237,7 @@ function deployedOf(
     keeper: claim.keeper,
     members: chosen.map((member) => ({
       ...placeOf(member),
+      isEmpty: claim.facts.get(member.host)?.identities.has(member.group.name) === false,
       stop: async () => agentFor(member).stop(member),
       start: async () => agentFor(member).start(member),
       run: async (words, streams) => agentFor(member).runCli(member, words, streams),
@@ -255,6 +257,10 @@ function deployedOf(
         ]),
       )
     },
+    async answers() {
+      const clusterIds = new Map((await cluster.check()).flatMap(clusterIdsByEndpoint))
+      return places.map(({ group, site, endpoint }) => ({ group, site, clusterId: clusterIds.get(endpoint) }))
+    },
     targets: (leaders) => [
       ...(joins === undefined ? [] : [joins]),
       ...[...new Set(places.map(({ group }) => group))].map((name) =>
@@ -270,4 +276,13 @@ function deployedOf(
       cluster[Symbol.dispose]()
     },
   }
+}
+
+function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, string | undefined][] {
+  return [
+    ...members.map(({ endpoint, status }): [string, string | undefined] => [endpoint, status?.clusterId]),
+    ...findings.flatMap((one): [string, string][] =>
+      one.code === 'member-superseded' ? [[one.endpoint, one.clusterId]] : [],
+    ),
+  ]
 }

@@ -1,13 +1,21 @@
-/** Fails all broker groups over to a site. A repeat finishes an interrupted failover. */
+/** Fails all broker groups over to a site. All of them get the same epoch, so that one site prevails in all. A repeat finishes an interrupted failover. */
 import { randomBytes } from 'node:crypto'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { divergenceOf, type FailoverPlan, planFailover } from '../../dledger/membership/failover-plan.ts'
+import { type Epoch, nextEpoch, supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { divergenceOf, isListed } from '../../dledger/membership/divergence.ts'
+import {
+  canElectLeader,
+  type FailoverPlan,
+  knownClusterIds,
+  planFailover,
+} from '../../dledger/membership/failover-plan.ts'
 import { majorityOf } from '../../raft/quorum.ts'
 import {
   type AbsentMember,
   awaitLeaderSites,
   follow,
   groupsOf,
+  type MemberAnswer,
   onPresent,
   readHistories,
   type SiteMember,
@@ -35,9 +43,18 @@ export interface FailoverResult {
   readonly done: boolean
 }
 
+interface SurveyedGroup {
+  readonly group: string
+  readonly memberCount: number
+  readonly surveys: readonly Surveyed[]
+  readonly absent: readonly AbsentMember[]
+}
+
 interface Job {
   readonly result: GroupFailover
   readonly plan: FailoverPlan
+  /** The members could elect a leader, and found the epoch only to prevail over the other site. */
+  readonly isRenewal: boolean
   readonly surveys: readonly Surveyed[]
 }
 
@@ -47,30 +64,45 @@ const LEADER_WAIT_MS_MAX = 5_000
 const AT_STAKE = `What may be lost: whatever the other site acknowledged after these times. Its later messages are missing until "site return" saves them, messages consumed since then are delivered again, and later changes to topics and users are undone.
 Keep clients away from the other site: while it is cut off from this one, it can still accept messages.`
 
+const UNCONFIRMED =
+  'warning: the other site does not confirm this. If it has failed over meanwhile, it supersedes this site when they meet. To make this site prevail, repeat the command with --accept-data-loss.'
+
 /** `done` is false if consent is missing; no data has changed then. The site's members are started again in either case. */
 export async function failOver(cluster: SiteMembers, request: FailoverRequest): Promise<FailoverResult> {
   const { report } = cluster
   const members = cluster.members.filter(({ site }) => site === request.to)
   const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
   for (const [group] of groupsOf(members)) {
-    const site = leaders.get(group)
-    if (site === request.to) report(`${group} is already active at ${site}.`)
-    else if (site !== undefined) {
-      const message = `${group} still has a leader at site ${site}. Use "site switch", which loses nothing, or stop the members there first. --broker-group selects a single group`
-      throw new BrokerError('ILLEGAL_OPERATION', message)
-    }
+    const site = leaders.get(group) ?? request.to
+    if (site === request.to) continue
+    const message = `${group} still has a leader at site ${site}. Use "site switch", which loses nothing, or stop the members there first. --broker-group selects a single group`
+    throw new BrokerError('ILLEGAL_OPERATION', message)
   }
+  const answers = await cluster.answers()
+  const isInDoubt = (group: string): boolean => mayHaveFailedOver(answers, group, request.to)
+  const renews = (group: string): boolean => request.acceptDataLoss === true && isInDoubt(group)
+  const staysActive = (group: string): boolean => leaders.has(group) && !renews(group)
+  for (const [group] of groupsOf(members))
+    if (staysActive(group)) report(`${group} is already active at ${request.to}.`)
   try {
-    const leaderless = groupsOf(members).filter(([group]) => !leaders.has(group))
-    const jobs = await all(leaderless.map(([group, own]) => planGroup(group, own, request)))
+    const surveyed = await all(
+      groupsOf(members).flatMap(([group, own]) => (staysActive(group) ? [] : surveyGroup(group, own))),
+    )
+    const known = [
+      ...knownClusterIds(surveyed.flatMap(({ surveys }) => surveys)),
+      ...answers.flatMap(({ clusterId }) => clusterId ?? []),
+    ]
+    const epoch = nextEpoch(known, cluster.clock.wall(), randomBytes(4).toString('hex'))
+    const jobs = surveyed.map((one) => planGroup(one, epoch, renews(one.group), request))
     for (const job of jobs) report(planText(job))
     const mayLose = jobs.some(({ plan }) => plan.failover !== undefined)
     if (mayLose) report(AT_STAKE)
+    else if (members.some(({ group }) => isInDoubt(group))) report(UNCONFIRMED)
     const done = !mayLose || request.acceptDataLoss === true
     if (done && mayLose) await cluster.onChange?.()
     if (done) await all(jobs.map(execute))
     if (done)
-      for (const [group, own] of groupsOf(members)) if (leaders.has(group)) await addLateMembers(own, report)
+      for (const [group, own] of groupsOf(members)) if (staysActive(group)) await addLateMembers(own, report)
     return { groups: jobs.map(({ result }) => result), done }
   } finally {
     const { absent } = await onPresent(members, (member) => member.start())
@@ -78,37 +110,60 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
   }
 }
 
-async function planGroup(
-  group: string,
-  members: readonly SiteMember[],
-  request: FailoverRequest,
-): Promise<Job> {
+/** A site that was down or cut off cannot know of the other's failover, unless a majority there answers without a later epoch. */
+function mayHaveFailedOver(answers: readonly MemberAnswer[], group: string, to: string): boolean {
+  const own = answers.flatMap((one) => (one.group === group && one.site === to ? (one.clusterId ?? []) : []))
+  const others = answers.filter((one) => one.group === group && one.site !== to)
+  const known = others.flatMap(({ clusterId }) => clusterId ?? [])
+  const isLater = (clusterId: string): boolean => own.every((one) => supersedes(clusterId, one))
+  return others.length > 0 && (known.length < majorityOf(others.length) || known.some(isLater))
+}
+
+async function surveyGroup(group: string, members: readonly SiteMember[]): Promise<SurveyedGroup> {
   const { results: surveys, absent } = await onPresent(members, stopAndSurvey)
+  return { group, memberCount: members.length, surveys, absent }
+}
+
+function planGroup(
+  { group, memberCount, surveys, absent }: SurveyedGroup,
+  epoch: Epoch,
+  renews: boolean,
+  request: FailoverRequest,
+): Job {
   const refusal = (reason: string): BrokerError =>
     new BrokerError(
       'ILLEGAL_OPERATION',
       [`${group}: ${reason}`, ...absent.map((one) => one.reason)].join('\n'),
     )
-  if (surveys.length > 0 && surveys.length < majorityOf(members.length) && request.allowMinority !== true)
-    throw refusal(
-      `only ${surveys.length} of ${members.length} members at ${request.to} are present, and the others may have more of the log. Bring them back, or add --allow-minority`,
-    )
-  try {
-    const plan = planFailover(surveys, randomBytes(4).toString('hex'))
-    const source = surveys.find(({ id }) => id === plan.failover?.sourceId)
-    const end = { lastIndex: source?.log.lastIndex, lastEntryTimeMs: source?.lastEntryTimeMs }
-    return { plan, surveys, result: { group, ...end, absent } }
-  } catch (error) {
-    throw error instanceof BrokerError ? refusal(error.message) : error
+  const planned = (always: boolean): FailoverPlan => {
+    try {
+      return planFailover(surveys, epoch, { always })
+    } catch (error) {
+      throw error instanceof BrokerError ? refusal(error.message) : error
+    }
   }
+  const isMinority = surveys.length > 0 && surveys.length < majorityOf(memberCount)
+  if (isMinority && request.allowMinority !== true && !canElectLeader(surveys))
+    throw refusal(
+      `only ${surveys.length} of ${memberCount} members at ${request.to} are present, and the others may have more of the log. Bring them back, or add --allow-minority`,
+    )
+  const plan = planned(renews)
+  const source = surveys.find(({ id }) => id === plan.failover?.sourceId)
+  const end = { lastIndex: source?.log.lastIndex, lastEntryTimeMs: source?.lastEntryTimeMs }
+  return { plan, isRenewal: renews && canElectLeader(surveys), surveys, result: { group, ...end, absent } }
 }
 
-function planText({ plan, result: { group, lastIndex, lastEntryTimeMs, absent } }: Job): string {
+function planText({ plan, isRenewal, result: { group, lastIndex, lastEntryTimeMs, absent } }: Job): string {
   const time = lastEntryTimeMs === undefined ? '' : `, written at ${new Date(lastEntryTimeMs).toISOString()}`
   return [
     plan.failover === undefined
       ? `${group} can elect a leader at this site, and needs no new failover.`
       : `${group} continues from entry ${lastIndex} of member ${plan.failover.sourceId}${time}. Voters: ${plan.followers.toSorted((a, b) => a - b).join(', ')}.`,
+    ...(isRenewal
+      ? [
+          '  This site was active already. It founds a new epoch, which prevails if the other site has failed over too.',
+        ]
+      : []),
     ...plan.excluded.map((id) => `  Member ${id} is left out until "site return", because its log differs.`),
     ...absent.map(({ host, reason }) => `  The member on ${host} is left out until "site return": ${reason}`),
   ].join('\n')
@@ -130,7 +185,8 @@ async function addLateMembers(members: readonly SiteMember[], report: SiteMember
   const { old, failovers } = await readHistories(members)
   for (const member of old) {
     const survey = await stopAndSurvey(member)
-    if (divergenceOf(survey, failovers)?.hasOwnEntries === false) await follow(member, failovers)
+    if (isListed(survey, failovers) && divergenceOf(survey, failovers)?.hasOwnEntries === false)
+      await follow(member, failovers)
     else report(`  Member ${survey.id} is left out until "site return", because its log differs.`)
   }
 }

@@ -30,13 +30,18 @@ export class LostFiles {
     this.#coveredPath = join(directory, `.${name}.saved`)
   }
 
-  async covers(log: LogTerms): Promise<boolean> {
+  /** Whether the files have the messages of `log` after the entry `afterIndex`. */
+  async covers(log: LogTerms, afterIndex: number): Promise<boolean> {
     if (!existsSync(this.#coveredPath)) return false
-    return isPrefixOfAny(log, (await readFile(this.#coveredPath, 'utf8')).split('\n'))
+    const lines = (await readFile(this.#coveredPath, 'utf8')).split('\n').map((line) => line.split(' after '))
+    // The surviving branch can change, and the next one may have forked earlier.
+    const ends = lines.flatMap(([end = '', after = '0']) => (Number(after) <= afterIndex ? end : []))
+    return isPrefixOfAny(log, ends)
   }
 
-  async cover(logs: readonly LogTerms[]): Promise<void> {
-    await appendFile(this.#coveredPath, `\n${logs.flatMap(termEndsOf).join('\n')}\n`, { flush: true })
+  async cover(logs: readonly LogTerms[], afterIndex: number): Promise<void> {
+    const lines = logs.flatMap(termEndsOf).map((end) => `${end} after ${afterIndex}`)
+    await appendFile(this.#coveredPath, `\n${lines.join('\n')}\n`, { flush: true })
   }
 
   /** Durably stores the output of `site step export --json`. Returns `undefined` if it adds nothing to the earlier files. */

@@ -12,19 +12,16 @@ import type { BrokerConfig } from '../../config/config.ts'
 import { RECORD_HEADER_BYTES } from '../../dledger/log/files/record-codec.ts'
 import { LogReader } from '../../dledger/log/log-reader.ts'
 import { openOfflineLog } from '../../dledger/log/offline-log.ts'
+import { nextEpoch } from '../../dledger/membership/cluster-lineage.ts'
 import { type Failover, readFailovers } from '../../dledger/membership/failover-history.ts'
 import {
   followFailovers,
   type OfflineMember,
   surveyMember,
 } from '../../dledger/membership/failover-member.ts'
-import {
-  divergenceOf,
-  type FailoverPlan,
-  type MemberSurvey,
-  planFailover,
-} from '../../dledger/membership/failover-plan.ts'
+import { type FailoverPlan, knownClusterIds, planFailover } from '../../dledger/membership/failover-plan.ts'
 import { IdentityStore } from '../../dledger/membership/identity-store.ts'
+import type { MemberSurvey } from '../../dledger/membership/member-survey.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
@@ -36,6 +33,10 @@ import {
   withTables,
 } from '../member/offline-member.ts'
 import { UsageError } from '../exit-codes.ts'
+import { lostAfter, type Survivor } from './survivor.ts'
+
+const FORK_UNKNOWN =
+  'no member knows where the two logs forked, so the file also has messages from before the fork, which may have been consumed'
 
 interface History {
   readonly version: 1
@@ -55,10 +56,12 @@ export function surveyStep(
 /** Plans the failover of one group from the surveys of its surviving members. */
 export function planStep(
   surveys: readonly MemberSurvey[],
+  nowMs: number,
 ): History & Pick<FailoverPlan, 'followers' | 'excluded'> {
   if (new Set(surveys.map(({ id }) => id)).size < surveys.length)
     throw new UsageError('give one survey for each member of one group')
-  const { followers, excluded, failovers } = planFailover(surveys, randomBytes(4).toString('hex'))
+  const epoch = nextEpoch(knownClusterIds(surveys), nowMs, randomBytes(4).toString('hex'))
+  const { followers, excluded, failovers } = planFailover(surveys, epoch, { always: true })
   return { followers, excluded, version: 1, failovers }
 }
 
@@ -75,19 +78,15 @@ export async function historyStep(config: BrokerConfig): Promise<History & { rea
 /** Passes the messages of a stopped member that the new cluster lacks to `write`. */
 export function exportStep(
   config: BrokerConfig,
-  failovers: readonly Failover[],
+  survivor: Survivor,
   write: (chunks: readonly Uint8Array[]) => Promise<void>,
 ): ReturnType<typeof exportMessagesAfter> {
   return withMember(config, async (member) => {
-    const survey = await surveyMember(member)
-    const divergence = divergenceOf(survey, failovers)
-    if (divergence === undefined)
-      throw new BrokerError(
-        'ILLEGAL_OPERATION',
-        `none of these failovers superseded cluster ${survey.clusterId}`,
-      )
-    const after = divergence.hasOwnEntries ? divergence.commonIndex : survey.log.lastIndex
-    return withTables(member, (kv) => exportMessagesAfter({ ...member, kv }, after, write))
+    const known = lostAfter(await surveyMember(member), survivor)
+    const exported = await withTables(member, (kv) =>
+      exportMessagesAfter({ ...member, kv }, known ?? 0, write),
+    )
+    return known === undefined ? { ...exported, warnings: [FORK_UNKNOWN, ...exported.warnings] } : exported
   })
 }
 

@@ -1,20 +1,20 @@
 /** Brings back every member that a failover has superseded. A repeat finishes the work, and includes members that were absent. */
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import type { Failover } from '../../dledger/membership/failover-history.ts'
-import { divergenceOf, mostComplete } from '../../dledger/membership/failover-plan.ts'
+import { divergenceOf, isListed } from '../../dledger/membership/divergence.ts'
+import { mostComplete } from '../../dledger/membership/failover-plan.ts'
 import { LostFiles, type LostFile } from './lost-files.ts'
 import {
   type AbsentMember,
   awaitLeaderSites,
   follow,
   groupsOf,
-  historyText,
   onPresent,
   readHistories,
   type SiteMembers,
   stopAndSurvey,
   type Surveyed,
 } from './site-members.ts'
+import { lostAfter, type Survivor } from './survivor.ts'
 
 const LEADER_WAIT_MS_MAX = 30_000
 
@@ -29,6 +29,8 @@ export interface GroupReturn {
   readonly group: string
   /** The hosts of the members that this run brought back. */
   readonly returned: readonly string[]
+  /** The hosts without data, which need new members. The surviving cluster does not know a member whose data this run set aside. */
+  readonly emptied: readonly string[]
   /** The files that this run wrote. */
   readonly files: readonly LostFile[]
   readonly absent: readonly AbsentMember[]
@@ -39,12 +41,16 @@ export async function returnSite(cluster: SiteMembers, request: ReturnRequest): 
   const groups: GroupReturn[] = []
   for (const [group, members] of groupsOf(cluster.members)) {
     const result = await returnGroup(group, leaders.get(group), { ...cluster, members }, request)
-    const { returned, absent } = result
+    const { returned, emptied, absent } = result
     cluster.report(
       returned.length > 0
         ? `${group}: the members on ${returned.join(', ')} are back.`
         : `${group}: no member was brought back.`,
     )
+    for (const host of emptied)
+      cluster.report(
+        `${group}: ${host} has no member of the surviving cluster, and gets a new one at the next deploy.`,
+      )
     for (const { host, reason } of absent)
       cluster.report(
         `warning: ${group} on ${host} is left out, and may hold further messages. Repeat the command for it: ${reason}`,
@@ -61,7 +67,7 @@ async function returnGroup(
   request: ReturnRequest,
 ): Promise<GroupReturn> {
   const histories = await readHistories(members)
-  const { current, old, failovers } = histories
+  const { current, old, failovers, known } = histories
   // Without a working successor, the old members may have the only usable copy.
   if (!current.some(({ member }) => member.site === leaderSite))
     refuse(
@@ -75,22 +81,40 @@ async function returnGroup(
     refuse(
       `${group} has members of the unrelated clusters ${[...clusterIds].join(' and ')}: replace those of one with new members`,
     )
-  if (old.length > 0 && failovers.length === 0)
-    refuse(`no reachable member of ${group} took part in its failover: replace the old members with new ones`)
   if (old.length > 0) await onChange?.()
   const surveys = await onPresent(old, stopAndSurvey)
+  const survivor: Survivor = {
+    version: 1,
+    clusterId: current[0]?.clusterId,
+    failovers: [...failovers],
+    known: [...known],
+  }
+  const witness = histories.absent.find(({ host }) =>
+    members.some((one) => one.host === host && one.site === leaderSite && one.isEmpty !== true),
+  )
+  if (witness !== undefined && surveys.results.some((one) => lostAfter(one, survivor) === undefined))
+    refuse(
+      `no reachable member of ${group} knows where the logs forked. Bring back or replace ${witness.host}, which may: ${witness.reason}`,
+    )
   const files: LostFile[] = []
   for (const clusterId of new Set(surveys.results.map((one) => one.clusterId))) {
-    const holders = surveys.results.filter(
-      (one) => one.clusterId === clusterId && divergenceOf(one, failovers) !== undefined,
-    )
-    files.push(...(await saveMessages(holders, failovers, request, report)))
+    const holders = surveys.results.filter((one) => one.clusterId === clusterId)
+    files.push(...(await saveMessages(holders, survivor, request, report)))
   }
+  const canFollow = (one: Surveyed): boolean =>
+    isListed(one, failovers) && divergenceOf(one, failovers) !== undefined
   const followed = await onPresent(
-    surveys.results.map(({ member }) => member),
+    surveys.results.filter(canFollow).map(({ member }) => member),
     async (member) => {
       await follow(member, failovers)
       return member
+    },
+  )
+  const emptied = await onPresent(
+    surveys.results.filter((one) => !canFollow(one)).map(({ member }) => member),
+    async (member) => {
+      await member.run(['data', 'set-aside', '--label', 'return', '--json'])
+      return member.host
     },
   )
   // An interrupted run may have left a member stopped after its return.
@@ -98,14 +122,24 @@ async function returnGroup(
   const started = await onPresent([...followed.results, ...earlier.map(({ member }) => member)], (member) =>
     member.start(),
   )
-  const absent = [histories, surveys, followed, started].flatMap((step) => step.absent)
-  return { group, returned: followed.results.map(({ host }) => host), files, absent }
+  const wasEmpty = (host: string): boolean => members.some((one) => one.host === host && one.isEmpty === true)
+  const unread = histories.absent.map(({ host }) => host)
+  return {
+    group,
+    returned: followed.results.map(({ host }) => host),
+    emptied: [...emptied.results, ...unread.filter(wasEmpty)],
+    files,
+    absent: [
+      ...histories.absent.filter(({ host }) => !wasEmpty(host)),
+      ...[surveys, followed, emptied, started].flatMap((step) => step.absent),
+    ],
+  }
 }
 
 /** Saves the messages of the most complete of `holders`, which are of one cluster, or of the next one if that fails. */
 async function saveMessages(
   holders: readonly Surveyed[],
-  failovers: readonly Failover[],
+  survivor: Survivor,
   request: ReturnRequest,
   report: SiteMembers['report'],
 ): Promise<LostFile[]> {
@@ -113,13 +147,17 @@ async function saveMessages(
   if (best === undefined) return []
   const { member, clusterId } = best
   const files = new LostFiles(request.output, `${member.group}-${clusterId}`)
-  if (await files.covers(best.log)) return []
+  const afterIndex = lostAfter(best, survivor) ?? 0
+  if (await files.covers(best.log, afterIndex)) return []
   try {
-    const input = historyText(failovers)
+    const input = JSON.stringify(survivor)
     const file = await files.add((output) =>
       member.run(['site', 'step', 'export', '-', '--json'], { input, output }),
     )
-    await files.cover(holders.map(({ log }) => log))
+    await files.cover(
+      holders.map(({ log }) => log),
+      afterIndex,
+    )
     if (file === undefined) return []
     report(`${member.group}: messages that only the old site had: ${file.messages}, saved in ${file.path}`)
     for (const warning of file.warnings) report(`warning: ${warning}`)
@@ -133,7 +171,7 @@ async function saveMessages(
         `${failure}\nIts data is unchanged. Fix the cause, or add --accept-data-loss to continue without them`,
       )
     report(`warning: ${failure}`)
-    return saveMessages(others, failovers, request, report)
+    return saveMessages(others, survivor, request, report)
   }
 }
 

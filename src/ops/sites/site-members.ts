@@ -4,14 +4,16 @@ import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
-import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
-import { MEMBER_SURVEY } from '../../dledger/membership/failover-plan.ts'
+import { ancestryOf, FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
+import { MEMBER_SURVEY } from '../../dledger/membership/member-survey.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 
 export interface SiteMember {
   readonly group: string
   readonly host: string
   readonly site: string
+  /** The host answers, and has no data of the group. */
+  readonly isEmpty?: boolean
   /** Does nothing if the member is stopped. */
   stop(): Promise<void>
   /** Does nothing if the member runs. */
@@ -27,10 +29,17 @@ export interface SiteMembers {
   readonly members: readonly SiteMember[]
   /** By group, the site of the leader, if one answers. */
   readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
+  /** Every member of either site, with what it answers on its client port. */
+  readonly answers: () => Promise<readonly MemberAnswer[]>
   readonly report: (line: string) => void
   /** Called before the first change of a member's data. */
   readonly onChange?: () => Promise<void>
-  readonly clock: Pick<Clock, 'mono' | 'timer'>
+  readonly clock: Pick<Clock, 'mono' | 'wall' | 'timer'>
+}
+
+export interface MemberAnswer extends Pick<SiteMember, 'group' | 'site'> {
+  /** `undefined` if the member does not answer. */
+  readonly clusterId: string | undefined
 }
 
 export interface AbsentMember {
@@ -49,6 +58,8 @@ interface Histories {
   readonly old: readonly SiteMember[]
   /** Those that led to the current cluster. */
   readonly failovers: readonly Failover[]
+  /** The failovers of all branches. */
+  readonly known: readonly Failover[]
   readonly absent: readonly AbsentMember[]
 }
 
@@ -68,8 +79,9 @@ export async function readHistories(members: readonly SiteMember[]): Promise<His
   }))
   const old = results.filter((one) => results.some(({ clusterId }) => supersedes(clusterId, one.clusterId)))
   const current = results.filter((one) => !old.includes(one))
-  const failovers = current.map((one) => one.failovers).toSorted((a, b) => b.length - a.length)[0] ?? []
-  return { current, old: old.map(({ member }) => member), failovers, absent }
+  const known = results.flatMap((one) => one.failovers)
+  const failovers = ancestryOf(current[0]?.clusterId ?? '', known)
+  return { current, old: old.map(({ member }) => member), failovers, known, absent }
 }
 
 export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
@@ -78,11 +90,9 @@ export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
 }
 
 export async function follow(member: SiteMember, failovers: readonly Failover[]): Promise<void> {
-  await member.run(['site', 'step', 'follow', '-', '--accept-data-loss'], { input: historyText(failovers) })
-}
-
-export function historyText(failovers: readonly Failover[]): string {
-  return JSON.stringify({ version: 1, failovers })
+  await member.run(['site', 'step', 'follow', '-', '--accept-data-loss'], {
+    input: JSON.stringify({ version: 1, failovers }),
+  })
 }
 
 /** Runs `action` on all members at once. A member on which it fails is absent. */

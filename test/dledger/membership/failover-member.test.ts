@@ -10,12 +10,10 @@ import {
   type OfflineMember,
   surveyMember,
 } from '../../../src/dledger/membership/failover-member.ts'
-import {
-  divergenceOf,
-  MEMBER_SURVEY,
-  type MemberSurvey,
-  planFailover,
-} from '../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf } from '../../../src/dledger/membership/divergence.ts'
+import { nextEpoch } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { knownClusterIds, planFailover } from '../../../src/dledger/membership/failover-plan.ts'
+import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { encodeDetails, type GroupDetails } from '../../../src/dledger/membership/member-details.ts'
 import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
@@ -29,6 +27,7 @@ import { SimKv } from '../../support/sim-kv.ts'
 type Three = [SimMember, SimMember, SimMember]
 
 const SHAPE = shapeOf({ ...TINY, clock: new ManualClock(), create: false })
+const EPOCH = { generation: 1, random: '00000000' }
 const DETAILS: GroupDetails = {
   highestId: nodeId(6),
   members: [1, 2, 3, 4, 5, 6].map((id) => ({
@@ -104,8 +103,13 @@ async function follow(members: readonly SimMember[], failovers: readonly Failove
   for (const member of members) await followFailovers(await offline(member), failovers)
 }
 
-async function failOver(members: readonly SimMember[]): Promise<readonly Failover[]> {
-  const { followers, failovers } = planFailover(await Promise.all(members.map(surveyOf)), '00000000')
+async function failOver(members: readonly SimMember[], always = false): Promise<readonly Failover[]> {
+  const surveys = await Promise.all(members.map(surveyOf))
+  const { followers, failovers } = planFailover(
+    surveys,
+    nextEpoch(knownClusterIds(surveys), 0, always ? 'ffffffff' : '00000000'),
+    { always },
+  )
   await follow(
     followers.flatMap((id) => members.filter((one) => one.id === id)),
     failovers,
@@ -337,7 +341,7 @@ function surveyed(
 }
 
 test('a log with a higher last term is not chosen if it lacks an applied entry', () => {
-  const plan = planFailover([surveyed(4, '13', 1), surveyed(5, '12', 2), surveyed(6, '122', 1)], '00000000')
+  const plan = planFailover([surveyed(4, '13', 1), surveyed(5, '12', 2), surveyed(6, '122', 1)], EPOCH)
   expect(plan.followers).toEqual([6, 4, 5])
   expect(divergenceOf(surveyed(4, '13', 1), plan.failovers)?.commonIndex).toBe(1)
   const stored: unknown = JSON.parse(readFileSync('test/formats/failovers-1.json', 'utf8'))
@@ -350,14 +354,12 @@ test('during a switch, a failover is needed only until a member has the final co
     [4, 5, 6],
   ]
   const joint = [4, 5].map((id) => surveyed(id, '11', 1, { quorums: [west, east] }))
-  expect(planFailover(joint, '00000000').followers).toEqual([4, 5])
-  expect(
-    planFailover([...joint, surveyed(6, '111', 1, { quorums: [west] })], '00000000').failover,
-  ).toBeUndefined()
+  expect(planFailover(joint, EPOCH).followers).toEqual([4, 5])
+  expect(planFailover([...joint, surveyed(6, '111', 1, { quorums: [west] })], EPOCH).failover).toBeUndefined()
 })
 
 test('a member that deleted segments after the fork cannot keep its state', () => {
-  const { failovers } = planFailover([surveyed(4, '111', 3, { startPosition: 4_096 })], '00000000')
+  const { failovers } = planFailover([surveyed(4, '111', 3, { startPosition: 4_096 })], EPOCH)
   const lacks = (startPosition: number): unknown =>
     divergenceOf(surveyed(1, '1111', 4, { startPosition }), failovers)?.lacksSegments
   expect([4_096, 8_192].map(lacks)).toEqual([false, true])
@@ -369,18 +371,18 @@ test('a member with a defect is neither the source nor decides the floor, and a 
     surveyed(5, '11', 1, { startPosition: 100 }),
     surveyed(6, '1', 1, { startPosition: 200, term: 8 }),
   ]
-  expect(planFailover([broken, ...others], '00000000').failover).toMatchObject({
+  expect(planFailover([broken, ...others], EPOCH).failover).toMatchObject({
     sourceId: 5,
     floor: 200,
     term: 9,
   })
-  expect(() => planFailover([broken], '00000000')).toThrow('restore a backup: member 4 is damaged')
+  expect(() => planFailover([broken], EPOCH)).toThrow('restore a backup: member 4 is damaged')
 })
 
 test('a member that the source does not know is left out, and another cluster has no divergence', () => {
   const { followers, excluded, failovers } = planFailover(
     [surveyed(4, '111', 1), surveyed(7, '11', 1)],
-    '00000000',
+    EPOCH,
   )
   expect([followers, excluded]).toEqual([[4], [7]])
   expect(divergenceOf(surveyed(1, '1', 1, { clusterId: 'other' }), failovers)).toBeUndefined()
@@ -388,7 +390,7 @@ test('a member that the source does not know is left out, and another cluster ha
 
 test('a member far behind the recorded terms keeps what it has applied, and has no entries of its own', () => {
   const runs = [{ first: 10, term: 2 }]
-  const { failovers } = planFailover([surveyed(4, '', 12, { log: { runs, lastIndex: 12 } })], '00000000')
+  const { failovers } = planFailover([surveyed(4, '', 12, { log: { runs, lastIndex: 12 } })], EPOCH)
   expect(divergenceOf(surveyed(1, '1111', 2), failovers)).toMatchObject({
     commonIndex: 2,
     hasOwnEntries: false,
@@ -399,11 +401,13 @@ test('a member does not follow a failover that it has no part in, and a source d
   const { group, west } = await twoSites()
   await stop(group.members)
   const [source, other] = west
-  const [failover] = planFailover([await surveyOf(source)], '00000000').failovers
+  const [failover] = planFailover([await surveyOf(source)], EPOCH).failovers
   const refusalOf = (member: SimMember, changes: object) =>
     follow([member], [{ ...failover, ...changes }]).catch(String)
   expect(await refusalOf(other, { formerClusterId: 'other' })).toContain('is not part of the failovers')
   expect(await refusalOf(other, { details: { members: [] } })).toContain('is not part of the failovers')
+  const namesake = { members: [{ id: other.id, folderId: 'of another branch' }] }
+  expect(await refusalOf(other, { details: namesake })).toContain('is not part of the failovers')
   for (const lastIndex of [failover.log.lastIndex - 1, failover.log.lastIndex + 1])
     expect(await refusalOf(source, { log: { ...failover.log, lastIndex } })).toContain('has changed since')
   expect(await refusalOf(source, { floor: -1 })).toContain('has changed since')
@@ -462,4 +466,57 @@ test('a member whose log a return has emptied cannot be the source of a failover
     defect: 'has not copied the log yet',
     details: { highestId: 6 },
   })
+})
+
+test('after a fail-back before the return, the other branch returns from the common ancestor, despite any power failure', async () => {
+  const { group, east, west } = await twoSites()
+  await stop(west)
+  await write(group, 'east alone')
+  await stop(east)
+  const first = await failOver(west)
+  await start(group, west)
+  await write(group, 'west alone')
+  await stop(west)
+  const second = await failOver(east, true)
+  const [old, ...others] = west
+  const fork = first[0]?.log.lastIndex
+  expect(divergenceOf(await surveyOf(old), second)).toMatchObject({
+    commonIndex: fork,
+    lostAfter: fork,
+    hasOwnEntries: true,
+  })
+  await expect(follow(east, first)).rejects.toThrow('is not part of the failovers')
+  await atEachCrash(
+    west,
+    old,
+    () => follow([old], second),
+    async () => {
+      await follow([old], second)
+      expect(await surveyOf(old)).toMatchObject({ failovers: second, log: { lastIndex: fork } })
+    },
+  )
+  await follow(others, second)
+  await start(group, group.members)
+  await write(group, 'east again')
+  await group.converge()
+  expect([...new Set(old.machine.texts.map((text) => text.trim()))]).toEqual([
+    'both',
+    'east alone',
+    'east again',
+  ])
+})
+
+test('a returned member forgets the peers that only its discarded branch had', async () => {
+  const { group, east, west } = await twoSites()
+  await stop(group.members)
+  const [old] = east
+  const identity = await IdentityStore.load(old.disk, expected(old))
+  for (const id of [4, 5, 7])
+    await identity?.verifyPeer(nodeId(id), { folderId: `f${id}`, startCount: 1, processId: 'p' })
+  const [failover] = await failOver(west)
+  const members = failover.details.members.map((one) =>
+    one.id === 5 ? { ...one, folderId: 'another' } : one,
+  )
+  await follow([old], [{ ...failover, details: { ...failover.details, members } }])
+  expect(Object.keys((await offline(old)).identity.peers)).toEqual(['4'])
 })

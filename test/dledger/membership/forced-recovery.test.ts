@@ -37,7 +37,7 @@ async function identityOf(member: SimMember): Promise<Identity> {
 async function recover({ clock }: SimGroup, member: SimMember): Promise<number> {
   const identity = await identityOf(member)
   const own = { id: member.id, peer: 'a:1', client: 'a:2' }
-  const clusterId = successorOf(identity.clusterId, '00000000')
+  const clusterId = successorOf(identity.clusterId, { generation: 1, random: '00000000' })
   const parts = { disk: member.disk, clock, logger: new QuietLogger(), shape: SHAPE }
   return forceSingleVoter({ ...parts, identity, clusterId, own, appliedIndex: logIndex(0) })
 }

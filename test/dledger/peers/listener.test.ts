@@ -57,6 +57,12 @@ function helloFrame(change: Partial<Hello> = {}, link?: number): Uint8Array {
   return frameOf(FrameKind.hello, bound, encodeHello(hello))
 }
 
+function isFence(event: Member['events'][number]): boolean {
+  return (
+    event.type === 'refused' && event.refused === 'own' && event.code === 'superseded' && event.folderRefused
+  )
+}
+
 const link = linkHash('test', 'g', A, B)
 const raftFrame = frameOf(FrameKind.raft, link, new Uint8Array([1]))
 
@@ -114,16 +120,35 @@ describe('who comes in', () => {
     },
   )
 
-  test.each([true, false])('a successor fences this member only if it is admitted (%s)', async (accepted) => {
+  test.each([
+    ['whose data directory this branch refuses', {}],
+    ['that this branch has removed', { fromId: nodeId(9) }],
+    ['that knows this address under another id', { toId: nodeId(9) }],
+  ])('a member of a successor %s fences this member, and is not refused for good', async (_, change) => {
     await using net = await Net.of(A, B)
     const b = await net.start(B)
-    b.judge = () => (accepted ? { accepted } : { accepted, reason: 'another folder', folderRefused: true })
-    const pendingSocket = new PendingSocket(b).say(helloFrame({ clusterId: 'test.r1-0123abcd' }))
+    b.judge = () => ({ accepted: false, reason: 'another folder', folderRefused: true })
+    const pendingSocket = new PendingSocket(b).say(helloFrame({ clusterId: 'test.r1-0123abcd', ...change }))
     await until(() => pendingSocket.closed, 'it is cut off')
     expect(pendingSocket.replies).toMatchObject([{ accepted: false, folderRefused: false }])
-    expect(
-      b.events.some((event) => event.type === 'refused' && event.refused === 'own' && event.folderRefused),
-    ).toBe(accepted)
+    expect(b.events.filter(isFence)).toHaveLength(1)
+  })
+
+  test('a successor of another group fences nothing', async () => {
+    await using net = await Net.of(A, B)
+    const b = await net.start(B)
+    const pendingSocket = new PendingSocket(b).say(helloFrame({ clusterId: 'test.r1-0123abcd', group: 'h' }))
+    await until(() => pendingSocket.closed, 'it is cut off')
+    expect(b.events.filter(isFence)).toEqual([])
+  })
+
+  test('a fenced member fences its peers, which the successor has not reached', async () => {
+    await using net = await Net.of(A, B)
+    const [a, b] = [await net.start(A), await net.start(B)]
+    await until(() => a.transport.connected(B, 'raft'), 'they are connected')
+    new PendingSocket(b).say(helloFrame({ clusterId: 'test.r1-0123abcd', fromId: nodeId(9) }))
+    await until(() => a.events.some(isFence), 'the peer is fenced')
+    expect(a.events.find(isFence)).toMatchObject({ reason: expect.stringContaining('"test.r1-0123abcd"') })
   })
 
   test('frames that come while the greeting is judged end the connection', async () => {

@@ -24,8 +24,13 @@ function setUp(names = ['g']) {
   const [model, rejoined] = [new DeploymentModel(), []]
   const verdictOf = (group: string, port: number) =>
     groups[group].moved.length > 1 && groups[group].stopped.length === 0
-      ? { group, verdict: 'degraded', members: [{ endpoint: `h5:${port}`, status: { role: 'leader' } }] }
-      : { group, verdict: 'no leader', members: [] }
+      ? {
+          group,
+          verdict: 'degraded',
+          findings: [],
+          members: [{ endpoint: `h5:${port}`, status: { role: 'leader' } }],
+        }
+      : { group, verdict: 'no leader', findings: [], members: [] }
   const ports = new FakePorts(
     {
       observe: (_set, host) => model.host(host),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { failOver } from '../../../src/ops/sites/fail-over.ts'
 import { TwoSites } from './two-sites.ts'
 
@@ -51,4 +52,64 @@ test('an election at the active site is not taken for its loss', async () => {
   sites.electionEndMs = 3_000
   await expect(failOver(sites, { to: 'west', acceptDataLoss: true })).rejects.toThrow('site switch')
   expect(sites.moved).toEqual([])
+})
+
+/** West has failed over and is lost. East has never heard of it, and has elected a leader. */
+async function afterUnheardFailover() {
+  const sites = new TwoSites([9, 9, 9], [5, 5, 5])
+  await failOver(sites, CONSENT)
+  sites.fail('all', [4, 5, 6])
+  sites.leaderSite = 'east'
+  sites.clock.timer(1_000, () => undefined)
+  const prevails = (): boolean =>
+    supersedes(sites.members[0].survey.clusterId, sites.members[3].survey.clusterId)
+  return { sites, prevails }
+}
+
+test.each([true, false])(
+  'a failover to a site that never heard of the previous one prevails (it has a leader: %s)',
+  async (hasLeader) => {
+    const { sites, prevails } = await afterUnheardFailover()
+    if (!hasLeader) sites.leaderSite = undefined
+    expect(await failOver(sites, { to: 'east' })).toMatchObject({ done: true })
+    expect([prevails(), sites.lines.at(-1)]).toEqual([false, expect.stringContaining('--accept-data-loss')])
+    expect(await failOver(sites, { to: 'east', acceptDataLoss: true })).toMatchObject({
+      groups: [{ lastIndex: 9 }],
+    })
+    expect([prevails(), sites.stopped]).toEqual([true, []])
+    expect(sites.lines.join()).toContain('This site was active already')
+  },
+)
+
+test('a failover prevails over a later epoch that answers, even if the clock is behind', async () => {
+  const { sites, prevails } = await afterUnheardFailover()
+  sites.repair()
+  sites.clock.wall = () => 0
+  await failOver(sites, { to: 'east', acceptDataLoss: true })
+  expect(prevails()).toBe(true)
+})
+
+test.each([
+  [[6], []],
+  [
+    [5, 6],
+    [1, 2, 3],
+  ],
+])(
+  'an active site founds a new epoch only if no majority of the other site answers (absent: %j)',
+  async (absent, moved) => {
+    const sites = new TwoSites([9, 9, 9], [5, 5, 5])
+    sites.leaderSite = 'east'
+    sites.fail('all', absent)
+    await failOver(sites, { to: 'east', acceptDataLoss: true })
+    expect(sites.moved).toEqual(moved)
+    expect(sites.lines.join()).not.toContain('warning')
+  },
+)
+
+test('all groups fail over to one epoch', async () => {
+  const [one, other] = [new TwoSites([9, 9, 9], [5, 5, 5]), new TwoSites([9, 9, 9], [5, 5, 5])]
+  for (const member of other.members) member.group = 'h'
+  await failOver({ ...one, members: [...one.members, ...other.members] }, CONSENT)
+  expect(other.members[3].survey.clusterId).toBe(one.members[3].survey.clusterId)
 })

@@ -106,14 +106,19 @@ describe('a return', () => {
     expect(sites.lines).toContain('warning: gaps')
   })
 
-  test.each([
-    ['unrelated clusters', [6], (history) => ({ ...history, clusterId: 'other' })],
-    ['took part in its failover', [4, 5, 6], (history) => ({ ...history, failovers: [] })],
-  ])('stops no member if it finds: %s', async (reason, ids, change) => {
+  test('stops no member if it finds unrelated clusters', async () => {
     const sites = await failedOver()
-    tamper(sites, ids, 'history', change)
-    await expect(returned(sites)).rejects.toThrow(reason)
+    tamper(sites, [6], 'history', (history) => ({ ...history, clusterId: 'other' }))
+    await expect(returned(sites)).rejects.toThrow('unrelated clusters')
     expect(sites.stopped).toEqual([])
+  })
+
+  test('empties no member while an absent one of the active site may know the fork', async () => {
+    const sites = await failedOver()
+    tamper(sites, [4, 5], 'history', (history) => ({ ...history, failovers: [] }))
+    sites.fail('all', [6])
+    await expect(returned(sites)).rejects.toThrow('Bring back or replace h6')
+    expect(sites.members.some(({ isEmpty }) => isEmpty)).toBe(false)
   })
 })
 

@@ -4,12 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { assert, onTestFinished } from 'vitest'
 import type { SiteMember, SiteMembers } from '../../../src/ops/sites/site-members.ts'
+import { lostAfter, SURVIVOR } from '../../../src/ops/sites/survivor.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
-import {
-  divergenceOf,
-  MEMBER_SURVEY,
-  type MemberSurvey,
-} from '../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf } from '../../../src/dledger/membership/divergence.ts'
+import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
 
 const IDS = [1, 2, 3, 4, 5, 6]
 const MEMBERS = IDS.map((id) => ({
@@ -31,6 +29,7 @@ export class TwoSites implements SiteMembers {
   /** Every timer fires at once. */
   readonly clock: SiteMembers['clock'] = {
     mono: () => this.#nowMs,
+    wall: () => Date.UTC(2027, 0, 1) + this.#nowMs,
     timer: (ms, run) => {
       this.#nowMs += ms
       run()
@@ -45,6 +44,12 @@ export class TwoSites implements SiteMembers {
 
   readonly leaderSites = async (): Promise<Map<string, string>> =>
     new Map(this.leaderSite === undefined || this.#nowMs < this.electionEndMs ? [] : [['g', this.leaderSite]])
+  readonly answers: SiteMembers['answers'] = async () =>
+    this.members.map(({ group, site, isRunning, failing, survey }) => ({
+      group,
+      site,
+      clusterId: isRunning && failing !== 'all' ? survey.clusterId : undefined,
+    }))
   readonly report = (line: string): void => void this.lines.push(line)
 
   /** The members that have followed a failover. */
@@ -68,7 +73,10 @@ export class TwoSites implements SiteMembers {
 
 class Host implements SiteMember {
   readonly group = 'g'
-  readonly id: number
+  id: number
+  isEmpty = false
+  /** A member that joined after its cluster's failover has no history. */
+  hasHistory = true
   readonly host: string
   readonly site: string
   isRunning = true
@@ -96,13 +104,17 @@ class Host implements SiteMember {
       appliedIndex: this.#lastIndex,
       quorums: last === undefined || last.sourceId === this.id ? [voters] : [],
       details,
-      failovers: this.failovers,
+      failovers: this.hasHistory ? this.failovers : [],
     })
   }
 
   /** As a crash in the middle of `follow` does. */
   truncateTo(lastIndex: number): void {
     this.#lastIndex = lastIndex
+  }
+
+  append(count: number): void {
+    this.#lastIndex += count
   }
 
   async stop(): Promise<void> {
@@ -115,19 +127,23 @@ class Host implements SiteMember {
     this.isRunning = true
   }
 
-  readonly run: SiteMember['run'] = async ([, , step = ''], { input = '', output } = {}) => {
+  readonly run: SiteMember['run'] = async (words, { input = '', output } = {}) => {
+    const step = words[words[0] === 'data' ? 1 : 2]
     this.#attempt(step)
+    if (this.isEmpty) throw new Error('the directory contains no member data')
     assert(step === 'history' || !this.isRunning, `${step} needs a stopped member`)
     if (step === 'history' || step === 'survey') return JSON.stringify({ ...this.survey, version: 1 })
-    const { failovers } = FAILOVER_HISTORY.parse(JSON.parse(input))
-    const { commonIndex } =
-      divergenceOf(this.survey, failovers) ?? assert.fail('the member is not superseded')
-    if (step === 'follow') {
+    if (step === 'set-aside') this.isEmpty = true
+    else if (step === 'follow') {
+      const { failovers } = FAILOVER_HISTORY.parse(JSON.parse(input))
+      this.#lastIndex = (
+        divergenceOf(this.survey, failovers) ?? assert.fail('the member is not superseded')
+      ).commonIndex
       this.failovers = failovers
-      this.#lastIndex = commonIndex
     } else {
-      for (let index = commonIndex + 1; index <= this.#lastIndex; index++) output?.write(`${index}\n`)
-      output?.end(`${JSON.stringify({ messages: this.#lastIndex - commonIndex, warnings: [] })}\n`)
+      const after = lostAfter(this.survey, SURVIVOR.parse(JSON.parse(input))) ?? 0
+      for (let index = after + 1; index <= this.#lastIndex; index++) output?.write(`${index}\n`)
+      output?.end(`${JSON.stringify({ messages: this.#lastIndex - after, warnings: [] })}\n`)
     }
     return ''
   }

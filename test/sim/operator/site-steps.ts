@@ -1,11 +1,8 @@
 /** `dledger-cli site step` on a simulated member. It follows `failover-member.ts`, and uses the real comparison of logs. */
 import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
-import {
-  divergenceOf,
-  MEMBER_SURVEY,
-  type MemberSurvey,
-} from '../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf } from '../../../src/dledger/membership/divergence.ts'
+import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
 import type { HostAgent, HostMember } from '../../../src/ops/deploy/host-agent.ts'
 import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
 import { type Member, membershipOf } from './replication.ts'

@@ -7,7 +7,7 @@ import {
   type OfflineMember,
   surveyMember,
 } from '../../../../src/dledger/membership/failover-member.ts'
-import type { MemberSurvey } from '../../../../src/dledger/membership/failover-plan.ts'
+import type { MemberSurvey } from '../../../../src/dledger/membership/member-survey.ts'
 import { finishCut } from '../../../../src/dledger/set-aside/log-cut.ts'
 import { installSnapshot, isSnapshotReceived } from '../../../../src/dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../../../src/dledger/tables/tables-damaged.ts'

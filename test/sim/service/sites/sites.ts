@@ -9,7 +9,13 @@ import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
 import { isPrefixOfAny, termEndsOf } from '../../../../src/ops/sites/lost-files.ts'
 import { copyMissing } from '../../../../src/ops/topic-restore/copy-missing.ts'
 import type { Failover } from '../../../../src/dledger/membership/failover-history.ts'
-import { divergenceOf, mostComplete, planFailover } from '../../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf } from '../../../../src/dledger/membership/divergence.ts'
+import { nextEpoch } from '../../../../src/dledger/membership/cluster-lineage.ts'
+import {
+  knownClusterIds,
+  mostComplete,
+  planFailover,
+} from '../../../../src/dledger/membership/failover-plan.ts'
 import { IdentityStore } from '../../../../src/dledger/membership/identity-store.ts'
 import { MetaStore } from '../../../../src/dledger/log/files/meta-store.ts'
 import { LogStore } from '../../../../src/dledger/log/log-store.ts'
@@ -199,7 +205,7 @@ export class Sites {
     const surveys = await survey(cluster, present)
     const { failover, failovers, followers } = planFailover(
       surveys,
-      prng.uint32().toString(16).padStart(8, '0'),
+      nextEpoch(knownClusterIds(surveys), 0, prng.uint32().toString(16).padStart(8, '0')),
     )
     cluster.note(
       `operator: site failover to ${failover?.clusterId} at ${failover?.log.lastIndex}, for ${followers.join()}`,
