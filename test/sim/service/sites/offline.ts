@@ -11,11 +11,11 @@ import {
   type OfflineMember,
   surveyMember,
 } from '../../../../src/dledger/membership/failover-member.ts'
-import { divergenceOf } from '../../../../src/dledger/membership/failover-plan.ts'
 import { readIdentity } from '../../../../src/dledger/membership/identity-store.ts'
 import { finishCut } from '../../../../src/dledger/set-aside/log-cut.ts'
 import { installSnapshot, isSnapshotReceived } from '../../../../src/dledger/snapshot/snapshot-install.ts'
 import { isCorruption } from '../../../../src/dledger/tables/tables-damaged.ts'
+import { lostAfter, SURVIVOR } from '../../../../src/ops/sites/survivor.ts'
 import { LOG_SHAPE } from '../settings.ts'
 import type { Host } from './host.ts'
 import type { World } from './world.ts'
@@ -80,9 +80,8 @@ export class OfflineSteps {
 
   async #export(host: Host, input: string, output: Writable): Promise<void> {
     const offline = await openOffline(host)
-    const survey = await surveyMember(offline)
-    const divergence = divergenceOf(survey, FAILOVER_HISTORY.parse(JSON.parse(input)).failovers)
-    const afterIndex = divergence.hasOwnEntries ? divergence.commonIndex : survey.log.lastIndex
+    const afterIndex = lostAfter(await surveyMember(offline), SURVIVOR.parse(JSON.parse(input)))
+    assert(afterIndex !== undefined, 'some member knows the fork', { host: host.name })
     const folder = { ...offline, kv: host.member.directory.kv }
     const exported = await exportMessagesAfter(folder, afterIndex, async (chunks) => {
       output.write(Buffer.concat(chunks))
