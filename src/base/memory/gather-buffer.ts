@@ -9,6 +9,7 @@ const BY_REFERENCE_BYTES = 4 * 1024
 
 export class GatherBuffer {
   readonly #slabBytes: number
+  readonly #firstSlabBytes: number
   #slab: Buffer | undefined
   // Rule: [start, end) of the slab is filled and not yet among the pieces.
   #start = 0
@@ -17,7 +18,8 @@ export class GatherBuffer {
   #bytes = 0
 
   /** `slabBytes` is the maximum size of one `room` call and of one coalesced piece. */
-  constructor(slabBytes: number) {
+  constructor(slabBytes: number, firstSlabBytes: number = slabBytes) {
+    this.#firstSlabBytes = firstSlabBytes
     this.#slabBytes = slabBytes
   }
 
@@ -28,9 +30,10 @@ export class GatherBuffer {
 
   /** Reserves `length` bytes, at most one slab. Returns their offset in `slab`. */
   room(length: number): number {
-    if (this.#slab === undefined || this.#end + length > this.#slabBytes) {
+    if (this.#slab === undefined || this.#end + length > this.#slab.length) {
+      const fitsFirst = this.#slab === undefined && length <= this.#firstSlabBytes
       this.#closeRun()
-      this.#slab = Buffer.allocUnsafeSlow(this.#slabBytes)
+      this.#slab = Buffer.allocUnsafeSlow(fitsFirst ? this.#firstSlabBytes : this.#slabBytes)
       this.#start = 0
       this.#end = 0
     }

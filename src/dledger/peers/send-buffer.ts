@@ -4,9 +4,11 @@ import { GatherBuffer } from '../../base/memory/gather-buffer.ts'
 import { FRAME_HEADER_BYTES, writeFrameHeader } from './frame-codec.ts'
 
 const SLAB_BYTES = 64 * 1024
+/** A dial that fails sends only a greeting, and is repeated every second. */
+const FIRST_SLAB_BYTES = 4 * 1024
 
 export class SendBuffer {
-  readonly #gathered = new GatherBuffer(SLAB_BYTES)
+  readonly #gathered = new GatherBuffer(SLAB_BYTES, FIRST_SLAB_BYTES)
 
   /** The number of buffered bytes. */
   get bytes(): number {

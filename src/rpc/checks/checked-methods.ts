@@ -34,7 +34,9 @@ function checked(method: Method, { reply }: CheckOptions): Method {
   if (method.limits === 'undecoded') return method
   const [, service = '', name = ''] = method.path.split('/')
   const call = callsOf(service)[name] ?? broken('a method has a definition', { path: method.path })
-  const scan = new RequestScan(call.requestShape(), method.limits)
+  let compiled: RequestScan | undefined
+  // Most members never get a call of most methods.
+  const scan = (): RequestScan => (compiled ??= new RequestScan(call.requestShape(), method.limits))
   const refuse = async (error: BrokerError): Promise<Uint8Array> => {
     const response = reply?.(call, error)
     if (response === undefined) throw failureOf(error)
@@ -45,7 +47,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
       return {
         ...method,
         handle: (context: CallContext, request: Buffer) => {
-          const error = violationOf(scan, request)
+          const error = violationOf(scan(), request)
           return error === undefined ? method.handle(context, request) : refuse(error)
         },
       }
@@ -53,7 +55,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
       return {
         ...method,
         handle: (context: CallContext, request: Buffer) => {
-          const error = violationOf(scan, request)
+          const error = violationOf(scan(), request)
           return error === undefined
             ? method.handle(context, request)
             : refuse(error).then((item) => ({ items: [item] }))
@@ -63,7 +65,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
       return {
         ...method,
         handle: (context, request, flow) => {
-          const error = violationOf(scan, request)
+          const error = violationOf(scan(), request)
           return error === undefined
             ? method.handle(context, request, flow)
             : Promise.reject(failureOf(error))
@@ -73,7 +75,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
       return {
         ...method,
         handle: (context: CallContext, stream: BidiStream) =>
-          method.handle(context, checkedStream(scan, stream)),
+          method.handle(context, checkedStream(scan(), stream)),
       }
     default:
       return unreachable(method)

@@ -8,19 +8,19 @@ import { assert } from '../../../base/assert.ts'
 const SLOT_BITS = 22
 const SLOT_MASK = 2 ** SLOT_BITS - 1
 
-/** Has a fixed capacity, at a load factor of at most one half. */
+/** Has a fixed capacity, at a load factor of at most one half. The first insertion allocates its table. */
 export class SlotIndex {
   readonly #hashOf: (slot: number) => number
-  #table: Int32Array
-  #mask: number
+  readonly #bucketCount: number
+  #table = new Int32Array(1)
+  #mask = 0
   size = 0
 
   /** `slots` is a power of two, at most 2^21. `hashOf` returns the hash of an indexed slot. */
   constructor(slots: number, hashOf: (slot: number) => number) {
     assert(slots < SLOT_MASK, 'the slot count fits an index entry', { slots })
     this.#hashOf = hashOf
-    this.#table = new Int32Array(slots * 2)
-    this.#mask = slots * 2 - 1
+    this.#bucketCount = slots * 2
   }
 
   /** The first bucket to probe for a hash. Continue with `after` while `slotAt` is not negative. */
@@ -47,6 +47,10 @@ export class SlotIndex {
   }
 
   insert(slot: number): void {
+    if (this.#mask === 0) {
+      this.#table = new Int32Array(this.#bucketCount)
+      this.#mask = this.#bucketCount - 1
+    }
     assert(this.size * 2 <= this.#mask, 'the index has room')
     const hash = this.#hashOf(slot)
     let at = this.start(hash)

@@ -170,13 +170,12 @@ export function slotCountOf(value: Uint8Array): number | undefined {
   return count >= 0 && viewOf(value).getUint16(2) === count ? count : undefined
 }
 
-/** A ring in one array that is allocated at full size. Unused slots take address space but no resident memory. */
+/** A ring in one array that is allocated at full size on first use. Unused slots take address space but no resident memory. */
 export class SlotRing extends PagedRing {
-  readonly words: Uint32Array
+  #words: Uint32Array | undefined
 
-  constructor(table: number, slotsMax: number, rows: RowTracker) {
-    super(table, slotsMax, rows)
-    this.words = new Uint32Array(slotsMax * SLOT_WORDS)
+  get words(): Uint32Array {
+    return (this.#words ??= new Uint32Array(this.slotsMax * SLOT_WORDS))
   }
 
   override wordAt(sequence: number): number {
@@ -193,6 +192,6 @@ export class SlotRing extends PagedRing {
   }
 
   protected override reserve(): void {
-    // The array is already allocated.
+    // `words` allocates the array.
   }
 }

@@ -149,7 +149,7 @@ export class Consumers {
       const { mqtt, place } = world.socketsOf(host)
       const device = new Device(mqtt, { clientId, version: 5, expirySeconds: 3600, record: () => undefined })
       device.place = place
-      device.onMessage = ({ key }) => reader.received.add(key)
+      device.onMessage = ({ key }) => reader.received.add(key.replace(/>.*/, ''))
       const result = (await device.connect()) && (await Promise.race([stay(device), device.ended()]))
       await device.leave(this.#prng.pick(['disconnect', 'reset']))
       return result

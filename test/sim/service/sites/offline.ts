@@ -2,7 +2,9 @@
 import type { Writable } from 'node:stream'
 import { exportMessagesAfter } from '../../../../src/backup/export-messages.ts'
 import { assert, broken } from '../../../../src/base/assert.ts'
+import type { LogIndex } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
+import type { Kv } from '../../../../src/base/ports.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { loadVerifiedMachine } from '../../../../src/broker/load-machine.ts'
 import { FAILOVER_HISTORY, readFailovers } from '../../../../src/dledger/membership/failover-history.ts'
@@ -22,6 +24,9 @@ import type { World } from './world.ts'
 
 /** About the number of disk changes in `followFailovers`. */
 const CHANGES_MAX = 80
+
+/** The tables of a stopped member are replaced, and never changed. */
+const TABLE_INDEXES = new WeakMap<Kv, Promise<LogIndex | undefined>>()
 
 export class OfflineSteps {
   /** The power cuts that the running command may still suffer. */
@@ -111,10 +116,16 @@ async function openOffline({ cluster: { clock }, member, logger }: Host): Promis
   await finishCut(disk, clock)
   if (await isSnapshotReceived(disk)) directory.loseTables()
   await installSnapshot(disk, directory.kv, logger)
-  const tablesIndex = await loadVerifiedMachine(directory.kv).then(
+  const loading = TABLE_INDEXES.get(directory.kv) ?? appliedIndexOf(directory.kv)
+  TABLE_INDEXES.set(directory.kv, loading)
+  const tablesIndex = await loading
+  const dropTables = async (): Promise<void> => directory.loseTables()
+  return { disk, clock, logger, limits: LOG_SHAPE, identity: await readIdentity(disk), tablesIndex, dropTables }
+}
+
+function appliedIndexOf(kv: Kv): Promise<LogIndex | undefined> {
+  return loadVerifiedMachine(kv).then(
     ({ machine }) => machine.appliedIndex,
     (error: unknown) => (isCorruption(error) ? undefined : Promise.reject(error)),
   )
-  const dropTables = async (): Promise<void> => directory.loseTables()
-  return { disk, clock, logger, limits: LOG_SHAPE, identity: await readIdentity(disk), tablesIndex, dropTables }
 }

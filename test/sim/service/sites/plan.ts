@@ -11,7 +11,7 @@ const CHANCES = {
   breaks: 0.4,
   // Lets retention pass a site that is cut off.
   outage: 0.3,
-  secondGroup: 0.5,
+  secondGroup: 0.45,
   memberChanges: 0.4,
   topicRecreation: 0.5,
   topicRestore: 0.3,
@@ -41,8 +41,8 @@ export interface SitePlan {
 /** The cost of a seed grows with the square of its members, so two groups are seldom large. */
 // biome-ignore format: a table
 const SIZES = {
-  oneGroup: [[1, 1], [1, 3], [3, 1], [3, 2], [3, 3], [3, 3]],
-  twoGroups: [[1, 1], [1, 1], [1, 1], [1, 1], [1, 1], [1, 2], [1, 3], [3, 1], [3, 3]],
+  oneGroup: [[1, 1], [1, 1], [1, 3], [3, 1], [3, 2], [3, 3]],
+  twoGroups: [[1, 1], [1, 1], [1, 1], [1, 1], [1, 1], [1, 1], [1, 1], [1, 2], [1, 3], [3, 1]],
 } as const
 
 export function drawSiteSettings(seed: number, without: readonly string[] = []): ServiceSettings {
@@ -52,7 +52,7 @@ export function drawSiteSettings(seed: number, without: readonly string[] = []):
     drawn.includes('secondGroup') ? SIZES.twoGroups : SIZES.oneGroup,
   )
   const disaster = DISASTERS[seed % DISASTERS.length] ?? 'failover'
-  const other = prng.pick<Story>([...SWITCHES, ...SWITCHES, 'failover'])
+  const other = prng.pick<Story>([...SWITCHES, ...SWITCHES, ...SWITCHES, 'failover'])
   const faults = new Set(drawn.filter((fault) => !without.includes(fault)))
   const settings = drawServiceSettings(seed)
   return {
@@ -63,6 +63,6 @@ export function drawSiteSettings(seed: number, without: readonly string[] = []):
     retention: { ...settings.retention, ...BY_SIZE, bytes: prng.pick([4, 8]) * LOG_SHAPE.segmentBytes },
     linkUs: prng.pick([300, 3000, 30_000]),
     upgradeMs: 0,
-    sites: { east, west, stories: prng.chance(0.5) ? [other, disaster] : [disaster, other] },
+    sites: { east, west, stories: prng.pick([[disaster], [disaster], [other, disaster], [disaster, other]]) },
   }
 }
