@@ -136,6 +136,24 @@ test('the old site returns as the standby, with exactly the missing messages', a
   await backUp('vm1')
 })
 
+test('a second failover, to a site that never heard of the first, prevails and loses nothing', async () => {
+  const failOver = manual(/site failover .*--accept-data-loss/)
+  for (const host of WEST) await lab.powerOff(host)
+  await operate(failOver.replace('west', 'east'))
+  await send('first')
+  for (const host of EAST) await lab.powerOff(host)
+  await Promise.all(WEST.map((host) => lab.boot(host)))
+  await vi.waitFor(() => operate('dledger-cli status'), WAIT)
+  await send('between')
+  await operate(failOver)
+  await send('second')
+  await Promise.all(EAST.map((host) => lab.boot(host)))
+  const printed = await operate(manual(/site return conf/))
+  await operate(printed.match(/dledger-cli produce --resend .*/g)?.join('\n') ?? 'false')
+  await expectUnread('first', 'between', 'second')
+  await expectSettled(WEST, EAST)
+})
+
 test('a backup is restored at one site, and deploy adds the other to the running cluster', async () => {
   await send('saved')
   await backUp('vm4')

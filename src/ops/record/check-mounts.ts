@@ -11,13 +11,7 @@ type Facts = ReadonlyMap<string, HostFacts>
 export function checkMounts(sets: readonly HostSet[], facts: Facts, recorded: Mounts): void {
   const faults = sets.flatMap((set) =>
     set.groups.flatMap(({ name }) =>
-      set.hosts.flatMap((host) => {
-        const data = dataDirectoryOf(set, name)
-        const found = facts.get(host)?.mounts.get(data)
-        const expected = recorded[host]?.[data] ?? presumedMount(set, name, host, facts)
-        if (found === undefined || expected === undefined || isWithin(found, expected)) return []
-        return `${host}: ${expected} is not mounted, so ${data} is on the file system ${found}`
-      }),
+      set.hosts.flatMap((host) => mountFault(set, name, host, facts, recorded) ?? []),
     ),
   )
   if (faults.length > 0)
@@ -28,6 +22,21 @@ export function checkMounts(sets: readonly HostSet[], facts: Facts, recorded: Mo
         'Mount the disk, add it to /etc/fstab, and repeat the command. If the data is to stay on that file system, add --allow-new-mount.',
       ].join('\n'),
     )
+}
+
+/** Why the group's data directory on `host` is not on its disk; `undefined` if it is, as far as is known. */
+export function mountFault(
+  set: HostSet,
+  group: string,
+  host: string,
+  facts: Facts,
+  recorded: Mounts,
+): string | undefined {
+  const data = dataDirectoryOf(set, group)
+  const found = facts.get(host)?.mounts.get(data)
+  const expected = recorded[host]?.[data] ?? presumedMount(set, group, host, facts)
+  if (found === undefined || expected === undefined || isWithin(found, expected)) return undefined
+  return `${host}: ${expected} is not mounted, so ${data} is on the file system ${found}`
 }
 
 /** The mounts of `hosts`. A host that was not observed keeps those of `recorded`. */

@@ -14,6 +14,7 @@ import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
 import { clusterText } from '../record/check-directory.ts'
+import { mountFault } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import type { RecordKeeper } from '../record/record-keeper.ts'
@@ -237,7 +238,7 @@ function deployedOf(
     keeper: claim.keeper,
     members: chosen.map((member) => ({
       ...placeOf(member),
-      isEmpty: claim.facts.get(member.host)?.identities.has(member.group.name) === false,
+      isEmpty: isEmpty(member, claim),
       stop: async () => agentFor(member).stop(member),
       start: async () => agentFor(member).start(member),
       run: async (words, streams) => agentFor(member).runCli(member, words, streams),
@@ -276,6 +277,13 @@ function deployedOf(
       cluster[Symbol.dispose]()
     },
   }
+}
+
+/** A damaged directory, or a disk that is not mounted, may still have messages. */
+function isEmpty({ set, group: { name }, host }: HostMember, { facts, keeper }: Claim): boolean {
+  const own = facts.get(host)
+  if (own === undefined || own.identities.has(name) || own.damaged.has(name)) return false
+  return mountFault(set, name, host, facts, keeper.record?.mounts ?? {}) === undefined
 }
 
 function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, string | undefined][] {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { configurationFiles } from '../../../src/ops/deployment/host-files.ts'
 import { firstRecord, parseRecord, recordText } from '../../../src/ops/record/deployment-record.ts'
-import { failOverDeployment } from '../../../src/ops/sites/deployed-sites.ts'
+import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/deployed-sites.ts'
 import { DeploymentModel } from '../deploy/deployment-model.ts'
 import { FakePorts } from '../deploy/fake-ports.ts'
 import { temporaryDirectory, TwoSites } from './two-sites.ts'
@@ -23,7 +23,7 @@ function setUp(names = ['g']) {
   const memberOf = ({ host, group }) => groups[group.name].members.find((one) => one.host === host)
   const [model, rejoined] = [new DeploymentModel(), []]
   const verdictOf = (group: string, port: number) =>
-    groups[group].moved.length > 1 && groups[group].stopped.length === 0
+    groups[group].moved.length > 1 && groups[group].stopped.every((id) => id <= 3)
       ? {
           group,
           verdict: 'degraded',
@@ -126,4 +126,30 @@ test("--trust-directory reaches the members that the hosts' file does not list",
   expect(ports.lines[0]).toContain('add --trust-directory')
   await failOver({ trustDirectory: true })
   expect(groups.g.moved).toEqual([4, 5, 6])
+})
+
+test.each([
+  ['is empty', () => undefined, []],
+  ['has a damaged identity', (facts) => facts.damaged.add('g'), [{ host: 'h1' }]],
+  [
+    'lacks its disk',
+    (facts) =>
+      Object.assign(facts, {
+        enabled: new Set(['dledger-broker']),
+        mounts: new Map([['/var/lib/dledger', '/']]),
+      }),
+    [{ host: 'h1' }],
+  ],
+])('a return is finished without a host only if that is empty: it %s', async (_, change, absent) => {
+  const { directory, groups, model, ports, failOver } = setUp()
+  await failOver()
+  for (const host of ['h2', 'h3', ...WEST]) {
+    model.host(host).identities.set('g', { group: 'g', clusterId: 'prod', memberId: Number(host.slice(1)) })
+    Object.assign(model.host(host), { mounts: new Map([['/var/lib/dledger', '/var/lib/dledger']]) })
+  }
+  groups.g.members[0].isEmpty = true
+  change(model.host('h1'))
+  expect(await ports.finish(returnDeployment({ directory, trustDirectory: true }, ports))).toMatchObject([
+    { returned: ['h2', 'h3'], absent },
+  ])
 })

@@ -54,10 +54,11 @@ test('an election at the active site is not taken for its loss', async () => {
   expect(sites.moved).toEqual([])
 })
 
-/** West has failed over and is lost. East has never heard of it, and has elected a leader. */
+/** West has failed over twice and is lost. East has never heard of it, and has elected a leader. */
 async function afterUnheardFailover() {
   const sites = new TwoSites([9, 9, 9], [5, 5, 5])
-  await failOver(sites, CONSENT)
+  sites.fail('all', [1, 2, 3])
+  for (let count = 0; count < 2; count++) await failOver(sites, CONSENT)
   sites.fail('all', [4, 5, 6])
   sites.leaderSite = 'east'
   sites.clock.timer(1_000, () => undefined)
