@@ -58,7 +58,11 @@ export class GrpcClient {
   async acknowledge(member: ServiceMember, name: string, messages: readonly Message[]): Promise<void> {
     const entries = messages.flatMap(({ systemProperties }) => systemProperties ?? [])
     if (entries.length > 0)
-      await this.#call(member, 'AckMessage', ackRequests.encode({ group: { name }, topic: { name }, entries }))
+      await this.#call(
+        member,
+        'AckMessage',
+        ackRequests.encode({ group: { name }, topic: { name }, entries }),
+      )
   }
 
   async #call(member: ServiceMember, name: string, request: Buffer): Promise<readonly Uint8Array[]> {

@@ -12,6 +12,7 @@ import { ROW_VERSION, startKey } from '../rows/tables.ts'
 
 export const SLOT_WORDS = 10
 export const SLOTS_PER_PAGE = 128
+const FIRST_SLOTS = 4 * SLOTS_PER_PAGE
 const PAGE_HEADER_BYTES = 4
 const INVALID_BOUNDS = 'a ring row has an invalid head or tail'
 
@@ -170,12 +171,18 @@ export function slotCountOf(value: Uint8Array): number | undefined {
   return count >= 0 && viewOf(value).getUint16(2) === count ? count : undefined
 }
 
-/** A ring in one array that is allocated at full size on first use. Unused slots take address space but no resident memory. */
+/** A ring in one array, which grows to its full size after a few slots. Unused slots take address space but no resident memory. */
 export class SlotRing extends PagedRing {
-  #words: Uint32Array | undefined
+  #words = new Uint32Array(FIRST_SLOTS * SLOT_WORDS)
+  #isGrown = false
 
+  /** Rule: callers do not keep the array across a `push`. */
   get words(): Uint32Array {
-    return (this.#words ??= new Uint32Array(this.slotsMax * SLOT_WORDS))
+    if (this.#isGrown || this.head <= FIRST_SLOTS) return this.#words
+    const words = new Uint32Array(Math.max(this.slotsMax, FIRST_SLOTS) * SLOT_WORDS)
+    words.set(this.#words)
+    this.#isGrown = true
+    return (this.#words = words)
   }
 
   override wordAt(sequence: number): number {
@@ -192,6 +199,6 @@ export class SlotRing extends PagedRing {
   }
 
   protected override reserve(): void {
-    // `words` allocates the array.
+    // `words` grows the array.
   }
 }

@@ -43,11 +43,16 @@ export class CatalogChanges {
     const copy = new DataDirectory(member.directory.disk.copy(), member.directory.kv.durable())
     const { frames } = await copy.save(clock, logger)
     const { disk, kv } = new DataDirectory()
-    await replayBackup(streamOf(frames), { disk, kv, clock, logger, limits: LOG_SHAPE }, undefined, async (state) => {
-      const topic = state.view.topic(BULK) ?? broken('the backup has the topic')
-      for await (const message of savedMessages(state, topic, undefined))
-        this.#saved.push({ ...message, stored: Buffer.from(message.stored) })
-    })
+    await replayBackup(
+      streamOf(frames),
+      { disk, kv, clock, logger, limits: LOG_SHAPE },
+      undefined,
+      async (state) => {
+        const topic = state.view.topic(BULK) ?? broken('the backup has the topic')
+        for await (const message of savedMessages(state, topic, undefined))
+          this.#saved.push({ ...message, stored: Buffer.from(message.stored) })
+      },
+    )
   }
 
   /** Begins an episode, while every standby is current. */
@@ -77,7 +82,8 @@ export class CatalogChanges {
       copyInto(service, topic, TOPIC_TYPES.MIXED, this.#saved),
     )
     if (answer === undefined) return
-    for (const { stored } of this.#saved) this.#senders.owed.set(idOf({ topic, key: keyOf(stored) }), 'restored')
+    for (const { stored } of this.#saved)
+      this.#senders.owed.set(idOf({ topic, key: keyOf(stored) }), 'restored')
   }
 
   #name(kind: string): string {
@@ -91,6 +97,8 @@ export class CatalogChanges {
   #admin(site: Site, method: string, request: { readonly name: string }): Promise<unknown> {
     const { workstation } = this.#operator
     const hosts = this.#world.deployed(undefined, site)
-    return this.#operator.insist(`${method} ${request.name}`, () => workstation.call(hosts, 'Admin', method, request))
+    return this.#operator.insist(`${method} ${request.name}`, () =>
+      workstation.call(hosts, 'Admin', method, request),
+    )
   }
 }

@@ -21,6 +21,7 @@ import type { Branch, World } from './world.ts'
 /** It covers the leases of the connections that a lost site held. */
 const DRAIN_LIMIT_MS = 60_000
 const CLASSIC_GROUP = 'pulling'
+const PEER = '10.0.0.1:4000'
 
 interface Reader {
   readonly name: string
@@ -79,7 +80,9 @@ export class Consumers {
     const reader = this.#newReader('gRPC consumer', ({ topic }) => topic === TOPIC)
     const client = new GrpcClient(this.#first)
     for (const { operator } of this.#world.groups)
-      await operator.run('the first receive', ({ broker }) => broker.operations.contact(TOPIC, [TOPIC], 'client'))
+      await operator.run('the first receive', ({ broker }) =>
+        broker.operations.contact(TOPIC, [TOPIC], 'client'),
+      )
     let held: Awaited<ReturnType<GrpcClient['receive']>> = []
     this.#repeat(reader, 1500, async () => {
       const host = this.#pickHost(reader)
@@ -105,7 +108,14 @@ export class Consumers {
   /** As in the Java client, a slow message holds the commit back while the pulls continue. */
   #pullQueue(reader: Reader, cluster: Cluster, queueId: number): void {
     const [world, prng] = [this.#world, this.#prng]
-    const request = { topic: TOPIC, queueId, group: CLASSIC_GROUP, messagesMax: 32, filter: parseFilter('tag', '*') }
+    const request = {
+      topic: TOPIC,
+      queueId,
+      group: CLASSIC_GROUP,
+      peer: PEER,
+      messagesMax: 32,
+      filter: parseFilter('tag', '*'),
+    }
     let [offset, committed] = [0, 0]
     let slow: { readonly offset: number; readonly untilMs: number } | undefined
     this.#repeat(reader, 1500, async () => {
@@ -114,7 +124,9 @@ export class Consumers {
       const done = slow?.offset ?? offset
       if ((done !== committed || slow !== undefined) && prng.chance(0.6)) {
         committed = done
-        await world.call(cluster, clusterId, ({ broker }) => broker.classic.commitOffset(this.#commitOf(queueId, done)))
+        await world.call(cluster, clusterId, ({ broker }) =>
+          broker.classic.commitOffset(this.#commitOf(queueId, done)),
+        )
       }
       // Flow control pauses the pulls, and not the commits.
       if (slow !== undefined && reader.branch !== world.latest) return
@@ -133,7 +145,14 @@ export class Consumers {
   }
 
   #commitOf(queueId: number, offset: number) {
-    return { topic: TOPIC, queueId, group: CLASSIC_GROUP, offset, requestKey: this.#first.newRequestKey() }
+    return {
+      topic: TOPIC,
+      queueId,
+      group: CLASSIC_GROUP,
+      peer: PEER,
+      offset,
+      requestKey: this.#first.newRequestKey(),
+    }
   }
 
   /** The offline device connects again only for the drain. */
@@ -159,7 +178,8 @@ export class Consumers {
       await this.#first.sleep(300)
     }
     this.#repeat(reader, 1500, async () => {
-      if (clientId === 'online' || this.#isDraining) await visit(() => this.#first.sleep(this.#prng.below(4000)))
+      if (clientId === 'online' || this.#isDraining)
+        await visit(() => this.#first.sleep(this.#prng.below(4000)))
     })
   }
 

@@ -26,7 +26,9 @@ export async function found(world: World, operator: SiteOperator): Promise<void>
     const command = { type: 'createLedger', name: LEDGER, retention } as const
     await world.groups
       .at(-1)
-      ?.operator.run('ledger create', ({ ledgerLeader }) => ledgerLeader.run({ type: 'command', byteLength: 0, command }, 0))
+      ?.operator.run('ledger create', ({ ledgerLeader }) =>
+        ledgerLeader.run({ type: 'command', byteLength: 0, command }, 0),
+      )
   }
 }
 

@@ -20,7 +20,11 @@ export interface SiteHolders {
 export function holdersOf(cluster: Cluster, prng: Prng): SiteHolders {
   const mqtt = new HolderNetwork(cluster, prng.split(), (holder) => {
     const { options, calls, homeGroup } = wiringOf(holder)
-    return new MqttHolder({ ...options, store: mqttStoreAt(calls, homeGroup), authenticate: async () => ALLOW_ALL })
+    return new MqttHolder({
+      ...options,
+      store: mqttStoreAt(calls, homeGroup),
+      authenticate: async () => ALLOW_ALL,
+    })
   })
   const amqp = new HolderNetwork(cluster, prng.split(), (holder) => {
     const { options, calls, homeGroup } = wiringOf(holder)

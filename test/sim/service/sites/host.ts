@@ -102,5 +102,4 @@ export class Host {
     this.member.clusterId = ''
     this.folderId = ''
   }
-
 }

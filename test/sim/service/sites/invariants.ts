@@ -27,7 +27,9 @@ export async function checkOneWriter(world: World, workstation: Workstation, act
   await first.sleep(CONTACT_MS)
   const isLatest = ({ cluster, member }: Host): boolean => member.clusterId === latest.get(cluster)
   const rivals = world.hosts.filter((host) => host.isLeading && !(isLatest(host) && host.site === active))
-  assert(rivals.length === 0, 'sites that can talk have one writer', { rivals: rivals.map(({ name }) => name) })
+  assert(rivals.length === 0, 'sites that can talk have one writer', {
+    rivals: rivals.map(({ name }) => name),
+  })
   await first.until('the latest failover has a leader', LIMIT_MS, () =>
     world.groups.every((cluster) => world.leaderOf(cluster) !== undefined),
   )
@@ -37,6 +39,36 @@ export async function checkOneWriter(world: World, workstation: Workstation, act
       .map(({ clusterId }) => clusterId)
     const former = serving.filter((clusterId) => ![...latest.values()].includes(clusterId))
     assert(former.length === 0, 'status shows no superseded cluster as serving', { site, former })
+  }
+}
+
+/** Call it when the link is cut. The group abandons or finishes its switch, or `status` at the former site names the failover. */
+export async function checkCutSwitch(world: World, workstation: Workstation, former: Site): Promise<void> {
+  const mayAbandon = world.groups.filter((cluster) => {
+    const status = world.leaderOf(cluster)?.parts?.broker.log.status
+    const { index = 0, configuration } = status?.configuration ?? {}
+    return configuration?.votersOutgoing.length !== 0 && index > (status?.commitIndex ?? 0)
+  })
+  await world.first.sleep(CONTACT_MS)
+  for (const cluster of mayAbandon) {
+    cluster.tally.add('reached: switch abandoned')
+    assert(world.leaderOf(cluster)?.site === former, 'a leader abandons an uncommitted switch', { former })
+  }
+  workstation.site = former
+  for (const cluster of world.groups.filter((one) => world.leaderOf(one) === undefined)) {
+    const verdicts = await workstation.status(world.deployed(cluster, former))
+    const findings = verdicts.flatMap((one) => (one.group === cluster.group ? one.findings : []))
+    const isAdvised = findings.some(
+      (one) => one.code === 'switch-interrupted' && one.remedy === 'fail-over-to-target',
+    )
+    cluster.tally.add('reached: switch stalled')
+    assert(
+      isAdvised || world.leaderOf(cluster) !== undefined,
+      'status names the remedy of a stalled switch',
+      {
+        findings: findings.map(({ code }) => code),
+      },
+    )
   }
 }
 

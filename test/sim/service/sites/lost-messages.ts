@@ -2,12 +2,15 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parseExportedLine } from '../../../../src/backup/exported-message.ts'
+import type { ExportedEntry } from '../../../../src/backup/exported-entry.ts'
+import { parseAnyLine, type parseExportedLine } from '../../../../src/backup/exported-message.ts'
 import type { SavedMessage } from '../../../../src/backup/saved-topic.ts'
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { EntryReader } from '../../../../src/broker/ledger/entry-reader.ts'
 import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
+import { appendMissing } from '../../../../src/ops/topic-restore/append-missing.ts'
 import { copyMissing } from '../../../../src/ops/topic-restore/copy-missing.ts'
+import type { LedgerCalls } from '../../../../src/rpc/generated/ledger-types.ts'
 import { SimKv } from '../../../support/sim-kv.ts'
 import type { Cluster } from '../cluster.ts'
 import { streamOf } from '../data-directory.ts'
@@ -15,10 +18,15 @@ import type { Service } from '../member.ts'
 import { keyOf, keysIn } from '../messages.ts'
 import type { StoredMessage } from './history.ts'
 import type { Senders } from './senders.ts'
+import type { SiteOperator } from './site-operator.ts'
 import { idOf, LEDGER } from './topics.ts'
 import type { World } from './world.ts'
 
-type Line = ReturnType<typeof parseExportedLine> & { readonly key: string }
+type Line = (ReturnType<typeof parseExportedLine> | ExportedEntry) & {
+  readonly topic: string
+  readonly key: string
+  readonly undecided: boolean
+}
 
 interface LostFile {
   readonly cluster: Cluster
@@ -32,9 +40,11 @@ export class LostMessages {
   readonly directory = mkdtempSync(join(tmpdir(), 'dledger-sites-'))
   readonly #world: World
   readonly #senders: Senders
+  readonly #operator: SiteOperator
   readonly #readNames = new Set<string>()
 
-  constructor(world: World, senders: Senders) {
+  constructor(world: World, senders: Senders, operator: SiteOperator) {
+    this.#operator = operator
     this.#world = world
     this.#senders = senders
     world.first.cleanups.push(() => rmSync(this.directory, { recursive: true }))
@@ -43,7 +53,9 @@ export class LostMessages {
   /** The messages and ledger entries of the surviving branch. */
   async stored(): Promise<StoredMessage[]> {
     const world = this.#world
-    const entries = world.has('ledger') ? await world.groups.at(-1)?.operator.run('ledger read', entriesOf) : []
+    const entries = world.has('ledger')
+      ? await world.groups.at(-1)?.operator.run('ledger read', entriesOf)
+      : []
     return [...[...world.latest.values()].flatMap((id) => world.historyOf(id).messages), ...(entries ?? [])]
   }
 
@@ -72,7 +84,8 @@ export class LostMessages {
       exported.set(file.clusterId, ids)
       this.#checkFile(file, stored, ids, !inexact.has(file.clusterId))
     }
-    const isMissing = (id: string): boolean => !stored.has(id) && ![...exported.values()].some((ids) => ids.has(id))
+    const isMissing = (id: string): boolean =>
+      !stored.has(id) && ![...exported.values()].some((ids) => ids.has(id))
     for (const clusterId of inexact) {
       world.first.tally.add('reached: export after retention')
       for (const message of world.historyOf(clusterId).messages)
@@ -84,16 +97,18 @@ export class LostMessages {
   }
 
   #readNewFiles(): LostFile[] {
-    const names = readdirSync(this.directory).filter((name) => name.endsWith('.jsonl') && !this.#readNames.has(name))
+    const names = readdirSync(this.directory).filter(
+      (name) => name.endsWith('.jsonl') && !this.#readNames.has(name),
+    )
     return names.sort().map((name) => {
       this.#readNames.add(name)
       const [, group, clusterId = ''] = /^(\w+)-(.+)-\d+\.jsonl$/.exec(name) ?? []
       const texts = readFileSync(join(this.directory, name), 'utf8').split('\n').slice(0, -1)
-      const lines = texts.map((text) => parseExportedLine(text, name))
       return {
-        cluster: this.#world.groups.find((one) => one.group === group) ?? broken('a file names a group', { name }),
+        cluster:
+          this.#world.groups.find((one) => one.group === group) ?? broken('a file names a group', { name }),
         clusterId,
-        lines: lines.map((line) => ({ ...line, key: keyOf(line.stored) })),
+        lines: texts.map((text) => lineOf(text, name)),
       }
     })
   }
@@ -108,7 +123,9 @@ export class LostMessages {
     const world = this.#world
     const { owed, recalled, transactions } = this.#senders
     // The survivor can hold a send of a deposed leader, whose retry the old site stored, or a repeated `topic restore`.
-    const repeated = world.historyOf(world.latest.get(cluster) ?? '').keysUnknownTo(world.historyOf(clusterId))
+    const repeated = world
+      .historyOf(world.latest.get(cluster) ?? '')
+      .keysUnknownTo(world.historyOf(clusterId))
     for (const line of lines) {
       const { key, undecided } = line
       const id = idOf(line)
@@ -118,7 +135,9 @@ export class LostMessages {
       cluster.tally.add(`reached: exported ${undecided ? 'undecided' : (owed.get(id) ?? 'unacknowledged')}`)
       if (undecided) continue
       assert(!exported.has(id), 'a message is exported once', { id })
-      assert(!recalled.has(key) && transactions.get(key) !== false, 'no withdrawn message is exported', { id })
+      assert(!recalled.has(key) && transactions.get(key) !== false, 'no withdrawn message is exported', {
+        id,
+      })
       exported.add(id)
     }
   }
@@ -128,16 +147,37 @@ export class LostMessages {
     const mayExpire = this.#world.has('outage')
     const wanted = lines.filter((line) => !line.undecided && !(mayExpire && stored.has(idOf(line))))
     for (const line of wanted) stored.add(idOf(line))
-    for (const topic of new Set(wanted.map((line) => line.topic))) {
-      const own = wanted.filter((line) => line.topic === topic)
+    await this.#append(lines.filter((line) => 'ledger' in line))
+    const messages = wanted.filter((line) => 'stored' in line)
+    for (const topic of new Set(messages.map((line) => line.topic))) {
+      const own = messages.filter((line) => line.topic === topic)
       // A retry would repeat the messages that the small retention has removed meanwhile, so each call sends few.
       while (own.length > 0) {
         const some = own.splice(0, mayExpire ? 16 : Infinity)
         const { messageType } = some[0]?.creation ?? broken('there is a line')
-        await cluster.operator.run(`produce --resend ${topic}`, (service) => copyInto(service, topic, messageType, some))
+        await cluster.operator.run(`produce --resend ${topic}`, (service) =>
+          copyInto(service, topic, messageType, some),
+        )
       }
     }
   }
+
+  async #append(entries: readonly ExportedEntry[]): Promise<void> {
+    const [first] = entries
+    if (first === undefined) return
+    const addresses = this.#world.deployed().map(({ client }) => client)
+    const client = this.#operator.workstation.open<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+    const appending = { ...first, client, creation: undefined, onStored: () => undefined }
+    await this.#operator.insist(`produce --resend ${first.ledger}`, () =>
+      appendMissing(() => streamOf(entries), { ...appending, scratch: new SimKv() }),
+    )
+  }
+}
+
+function lineOf(text: string, source: string): Line {
+  const line = parseAnyLine(text, source)
+  if ('stored' in line) return { ...line, key: keyOf(line.stored) }
+  return { ...line, topic: line.ledger, key: keysIn(line.body).join(), undecided: false }
 }
 
 /** The common part of `topic restore` and `produce --resend`. */
@@ -151,7 +191,11 @@ export async function copyInto(
   const count = broker.machine.topic(name)?.queueCount ?? 1
   const target = { count, writableCount: count, isPriority: false }
   const copying = { name, target, savedAtMs: 0, dryRun: false, onProgress: () => undefined }
-  await copyMissing(streamOf(messages), { ...copying, leader: new TopicRestore(broker), scratch: new SimKv() })
+  await copyMissing(streamOf(messages), {
+    ...copying,
+    leader: new TopicRestore(broker),
+    scratch: new SimKv(),
+  })
 }
 
 async function entriesOf({ ledgers, broker }: Service): Promise<StoredMessage[]> {

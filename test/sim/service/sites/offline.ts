@@ -50,7 +50,8 @@ export class OfflineSteps {
     assert(!host.member.isUp, 'an offline step runs on a stopped member', { command, host: host.name })
     if (command === 'site step survey') return JSON.stringify(await surveyMember(await openOffline(host)))
     if (command === 'site step follow') await this.#follow(host, input)
-    else if (command === 'site step export') await this.#export(host, input, output ?? broken('an export has an output'))
+    else if (command === 'site step export')
+      await this.#export(host, input, output ?? broken('an export has an output'))
     else if (command === 'data set-aside') host.empty()
     else broken('the simulator has the command', { command })
     this.#world.first.tally.add(`reached: ${command}`)
@@ -120,7 +121,15 @@ async function openOffline({ cluster: { clock }, member, logger }: Host): Promis
   TABLE_INDEXES.set(directory.kv, loading)
   const tablesIndex = await loading
   const dropTables = async (): Promise<void> => directory.loseTables()
-  return { disk, clock, logger, limits: LOG_SHAPE, identity: await readIdentity(disk), tablesIndex, dropTables }
+  return {
+    disk,
+    clock,
+    logger,
+    limits: LOG_SHAPE,
+    identity: await readIdentity(disk),
+    tablesIndex,
+    dropTables,
+  }
 }
 
 function appliedIndexOf(kv: Kv): Promise<LogIndex | undefined> {

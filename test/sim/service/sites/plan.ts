@@ -52,7 +52,7 @@ export function drawSiteSettings(seed: number, without: readonly string[] = []):
     drawn.includes('secondGroup') ? SIZES.twoGroups : SIZES.oneGroup,
   )
   const disaster = DISASTERS[seed % DISASTERS.length] ?? 'failover'
-  const other = prng.pick<Story>([...SWITCHES, ...SWITCHES, ...SWITCHES, 'failover'])
+  const other = prng.pick<Story>([...SWITCHES, ...SWITCHES, ...SWITCHES, ...SWITCHES, 'failover'])
   const faults = new Set(drawn.filter((fault) => !without.includes(fault)))
   const settings = drawServiceSettings(seed)
   return {

@@ -8,6 +8,7 @@ import type { Sockets } from '../../../../src/dledger/peers/api.ts'
 import { adminFrontEnd } from '../../../../src/frontends/admin/front-end.ts'
 import { amqpFrontEnd } from '../../../../src/frontends/amqp/front-end.ts'
 import { proxyFrontEnd } from '../../../../src/frontends/grpc/front-end.ts'
+import { ledgerFrontEnd } from '../../../../src/frontends/ledger/front-end.ts'
 import { LedgerLeader } from '../../../../src/frontends/ledger/ledger-leader.ts'
 import { mqttFrontEnd } from '../../../../src/frontends/mqtt/front-end.ts'
 import { Journal } from '../../../../src/health/monitor/journal.ts'
@@ -25,7 +26,7 @@ import { DISK_RESERVE_BYTES, LOG_SHAPE, RAFT_TIMES } from '../settings.ts'
 import { stub } from '../status.ts'
 import type { Host } from './host.ts'
 
-const FRONT_ENDS = [proxyFrontEnd, mqttFrontEnd, amqpFrontEnd, adminFrontEnd]
+const FRONT_ENDS = [proxyFrontEnd, mqttFrontEnd, amqpFrontEnd, ledgerFrontEnd, adminFrontEnd]
 const NO_TLS = {
   mode: 'optional',
   certificates: { warnings: [] },

@@ -118,7 +118,9 @@ export class Senders {
     const id = parseTransactionId(transactionId)
     assert(id !== undefined, 'a transaction id is valid')
     const resolution = this.transactions.get(key) === true ? 'commit' : 'rollback'
-    const answer = await call(({ broker }) => broker.operations.endTransaction({ topic: TOPIC, id, resolution }))
+    const answer = await call(({ broker }) =>
+      broker.operations.endTransaction({ topic: TOPIC, id, resolution }),
+    )
     if (answer !== undefined && resolution === 'commit') this.#owe(TOPIC, key, 'committed')
   }
 
@@ -170,7 +172,13 @@ export class Senders {
   }
 
   #sendOf(protocol: Protocol, topic: string, messages: readonly NewMessage[]): Parameters<typeof sendTo>[1] {
-    return { protocol, topic, queueId: this.#prng.below(2), requestKey: this.#first.newRequestKey(), messages }
+    return {
+      protocol,
+      topic,
+      queueId: this.#prng.below(2),
+      requestKey: this.#first.newRequestKey(),
+      messages,
+    }
   }
 
   #callerOf({ cluster, member: { clusterId } }: Host): Call {

@@ -50,7 +50,8 @@ export class SiteOperator {
     const { workstation } = this
     const addresses = this.#world.deployed().map(({ client }) => client)
     const ports = { open: workstation.open.bind(workstation), clock: this.#first.clock }
-    for await (const { group } of switchSite(site, addresses, ports)) this.#first.note(`${group} is active at ${site}`)
+    for await (const { group } of switchSite(site, addresses, ports))
+      this.#first.note(`${group} is active at ${site}`)
   }
 
   /** Repeats `site switch` until exactly the members of `site` vote. */
@@ -74,7 +75,8 @@ export class SiteOperator {
       const { done } = await failOver(members, { to, acceptDataLoss: true, allowMinority: true })
       return done
     })
-    const leaderAt = (group: Cluster): Host | undefined => world.deployed(group, to).find(({ isLeading }) => isLeading)
+    const leaderAt = (group: Cluster): Host | undefined =>
+      world.deployed(group, to).find(({ isLeading }) => isLeading)
     await cluster.until('the surviving site elects a leader', LIMIT_MS, () => world.groups.every(leaderAt))
     const latest = new Map(world.groups.map((group) => [group, leaderAt(group)?.member.clusterId ?? '']))
     if (world.groups.length > 1) {
@@ -89,7 +91,8 @@ export class SiteOperator {
   returnSite(output: string): Promise<void> {
     return this.#untilUninterrupted('site return', async (members) => {
       const absent = (await returnSite(members, { output })).flatMap((group) => group.absent)
-      if (absent.length > 0) throw new BrokerError('INCOMPLETE', absent.map(({ reason }) => reason).join('\n'))
+      if (absent.length > 0)
+        throw new BrokerError('INCOMPLETE', absent.map(({ reason }) => reason).join('\n'))
       return true
     })
   }
@@ -98,7 +101,11 @@ export class SiteOperator {
   async deploy(active: Site): Promise<void> {
     const world = this.#world
     for (const host of world.deployed()) {
-      await this.#first.until('the group has a leader', LIMIT_MS, () => world.leaderOf(host.cluster) !== undefined)
+      await this.#first.until(
+        'the group has a leader',
+        LIMIT_MS,
+        () => world.leaderOf(host.cluster) !== undefined,
+      )
       const leader = world.leaderOf(host.cluster) ?? broken('the group has a leader')
       const listed = leader.parts?.members.inLog.find(({ peer }) => peer === host.peer)
       if (listed?.id === host.id && listed.folderId === host.folderId) continue
@@ -151,14 +158,17 @@ export class SiteOperator {
     const { workstation } = this
     const { scheduler, clock } = this.#first
     const hosts = this.#world.deployed()
-    const siteOf = (endpoint: string): string => hosts.find(({ client }) => client === endpoint)?.site ?? endpoint
+    const siteOf = (endpoint: string): string =>
+      hosts.find(({ client }) => client === endpoint)?.site ?? endpoint
     return {
       members: hosts.map((host) => this.#siteMember(host)),
       leaderSites: async () => {
         const verdicts = await scheduler.resumed(() => workstation.status())
         return new Map(
           verdicts.flatMap(({ group, members }) =>
-            members.flatMap(({ status, endpoint }) => (status?.role === 'leader' ? [[group, siteOf(endpoint)]] : [])),
+            members.flatMap(({ status, endpoint }) =>
+              status?.role === 'leader' ? [[group, siteOf(endpoint)]] : [],
+            ),
           ),
         )
       },
@@ -185,7 +195,8 @@ export class SiteOperator {
     const overSsh = <T>(run: () => T | Promise<T>): Promise<T> =>
       scheduler.resumed(async () => {
         await this.#first.sleep(this.#prng.below(50, 1))
-        if (!this.workstation.reaches(host)) throw new BrokerError('INCOMPLETE', `${host.name} does not answer`)
+        if (!this.workstation.reaches(host))
+          throw new BrokerError('INCOMPLETE', `${host.name} does not answer`)
         try {
           return await run()
         } catch (error) {

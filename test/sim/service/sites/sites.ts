@@ -6,7 +6,7 @@ import { CatalogChanges } from './catalog-changes.ts'
 import { Consumers } from './consumers.ts'
 import { found } from './founding.ts'
 import { type Host, otherSite, type Site } from './host.ts'
-import { checkHealthy, checkOneWriter, converge, watchVoters } from './invariants.ts'
+import { checkCutSwitch, checkHealthy, checkOneWriter, converge, watchVoters } from './invariants.ts'
 import { LostMessages } from './lost-messages.ts'
 import { OfflineSteps } from './offline.ts'
 import type { Disaster, SitePlan, Story } from './plan.ts'
@@ -42,7 +42,7 @@ export class Sites {
     this.#steps = new OfflineSteps(world, prng.split())
     this.#operator = new SiteOperator(world, this.#steps, prng.split())
     this.#catalog = new CatalogChanges(world, this.#operator, this.#senders, prng.split())
-    this.#lost = new LostMessages(world, this.#senders)
+    this.#lost = new LostMessages(world, this.#senders, this.#operator)
   }
 
   async run(): Promise<void> {
@@ -71,7 +71,8 @@ export class Sites {
   async #breakConnections(): Promise<void> {
     for (;;) {
       await this.#first.sleep(this.#prng.below(1000))
-      if (!this.#first.isFaultFreeSince(this.#first.nowMs + 1) && this.#senders.isSending) this.#world.network.breakAny()
+      if (!this.#first.isFaultFreeSince(this.#first.nowMs + 1) && this.#senders.isSending)
+        this.#world.network.breakAny()
     }
   }
 
@@ -94,7 +95,8 @@ export class Sites {
     const world = this.#world
     await this.#beginSwitch()
     world.areSitesCut = true
-    await this.#first.sleep(this.#prng.below(4000, 1000))
+    if (this.#prng.chance(0.7)) await checkCutSwitch(world, this.#operator.workstation, this.#active)
+    else await this.#first.sleep(this.#prng.below(2000))
     world.areSitesCut = false
     if (this.#prng.chance(0.5)) this.#active = otherSite(this.#active)
     await this.#operator.activate(this.#active)
@@ -114,7 +116,8 @@ export class Sites {
       cluster.note(`operator: site switch --to ${site} of ${group.group}`)
       switching = world.call(group, undefined, async ({ parts }) => parts?.changes.switchSite(site), 1)
     }
-    const isJoint = (): boolean => leader?.parts?.members.inLog.some(({ role }) => role === 'leaving') !== false
+    const isJoint = (): boolean =>
+      leader?.parts?.members.inLog.some(({ role }) => role === 'leaving') !== false
     for (const endMs = cluster.nowMs + SWITCH_MS_MAX; !isJoint() && cluster.nowMs < endMs; )
       await cluster.sleep(Math.max(0.2, cluster.settings.linkUs / 4000))
     if (this.#prng.chance(0.7)) await this.#roundTrips()
@@ -130,7 +133,7 @@ export class Sites {
     const removing = prng.pick<Site | undefined>([former, former, otherSite(former), undefined])
     if (disaster !== 'lostInSwitch') await this.#changeMembers(former, removing)
     const isFormerFirst = ['lostInSwitch', 'bothSites'].includes(disaster) && prng.chance(0.3)
-    const count = ['failover', 'lostInSwitch'].includes(disaster) ? 1 : prng.pick([2, 2, 2, 3])
+    const count = ['failover', 'lostInSwitch'].includes(disaster) ? 1 : prng.pick([2, 2, 2, 2, 3])
     for (let done = 0; done < count; done++) {
       const to = done === 0 && isFormerFirst ? former : otherSite(this.#active)
       if (done > 0 && disaster === 'failBack') await this.#meet()
@@ -180,13 +183,18 @@ export class Sites {
     await cluster.sleep(1000)
     const leader = world.deployed(cluster, site).find(({ isLeading }) => isLeading)
     if (leader === undefined || !isQuiet) return
-    const spare = world.hosts.find((host) => host.cluster === cluster && host.site === site && !host.isDeployed)
+    const spare = world.hosts.find(
+      (host) => host.cluster === cluster && host.site === site && !host.isDeployed,
+    )
     if (spare !== undefined && prng.chance(0.8)) {
       cluster.tally.add('fault: member added on a branch')
       await this.#operator.add(leader, spare, false)
-      await cluster.until('a new member votes', 60_000, () =>
-        spare.parts?.members.inLog.every(({ role, goal }) => role !== 'leaving' && goal !== 'voter') === true &&
-        spare.parts.members.inLog.some(({ id }) => id === spare.id),
+      await cluster.until(
+        'a new member votes',
+        60_000,
+        () =>
+          spare.parts?.members.inLog.every(({ role, goal }) => role !== 'leaving' && goal !== 'voter') ===
+            true && spare.parts.members.inLog.some(({ id }) => id === spare.id),
       )
     }
     if (site !== removing) return
@@ -225,7 +233,8 @@ export class Sites {
   async #disturb(): Promise<void> {
     const [world, cluster, prng] = [this.#world, this.#first, this.#prng]
     await this.#roundTrips()
-    const host = (prng.chance(0.5) ? world.leaderOf(prng.pick(world.groups)) : undefined) ?? prng.pick(world.deployed())
+    const host =
+      (prng.chance(0.5) ? world.leaderOf(prng.pick(world.groups)) : undefined) ?? prng.pick(world.deployed())
     const fault = prng.pick(['crash', 'partition'] as const)
     if (!world.has(fault)) return
     cluster.note(`${fault} of ${host.name}`)

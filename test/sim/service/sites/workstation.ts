@@ -60,13 +60,16 @@ export class Workstation {
     const world = this.#world
     const targets = world.groups.map((cluster) => world.deployed(cluster, site).map(({ client }) => client))
     const connect = (addresses: readonly string[]): never =>
-      stub((name: string, request: object) => this.open(addresses, 'dledger.v1.Cluster').call(name, request, CALL))
+      stub((name: string, request: object) =>
+        this.open(addresses, 'dledger.v1.Cluster').call(name, request, CALL),
+      )
     return joinGroups({ targets }, { connect, clock: world.first.clock })
   }
 
   async #call(address: string, serviceName: string, name: string, request: object): Promise<object> {
     const { hosts, first } = this.#world
-    const host = hosts.find(({ client }) => client === address) ?? broken('a host has the address', { address })
+    const host =
+      hosts.find(({ client }) => client === address) ?? broken('a host has the address', { address })
     await first.sleep(this.reaches(host) ? 1 : UNREACHED_MS)
     const { service } = host.member
     if (service === null || !this.reaches(host)) throw new BrokerError('CLOSED', `${address} does not answer`)

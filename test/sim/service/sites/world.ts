@@ -58,7 +58,8 @@ export class World {
   /** The deployed hosts, of one group or one site if that is given. */
   deployed(cluster?: Cluster, site?: Site): Host[] {
     return this.hosts.filter(
-      (host) => host.isDeployed && host.cluster === (cluster ?? host.cluster) && host.site === (site ?? host.site),
+      (host) =>
+        host.isDeployed && host.cluster === (cluster ?? host.cluster) && host.site === (site ?? host.site),
     )
   }
 
@@ -123,7 +124,8 @@ export class World {
 
   /** Records a failover, whose source has applied the entries of `formerId` up to `index`. Only the first call counts. */
   forked(clusterId: string, formerId: string, index: number): void {
-    if (!this.#histories.has(clusterId)) this.#histories.set(clusterId, this.historyOf(formerId).forkAt(index))
+    if (!this.#histories.has(clusterId))
+      this.#histories.set(clusterId, this.historyOf(formerId).forkAt(index))
   }
 
   #wire(cluster: Cluster): void {
