@@ -157,7 +157,7 @@ export class MemberChanges {
         members: this.#members(),
         faultOf: async (id) => (this.#answers(log.status, id) ? shortageOf(id) : 'does not answer'),
         change: async (target, changed) => {
-          await this.#change(target, ...changed)
+          await this.#change({ ...target, mayAbandon: true }, ...changed)
           logger.info({ site, voters: target.voters }, 'active site switched')
         },
       }).run(checkOnly)
@@ -284,17 +284,22 @@ export class MemberChanges {
   }
 
   /** Commits a new configuration. `changed` has the details of the members that are added or updated. */
-  async #change({ voters, learners }: Target, ...changed: readonly MemberDetails[]): Promise<void> {
+  async #change(
+    { voters, learners, mayAbandon = false }: Target,
+    ...changed: readonly MemberDetails[]
+  ): Promise<void> {
     const { log, members } = this.#options
     const known = [...changed, ...members.inLog]
     // The addresses of departing voters are kept, because the joint configuration may need their votes.
     const ids = new Set([...voters, ...learners, ...this.#current().voters])
     const details = [...ids].map((id) => this.#detailsOf(id, known))
     const highestId = nodeId(Math.max(members.highestId, ...details.map(({ id }) => id)))
-    const target = { voters, learners, details: encodeDetails({ highestId, members: details }) }
+    const target = { voters, learners, mayAbandon, details: encodeDetails({ highestId, members: details }) }
     const outcome = await log.requests.changeMembers(target)
     if (outcome.type === 'unknown') throw notLeader('unknown')
     if (outcome.type === 'changed') return
+    if (outcome.type === 'abandoned')
+      throw refused(`the new voters ${voters.join(', ')} stopped answering, so the change was abandoned`)
     if (!log.leading) throw notLeader('none')
     throw new BrokerError('BUSY', `the members cannot be changed now: ${outcome.reason}`)
   }

@@ -2,7 +2,8 @@
  * A planned switch of the active site, on the leader: one joint change swaps the voters and the standbys. A joint
  * configuration commits only with a majority of both sites, so it is appended only when the target has the whole log.
  * Proposals wait meanwhile, or those in flight when the leader steps down would have an unknown outcome. The hold is only
- * in this leader's memory, so no crash can leave sends closed.
+ * in this leader's memory, so no crash can leave sends closed. If the target falls silent before the joint configuration
+ * commits, the leader abandons the change.
  */
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError, notLeader } from '../base/errors.ts'

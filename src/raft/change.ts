@@ -4,9 +4,9 @@
  * single entry adds or removes them.
  */
 import { assert } from '../base/assert.ts'
-import type { NodeId } from '../base/brand.ts'
+import { logIndex, type NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
-import { appendNext, followMembership, isCaughtUp } from './leader.ts'
+import { appendNext, followMembership, isCaughtUp, isQuorumActive } from './leader.ts'
 import { configurationRecordBytes, isJoint, withoutOutgoing } from './membership.ts'
 import { bestTarget } from './transfer.ts'
 import type { Configuration, Target } from './types.ts'
@@ -35,6 +35,22 @@ export function leaveJoint(core: Core, leading: Leading): void {
 }
 
 /**
+ * Appends the old configuration after an uncommitted joint one whose new voters are silent, instead of stepping down.
+ * Only the leader that appended the joint configuration may do so, because no other node knows that the final one
+ * does not exist. docs/decisions/sites.md has the safety argument.
+ */
+export function abandonChange(core: Core, leading: Leading): void {
+  const { latest, current, previous } = core.membership
+  if (leading.change?.mayAbandon !== true || !isJoint(current)) return
+  assert(latest.index > core.commitIndex, 'a leader leaves a joint configuration in the step that commits it')
+  assert(core.log.termAt(latest.index) === core.term, 'a leader abandons only its own change')
+  assert(previous !== null, 'the configuration before an uncommitted one is not compacted')
+  if (isQuorumActive(core, leading, current) || !isQuorumActive(core, leading, previous)) return
+  appendConfiguration(core, leading, previous)
+  leading.abandonIndex = core.log.lastIndex
+}
+
+/**
  * Stops replicating to removed members once the latest configuration is committed and sent. A removed leader steps
  * down (thesis 4.2.2) and asks the most up-to-date voter to campaign immediately.
  */
@@ -42,7 +58,11 @@ export function endChange(core: Core, leading: Leading): void {
   const { latest, current } = core.membership
   if (latest.index > core.commitIndex || isJoint(current)) return
   if (leading.mayHaveRemovedTargets) followMembership(core, leading)
-  if (leading.change !== null) {
+  if (leading.abandonIndex > 0) {
+    core.out.changeEnded({ type: 'abandoned' })
+    leading.abandonIndex = logIndex(0)
+    leading.change = null
+  } else if (leading.change !== null) {
     assert(isSame(current, leading.change), 'a change results in the requested configuration')
     core.out.changeEnded({ type: 'changed', configuration: current })
     leading.change = null

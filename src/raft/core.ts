@@ -64,6 +64,8 @@ export interface Leading {
   mayHaveRemovedTargets: boolean
   /** The target of a membership change that was requested on this node. */
   change: Target | null
+  /** The entry that abandons `change`; 0 if there is none. Rule: nothing commits before this entry does. */
+  abandonIndex: LogIndex
   transfer: Transfer | null
   /** The leader does not look for a preferred voter before this value of `Core.ticks`. */
   preferAtTick: number

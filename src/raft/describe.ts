@@ -210,6 +210,8 @@ function describeChange(outcome: ChangeOutcome): string {
       return `change refused: ${outcome.reason}`
     case 'changed':
       return `changed to ${describeConfiguration(outcome.configuration)}`
+    case 'abandoned':
+      return 'change abandoned'
     case 'unknown':
       return 'change left to the next leader'
     default:

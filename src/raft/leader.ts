@@ -12,7 +12,7 @@ import { quorumReached } from './quorum.ts'
 import { Rounds } from './rounds.ts'
 import { probableMatchIndex } from './replication.ts'
 import { isLeaderDiskTooSlow } from './slow-disks.ts'
-import type { AppendReply, Payload } from './types.ts'
+import type { AppendReply, Configuration, Payload } from './types.ts'
 
 /** A leader that stepped down because of corruption does not campaign for this many maximum election timeouts. */
 const CAMPAIGN_BLOCK_TIMEOUTS = 4
@@ -40,7 +40,7 @@ export function onPropose(core: Core, payloads: readonly Payload[]): void {
   for (const payload of payloads) appendNext(core, payload, true)
 }
 
-/** A tick on the leader. Ticks advance independently of the disk. */
+/** A tick on the leader. Ticks advance independently of the disk. `checkLeadership` follows. */
 export function tickLeader(core: Core, leading: Leading): void {
   const { options } = core
   leading.rounds.tick()
@@ -53,7 +53,11 @@ export function tickLeader(core: Core, leading: Leading): void {
     leading.caughtUpIndex = leading.recentIndex
     leading.recentIndex = core.log.lastIndex
   }
-  if (!isQuorumActive(core, leading)) {
+}
+
+/** Steps down without a quorum, or with a disk that is much slower than the others. */
+export function checkLeadership(core: Core, leading: Leading): void {
+  if (!isQuorumActive(core, leading, core.membership.current)) {
     core.becomeFollower(core.term, 0, 'majoritySilent')
   } else if (isLeaderDiskTooSlow(core, leading)) {
     core.becomeFollower(core.term, 0, 'diskStalled')
@@ -109,6 +113,8 @@ export function advanceCommit(core: Core, leading: Leading): void {
   const index = quorumReached(core.membership.current, (voter) =>
     voter === core.id ? durableIndex : (leading.progress.get(voter)?.matchIndex ?? 0),
   )
+  // A node that took an abandoned joint configuration for committed could win an election and complete the change.
+  if (index < leading.abandonIndex) return
   if (index > core.commitIndex && core.log.termAt(logIndex(index)) === core.term) {
     core.commitTo(logIndex(index))
   }
@@ -146,8 +152,8 @@ export function isCaughtUp(core: Core, leading: Leading, id: NodeId): boolean {
 }
 
 /** Check-quorum: a peer counts if it has replied to a round that is younger than an election timeout. */
-function isQuorumActive(core: Core, leading: Leading): boolean {
-  const heard = quorumReached(core.membership.current, (voter) =>
+export function isQuorumActive(core: Core, leading: Leading, configuration: Configuration): boolean {
+  const heard = quorumReached(configuration, (voter) =>
     voter === core.id ? leading.rounds.current : (leading.progress.get(voter)?.heardRound ?? 0),
   )
   return leading.rounds.isRecent(heard)
@@ -166,6 +172,7 @@ function freshLeading(core: Core): Leading {
     progress: new Map(),
     mayHaveRemovedTargets: false,
     change: null,
+    abandonIndex: logIndex(0),
     transfer: null,
     preferAtTick: core.ticks + core.options.electionTicksMax,
     rounds: new Rounds(core.options.electionTicksMin),

@@ -9,7 +9,7 @@
  */
 import { assert, unreachable } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
-import { endChange, leaveJoint, onChangeMembers } from './change.ts'
+import { abandonChange, endChange, leaveJoint, onChangeMembers } from './change.ts'
 import { Core } from './core.ts'
 import { settleDoubt } from './doubt.ts'
 import {
@@ -24,7 +24,7 @@ import {
 } from './election.ts'
 import { answerLeader, isWellFormed, onAppend, onFollowerPersisted } from './follower.ts'
 import { checkInvariants, markOf, type Mark } from './invariants.ts'
-import { advanceCommit, onAppendReply, onDamaged, onPropose, tickLeader } from './leader.ts'
+import { advanceCommit, checkLeadership, onAppendReply, onDamaged, onPropose, tickLeader } from './leader.ts'
 import { advanceReads, onReadIndex } from './read-index.ts'
 import { replicate } from './replication.ts'
 import { isPossible, onInstallSnapshot, onSnapshotReported } from './snapshot.ts'
@@ -152,6 +152,8 @@ function take(core: Core, input: Input): void {
 function tick(core: Core): void {
   if (core.leading === null) return tickElection(core)
   tickLeader(core, core.leading)
+  abandonChange(core, core.leading)
+  checkLeadership(core, core.leading)
   if (core.leading !== null) tickTransfer(core, core.leading)
 }
 

@@ -170,6 +170,8 @@ export interface Target {
   readonly learners: readonly NodeId[]
   /** As in `Configuration`. */
   readonly details?: Uint8Array
+  /** The leader returns to the old voters if it loses the new ones before the joint configuration commits. */
+  readonly mayAbandon?: boolean
 }
 
 export type Input =
@@ -260,6 +262,8 @@ export type ChangeOutcome =
   | { readonly type: 'refused'; readonly reason: string }
   /** The requested configuration is committed. */
   | { readonly type: 'changed'; readonly configuration: Configuration }
+  /** The new voters fell silent, and the configuration from before the request is committed again. */
+  | { readonly type: 'abandoned' }
   /** This node lost leadership. The next leader may or may not complete the change. */
   | { readonly type: 'unknown' }
 

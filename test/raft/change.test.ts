@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
-import { logIndex } from '../../src/base/brand.ts'
+import { logIndex, nodeId } from '../../src/base/brand.ts'
 import { leading, passTime, withLearner, outcomes, lastReason, ask } from './groups.ts'
 import {
   append,
@@ -266,4 +266,64 @@ test('a leader does not rebuild its replication targets while the configuration 
   node.persist()
   node.answer(2, 3, 4)
   expect(learners).not.toHaveBeenCalled()
+})
+
+describe('a change whose new voters fall silent', () => {
+  const tickWith = (node: Solo, answer: () => void): void => {
+    for (let at = 0; at < ELECTION_TICKS_MAX; at++) {
+      node.tick()
+      node.persist()
+      answer()
+    }
+  }
+  const switching = (mayAbandon: boolean): Solo => {
+    const node = withLearner()
+    node.step({ type: 'changeMembers', voters: [nodeId(4)], learners: [], mayAbandon })
+    node.persist()
+    return node
+  }
+
+  test('is abandoned, and its joint configuration commits only with the entry that abandons it', () => {
+    const node = switching(true)
+    const joint = node.status.configuration.index
+    tickWith(node, () => node.hear(2, matched(1, joint, node.roundTo(2))))
+    expect(node.status).toMatchObject({
+      role: 'leader',
+      commitIndex: joint - 1,
+      configuration: { index: joint + 1, configuration: members([1, 2, 3], [4]) },
+    })
+    node.answer(4)
+    expect(node.status).toMatchObject({ commitIndex: joint - 1, lastIndex: joint + 1 })
+    node.answer(2)
+    expect(node.status.commitIndex).toBe(joint + 1)
+    expect(outcomes(node).at(-1)).toEqual({ type: 'abandoned' })
+    node.change([1, 2, 3])
+    node.persist()
+    node.answer(2)
+    expect(outcomes(node).at(-1)).toMatchObject({ type: 'changed' })
+  })
+
+  test.each([
+    ['without permission', false, [2, 3], []],
+    ['without the old voters', true, [], []],
+    ['once the final configuration exists', true, [2, 3], [2, 4]],
+  ])('is not abandoned %s', (_, mayAbandon, answering, acknowledging) => {
+    const node = switching(mayAbandon)
+    node.answer(...acknowledging)
+    tickWith(node, () => node.answer(...answering))
+    expect(node.status.role).not.toBe('leader')
+    expect(node.status.configuration.configuration.voters).toEqual([4])
+  })
+
+  test('is not abandoned by a later leader, which cannot know whether the final configuration exists', () => {
+    const configuration = members([4], [], [1, 2, 3])
+    const node = solo({ log: [1], configurations: [{ index: logIndex(1), configuration }] })
+    ask(node)
+    for (const peer of [2, 4]) node.hear(peer, preVoteReply(2, true))
+    node.persist()
+    for (const peer of [2, 4]) node.hear(peer, voteReply(2, true))
+    expect(node.status.role).toBe('leader')
+    tickWith(node, () => node.answer(2, 3))
+    expect(node.status.configuration.configuration).toEqual(configuration)
+  })
 })

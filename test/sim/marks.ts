@@ -7,6 +7,7 @@ export const MARKS = [
   'change done',
   'change under fault',
   'change handed on',
+  'change abandoned',
   'configuration cut',
   'leader removed',
   'transfer done',

@@ -74,5 +74,10 @@ export function changeFrom(
   const staying = voters.filter((id) => !leaving.includes(id))
   // Avoid a single voter, because the group could then tolerate no failure.
   if (staying.length + coming.length < 2) return { type: 'changeMembers', voters, learners: [] }
-  return { type: 'changeMembers', voters: [...staying, ...coming], learners: listening }
+  return {
+    type: 'changeMembers',
+    voters: [...staying, ...coming],
+    learners: listening,
+    mayAbandon: change >= 0.5,
+  }
 }

@@ -238,6 +238,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     if (isCut && configuration.index < (write.truncateFrom ?? 0)) this.marks.hit('configuration cut')
     for (const { type } of changes) {
       if (type === 'changed') this.marks.hit(this.network.isWhole ? 'change done' : 'change under fault')
+      if (type === 'abandoned') this.marks.hit('change abandoned')
       if (type === 'unknown') this.marks.hit('change handed on')
     }
     if (inputs.some(({ type }) => type === 'forget')) this.marks.hit('log forgotten')
