@@ -17,7 +17,7 @@ import type {
   RegisterRequest,
   TopicEntry,
 } from '../rpc/generated/namesrv-types.ts'
-import { supersedes } from '../dledger/membership/cluster-lineage.ts'
+import { rootOf, supersedes } from '../dledger/membership/cluster-lineage.ts'
 
 /** A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). */
 export const ENTRY_MS_MAX = 120_000
@@ -56,6 +56,8 @@ type GroupEntries = Map<number, Entry>
 interface Group {
   readonly name: string
   readonly clusterId: string
+  /** The `lineageKey` of the name and the cluster id. */
+  readonly lineage: string
   /** The order in which the groups first registered. */
   readonly sequence: number
   readonly entries: GroupEntries
@@ -69,6 +71,11 @@ export class RouteTable {
   readonly #byName = new Map<string, Map<string, Group>>()
   /** The groups that hold each topic. Rule: no inner map is empty. */
   readonly #byTopic = new Map<string, Map<Group, TopicEntry>>()
+  /**
+   * The newest epoch that has registered, by `lineageKey`. It outlasts the registrations, because a link that is cut again
+   * does not revive a superseded epoch. Rule: at most `GROUPS_MAX` entries, and none for an original cluster id.
+   */
+  readonly #newestEpochs = new Map<string, string>()
   #bytes = 0
   #sequence = 0
   /** Rule: no entry is older. */
@@ -104,6 +111,7 @@ export class RouteTable {
     entries.set(request.memberId, { request, seenMs: nowMs, bytes, led })
     this.#bytes = tableBytes
     this.#oldestMs = Math.min(this.#oldestMs, nowMs)
+    this.#noteEpoch(request)
     this.#index(known ?? this.#add(request, entries))
   }
 
@@ -145,16 +153,29 @@ export class RouteTable {
     return [...(this.#byTopic.get(topic) ?? [])].filter(([group]) => this.#isRouted(group))
   }
 
-  /** A group leaves the routes once its successor from a failover has a leader, even if its members still register. */
-  #isRouted({ name, clusterId }: Group): boolean {
-    for (const [otherId, { entries }] of this.#byName.get(name) ?? []) {
-      if (otherId !== clusterId && supersedes(otherId, clusterId) && leaderOf(entries)) return false
-    }
-    return true
+  /** A group leaves the routes once any member of a later epoch has registered, even if its own members still register. */
+  #isRouted({ lineage, clusterId }: Group): boolean {
+    const newest = this.#newestEpochs.get(lineage)
+    return newest === undefined || newest === clusterId || !supersedes(newest, clusterId)
+  }
+
+  #noteEpoch({ group, clusterId }: RegisterRequest): void {
+    const key = lineageKey(group, clusterId)
+    if (!supersedes(clusterId, this.#newestEpochs.get(key) ?? rootOf(clusterId))) return
+    this.#newestEpochs.set(key, clusterId)
+    const [oldest] = this.#newestEpochs.keys()
+    if (oldest !== undefined && this.#newestEpochs.size > GROUPS_MAX) this.#newestEpochs.delete(oldest)
   }
 
   #add({ group: name, clusterId }: RegisterRequest, entries: GroupEntries): Group {
-    const group: Group = { name, clusterId, sequence: this.#sequence++, entries, topics: NO_TOPICS }
+    const group: Group = {
+      name,
+      clusterId,
+      lineage: lineageKey(name, clusterId),
+      sequence: this.#sequence++,
+      entries,
+      topics: NO_TOPICS,
+    }
     this.#groups.add(group)
     innerMap(this.#byName, name).set(clusterId, group)
     return group
@@ -192,6 +213,11 @@ export class RouteTable {
       deleteInner(this.#byName, group.name, group.clusterId)
     }
   }
+}
+
+/** Identifies a group through all its epochs. */
+function lineageKey(name: string, clusterId: string): string {
+  return `${name}\n${rootOf(clusterId)}`
 }
 
 function innerMap<Key, Value>(outer: Map<string, Map<Key, Value>>, name: string): Map<Key, Value> {

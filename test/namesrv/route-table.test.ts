@@ -133,16 +133,27 @@ test('the topic index follows a changed list, a new leader and expiry', () => {
   expect(holders('c', ENTRY_MS_MAX + 1_001)).toEqual([])
 })
 
-test('a superseded group leaves the routes once its successor leads, although it still registers', () => {
+test('a superseded group leaves the routes once its successor registers, although it still registers', () => {
   const table = new RouteTable()
   const clusterId = 'c1.r1-0123abcd'
   const routed = () =>
     table.holders(registration(1).topics[0].name, 0).map(([{ leader }]) => leader?.clusterId)
-  table.register(registration(2, { clusterId, leaderId: 0 }), 0)
   table.register(registration(1), 0)
   expect(routed()).toEqual(['c1'])
+  table.register(registration(2, { clusterId, leaderId: 0 }), 0)
+  table.register(registration(1, { term: 99 }), 0)
+  expect(routed()).toEqual([])
   table.register(registration(1, { clusterId }), 0)
   table.register(registration(1), 0)
   expect(routed()).toEqual([clusterId])
   expect(table.registrations(0)).toHaveLength(1)
+})
+
+test('a superseded group stays out of the routes after the registrations of its successor expire', () => {
+  const table = new RouteTable()
+  const laterMs = ENTRY_MS_MAX + 1
+  table.register(registration(1, { clusterId: 'c1.r2-0123abcd' }), 0)
+  for (const clusterId of ['c1', 'c1.r1-ffffffff', 'other'])
+    table.register(registration(1, { clusterId }), laterMs)
+  expect(table.registrations(laterMs).map(({ leader }) => leader?.clusterId)).toEqual(['other'])
 })
