@@ -90,6 +90,10 @@ export class KnownMembers {
     this.#learned = null
   }
 
+  get logged(): LoggedMembers {
+    return this.#logged
+  }
+
   /** The members of the latest configuration in the local log, by id. */
   get inLog(): readonly KnownMember[] {
     return this.#membersOf(this.#logged.latest.configuration)

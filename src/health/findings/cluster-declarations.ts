@@ -1,5 +1,16 @@
 /** The findings that come from comparing a broker group with the other groups of its cluster. Pure. */
-import { type Commands, declared, membersText, NUMBER, NUMBERS, runbook, TEXT, TEXTS } from './declaration.ts'
+import {
+  type Commands,
+  declared,
+  FLAG,
+  membersText,
+  NUMBER,
+  NUMBERS,
+  runbook,
+  TEXT,
+  TEXTS,
+} from './declaration.ts'
+import { SITES_PAGE } from './group-declarations.ts'
 
 const DRIFT = runbook('drift-between-groups')
 const REPEAT_TOPIC_COMMAND = `unless a change is still running, repeat the topic or cluster command that was interrupted (${DRIFT})`
@@ -34,6 +45,15 @@ export const CLUSTER_DECLARATIONS = {
       `${membersText(memberIds)} cannot reach group ${otherGroup}, which has a leader`,
     advice: ({ group, otherGroup }) =>
       `check the network and peerTls between the peer ports of ${group} and ${otherGroup} (${runbook('groups-cut-off-from-each-other')})`,
+  }),
+  'active-sites-differ': declared({
+    meaning:
+      'The group is active at `site`, and others at `toSite`. `isReady`: the standbys there follow their leaders.',
+    fields: { site: TEXT, toSite: TEXT, otherGroups: TEXTS, isReady: FLAG },
+    text: ({ site, toSite, otherGroups }) =>
+      `this group is active at site ${site}, and ${otherGroups.join(', ')} at site ${toSite}: the cluster depends on both sites`,
+    advice: ({ toSite, isReady }, { cli }) =>
+      `${isReady ? '' : `once the standbys at ${toSite} are healthy, `}run: ${cli} site switch --to ${toSite} (${SITES_PAGE}#switching-sites)`,
   }),
   'group-replaced': declared({
     meaning: 'A recorded group now has another cluster id.',

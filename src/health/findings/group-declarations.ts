@@ -20,6 +20,8 @@ export const SITES_PAGE = 'docs/operating/second-site.md'
 
 const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
 
+const SUCCESSOR_ADVICE = `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
+
 export const GROUP_DECLARATIONS = {
   'no-member-answers': declared({
     meaning: 'No member answers. `isGroupKnown` is false if nothing names the group either.',
@@ -32,7 +34,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'no-leader': declared({
     meaning:
-      'No leader has a majority. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared.',
+      'No leader has a majority. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice.',
     fields: {
       leaderId: NUMBER,
       following: NUMBER,
@@ -49,6 +51,8 @@ export const GROUP_DECLARATIONS = {
         'restore-network',
         'wait',
         'clear-doubt',
+        'end-switch',
+        'return-site',
       ),
       absentIds: optional(NUMBERS),
       absentEndpoints: optional(TEXTS),
@@ -67,7 +71,11 @@ export const GROUP_DECLARATIONS = {
     advice: ({ remedy, voters, needed, running, ...members }, { cli }) => {
       switch (remedy) {
         case 'use-successor':
-          return `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
+          return SUCCESSOR_ADVICE
+        case 'return-site':
+          return returnAdvice(cli)
+        case 'end-switch':
+          return undefined
         case 'check-addresses':
           return `another cluster answers at addresses of this one: check the cluster id and the addresses in each configuration (${runbook('wrong-process-at-an-address')})`
         case 'get-access':
@@ -90,6 +98,36 @@ export const GROUP_DECLARATIONS = {
           return unreachable(remedy)
       }
     },
+  }),
+  'switch-interrupted': declared({
+    meaning: 'A site switch has left the group without a leader.',
+    fields: {
+      group: TEXT,
+      fromSite: TEXT,
+      toSite: TEXT,
+      fromEndpoints: TEXTS,
+      remedy: oneOf('wait', 'fail-over-to-target', 'ask-former-site'),
+    },
+    text: ({ fromSite, toSite }) => `the switch from site ${fromSite} to site ${toSite} was interrupted`,
+    advice: ({ group, fromSite, toSite, fromEndpoints, remedy }, { cli }) => {
+      const failover = `${cli} site failover conf --to ${toSite} --broker-group ${group} --accept-data-loss`
+      const restore =
+        'restore the link and start any stopped members: the switch then ends by itself. If that takes too long,'
+      const page = `(${SITES_PAGE}#an-interrupted-switch)`
+      return {
+        wait: 'check again in a few seconds: the group may still finish or abandon the switch by itself',
+        'fail-over-to-target': `${restore} stop this group's members at ${fromSite}, and run at ${toSite}: ${failover}. That loses no acknowledged message. Do not fail over to ${fromSite}: ${toSite} may already accept messages ${page}`,
+        'ask-former-site': `${restore} run at ${fromSite}, and follow its advice: ${cli} status -e ${fromEndpoints.join(',')}. That site may have abandoned the switch and accept messages, so fail over to ${toSite} only on that advice, or if ${fromSite} is lost ${page}`,
+      }[remedy]
+    },
+  }),
+  'epoch-superseded': declared({
+    meaning:
+      'A member is fenced, so a later epoch has superseded the whole group. `successorId` is its cluster id.',
+    fields: { clusterId: TEXT, successorId: optional(TEXT), hasSites: FLAG },
+    text: ({ clusterId, successorId }) =>
+      `cluster "${clusterId}" is superseded${successorId === undefined ? '' : `, and "${successorId}" survives`}: messages that it still accepts do not reach its successor`,
+    advice: ({ hasSites }, { cli }) => (hasSites ? returnAdvice(cli) : SUCCESSOR_ADVICE),
   }),
   'link-down': declared({
     meaning: 'A member cannot reach running members.',
@@ -157,4 +195,9 @@ export const GROUP_DECLARATIONS = {
         ? `give the cluster's CA with --ca FILE or DLEDGER_CA, and --cert and --key-file if a client certificate is required; or use --profile FILE (${runbook('status-is-denied')})`
         : `set DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY, or use --profile FILE, for a user that may read the cluster (${runbook('status-is-denied')})`,
   }),
+}
+
+/** The only advice for the members of a superseded site, which may have the only copy of acknowledged messages. */
+export function returnAdvice(cli: string): string {
+  return `keep clients away from the superseded members, and keep their data. To save the messages that only they have and make them standbys, run: ${cli} site return conf (${SITES_PAGE}#returning-the-old-site)`
 }

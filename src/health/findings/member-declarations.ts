@@ -15,7 +15,7 @@ import {
   TEXT,
   who,
 } from './declaration.ts'
-import { SITES_PAGE } from './group-declarations.ts'
+import { returnAdvice, SITES_PAGE } from './group-declarations.ts'
 
 const PROBLEM: Field<ProblemCode> = {}
 
@@ -47,6 +47,7 @@ export const MEMBER_DECLARATIONS = {
         'replace-by-occupant',
         'keep-occupant',
         'set-occupant-aside',
+        'return-site',
       ),
       occupantId: optional(NUMBER),
     },
@@ -61,6 +62,8 @@ export const MEMBER_DECLARATIONS = {
           return `${who(member)} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
         case 'start-standby':
           return `after a failover, bring the old site back with: ${cli} site return (${SITES_PAGE}#returning-the-old-site). Otherwise start the standby, or restore the network to it (${runbook('standby-behind')})`
+        case 'return-site':
+          return returnAdvice(cli)
         case 'start-member': {
           const moved = member.hasQuorum
             ? ` If it already runs at a new address, run: ${cli} member update ${memberId}${groupFlag(member)} --peer HOST:PORT --client HOST:PORT.`
@@ -87,7 +90,15 @@ export const MEMBER_DECLARATIONS = {
       ...CHANGE,
       problem: PROBLEM,
       detail: TEXT,
-      remedy: oneOf('see-runbook', 'rejoin', 'free-disk-space', 'upgrade', 'stop', 'restore-data-directory'),
+      remedy: oneOf(
+        'see-runbook',
+        'rejoin',
+        'free-disk-space',
+        'upgrade',
+        'stop',
+        'restore-data-directory',
+        'return-site',
+      ),
       remedyDetail: optional(TEXT),
     },
     text: (member, { cli }) => `${who(member)}: ${withCliCommand(member.detail, cli)}`,
@@ -97,6 +108,7 @@ export const MEMBER_DECLARATIONS = {
         rejoin: `see ${runbook('restored-group')}`,
         'free-disk-space': withCliCommand(member.remedyDetail ?? '', cli),
         upgrade: 'upgrade the remaining members, one at a time (docs/operating/upgrade.md)',
+        'return-site': returnAdvice(cli),
         stop: `stop ${who(member)}`,
         'restore-data-directory': refusedAdvice(member, cli),
       })[member.remedy],
@@ -143,12 +155,14 @@ export const MEMBER_DECLARATIONS = {
       `stop ${who(member)} and move "tables" and "log/checkpoint" out of its data folder: at its next start it rebuilds them from its log or from another member. If it knows only format level 4 or lower, upgrade it before that start`,
   }),
   'member-superseded': declared({
-    meaning: 'A member of a superseded cluster still runs.',
-    fields: { ...MEMBER, clusterId: TEXT, isFenced: FLAG },
+    meaning: 'A member of a superseded cluster still runs. `successorId` is the cluster id that survives.',
+    fields: { ...MEMBER, clusterId: TEXT, isFenced: FLAG, successorId: TEXT, isLeader: FLAG, hasSites: FLAG },
     text: (member) =>
-      `${who(member)} belongs to cluster "${member.clusterId}", which a recovery has superseded, and ${member.isFenced ? 'is fenced' : 'is NOT fenced and may still serve clients'}`,
-    advice: ({ endpoint }) =>
-      `stop the process at ${endpoint} and disable its service, or run "site return" after a site failover (${runbook('fenced-member')})`,
+      `${who(member)} belongs to cluster "${member.clusterId}", which "${member.successorId}" has superseded, and ${member.isFenced ? 'is fenced' : `is NOT fenced and ${member.isLeader ? 'still leads' : 'may still serve clients'}`}`,
+    advice: ({ endpoint, hasSites }, { cli }) =>
+      hasSites
+        ? returnAdvice(cli)
+        : `stop the process at ${endpoint} and disable its service (${runbook('fenced-member')})`,
   }),
 }
 

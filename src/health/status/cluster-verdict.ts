@@ -1,6 +1,7 @@
 /** Judges every broker group by itself and, where groups have joined, against the others. Pure. */
 import type { Commands } from '../findings/declaration.ts'
 import { adviceOf, type Finding, reported, textsOf } from '../findings/finding.ts'
+import { activeSiteFindings } from './active-sites.ts'
 import { awaitsRejoin, clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
 import { removedAmong } from './removed-groups.ts'
 import type { GroupFacts, GroupVerdict } from './status-facts.ts'
@@ -30,7 +31,7 @@ export function judgeCluster(
     const findings = [
       ...group.findings,
       ...reported('fault', faults, commands),
-      ...reported('warning', [...own, ...leftovers], commands),
+      ...reported('warning', [...own, ...leftovers, ...activeSiteFindings(group, all)], commands),
     ]
     return {
       ...group,

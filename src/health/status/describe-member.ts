@@ -27,6 +27,7 @@ import { type MembershipFacts, peerStates } from '../../admin/peer-states.ts'
 import { lastBackupMs } from '../../admin/last-backup.ts'
 import { runbook } from '../findings/declaration.ts'
 import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
+import { siteSwitchState } from './interrupted-switch.ts'
 import { sentenceFields } from './member-problems.ts'
 import { fallbackNotes } from './peer-notes.ts'
 import type { Overload } from './overload.ts'
@@ -126,6 +127,7 @@ export function describeMember(
     ...(members.some(({ standby }) => standby) && {
       recoveryPointMsMax: broker.settings.value('standby.recoveryPointMsMax'),
     }),
+    ...(members.some(({ site }) => site) && { siteSwitch: siteSwitchState(facts.members.logged, members) }),
     peers,
     uptimeMs: Math.round(clock.mono() - facts.startedMono),
     diskFreeBytes: freeBytes,

@@ -29,12 +29,17 @@ export interface MemberFacts {
   readonly occupant?: { readonly id: number; readonly isForeign: boolean; readonly isNamesake?: true }
 }
 
+export interface SupersededMember extends MemberFacts {
+  /** The cluster id of the newest known epoch. */
+  readonly successorId: string
+}
+
 /** One broker group with all its listed members, reachable or not, in the order of their ids. */
 export interface GroupFacts {
   readonly group: string
   readonly members: readonly MemberFacts[]
-  /** Running members of the clusters that this one has superseded by `member recover`. */
-  readonly superseded?: readonly MemberFacts[]
+  /** Running members of the epochs that this one has superseded, by a site failover or `member recover`. */
+  readonly superseded?: readonly SupersededMember[]
   /** Entry points that do not answer and are not the address of any member. */
   readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error' | 'denied'>[]
 }

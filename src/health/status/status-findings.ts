@@ -1,9 +1,11 @@
 /** Finds why members are missing from a group or from its quorum, and selects the remedy. Pure. */
-import type { PeerStatus } from '../../rpc/generated/admin-types.ts'
+import { storedSuccessor } from '../../base/text/legacy-text.ts'
+import type { MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import type { Finding, FindingOf } from '../findings/finding.ts'
+import { interruptedSwitch } from './interrupted-switch.ts'
 import { hasProblem, problemsIn, refusalIn } from './member-problems.ts'
 import { nameServerFindings } from './name-server-findings.ts'
-import { type GroupFacts, type MemberFacts, subjectOf } from './status-facts.ts'
+import { type GroupFacts, type MemberFacts, subjectOf, type SupersededMember } from './status-facts.ts'
 import { canElect, isConnected, majorityOf, type Quorum } from './status-quorum.ts'
 
 /** The findings about availability, the most urgent first. */
@@ -17,12 +19,35 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum): Finding
   }))
   return [
     ...electionFindings(quorum),
-    ...members.flatMap((member) => memberFindings(member, members, quorum)),
+    ...members.flatMap((member) => memberFindings(member, facts, quorum)),
+    ...fenceFindings(quorum),
     ...linkFindings(members, quorum),
     ...linked.flatMap(tlsFindings),
     ...refusals(linked),
-    ...(facts.superseded ?? []).filter((member) => member.status?.role !== 'refused').map(supersededFinding),
+    ...unfencedFindings(facts),
   ]
+}
+
+/** The members of superseded epochs that may still accept messages. */
+export function unfencedFindings({ superseded = [] }: GroupFacts): Finding[] {
+  return superseded.filter((member) => member.status?.role !== 'refused').map(supersededFinding)
+}
+
+/** One fenced member, even a standby, proves that the whole group is superseded. */
+function fenceFindings(quorum: Quorum): Finding[] {
+  const state = fencedAmong(quorum)
+  if (state === undefined) return []
+  const fence = problemsIn(state).find(({ code }) => code === 'superseded')
+  const successorId = storedSuccessor(fence?.text ?? '')
+  return [{ code: 'epoch-superseded', clusterId: state.clusterId, successorId, hasSites: hasSites(state) }]
+}
+
+function fencedAmong({ members }: Quorum): MemberStatus | undefined {
+  return members.find(({ status }) => hasProblem(status, 'superseded'))?.status
+}
+
+function hasSites(state: MemberStatus | undefined): boolean {
+  return state?.members.some(({ site }) => site) === true
 }
 
 /** Problems that do not affect the verdict of the group. */
@@ -56,6 +81,8 @@ function electionFindings(quorum: Quorum): Finding[] {
   const needed = majorityOf(voters.length)
   const counts = { ...missing, voters: voters.length, needed, running: voting.length }
   const remedy = electionRemedy(quorum, voting, needed)
+  const interrupted = fencedAmong(quorum) === undefined ? interruptedSwitch(quorum.members) : undefined
+  if (interrupted !== undefined) return [{ code: 'no-leader', ...counts, remedy: 'end-switch' }, interrupted]
   if (remedy !== undefined) return [{ code: 'no-leader', ...counts, remedy }]
   const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
   const lacking = needed - (voting.length - inDoubt.length)
@@ -78,11 +105,13 @@ function electionFindings(quorum: Quorum): Finding[] {
 
 /** `undefined` if enough voters run and reach each other. */
 function electionRemedy(
-  { voters, standbys, brokenLinks }: Quorum,
+  quorum: Quorum,
   voting: readonly MemberFacts[],
   needed: number,
 ): NoLeader['remedy'] | undefined {
-  if (voters.some(({ status }) => hasProblem(status, 'superseded'))) return 'use-successor'
+  const { voters, standbys, brokenLinks } = quorum
+  const fenced = fencedAmong(quorum)
+  if (fenced !== undefined) return hasSites(fenced) ? 'return-site' : 'use-successor'
   if (voters.some(({ occupant }) => occupant !== undefined && occupant.isForeign)) return 'check-addresses'
   if (voters.some(({ denied }) => denied !== undefined)) return 'get-access'
   if (voting.length === 0 && standbys.some(({ status }) => status !== undefined)) return 'start-active-site'
@@ -91,9 +120,10 @@ function electionRemedy(
   return voting.some(({ status }) => status?.peers.some(isTlsBlocked)) ? 'correct-tls' : 'restore-network'
 }
 
-function memberFindings(member: MemberFacts, members: readonly MemberFacts[], quorum: Quorum): Finding[] {
+function memberFindings(member: MemberFacts, facts: GroupFacts, quorum: Quorum): Finding[] {
+  const { members } = facts
   const state = member.status
-  if (state === undefined) return [absence(member, members, quorum)]
+  if (state === undefined) return [absence(member, facts, quorum)]
   const found = problemFindings(member, members, quorum)
   if (state.role === 'refused')
     return found.length > 0 ? found : [{ code: 'member-refused', ...changeOf(member, members, quorum) }]
@@ -109,7 +139,8 @@ function memberFindings(member: MemberFacts, members: readonly MemberFacts[], qu
 function problemFindings(member: MemberFacts, members: readonly MemberFacts[], quorum: Quorum): Finding[] {
   const problems = problemsIn(member.status)
   const isRefused = member.status?.role === 'refused'
-  const refusedRemedy = hasProblem(member.status, 'superseded') ? 'stop' : 'restore-data-directory'
+  const fencedRemedy = hasSites(member.status) ? 'return-site' : 'stop'
+  const refusedRemedy = hasProblem(member.status, 'superseded') ? fencedRemedy : 'restore-data-directory'
   const remedyDetail = problems.find(({ code }) => code === 'disk-remedy')?.text
   return problems.flatMap(({ code: problem, text: detail }): Finding[] => {
     if (problem === 'disk-remedy' || problem === 'upgrade-pending') return []
@@ -121,14 +152,17 @@ function problemFindings(member: MemberFacts, members: readonly MemberFacts[], q
   })
 }
 
-function absence(member: MemberFacts, members: readonly MemberFacts[], quorum: Quorum): Finding {
+function absence(member: MemberFacts, facts: GroupFacts, quorum: Quorum): Finding {
+  const { members, superseded = [] } = facts
   const { denied, error, occupant } = member
   if (denied !== undefined) return { code: 'access-denied', ...subjectOf(member), denied, error }
+  const outdated =
+    superseded.find(({ endpoint }) => endpoint === member.endpoint)?.status ?? fencedAmong(quorum)
   return {
     code: 'member-absent',
     ...changeOf(member, members, quorum),
     error,
-    remedy: absenceRemedy(member, members, quorum),
+    remedy: hasSites(outdated) ? 'return-site' : absenceRemedy(member, members, quorum),
     ...(occupant !== undefined && { occupantId: occupant.id }),
   }
 }
@@ -218,9 +252,17 @@ function refusals(members: readonly MemberFacts[]): Finding[] {
   )
 }
 
-function supersededFinding(member: MemberFacts): Finding {
+export function supersededFinding(member: SupersededMember): Finding {
   const { clusterId = '', role } = member.status ?? {}
-  return { code: 'member-superseded', ...subjectOf(member), clusterId, isFenced: role === 'refused' }
+  return {
+    code: 'member-superseded',
+    ...subjectOf(member),
+    clusterId,
+    isFenced: role === 'refused',
+    successorId: member.successorId,
+    isLeader: role === 'leader',
+    hasSites: hasSites(member.status),
+  }
 }
 
 /** Only the end of a rolling upgrade resolves these problems. They are warnings, because each step waits for a healthy group. */

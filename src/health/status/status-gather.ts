@@ -51,11 +51,10 @@ interface Answer {
 export async function gather(entries: readonly string[], ask: Ask): Promise<readonly GroupFacts[]> {
   const answers = await Promise.all(entries.map((address) => askEntry(address, ask)))
   const named = answers.flatMap(listingsIn)
-  // A wrong address can lead to an unrelated cluster, which is not followed.
+  // A wrong address can lead to an unrelated cluster, which is not followed. A superseded epoch is followed, because its
+  // leader may be a member that the surviving one does not know.
   const isWanted = ({ group, clusterId }: Listing): boolean =>
-    named.some(
-      (one) => one.group === group && (one.clusterId === clusterId || supersedes(clusterId, one.clusterId)),
-    )
+    named.some((one) => one.group === group && rootOf(one.clusterId) === rootOf(clusterId))
   const recorded: Listing[] = []
   const wanted = (): Listing[] => [...recorded, ...answers.flatMap(listingsIn).filter(isWanted)]
   // A group's directory is read only after its members have answered, because one that lags may list a removed group.
@@ -63,7 +62,8 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
     await askListed(wanted, answers, ask)
     const countBefore = recorded.length
     for (const listing of currentListings(wanted(), answers).flatMap(recordedIn)) {
-      if (isWanted(listing)) continue
+      if (wanted().some(({ group, clusterId }) => group === listing.group && clusterId === listing.clusterId))
+        continue
       named.push(listing)
       recorded.push(listing)
     }
@@ -94,7 +94,7 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
     members: listing.places.map((place) => memberOf(place, listing, answerOf(answers, listing, place))),
     superseded: answers.flatMap(({ address, status }) =>
       status?.group === listing.group && supersedes(listing.clusterId, status.clusterId)
-        ? [{ id: status.id, endpoint: address, status, error: '' }]
+        ? [{ id: status.id, endpoint: address, status, error: '', successorId: listing.clusterId }]
         : [],
     ),
     failedEndpoints,
@@ -157,6 +157,7 @@ function currentListings(all: readonly Listing[], answers: readonly Answer[]): L
   const isReplacedBy = (old: Listing, other: Listing): boolean => {
     if (other === old || other.group !== old.group) return false
     if (supersedes(other.clusterId, old.clusterId)) return true
+    if (supersedes(old.clusterId, other.clusterId)) return false
     // After a restore on the same addresses, name servers list the former cluster until its entries expire.
     const isTakenOver = old.places.some((place) => isOf(answerOf(answers, old, place)?.status, other))
     return old.source === undefined && isTakenOver

@@ -16,6 +16,8 @@ export interface Quorum {
   readonly missing: MissingLeader | undefined
   /** The newest configuration that a member reports. */
   readonly listed: readonly MemberAddress[]
+  /** Learners and standbys included. */
+  readonly members: readonly MemberFacts[]
   readonly standbys: readonly MemberFacts[]
   readonly voters: readonly MemberFacts[]
   /** The leader and the members that replicate from it, learners included. */
@@ -58,6 +60,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       term: states[0]?.term ?? 0,
       missing,
       listed,
+      members,
       standbys,
       voters,
       replicating: [],
@@ -81,6 +84,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
     term: claim.term,
     missing: undefined,
     listed,
+    members,
     standbys,
     voters,
     replicating,

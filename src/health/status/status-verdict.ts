@@ -11,7 +11,7 @@ import {
   subjectOf,
   type Verdict,
 } from './status-facts.ts'
-import { availabilityFindings, warningsOf } from './status-findings.ts'
+import { availabilityFindings, unfencedFindings, warningsOf } from './status-findings.ts'
 import { isDiskFull, majorityOf, type Quorum, quorumOf, replicationLagOf } from './status-quorum.ts'
 import { securityNotesOf } from './status-security.ts'
 import { judgeStandby, recoveryFindings } from './standby-verdict.ts'
@@ -24,7 +24,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
   const active = facts.members.filter((member) => !standbys.includes(member))
   const faults =
     answering.length === 0
-      ? nobody(facts)
+      ? [...nobody(facts), ...unfencedFindings(facts)]
       : [
           ...availabilityFindings({ ...facts, members: active }, quorum),
           ...laggards(active, quorum),

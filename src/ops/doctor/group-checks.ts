@@ -1,5 +1,9 @@
 /** `doctor -e`: checks running members through what they report. Contacts only the given addresses and broker id 0. */
 import { isIP } from 'node:net'
+import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { sentencesOf } from '../../health/findings/finding.ts'
+import { refusalIn } from '../../health/status/member-problems.ts'
+import { supersededFinding } from '../../health/status/status-findings.ts'
 import { nameServerAdvice } from '../../health/status/name-server-findings.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
@@ -58,9 +62,12 @@ function checkMember(endpoint: string, status: MemberStatus, all: readonly Membe
     ...(status.remotingEndpoint === undefined
       ? []
       : [finding.ok(`${name} serves classic clients at ${status.remotingEndpoint}`)]),
+    ...checkEpoch(endpoint, status, all),
     ...status.problems.map((problem) => finding.warning(problem, 'run status for the state of the group')),
-    ...status.peers.map(({ id, connected, refusal }) => {
+    ...status.peers.map((peer) => {
+      const { id, connected, refusal } = peer
       const link = about('peer', `${name} to member ${id}`)
+      if (refusalIn(peer)?.code === 'superseded') return link.failure(refusal, 'run status for the remedy')
       if (refusal !== '') return link.failure(refusal, 'correct the configuration of one of the two members')
       if (!connected && (listsStandby(status, id) || listsStandby(status, status.id)))
         return link.warning('not connected, which affects only the standby', 'run site status')
@@ -80,6 +87,17 @@ function checkMember(endpoint: string, status: MemberStatus, all: readonly Membe
       : checkDescriptors(name, status.descriptorLimit),
     ...(status.memoryLimitBytes === undefined ? [] : [checkMemory(name, status.memoryLimitBytes)]),
   ]
+}
+
+/** Fails if another member that answers belongs to a later epoch of the group. */
+function checkEpoch(endpoint: string, status: MemberStatus, all: readonly MemberStatus[]): Finding[] {
+  const successorId = all
+    .filter(({ group }) => group === status.group)
+    .reduce((newest, { clusterId }) => (supersedes(clusterId, newest) ? clusterId : newest), status.clusterId)
+  if (successorId === status.clusterId) return []
+  const member = { id: status.id, endpoint, status, error: '', successorId }
+  const { text, advice = '' } = sentencesOf(supersededFinding(member))
+  return [about('member', endpoint).failure(text, advice)]
 }
 
 /** The members of the group that no given address belongs to. */

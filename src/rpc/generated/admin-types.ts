@@ -100,6 +100,17 @@ export interface MemberAddress {
   readonly standby?: boolean
 }
 
+/** A site switch in a member's own log that the member does not know to have ended. */
+export interface SiteSwitchState {
+  /** none; joint: both sites vote; final: only the target votes. */
+  readonly stage: string
+  /** The entry that began the stage. */
+  readonly index: number
+  /** The voters before and after the switch. */
+  readonly formerIds: readonly number[]
+  readonly targetIds: readonly number[]
+}
+
 export interface StateDigest {
   readonly index: number
   readonly digest: string
@@ -160,6 +171,8 @@ export interface MemberStatus {
   readonly peers: readonly PeerStatus[]
   /** The setting standby.recoveryPointMsMax. Absent unless the group has a standby. */
   readonly recoveryPointMsMax?: number
+  /** Absent if no member has a site, and from a member of 0.3.0. */
+  readonly siteSwitch?: SiteSwitchState
   readonly uptimeMs: number
   readonly diskFreeBytes: number
   readonly diskTotalBytes: number

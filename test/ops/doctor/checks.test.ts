@@ -304,6 +304,15 @@ test.each([
   }
 })
 
+test('doctor -e fails for a member whose epoch another member has superseded', async () => {
+  const member: Probes['member'] = (address) =>
+    answer(address, { clusterId: address === 'vm1:8081' ? 'c1' : 'c1.r1-0123abcd' })
+  const findings = await checkGroup(ENDPOINTS, { ...HEALTHY, member })
+  expect(findings.filter(({ level }) => level === 'failure')).toMatchObject([
+    { subject: 'vm1:8081', message: expect.stringContaining('"c1.r1-0123abcd" has superseded') },
+  ])
+})
+
 test('doctor -e reports the members that it was not given, without contacting them', async () => {
   const asked: string[] = []
   const member: Probes['member'] = (address) => {
