@@ -76,6 +76,16 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
       'if (core.term > 0) return',
     ],
   ]),
+  ...mutantsOf('admin/member-changes.ts', null, [
+    ['never abandons a site switch', 'mayAbandon: true', 'mayAbandon: false'],
+  ]),
+  ...mutantsOf('health/status/interrupted-switch.ts', null, [
+    [
+      'advises the target of an abandoned switch to fail over',
+      'formerIds.length - stalled.length < needed',
+      'stalled.length >= 0',
+    ],
+  ]),
   ...mutantsOf('raft/snapshot.ts', 'log', [
     ['never offers a state', '|| !progress.mustRestore(index)', '|| index > 0', 43],
   ]),

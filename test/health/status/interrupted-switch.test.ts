@@ -1,4 +1,4 @@
-/** The cases of an interrupted switch that test/admin/interrupted-switch.test.ts does not reach. */
+/** The cases of an interrupted switch that test/sim/interrupted-switch.test.ts does not reach. */
 import { expect, test } from 'vitest'
 import { interruptedSwitch } from '../../../src/health/status/interrupted-switch.ts'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
