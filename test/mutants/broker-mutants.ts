@@ -2,6 +2,36 @@
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const BROKER_MUTANTS: readonly Mutant[] = [
+  ...mutantsOf('broker/machine/mqtt/relay.ts', null, [
+    [
+      'trims the relay queue as soon as the home group has committed a batch',
+      'if (progress !== undefined && !isHomeGroup(state))',
+      'if (progress !== undefined && end < 0)',
+    ],
+    [
+      'forgets the relay position of a group that has a new cluster id',
+      'keepsFormerIds || isRecorded(state, other)',
+      'isRecorded(state, other)',
+    ],
+  ]),
+  ...mutantsOf('frontends/mqtt/groups/relay-job.ts', null, [
+    [
+      'relays reused offsets under the former cluster id',
+      ' && broker.brokerGroups.rejoinReason === undefined',
+      '',
+    ],
+  ]),
+  ...mutantsOf('frontends/mqtt/groups/relay-resumption.ts', null, [
+    ['trusts a relay position beyond the fork', 'forkOf(forks, taken.clusterId) ?? taken.end', 'taken.end'],
+    [
+      'relays the messages of a former home group to the next one',
+      'isSameHome ? previous.start : cursor',
+      '0',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/compaction.ts', null, [
+    ['copies relayed messages in a compaction', '    await trimRelayed(this.#options)\n', ''],
+  ]),
   ...mutantsOf('broker/machine/queue/send.ts', 'broker', [
     ['stores a repeat again', 'if (sent !== undefined) {', 'if (sent !== undefined && i < 0) {'],
   ]),

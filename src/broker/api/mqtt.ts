@@ -1,9 +1,17 @@
 /** The state of MQTT sessions, and the operations that change it. */
 export { addressedName, DISPATCH_PROPERTY, NAME_PROPERTY } from '../machine/mqtt/addressed-name.ts'
-export { relayBacklog } from '../machine/mqtt/addressed-sends.ts'
+export { relayBacklog, relayCursor } from '../machine/mqtt/addressed-sends.ts'
 export { neededFrom } from '../machine/mqtt/backlog.ts'
 export { LevelTree } from '../machine/mqtt/level-tree.ts'
-export { batchLayout, CURSOR, DELIVERY, OPTIONS, RELAY_FIELDS, RESULTS } from '../machine/mqtt/mqtt-codec.ts'
+export {
+  batchLayout,
+  CURSOR,
+  DELIVERY,
+  OPTIONS,
+  RELAY_FIELDS,
+  RELAY_POSITION,
+  RESULTS,
+} from '../machine/mqtt/mqtt-codec.ts'
 export {
   type Eviction,
   EVICTIONS,
@@ -25,6 +33,9 @@ export {
   type Refusal,
   refusedAs,
   type RelayBatch,
+  type RelayPosition,
+  type RelayProgress,
+  type RelaySource,
   type Result,
   type Step,
   type SubscriptionOptions,

@@ -9,7 +9,7 @@
 /** Supported by every version. A new group starts at this level. */
 export const FIRST_LEVEL = 1
 /** The highest level that this version supports. Each release that adds kinds or versions increments it. */
-export const NEWEST_LEVEL = 15
+export const NEWEST_LEVEL = 16
 
 /** Topics can be of type LITE, and a group can read its lite topics exclusively (`lite/`). */
 export const LITE_LEVEL = 2
@@ -223,3 +223,5 @@ export const JMS_COMMON_DEAD_LETTERS_LEVEL = 15
  * (`dead-letter-origins.ts`).
  */
 export const JMS_DEAD_LETTER_ORIGINS_LEVEL = 15
+/** A relay queue keeps its relayed messages behind a cursor, which the step `resumeRelay` can set back (`mqtt/relay.ts`). */
+export const MQTT_RELAY_CURSOR_LEVEL = 16

@@ -9,6 +9,7 @@ import { LeaderJob } from '../leader-job.ts'
 import { endLostHolders } from '../lease/lost-holders.ts'
 import type { Trim } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
+import { relayCursor } from '../machine/mqtt/addressed-sends.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
 import type { Session } from '../machine/mqtt/mqtt-rows.ts'
 import type { Step } from '../machine/mqtt/operations.ts'
@@ -102,6 +103,17 @@ export async function trimFilters(
   }
   for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND)
     await proposeUntilFinished(log, { type: 'trim', queues: queues.slice(at, at + QUEUES_PER_COMMAND) })
+}
+
+/** Trims the relayed messages of the relay queue, so that a compaction does not copy them. */
+export async function trimRelayed({
+  view,
+  log,
+}: Pick<MqttMaintenanceOptions, 'view' | 'log'>): Promise<void> {
+  const { relayQueue } = view.mqtt
+  const minOffset = queueOffset(relayCursor(view.mqtt))
+  if (relayQueue === undefined || minOffset === relayQueue.minOffset) return
+  await proposeUntilFinished(log, { type: 'trim', queues: [{ queue: relayQueue.queue, minOffset }] })
 }
 
 /** Divides sessions into the parts that one command can end. */

@@ -9,7 +9,7 @@ import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { COMPACTION_LEVEL } from '../machine/levels.ts'
-import { trimFilters } from '../mqtt/mqtt-maintenance.ts'
+import { trimFilters, trimRelayed } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type CompactionLimit, planSegments, type SegmentCost } from './compaction-plan.ts'
 import type { FloorRaiser, FloorRaiserOptions } from './floor-raiser.ts'
@@ -86,6 +86,7 @@ export class Compaction {
     if (start >= request.target) return
     const end = (start + retained.span.segmentBytes) as LogPosition
     await trimFilters(this.#options, 1)
+    await trimRelayed(this.#options)
     if (view.floors.rising < end) await this.#admit(request, end)
     await raiser.raise(end)
     if (view.floors.position < end)

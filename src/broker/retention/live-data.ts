@@ -4,6 +4,7 @@ import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
 import type { QueuePlace } from '../machine/commands.ts'
+import { relayCursor } from '../machine/mqtt/addressed-sends.ts'
 import { neededFrom } from '../machine/mqtt/backlog.ts'
 import { PAGE_BYTES_MAX, pageOf } from '../machine/queue/consume-queue.ts'
 import type { QueueView } from '../machine/view.ts'
@@ -62,10 +63,11 @@ export class LiveData {
         pointers -= costs.at(-1)?.newPointers ?? 0
       }
     }
-    // A step first trims the queues of MQTT filters to these offsets.
+    // A step first trims the queues of MQTT filters, and the relay queue, to these offsets.
     const needed = new Map(
       Array.from(view.mqtt.filters.values(), (one) => [one.fields.queue, neededFrom(one)]),
     )
+    if (view.mqtt.relayQueue !== undefined) needed.set(view.mqtt.relayQueue.queue, relayCursor(view.mqtt))
     // For each segment, the last message whose page was counted.
     const paged = new Map<number, QueuePlace>()
     for await (const place of this.messages(end)) {

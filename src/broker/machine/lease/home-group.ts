@@ -9,6 +9,7 @@
 import type { KnownGroup } from '../../../base/cluster/broker-groups.ts'
 import type { AmqpView } from '../amqp/amqp-state.ts'
 import type { DirectoryView } from '../cluster/directory.ts'
+import { MQTT_RELAY_CURSOR_LEVEL } from '../levels.ts'
 import type { MqttView } from '../mqtt/mqtt-state.ts'
 import type { MachineState } from '../state.ts'
 
@@ -43,7 +44,8 @@ export function yieldRole(state: MachineState): void {
   if (fields.isElected && hasHomeState(state)) return
   fields.isElected = false
   fields.epoch++
-  fields.sources = []
+  // A group that is elected again must not look as if it had lost what was relayed to it.
+  if (state.level < MQTT_RELAY_CURSOR_LEVEL) fields.sources = []
   rows.touch(mqtt.cluster)
 }
 

@@ -52,8 +52,13 @@ export function keepForRelay(
 }
 
 /** The number of messages that wait to be relayed. */
-export function relayBacklog({ relayQueue }: MqttView): number {
-  return relayQueue === undefined ? 0 : relayQueue.nextOffset - relayQueue.minOffset
+export function relayBacklog(mqtt: MqttView): number {
+  return (mqtt.relayQueue?.nextOffset ?? 0) - relayCursor(mqtt)
+}
+
+/** The offset of the first message that waits to be relayed. */
+export function relayCursor({ relayQueue, cluster }: MqttView): number {
+  return Math.max(relayQueue?.minOffset ?? 0, cluster.fields.progress?.cursor ?? 0)
 }
 
 function createRelayQueue(state: MachineState): Queue {

@@ -16,7 +16,7 @@ import {
   type StoredPublication,
 } from './operations.ts'
 import { publish, release } from './publish.ts'
-import { relay, relayed } from './relay.ts'
+import { relay, relayed, resumeRelay } from './relay.ts'
 import { close, connect, discardWill, endConnection, endSession, evict, expireSession } from './sessions.ts'
 import { progress, subscribe, suspend, unsubscribe } from './subscriptions.ts'
 
@@ -118,6 +118,8 @@ function applyStep(state: MachineState, step: Step, origin: number): void {
       return relay(state, step, origin)
     case 'relayed':
       return relayed(state, step.end)
+    case 'resumeRelay':
+      return resumeRelay(state, step.progress)
     case 'moveHeld': {
       const message = mqtt.held.get(step.message)
       if (message?.fields.size !== step.stored.byteLength) return

@@ -19,6 +19,8 @@ import {
   type Operation,
   type Qos,
   REFUSALS,
+  type RelayPosition,
+  type RelayProgress,
   type Result,
   type Step,
   type StoredPublication,
@@ -113,6 +115,16 @@ export const RELAY_FIELDS = {
   messages: list(struct({ offset: NUMBER, stored: BYTES })),
 }
 
+export const RELAY_POSITION = struct<RelayPosition>({ clusterId: TEXT, end: NUMBER })
+
+export const RELAY_PROGRESS = struct<RelayProgress>({
+  home: struct({ name: TEXT, clusterId: TEXT }),
+  ownClusterId: TEXT,
+  start: NUMBER,
+  cursor: NUMBER,
+  forks: list(RELAY_POSITION),
+})
+
 export const STEPS = list(
   union<Step>({
     endHolder: { holder: NUMBER, connections: list(NUMBER) },
@@ -127,5 +139,6 @@ export const STEPS = list(
     relay: RELAY_FIELDS,
     relayed: { end: NUMBER },
     denyWill: { session: NUMBER, will: NUMBER, isDenied: FLAG },
+    resumeRelay: { progress: RELAY_PROGRESS },
   }),
 )

@@ -5,6 +5,7 @@ import {
   choice,
   converted,
   FLAG,
+  implied,
   type Layout,
   list,
   NUMBER,
@@ -28,8 +29,8 @@ import {
   TABLE_MQTT_SHARE,
   TABLE_MQTT_SUBSCRIPTION,
 } from '../rows/tables.ts'
-import { DELIVERY, OPTIONS, RESULTS } from './mqtt-codec.ts'
-import type { Delivery, RelaySource, Result, SubscriptionOptions } from './operations.ts'
+import { DELIVERY, OPTIONS, RELAY_PROGRESS, RESULTS } from './mqtt-codec.ts'
+import type { Delivery, RelayProgress, RelaySource, Result, SubscriptionOptions } from './operations.ts'
 
 export interface CounterFields {
   lastId: number
@@ -56,16 +57,24 @@ export interface ClusterFields {
   relayQueue: number
   /** In the home group: for each other group, the offset up to which its relay queue has been received. */
   sources: readonly (RelaySource & { readonly end: number })[]
+  /** In another group, from its first `resumeRelay` on. */
+  progress: RelayProgress | undefined
+}
+
+const CLUSTER_FIELDS = {
+  isElected: FLAG,
+  epoch: NUMBER,
+  relayQueue: NUMBER,
+  sources: list(struct({ name: TEXT, clusterId: TEXT, end: NUMBER })),
 }
 
 export const CLUSTER: NumberedTable<ClusterFields> = {
   number: TABLE_MQTT_CLUSTER,
-  layout: struct<ClusterFields>({
-    isElected: FLAG,
-    epoch: NUMBER,
-    relayQueue: NUMBER,
-    sources: list(struct({ name: TEXT, clusterId: TEXT, end: NUMBER })),
-  }),
+  layout: struct<ClusterFields>({ ...CLUSTER_FIELDS, progress: implied(undefined) }),
+  second: {
+    layout: struct<ClusterFields>({ ...CLUSTER_FIELDS, progress: optional(RELAY_PROGRESS) }),
+    isNeeded: ({ progress }) => progress !== undefined,
+  },
 }
 
 export const HOLDERS: NumberedTable<HolderFields<Result>> = {

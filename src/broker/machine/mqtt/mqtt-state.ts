@@ -61,7 +61,13 @@ export type MqttView = Readonly<
 export class MqttState {
   /** The row of the counters is not stored until one of them changes. */
   readonly counters = new NumberedRow(COUNTERS, 0, { lastId: 0, lastQueue: 0, order: 0, lost: 0, lostAt: 0 })
-  readonly cluster = new NumberedRow(CLUSTER, 0, { isElected: false, epoch: 0, relayQueue: 0, sources: [] })
+  readonly cluster = new NumberedRow(CLUSTER, 0, {
+    isElected: false,
+    epoch: 0,
+    relayQueue: 0,
+    sources: [],
+    progress: undefined,
+  })
   /** See `addressed-sends.ts`. */
   relayQueue: Queue | undefined
   readonly holders = new Map<number, Holder>()

@@ -232,6 +232,8 @@ export type Step =
   | ({ readonly type: 'relay' } & RelayBatch)
   /** The home group has taken this group's relay queue up to `end`. */
   | { readonly type: 'relayed'; readonly end: number }
+  /** Replaces this group's relay progress. From `MQTT_RELAY_CURSOR_LEVEL` on. */
+  | { readonly type: 'resumeRelay'; readonly progress: RelayProgress }
   /** Re-appends a will or a retained message, so that the floor can pass it. */
   | { readonly type: 'moveHeld'; readonly message: number; readonly stored: Uint8Array }
 
@@ -239,6 +241,24 @@ export type Step =
 export interface RelaySource {
   readonly name: string
   readonly clusterId: string
+}
+
+/** An offset in the relay queue that a group had under one cluster id. */
+export interface RelayPosition {
+  readonly clusterId: string
+  readonly end: number
+}
+
+/** How far a group has relayed its queue. Rule: `cursor` holds only while both groups keep these cluster ids. */
+export interface RelayProgress {
+  readonly home: RelaySource
+  readonly ownClusterId: string
+  /** The messages before this offset went to another home group, or were trimmed before there was a cursor. */
+  readonly start: number
+  /** The next offset to relay. */
+  readonly cursor: number
+  /** For each earlier cluster id of this group, an offset up to which that queue has the same messages as the present one. */
+  readonly forks: readonly RelayPosition[]
 }
 
 /** The offsets `[start, end)` of a relay queue, without the messages that are deleted or that nobody subscribes to. */

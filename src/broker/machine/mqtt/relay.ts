@@ -1,14 +1,18 @@
 /**
  * Applies relayed messages in the home group. They enter filter queues and no topic. The group records how far it has
- * taken the relay queue of each source, so a repeat changes nothing.
+ * taken the relay queue of each source, so a repeat changes nothing. A source keeps relayed messages until retention or a
+ * compaction trims them, because a failover or a restore can set the home group back.
  */
 import { queueOffset } from '../../../base/brand.ts'
+import { BROKER_GROUPS_MAX } from '../../../base/cluster/broker-groups.ts'
 import { isHomeGroup } from '../lease/home-group.ts'
+import { MQTT_RELAY_CURSOR_LEVEL } from '../levels.ts'
 import { trimQueue } from '../retention/floor.ts'
 import type { MachineState } from '../state.ts'
 import { addressedName } from './addressed-name.ts'
+import { relayCursor } from './addressed-sends.ts'
 import type { MqttView } from './mqtt-state.ts'
-import type { RelayBatch, RelaySource } from './operations.ts'
+import type { RelayBatch, RelayProgress, RelaySource } from './operations.ts'
 import { fanOut } from './publish.ts'
 
 /** Passes the messages that were not received before to the matching filters. `origin` is as for `applyMqtt`. */
@@ -27,21 +31,36 @@ export function relay(
   }
   if (source === undefined) return relayed(state, end)
   const { fields } = mqtt.cluster
-  const others = fields.sources.filter((other) => other.name !== source.name && isRecorded(state, other))
-  fields.sources = [...others, { ...source, end }]
+  // A source with a new cluster id resumes from the position of its former id.
+  const keepsFormerIds = state.level >= MQTT_RELAY_CURSOR_LEVEL
+  const others = fields.sources.filter(
+    (other) => other.name !== source.name && (keepsFormerIds || isRecorded(state, other)),
+  )
+  fields.sources = [...others, { ...source, end }].slice(-BROKER_GROUPS_MAX)
   rows.touch(mqtt.cluster)
 }
 
-/** Trims this group's relay queue. Unlike `trim`, it counts no loss. */
+/**
+ * Advances the cursor of this group's relay queue. The home group, whose log also has the relayed copies, and a group without a
+ * cursor trim the queue instead. Unlike `trim`, that counts no loss.
+ */
 export function relayed(state: MachineState, end: number): void {
   const queue = state.mqtt.relayQueue
-  if (queue === undefined || end <= queue.minOffset) return
-  trimQueue(state, queue, queueOffset(Math.min(end, queue.nextOffset)), true)
+  if (queue === undefined || end <= relayCursor(state.mqtt)) return
+  const { progress } = state.mqtt.cluster.fields
+  if (progress !== undefined && !isHomeGroup(state)) resumeRelay(state, { ...progress, cursor: end })
+  else trimQueue(state, queue, queueOffset(Math.min(end, queue.nextOffset)), true)
+}
+
+export function resumeRelay({ mqtt, rows }: MachineState, progress: RelayProgress): void {
+  const cursor = Math.min(progress.cursor, mqtt.relayQueue?.nextOffset ?? 0)
+  mqtt.cluster.fields.progress = { ...progress, cursor }
+  rows.touch(mqtt.cluster)
 }
 
 /** The offset up to which this group has received the relay queue of `source`, or its own relay queue if `source` is `undefined`. */
 export function relayedEnd(mqtt: MqttView, source: RelaySource | undefined): number | undefined {
-  if (source === undefined) return mqtt.relayQueue?.minOffset
+  if (source === undefined) return mqtt.relayQueue && relayCursor(mqtt)
   const { name, clusterId } = source
   return mqtt.cluster.fields.sources.find((one) => one.name === name && one.clusterId === clusterId)?.end
 }

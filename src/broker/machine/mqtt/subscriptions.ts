@@ -20,6 +20,7 @@ import {
 } from '../../../base/mqtt/mqtt-limits.ts'
 import { filterFault, splitShare } from '../../../base/mqtt/names.ts'
 import { chargedOwner } from '../lease/owners.ts'
+import { relayCursor } from './addressed-sends.ts'
 import { MQTT_LARGE_SESSIONS_LEVEL, MQTT_UNFINISHED_LIMIT_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addLightQueue, removeLightQueue } from '../queue/light-queue-lifecycle.ts'
@@ -142,7 +143,7 @@ export function beforeTrim(
 ): void {
   const { mqtt, rows } = state
   const filter = mqtt.byQueue.get(queue)
-  let lost = queue === mqtt.relayQueue?.queue ? minOffset - before : 0
+  let lost = queue === mqtt.relayQueue?.queue ? Math.max(0, minOffset - relayCursor(mqtt)) : 0
   for (const subscription of filter?.subscriptions ?? []) {
     const { fields, session } = subscription
     const owed = owedToSubscription(subscription, before, minOffset)

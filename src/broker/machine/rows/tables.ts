@@ -182,6 +182,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
   [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,
   [TABLE_MQTT_HELD]: NUMBERED_SECOND_VERSION,
+  [TABLE_MQTT_CLUSTER]: NUMBERED_SECOND_VERSION,
 }
 
 /** Reads the version of a value. Throws `UnknownVersionError` for one that is not known. */

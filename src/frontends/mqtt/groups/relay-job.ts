@@ -7,9 +7,11 @@ import { BrokerError } from '../../../base/errors.ts'
 import type { JobHealth } from '../../../base/health/job-health.ts'
 import { hasHomeState, isHomeGroup } from '../../../broker/api/holders.ts'
 import { LeaderJob } from '../../../broker/api/lifecycle.ts'
-import { proposeSteps, relayBacklog, type RelayBatch } from '../../../broker/api/mqtt.ts'
+import { proposeSteps, relayBacklog, type RelayBatch, relayCursor } from '../../../broker/api/mqtt.ts'
 import type { QueueView } from '../../../broker/api/state.ts'
-import { RELAY } from './relay-call.ts'
+import { MQTT_RELAY_CURSOR_LEVEL } from '../../../broker/machine/levels.ts'
+import { RELAY, RELAYED_POSITION } from './relay-call.ts'
+import { resumedProgress } from './relay-resumption.ts'
 import type { GroupLocator, GroupLocatorOptions } from '../../../core/holder/group-locator.ts'
 
 const ROUND_EVERY_MS = 500
@@ -60,8 +62,11 @@ export class RelayJob {
     const { machine, log } = broker
     const { mqtt } = machine
     this.#isFailing = true
-    while (log.leading && mqtt.relayQueue !== undefined && relayBacklog(mqtt) > 0)
+    // Until it has rejoined, a group records itself under a cluster id whose offsets it reuses.
+    while (log.leading && mqtt.relayQueue !== undefined && broker.brokerGroups.rejoinReason === undefined) {
+      if (relayBacklog(mqtt) === 0 && !this.#hasOutdatedCursor()) break
       await this.#relaySome(mqtt.relayQueue)
+    }
     if (log.leading && hasHomeState(machine) && !isHomeGroup(machine)) {
       const group = await this.#locator.find()
       const message = `${group} is the home group, so no client can use the MQTT or AMQP state of ${links.ownGroup}: delete it`
@@ -70,19 +75,65 @@ export class RelayJob {
     this.#isFailing = false
   }
 
-  async #relaySome(queue: QueueView): Promise<void> {
-    const { broker, links } = this.#options
-    const end = await this.#locator.atKnown(async (group) => {
-      const source = group === links.ownGroup ? undefined : broker.machine.brokerGroups.own
-      const batch = { source, ...(await this.#read(queue)) }
-      await links.calls.toLeader(RELAY, batch, { group })
-      return batch.end
-    })
-    if (queue.minOffset < end) await proposeSteps(broker.log, [{ type: 'relayed', end }])
+  /** Whether this group or the home group has a new cluster id, so that even an idle group may have to relay again. */
+  #hasOutdatedCursor(): boolean {
+    const { machine } = this.#options.broker
+    const { progress } = machine.mqtt.cluster.fields
+    if (progress === undefined || isHomeGroup(machine)) return false
+    const { groups, own } = machine.brokerGroups
+    const { home, ownClusterId } = progress
+    return groups.get(home.name)?.clusterId !== home.clusterId || own?.clusterId !== ownClusterId
   }
 
-  async #read({ queue, minOffset: start, nextOffset }: QueueView): Promise<Omit<RelayBatch, 'source'>> {
-    const { reader } = this.#options.broker
+  /** Relays one batch, or sets the cursor if it does not hold for the home group. */
+  async #relaySome(queue: QueueView): Promise<void> {
+    const { broker, links } = this.#options
+    const { machine, log } = broker
+    await this.#locator.atKnown(async (group) => {
+      const source = group === links.ownGroup ? undefined : machine.brokerGroups.own
+      if (source !== undefined && machine.level >= MQTT_RELAY_CURSOR_LEVEL) {
+        const isNewHome = machine.mqtt.cluster.fields.progress?.home.name !== group
+        if (isNewHome || this.#hasOutdatedCursor()) return this.#resume(group, source.clusterId)
+      }
+      const batch = { source, ...(await this.#read(queue)) }
+      await links.calls.toLeader(RELAY, batch, { group })
+      const { end } = batch
+      if (relayCursor(machine.mqtt) < end) await proposeSteps(log, [{ type: 'relayed', end }])
+    })
+  }
+
+  async #resume(group: string, ownClusterId: string): Promise<void> {
+    const { broker, links, logger } = this.#options
+    const { mqtt, brokerGroups } = broker.machine
+    const clusterId = brokerGroups.groups.get(group)?.clusterId
+    if (clusterId === undefined) throw new BrokerError('WRONG_BROKER_GROUP', `${group} has been removed`)
+    const taken = await links.calls
+      .toLeader(RELAYED_POSITION, links.ownGroup, { group })
+      .catch((error: unknown) => {
+        if (error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED') return 'unknown' as const
+        throw error
+      })
+    const [previous, cursor] = [mqtt.cluster.fields.progress, relayCursor(mqtt)]
+    const progress = resumedProgress({
+      previous,
+      cursor,
+      home: { name: group, clusterId },
+      ownClusterId,
+      taken,
+    })
+    await proposeSteps(broker.log, [{ type: 'resumeRelay', progress }])
+    if (progress.cursor === cursor) return
+    const facts = {
+      brokerGroup: group,
+      messages: cursor - progress.cursor,
+      trimmed: relayCursor(mqtt) - progress.cursor,
+    }
+    logger.warn(facts, 'the home group lacks relayed messages; relaying those that are not trimmed again')
+  }
+
+  async #read({ queue, nextOffset }: QueueView): Promise<Omit<RelayBatch, 'source'>> {
+    const { reader, machine } = this.#options.broker
+    const start = relayCursor(machine.mqtt)
     const messages: RelayBatch['messages'][number][] = []
     let bytes = 0
     let end: number = start

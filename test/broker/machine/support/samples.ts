@@ -498,6 +498,21 @@ export const SAMPLES: readonly Command[] = [
     ],
   },
   {
+    type: 'mqttMaintain',
+    steps: [
+      {
+        type: 'resumeRelay',
+        progress: {
+          home: { name: 'a', clusterId: 'c' },
+          ownClusterId: 'e',
+          start: 1,
+          cursor: FAR,
+          forks: [{ clusterId: 'd', end: 2 }],
+        },
+      },
+    ],
+  },
+  {
     type: 'amqpBatch',
     member: 'b/1',
     incarnation: FAR,

@@ -35,7 +35,15 @@ export class MqttWorld {
 
   /** Groups that have not joined, each with the topic `orders`. */
   static async start(...names: readonly string[]): Promise<MqttWorld> {
-    const mqtt = new MqttWorld(await World.start(...names))
+    return MqttWorld.withSegments(undefined, ...names)
+  }
+
+  /** As `start`, with segments small enough to be compacted. */
+  static async withSegments(
+    segmentBytes: number | undefined,
+    ...names: readonly string[]
+  ): Promise<MqttWorld> {
+    const mqtt = new MqttWorld(await World.withSegments(segmentBytes, ...names))
     for (const name of names) {
       await mqtt.world.finish(mqtt.world.at(name).sim.admin.createTopic('orders', 0, 4))
       mqtt.open(name)

@@ -28,7 +28,7 @@ test('sends to another group reach devices in order, and are stored only in the 
   const { mqtt, device } = await subscribed('a', 'b')
   for (const body of ['1', '2', '3']) await mqtt.send('b', body)
   expect(await device.receive(3)).toEqual(['1', '2', '3'])
-  await mqtt.until('the relay queue is trimmed', () => relayBacklog(mqtt.machine('b').mqtt) === 0)
+  await mqtt.until('the messages are relayed', () => relayBacklog(mqtt.machine('b').mqtt) === 0)
   expect([storedIn(mqtt, 'a'), storedIn(mqtt, 'b')]).toEqual([0, 3])
   await mqtt.run(2_000)
   for (const name of ['a', 'b']) {
