@@ -1,10 +1,10 @@
 /** A failover and a restore both return a group to an earlier state under a new cluster id, so a backup stands for a standby. */
 import { expect, test } from 'vitest'
-import { loadMachine } from '../../../../src/broker/load-machine.ts'
-import { relayBacklog } from '../../../../src/broker/machine/mqtt/addressed-sends.ts'
-import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import type { Backup } from '../../../cluster/growth/world.ts'
-import { MqttWorld, PERSISTENT } from './mqtt-world.ts'
+import { loadMachine } from '../../src/broker/load-machine.ts'
+import { relayBacklog } from '../../src/broker/machine/mqtt/addressed-sends.ts'
+import { encodeCommand } from '../../src/broker/machine/index.ts'
+import type { Backup } from '../cluster/growth/world.ts'
+import { MqttWorld, PERSISTENT } from '../frontends/mqtt/groups/mqtt-world.ts'
 
 /** `a` is the home group, and has the session of an offline device. */
 async function withOfflineDevice(...names: readonly string[]): Promise<MqttWorld> {
