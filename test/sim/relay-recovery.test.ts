@@ -131,7 +131,8 @@ test('a compaction neither plans nor copies the relayed messages of a deleted to
   const segmentBytes = 1 << 18
   const mqtt = await MqttWorld.withSegments(segmentBytes, 'a', 'b')
   await mqtt.world.record('a', 'b')
-  await relay(mqtt, 'b', ...Array.from({ length: 12 }, () => 'x'.repeat(50_000)))
+  await relay(mqtt, 'b', '1', '2')
+  for (let count = 0; count < 12; count++) await mqtt.send('b', 'x'.repeat(50_000), { originMqttTopic: '' })
   const { broker, admin } = mqtt.world.at('b').sim
   await mqtt.world.finish(admin.deleteTopic('orders'))
   const { compaction } = broker.retention
