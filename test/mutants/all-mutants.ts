@@ -3,6 +3,7 @@ import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
+import { FENCE_MUTANTS } from './fence-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
@@ -14,6 +15,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BROKER_MUTANTS,
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
+  ...FENCE_MUTANTS,
   ...CONSERVATION_MUTANTS,
   ...OPERATOR_MUTANTS,
 ]

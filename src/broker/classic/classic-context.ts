@@ -15,9 +15,9 @@ import type { TopicView } from '../machine/view.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { MessageRecall } from '../timer/recall.ts'
+import type { Fork } from './forks.ts'
 import type { GroupProtocols } from './group-protocols.ts'
 import type { RecentResets } from './recent-resets.ts'
-import type { RestorePoint } from './restore-point.ts'
 
 export interface ClassicContext extends BrokerContext {
   readonly names: NameResolver
@@ -33,7 +33,7 @@ export interface ClassicContext extends BrokerContext {
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
   /** The current log time, counting only periods with a leader. */
   readonly timeWithLeader: () => number
-  readonly restorePoint: () => Promise<RestorePoint | undefined>
+  readonly forks: () => Promise<readonly Fork[]>
 }
 
 /** Resolves when the command is applied. A refusal becomes a `BrokerError`. */

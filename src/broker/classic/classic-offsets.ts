@@ -63,17 +63,18 @@ export class ClassicOffsets {
     const { view, log, reads, resets } = this.#context
     const queue = await this.#queue(request)
     const group = request.isDetached === true ? undefined : await this.#admit(request.group, request)
-    const { connection } = request
+    const { connection, peer = connection } = request
     const reader = group ?? (connection === undefined ? undefined : view.group(request.group))
     if (group === undefined && reader?.policy.denyBroadcast === true) {
       const text = `consumer group ${reader.name} refuses broadcasting consumers (consumeBroadcastEnable=false)`
       throw new BrokerError('FORBIDDEN', text)
     }
-    const fence = reader && (await this.#fences.of(reader.id, queue, connection))
+    const isBroadcasting = group === undefined
+    const fence = reader && (await this.#fences.of({ groupId: reader.id, peer, isBroadcasting }, queue))
     const redirect = (): ClassicPullResult | undefined => {
       const offset = reader && resets.redirect(reader.id, queue, request.offset, connection)
       if (offset === undefined) return undefined
-      if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, offset)
+      fence?.give(offset)
       // After `moved`, a broadcasting Java 4 client would lose its offset file's entry. Every client follows an empty read.
       return this.#result(group === undefined ? 'read' : 'moved', queue, offset)
     }
@@ -89,8 +90,11 @@ export class ClassicOffsets {
     if (isForeign()) {
       // The client overwrites its offset with the answer, which therefore must not come from a deposed leader.
       await readBarrier(log)
-      if (isForeign())
-        return this.#result('moved', queue, fence?.safeOffset ?? this.#safeOffset(group, queue))
+      if (isForeign()) {
+        if (fence === undefined) return this.#result('moved', queue, this.#safeOffset(group, queue))
+        // After `moved`, a client drops the messages that it has not consumed yet.
+        return this.#result(fence.mayDropHeld && !isBroadcasting ? 'moved' : 'read', queue, fence.safeOffset)
+      }
     }
     const { messages, nextOffset } = await reads.pull(
       request,
@@ -103,7 +107,7 @@ export class ClassicOffsets {
     if (resetMeanwhile !== undefined && resetMeanwhile !== request.offset) {
       return this.#result('moved', queue, resetMeanwhile)
     }
-    if (fence !== undefined) fence.highestOffset = Math.max(fence.highestOffset, nextOffset)
+    fence?.give(nextOffset)
     return this.#result('read', queue, nextOffset, pulled)
   }
 
@@ -163,6 +167,7 @@ export class ClassicOffsets {
     group: name,
     offset,
     isOfPull = false,
+    peer,
     ...queueName
   }: CommitRequest): Promise<void> {
     if (!Number.isSafeInteger(offset) || offset < 0) {
@@ -170,7 +175,7 @@ export class ClassicOffsets {
     }
     const queue = await this.#queue(queueName)
     const group = await this.#admit(name, queueName)
-    const fence = await this.#fences.of(group.id, queue)
+    const fence = await this.#fences.of({ groupId: group.id, peer, isBroadcasting: false }, queue)
     if (fence !== undefined && offset > fence.highestOffset) {
       const text = `offset ${offset} may be from before topic "${queueName.topic}" was created again or restored; to move the group, reset it`
       throw new BrokerError('ILLEGAL_OFFSET', text)

@@ -35,6 +35,8 @@ export interface ClassicSendResult extends SendResult {
 export interface ClassicPullRequest extends PullRequest {
   /** Identifies the connection of a broadcasting consumer. */
   readonly connection?: string | undefined
+  /** Identifies the connection of any consumer, for the offset fence. */
+  readonly peer?: string | undefined
 }
 
 export interface ClassicMessage extends PulledMessage {
@@ -84,6 +86,8 @@ export interface CommitRequest extends QueueName {
   readonly offset: number
   /** A pull carried the commit. No client waits for it, and it only moves the offset forward. */
   readonly isOfPull?: boolean
+  /** As in `ClassicPullRequest`. */
+  readonly peer?: string | undefined
 }
 
 /** The queues of a topic that were reset, and from which no consumer of the group has pulled since. */

@@ -506,9 +506,11 @@ describe('offsets from before a break', () => {
     await world.restart(restored)
     await expect(world.commit(4)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
     expect(await world.pull(4)).toMatchObject({ status: 'moved', nextOffset: 1 })
-    expect(bodiesOf((await world.pull(2)).messages)).toEqual(NEW)
+    expect(bodiesOf((await world.pull(1)).messages)).toEqual(['b', ...NEW])
     await world.commit(5)
     await world.restart(restored)
+    expect(await world.pull(6)).toMatchObject({ status: 'moved', nextOffset: 5 })
+    expect((await world.pull(5)).status).toBe('read')
     expect((await world.pull(6)).status).toBe('read')
   })
 
@@ -518,7 +520,7 @@ describe('offsets from before a break', () => {
     await world.restore()
     await world.fill(...NEW)
     await expect(world.commit(4)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
-    expect(await world.pull(4)).toMatchObject({ status: 'moved', nextOffset: 2 })
+    expect(await world.pull(4)).toMatchObject({ status: 'read', messages: [], nextOffset: 2 })
   })
 
   test.each([
@@ -532,7 +534,7 @@ describe('offsets from before a break', () => {
     await world.fill(...NEW)
     for (const connection of ['host:1', 'host:2']) {
       const pull = (offset: number): Promise<ClassicPullResult> => world.pull(offset, 'orders', 0, connection)
-      expect(await pull(4)).toMatchObject({ status: 'moved', nextOffset: firstNew })
+      expect(await pull(4)).toMatchObject({ status: 'read', messages: [], nextOffset: firstNew })
       expect(bodiesOf((await pull(firstNew)).messages)).toEqual(NEW)
       expect((await pull(firstNew + NEW.length)).status).toBe('read')
     }

@@ -6,6 +6,7 @@ import { readStoredHeader } from '../../../broker/api/messages.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
+import { addressText } from '../session/registrations.ts'
 import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
 
 export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
@@ -57,7 +58,8 @@ async function commit(broker: Broker, call: Call, command: Command): Promise<Rep
   const group = textField(command, 'consumerGroup')
   const offset = integerField(command, 'commitOffset')
   await requireMayUseGroup(broker, call, group)
-  await broker.classic.commitOffset({ ...queueNameOf(command), requestKey: call.requestKey, group, offset })
+  const caller = { requestKey: call.requestKey, peer: addressText(call.peer) }
+  await broker.classic.commitOffset({ ...queueNameOf(command), ...caller, group, offset })
   return { code: ResponseCode.SUCCESS }
 }
 

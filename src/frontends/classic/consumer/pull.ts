@@ -74,6 +74,7 @@ class Pulls {
     if (!isDetached && sysFlag & COMMITS)
       this.#commit(call, group, queue, integerField(command, 'commitOffset'))
     const { signal } = call
+    const peer = addressText(call.peer)
     const pollUntilMono = clock.mono() + Math.min(waitMsOf(command), call.remainingMs() - ANSWER_MS)
     const memory = budget?.replyMemory(signal)
     try {
@@ -89,7 +90,8 @@ class Pulls {
         signal,
         memory,
         isDetached,
-        connection: isDetached && group !== TOOLS_GROUP ? addressText(call.peer) : undefined,
+        connection: isDetached && group !== TOOLS_GROUP ? peer : undefined,
+        peer,
       }
       const result = await broker.classic.pull(request)
       // What the old filter passed over while the pull waited may be what the new one selects.
@@ -177,13 +179,14 @@ class Pulls {
    * The pull does not wait for its commit, which the client repeats every 5 s. It only moves forward, because a pull that
    * was held through an election carries an old offset.
    */
-  #commit({ requestKey }: Call, group: string, name: QueueName, offset: number): void {
+  #commit({ requestKey, peer }: Call, group: string, name: QueueName, offset: number): void {
     const { broker } = this.#context
     const id = broker.machine.group(group)?.id
     const queue = queueViewOf(broker, name)?.queue
     if (id === undefined || queue === undefined) return
     if (offset <= (broker.machine.pullOffset(id, queue)?.offset ?? -1)) return
-    broker.classic.commitOffset({ ...name, requestKey, group, offset, isOfPull: true }).catch(asBrokerError)
+    const commit = { ...name, requestKey, group, offset, isOfPull: true, peer: addressText(peer) }
+    broker.classic.commitOffset(commit).catch(asBrokerError)
   }
 }
 

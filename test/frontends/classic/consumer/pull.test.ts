@@ -251,7 +251,7 @@ test('a broadcasting consumer stores no offset, and is redirected after its topi
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   await sim.send('t', ['a', 'b', 'c', 'd'])
   expect(await group.ask(pull({ queueOffset: 3 }))).toMatchObject({
-    code: 21,
+    code: 19,
     fields: { nextBeginOffset: '0' },
   })
   expect((await group.ask(pull({ queueOffset: 3, consumerGroup: 'TOOLS_CONSUMER', sysFlag: 4 }))).code).toBe(
@@ -279,4 +279,22 @@ test('a Go client that chooses its own start gets the offset -1 instead of an er
     code: 0,
     fields: { offset: '-1' },
   })
+})
+
+test('after a restore, each connection commits only what it has pulled from a safe offset', async () => {
+  const group = await ConsumerHarness.start(undefined, { foundedAt: 2 })
+  await group.sim.send('t', ['m0', 'm1', 'm2'])
+  const [corrected, stale] = [1, 2].map((port) =>
+    Object.assign(new FakeConnection(), { peer: { host: '127.0.0.1', port } }),
+  )
+  await group.heartbeat(corrected, 'a')
+  const commit = (commitOffset: number, connection: FakeConnection): Promise<Command> =>
+    group.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, fields: { ...QUEUE, commitOffset } }, connection)
+  expect(recordsOf(await group.ask(pull(), corrected))).toHaveLength(3)
+  await commit(1, corrected)
+  await expect(commit(3, stale)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
+  const moved = await group.ask(pull({ queueOffset: 3, sysFlag: 1, commitOffset: 3 }), stale)
+  expect([moved.code, Number(moved.fields['nextBeginOffset'])]).toEqual([21, 1])
+  await group.ask(pull({ queueOffset: 3, sysFlag: 1, commitOffset: 2 }), corrected)
+  expect(Number((await group.ask(GET_OFFSET)).fields['offset'])).toBe(2)
 })
