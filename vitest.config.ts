@@ -38,7 +38,7 @@ const SLOW = [
   'mutate/tester',
   'namesrv/security',
   'frontends/grpc/{access/confinement,send/cut-message}',
-  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports}',
+  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
   'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',

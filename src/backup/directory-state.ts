@@ -36,6 +36,8 @@ export interface DirectoryState {
   readonly startPosition: number
   /** The verified bytes; `undefined` if they are damaged or gone. */
   readonly read: (pointer: Extent) => Promise<Uint8Array | undefined>
+  /** As `read`, for bytes that are not a message. */
+  readonly readBytes: (pointer: Extent) => Promise<Buffer | undefined>
   /** Why the state may lack messages that the member accepted. */
   readonly warnings: readonly string[]
 }
@@ -73,9 +75,11 @@ export async function withDirectoryState<Result>(
       warnings.push(
         `entry ${machine.appliedIndex + 1} is damaged, so the entries up to ${lastIndex} were not read`,
       )
+    const readBytes = (pointer: Extent): Promise<Buffer | undefined> =>
+      readExtent(log, reader, pointer).catch(ignoreDamage)
     const read = (pointer: Extent): Promise<Uint8Array | undefined> =>
-      readMessage(log, reader, pointer).catch(ignoreDamage)
-    return await use({ view: machine, ledgers, kv, startPosition, read, warnings })
+      readBytes(pointer).then(checkedMessage).catch(ignoreDamage)
+    return await use({ view: machine, ledgers, kv, startPosition, read, readBytes, warnings })
   } finally {
     await log.files.close()
   }
@@ -101,20 +105,24 @@ async function replay(machine: BrokerMachine, kv: Kv, reader: LogReader, lastInd
   }
 }
 
-async function readMessage(
+async function readExtent(
   { index }: OfflineLog,
   reader: LogReader,
   { position, size }: Extent,
-): Promise<Uint8Array | undefined> {
+): Promise<Buffer | undefined> {
+  if (size === 0) return Buffer.alloc(0)
   const first = position < index.base.position ? undefined : index.pageAt(position)
   if (first === undefined) return undefined
   const page = await reader.pageOf(first)
   const location = index.locationIn(page, page.indexAt(position))
   const record = reader.cached(location.index) ?? (await reader.record(location))
   const start = position - location.position
-  const stored = Buffer.from(record.subarray(start, start + size))
-  // `produce --resend` refuses a whole file for one malformed message.
-  requireWellFormed(stored, headerOf(stored))
+  return Buffer.from(record.subarray(start, start + size))
+}
+
+/** `produce --resend` refuses a whole file for one malformed message. */
+function checkedMessage(stored: Uint8Array | undefined): Uint8Array | undefined {
+  if (stored !== undefined) requireWellFormed(stored, headerOf(stored))
   return stored
 }
 

@@ -1,20 +1,24 @@
 /**
- * Exports the messages that a stopped member accepted after an entry, for `site return`. The log holds no results, so it is
- * applied again from an earlier state: only `apply` knows which sends were refused, repeated, rolled back or recalled.
+ * Exports the messages and ledger entries that a stopped member accepted after an entry, for `site return`. The log holds no
+ * results, so it is applied again: only `apply` knows which sends were refused, repeated, rolled back or recalled.
  */
 import { broken } from '../base/assert.ts'
 import { logIndex, logPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Kv, KvWrite } from '../base/ports.ts'
 import { holdsOldMessages } from '../broker/api/catalog.ts'
+import { readRestorePoint } from '../broker/api/classic.ts'
+import type { LedgerId, LedgersView, LedgerView } from '../broker/api/ledger.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
 import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
 import { readFully } from '../store/read-fully.ts'
 import { type SavedFolder, verifiedTables } from './backup-save.ts'
+import { type EntryOrigin, type EntryPlace, entryLine, NO_ENTRY } from './exported-entry.ts'
 import { creationOf, exportedLine, type Origin } from './exported-message.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
+import { savedEntries } from './saved-ledger.ts'
 import { savedPointers } from './saved-topic.ts'
 
 const BATCH_BYTES = 1024 * 1024
@@ -24,7 +28,7 @@ export interface ExportedFolder extends Pick<SavedFolder, 'disk' | 'kv' | 'clock
 }
 
 export interface Exported {
-  /** The number of lines. */
+  /** The number of lines, including those of ledger entries. */
   readonly messages: number
   /** The part of `messages` whose transactions were still open. */
   readonly undecided: number
@@ -35,7 +39,7 @@ export interface Exported {
 type Write = (chunks: readonly Uint8Array[]) => Promise<void>
 
 interface Found {
-  readonly origin: Origin
+  readonly origin: Origin | EntryOrigin
   readonly position: number
   readonly size: number
 }
@@ -59,7 +63,7 @@ export async function exportMessagesAfter(
       log.damage === undefined ? [] : [`the log is damaged after entry ${lastIndex}: ${log.damage}`]
     if (lastIndex <= afterIndex) return { messages: 0, undecided: 0, warnings }
     const tables = await verifiedTables(disk, kv, afterIndex)
-    const { machine } = await machineOf(tables.rows())
+    const { machine, ledgers } = await machineOf(tables.rows())
     const reader = new LogReader(log.files, log.index, log.shape.segmentBytes)
     const first = afterIndex + 1
     const start =
@@ -77,10 +81,13 @@ export async function exportMessagesAfter(
       )
         next += (await checkedRecords(reader, next, lastIndex)).length
       await collectHeld(machine, tables.kv, start, found)
+      const forkedAtMs = await timeAt(reader, log, afterIndex)
+      await collectHeldEntries({ ledgers, kv: tables.kv }, { start, forkedAtMs }, found)
       warnings.push(
-        `retention has replaced the state at entry ${afterIndex}, so the file has the later messages that the topics still held, including forwarded copies and older messages that retention had moved`,
+        `retention has replaced the state at entry ${afterIndex}, so the file has the later messages that the topics and ledgers still held, including forwarded copies and older messages that retention had moved`,
       )
     }
+    ledgers.setObserver((...entry) => found.appended(...entry))
     await replay(machine, reader, lastIndex, found)
     const undecided = await found.finish(start)
     if (found.deletedCount > 0) warnings.push(`retention had deleted ${found.deletedCount} of the messages`)
@@ -101,6 +108,38 @@ async function collectHeld(view: BrokerMachine, kv: Kv, start: number, found: Co
   }
 }
 
+/** A moved entry has a new position, but keeps its time. */
+async function collectHeldEntries(
+  state: { readonly ledgers: LedgersView; readonly kv: Kv },
+  { start, forkedAtMs }: { readonly start: number; readonly forkedAtMs: number },
+  found: Collector,
+): Promise<void> {
+  for (const ledger of state.ledgers.ledgers()) {
+    let previous = NO_ENTRY
+    for await (const { position, size, ...place } of savedEntries(state, ledger)) {
+      if (position >= start && place.appendedAtMs >= forkedAtMs) {
+        found.addEntry(ledger, previous, place, position, size)
+        await found.flush()
+      }
+      previous = place
+    }
+  }
+}
+
+/** The log time at an entry; 0 if retention has deleted the entry. */
+async function timeAt(reader: LogReader, { index }: OfflineLog, at: number): Promise<number> {
+  const readBody = async (one: number): Promise<Uint8Array> => {
+    const [record] = await checkedRecords(reader, one, one)
+    return bodyOf(record ?? broken('the log has the entry', { index: one }))
+  }
+  return (await readRestorePoint({ base: index.base, readBody }, at))?.time ?? 0
+}
+
+/** Empty unless the record has commands. */
+function bodyOf({ header, bytes }: RawRecord): Uint8Array {
+  return bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
+}
+
 async function replay(
   machine: BrokerMachine,
   reader: LogReader,
@@ -118,11 +157,11 @@ async function replay(
 /** Applies consecutive records, and returns the changed rows. */
 export function applyRecords(machine: BrokerMachine, records: readonly RawRecord[]): KvWrite[] {
   const writes: (readonly KvWrite[])[] = []
-  for (const { header, bytes } of records) {
-    const body = bytes.subarray(header.kind === RECORD_KIND.commands ? RECORD_HEADER_BYTES : bytes.length)
+  for (const record of records) {
+    const { header } = record
     machine.apply(
       { index: logIndex(header.index), position: logPosition(header.position + RECORD_HEADER_BYTES) },
-      body,
+      bodyOf(record),
     )
     if (machine.isDrainDue) writes.push(machine.drain())
   }
@@ -154,6 +193,9 @@ class Collector implements MachineObserver {
   readonly #ready: Found[] = []
   /** Delayed messages are written last, because a later entry can recall them. */
   readonly #delayed = new Map<number, Found>()
+  /** For each ledger, the entry before its first exported one. */
+  readonly #common = new Map<LedgerId, EntryPlace>()
+  #isObserving = false
 
   constructor(machine: BrokerMachine, log: OfflineLog, group: string, afterIndex: number, write: Write) {
     this.#machine = machine
@@ -164,7 +206,30 @@ class Collector implements MachineObserver {
   }
 
   observes(index: number): boolean {
-    return index > this.#afterIndex
+    this.#isObserving = index > this.#afterIndex
+    return this.#isObserving
+  }
+
+  appended(ledger: LedgerView, position: number, size: number, appendedAtMs: number): void {
+    if (!this.#isObserving) return
+    const previous = { index: ledger.nextIndex - 1, appendedAtMs: ledger.lastStampMs }
+    this.addEntry(ledger, previous, { index: ledger.nextIndex, appendedAtMs }, position, size)
+  }
+
+  addEntry(
+    { id, name, retention }: LedgerView,
+    previous: EntryPlace,
+    place: EntryPlace,
+    position: number,
+    size: number,
+  ): void {
+    const common = this.#common.get(id) ?? previous
+    this.#common.set(id, common)
+    this.#ready.push({
+      origin: { group: this.#group, ledger: name, ...place, common, retention },
+      position,
+      size,
+    })
   }
 
   accepted(topicId: TopicId, queueId: number, position: number, size: number, timerId?: number): void {
@@ -191,13 +256,14 @@ class Collector implements MachineObserver {
     const { files, index, shape } = this.#log
     for (const { origin, position, size } of this.#ready.splice(0)) {
       const file = position < index.base.position ? undefined : files.at(position)
-      if (file === undefined) {
+      // An empty ledger entry can be at the very end of a segment.
+      if (file === undefined && size > 0) {
         this.deletedCount++
         continue
       }
       const stored = Buffer.alloc(size)
-      await readFully(file, stored, position % shape.segmentBytes)
-      await this.#write([exportedLine(origin, stored)])
+      if (file !== undefined) await readFully(file, stored, position % shape.segmentBytes)
+      await this.#write(['ledger' in origin ? entryLine(origin, stored) : exportedLine(origin, stored)])
       this.count++
     }
   }

@@ -4,6 +4,7 @@ import { BrokerError } from '../base/errors.ts'
 import { liteTopicOf, messageIdOf } from '../broker/api/messages.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
+import { ENTRY_VERSION, type ExportedEntry, entryOfLine } from './exported-entry.ts'
 import type { SavedMessage } from './saved-topic.ts'
 
 const PREVIEW_BYTES_MAX = 256
@@ -21,6 +22,7 @@ const LINE = z.object({
   consumed: z.boolean().optional(),
   stored: z.string(),
 })
+const IS_ENTRY = z.object({ version: z.literal(ENTRY_VERSION) })
 
 export type Origin = Omit<z.infer<typeof LINE>, 'version' | 'stored'>
 
@@ -52,11 +54,26 @@ export function exportedLine(origin: Origin & Marks, stored: Buffer): Uint8Array
 
 /** Throws BAD_REQUEST, with `source` as the name of the line. */
 export function parseExportedLine(text: string, source: string): Origin & SavedMessage {
+  return parsed(text, source, messageOfLine)
+}
+
+/** As `parseExportedLine`, for a line that may also be a ledger entry. */
+export function parseAnyLine(text: string, source: string): (Origin & SavedMessage) | ExportedEntry {
+  return parsed(text, source, (json) =>
+    IS_ENTRY.safeParse(json).success ? entryOfLine(json) : messageOfLine(json),
+  )
+}
+
+function messageOfLine(json: unknown): Origin & SavedMessage {
+  const line = LINE.parse(json)
+  const stored = Buffer.from(line.stored, 'base64')
+  requireWellFormed(stored, headerOf(stored))
+  return { ...line, stored, liteTopic: liteTopicOf(stored), isPending: true }
+}
+
+function parsed<Line>(text: string, source: string, read: (json: unknown) => Line): Line {
   try {
-    const line = LINE.parse(JSON.parse(text))
-    const stored = Buffer.from(line.stored, 'base64')
-    requireWellFormed(stored, headerOf(stored))
-    return { ...line, stored, liteTopic: liteTopicOf(stored), isPending: true }
+    return read(JSON.parse(text))
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause
     const issue = cause instanceof z.ZodError ? cause.issues[0] : undefined

@@ -71,6 +71,12 @@ export async function refuseInUse(folder: string): Promise<void> {
   await refuseOwner(folder, await highestLock(folder))
 }
 
+/** The pid of the directory's owner, if it runs in this pid namespace. Unlike `refuseInUse`, it writes nothing. */
+export async function runningOwner(folder: string): Promise<number | undefined> {
+  const owner = await ownerOf(lockPath(folder, await highestLock(folder)))
+  return owner !== undefined && (await isAlive(owner)) ? owner.pid : undefined
+}
+
 async function refuseOwner(folder: string, highest: number): Promise<void> {
   const owner = await ownerOf(lockPath(folder, highest))
   if (owner !== undefined && (await isAlive(owner))) throw await inUse(folder)
@@ -145,9 +151,8 @@ async function highestLock(folder: string): Promise<number> {
 
 /** Names the owner if this process can see it. */
 async function inUse(folder: string): Promise<BrokerError> {
-  const owner = await ownerOf(lockPath(folder, await highestLock(folder)))
-  const isVisible = owner !== undefined && (await isAlive(owner))
-  const who = isVisible ? `the process ${owner.pid}` : 'another process, which may run in another container'
+  const pid = await runningOwner(folder)
+  const who = pid === undefined ? 'another process, which may run in another container' : `the process ${pid}`
   const cause = Object.assign(new Error('the directory is locked'), { code: 'EBUSY' })
   return new BrokerError('FOLDER_REFUSED', `The data folder ${folder} is in use by ${who}.`, { cause })
 }

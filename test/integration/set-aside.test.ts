@@ -44,10 +44,15 @@ test('the messages that a restore lost are exported from the set-aside data and 
 
   const summary = await online(`data export ${path} --output ${file}`)
   expect(summary).toMatch(/^orders +2 +1 +0 +0 +0 +1 +0$/m)
-  expect(summary).toContain('ledger events')
+  expect(summary).toContain('ledger events: 1 missing, 0 present')
   expect(summary).toContain(`produce --resend ${file} --create -e ${member.endpoint}`)
   expect(await online(`produce --resend ${file} --create --skip-consumed`)).toContain('Sent 2 messages')
   expect(await online(`produce --resend ${file}`)).toContain('Sent 1 message; 2 already present')
+  expect(JSON.parse(await online(`produce --resend ${file} --json`)).ledgerEntries).toEqual({
+    appended: 0,
+    present: 1,
+  })
+  expect((await online('ledger read events')).match(/entry/g)).toHaveLength(1)
   await online(`data export ${path} --output ${file} --overwrite`)
   expect(readFileSync(file, 'utf8')).toBe('')
   const consumed = await online('consume orders --group audit --number 4')

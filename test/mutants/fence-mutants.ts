@@ -10,8 +10,8 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
     ],
     [
       'admits the stale offset of a consumer whose peer has pulled that far',
-      "peer = '', isBroadcasting }",
-      "other: peer = '', isBroadcasting }",
+      'const key = `${groupId}/${number}/',
+      'peer = isBroadcasting ? peer : String()\n    const key = `${groupId}/${number}/',
     ],
     [
       'makes a consumer drop the messages below the fork that it holds',

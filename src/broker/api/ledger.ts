@@ -16,4 +16,5 @@ export {
   type Retention,
 } from '../machine/ledger/commands.ts'
 export type { LedgerMachine } from '../machine/ledger/machine.ts'
+export { pointerAt, pointersIn } from '../machine/ledger/page.ts'
 export type { LedgersView, LedgerView } from '../machine/ledger/view.ts'

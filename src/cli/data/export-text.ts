@@ -28,11 +28,15 @@ const COLUMNS: readonly Column<TopicCounts>[] = [
 
 /** `connection` has the flags that reach the cluster, each after a space. */
 export function exportText(result: DirectoryExport, connection: string): string {
-  const { output, messages, topics, notCarried } = result
+  const { output, messages, topics, ledgers, notCarried } = result
   const sum = (key: 'consumed' | 'undecided'): number => topics.reduce((all, one) => all + one[key], 0)
-  const create = topics.some(({ needsCreation }) => needsCreation) ? ' --create' : ''
+  const create = [...topics, ...ledgers].some(({ needsCreation }) => needsCreation) ? ' --create' : ''
   const lines = [
     topics.length > 0 && tableText(COLUMNS, topics),
+    ...ledgers.map(
+      ({ ledger, missing, present }) =>
+        `Entries of ledger ${ledger}: ${missing} missing, ${present} present.`,
+    ),
     `Wrote ${countText(messages, 'message')} that the cluster lacks to ${output}.`,
     `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,
     sum('undecided') > 0 &&

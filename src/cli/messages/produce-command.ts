@@ -115,7 +115,7 @@ export function addProduceCommand(program: Command): void {
     .addOption(
       new Option(
         '--resend <FILE>',
-        'send the messages in a file of "site return" or "data export" that their topics lack; TOPIC selects one',
+        'send the messages and ledger entries in a file of "site return" or "data export" that the cluster lacks; TOPIC selects one topic',
       ).conflicts([
         'tag',
         'key',

@@ -13,7 +13,7 @@ export async function runResend(
   options: CommonOptions & { readonly create?: true; readonly skipConsumed?: true },
 ): Promise<void> {
   const skipsConsumed = options.skipConsumed === true
-  const { sent, present, expired, undecided, skipped } = await resend(
+  const { sent, present, expired, undecided, skipped, ledgerEntries } = await resend(
     {
       path,
       topic,
@@ -29,7 +29,16 @@ export async function runResend(
     )
   say(
     options.json === true
-      ? JSON.stringify({ sent, present, expired, undecided, ...(skipsConsumed && { skipped }) })
+      ? JSON.stringify({
+          sent,
+          present,
+          expired,
+          undecided,
+          ...(skipsConsumed && { skipped }),
+          ledgerEntries,
+        })
       : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired${skipsConsumed ? `, ${skipped} skipped as consumed` : ''}.`,
   )
+  if (options.json !== true && ledgerEntries !== undefined)
+    say(`Ledger entries: ${ledgerEntries.appended} appended, ${ledgerEntries.present} already present.`)
 }

@@ -1,10 +1,11 @@
 /** Opens a data directory without changing it, so that it may be on read-only media or belong to someone else. */
 import { constants } from 'node:fs'
-import { chmod, copyFile, mkdir, open } from 'node:fs/promises'
+import { chmod, copyFile, mkdir, open, stat } from 'node:fs/promises'
 import { dirname, join, posix } from 'node:path'
 import { broken } from '../../base/assert.ts'
 import type { Disk, DiskFile } from '../../base/ports.ts'
 import { partsOnOtherDisks } from '../../dledger/set-aside/copy-list.ts'
+import { ignoreMissing } from '../../store/has-code.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 
 /** A `Disk` whose files cannot be written. A rename or a removal changes only the view. */
@@ -33,6 +34,16 @@ export class DirectoryView implements Disk {
       await copyFile(this.#realPath(`tables/${name}`), join(target, name), constants.COPYFILE_FICLONE)
       await chmod(join(target, name), 0o600)
     }
+  }
+
+  /** The names, sizes and modification times of the log's files. */
+  async logStamp(): Promise<string> {
+    const stamps: string[] = []
+    for (const name of await this.list('log')) {
+      const stats = await stat(this.#realPath(`log/${name}`)).catch(ignoreMissing)
+      stamps.push(`${name} ${stats?.size} ${stats?.mtimeMs}`)
+    }
+    return stamps.join('\n')
   }
 
   async open(path: string): Promise<DiskFile> {

@@ -4,14 +4,17 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type DirectoryState, withDirectoryState } from '../../backup/directory-state.ts'
 import { exportLacking, type TopicCounts } from '../../backup/export-lacking.ts'
+import { exportLackingEntries, type LedgerCounts } from '../../backup/export-lacking-entries.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
 import { originOf } from '../../dledger/set-aside/copy-list.ts'
 import { refuseHalfMoved } from '../../dledger/set-aside/set-aside.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
+import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { renameDurably } from '../../store/durable-files.ts'
+import { runningOwner } from '../../store/folder-lock.ts'
 import { ignoreMissing } from '../../store/has-code.ts'
 import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
@@ -24,6 +27,7 @@ import { UsageError } from '../exit-codes.ts'
 import { countText } from '../format.ts'
 import { LOG_LIMITS } from '../member/offline-member.ts'
 import type { Operator } from '../operator.ts'
+import { ClusterLedger, type LedgerClient } from '../topic-restore/cluster-ledger.ts'
 import { leaderOf } from '../topic-restore/restore-topic.ts'
 import { describe } from '../topic-restore/target-topic.ts'
 import { type ClusterGroup, ClusterMessages } from './cluster-messages.ts'
@@ -51,10 +55,11 @@ export interface DirectoryExport {
   readonly output: string
   /** The broker group that the lines name. */
   readonly group: string
-  /** The number of lines. */
+  /** The number of lines, including those of ledger entries. */
   readonly messages: number
   /** `needsCreation`: the topic has lines, and does not exist in the broker group. */
   readonly topics: readonly (TopicCounts & { readonly needsCreation: boolean })[]
+  readonly ledgers: readonly LedgerCounts[]
   /** What the directory holds and the file cannot. */
   readonly notCarried: readonly string[]
   /** Why the file may lack messages that the member had accepted. */
@@ -70,6 +75,7 @@ export async function exportForCluster(
   const names = (await listBackupGroups(addresses)).map(({ name }) => name)
   using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
+  using ledgerClient = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
   const groups = names.map((name): ClusterGroup => {
     const brokerGroups = names.length > 1 ? [name] : []
     return {
@@ -78,18 +84,19 @@ export async function exportForCluster(
       hasTopic: async (topic) => (await describe(admin, { name: topic, brokerGroups })) !== undefined,
     }
   })
-  return await exportDirectory(request, groups, io)
+  return await exportDirectory(request, { groups, ledgerClient }, io)
 }
 
 /** Changes neither the directory nor the cluster. The file gets its name only when it is complete. */
 export async function exportDirectory(
   request: ExportRequest,
-  groups: readonly ClusterGroup[],
+  { groups, ledgerClient }: { readonly groups: readonly ClusterGroup[]; readonly ledgerClient: LedgerClient },
   io: ExportIo,
 ): Promise<DirectoryExport> {
   const output = resolve(request.output)
   await checkOutput(output, request.overwrite === true)
   const { path, disk } = await openSource(request.directory)
+  const logStamp = await disk.logStamp()
   const group = targetGroup(groups, request.into, (await originOf(path)).group)
   using progress = io.startProgress()
   progress.update(`Reading ${path}`)
@@ -113,17 +120,33 @@ export async function exportDirectory(
     return await withDirectoryState(source, async (state) => {
       const takeMatch = (topic: string, fingerprint: string): Promise<boolean> =>
         cluster.takeMatch(topic, fingerprint)
-      const counts = await writeWhole(output, (write) =>
-        exportLacking(state, { group, takeMatch, scratch, nowMs: Date.now(), write }),
-      )
+      const ledger = (name: string): Promise<ClusterLedger | undefined> =>
+        ClusterLedger.find(name, ledgerClient, scratch)
+      const { counts, ledgers } = await writeWhole(output, async (write) => {
+        const counts = await exportLacking(state, { group, takeMatch, scratch, nowMs: Date.now(), write })
+        const ledgers = await exportLackingEntries(state, { group, ledger, write })
+        // A member in another container, or one that has started meanwhile, shows only by its writes.
+        if ((await (await DirectoryView.open(path)).logStamp()) !== logStamp)
+          refuseRunning(`The log in ${path} changed during the export`)
+        return { counts, ledgers }
+      })
       const topics: DirectoryExport['topics'][number][] = []
       for (const one of counts)
         topics.push({ ...one, needsCreation: one.missing > 0 && !(await cluster.hasTopic(group, one.topic)) })
-      const sum = (key: 'missing' | 'unreadable'): number => counts.reduce((all, one) => all + one[key], 0)
+      const sum = (key: 'missing' | 'unreadable'): number =>
+        [...counts, ...ledgers].reduce((all, one) => all + one[key], 0)
       const damage =
         sum('unreadable') > 0 ? [`${countText(sum('unreadable'), 'message')} could not be read`] : []
       const warnings = [...state.warnings, ...damage]
-      return { output, group, messages: sum('missing'), topics, notCarried: notCarried(state), warnings }
+      return {
+        output,
+        group,
+        messages: sum('missing'),
+        topics,
+        ledgers,
+        notCarried: notCarried(state),
+        warnings,
+      }
     })
   })
 }
@@ -150,11 +173,24 @@ async function openSource(
       `${directory} does not exist here. Run the command on the host that has it.`,
     )
   if (!(await stat(path)).isDirectory()) throw refusal
+  const pid = await runningOwner(path)
+  if (pid !== undefined)
+    refuseRunning(
+      `${path} is in use by the process ${pid}, or is a copy with that process's file lock.NUMBER`,
+    )
   await refuseUnfinished(path)
   await refuseHalfMoved(new NodeDisk(path), path)
   const disk = await DirectoryView.open(path)
   if ((await disk.list(LOG_FOLDER)).length === 0) throw refusal
   return { path, disk }
+}
+
+/** A running member changes its tables while they are copied, deletes segments, and accepts messages that the file would lack. */
+function refuseRunning(reason: string): never {
+  throw new BrokerError(
+    'FOLDER_REFUSED',
+    `${reason}. Stop the member first, or export one of its set-aside copies.`,
+  )
 }
 
 function targetGroup(
@@ -168,15 +204,9 @@ function targetGroup(
   throw new UsageError(`the cluster has no broker group ${group}, only ${names.join(', ')}`)
 }
 
-function notCarried({ view, ledgers }: DirectoryState): string[] {
-  const used = [...ledgers.ledgers()].filter(({ entries }) => entries > 0)
+function notCarried({ view }: DirectoryState): string[] {
   const retained = view.counts.mqttRetained
-  return [
-    ...used.map(
-      ({ name, nextIndex }) => `the entries of ledger ${name}, which ends at index ${nextIndex - 1}`,
-    ),
-    ...(retained > 0 ? [`the retained state of ${countText(retained, 'MQTT name')}`] : []),
-  ]
+  return retained > 0 ? [`the retained state of ${countText(retained, 'MQTT name')}`] : []
 }
 
 async function writeWhole<Result>(

@@ -1,16 +1,19 @@
-/** `produce --resend`: appends the messages in a file of `site return` or `data export` that their topics lack. */
+/** `produce --resend`: appends the lines of a file of `site return` or `data export` that their topics and ledgers lack. */
 import { tmpdir } from 'node:os'
-import { type Origin, parseExportedLine } from '../../backup/exported-message.ts'
+import { type EntryOrigin, type ExportedEntry, entryOfLine } from '../../backup/exported-entry.ts'
+import { type Origin, parseAnyLine, parseExportedLine } from '../../backup/exported-message.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
+import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { listBackupGroups } from '../clients/snapshot-client.ts'
 import { withScratch } from '../backup/verify-backup.ts'
 import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
+import { type AppendCounts, appendMissing } from './append-missing.ts'
 import { copyMissing } from './copy-missing.ts'
 import { leaderOf } from './restore-topic.ts'
 import { resuming } from './resuming.ts'
@@ -22,7 +25,7 @@ const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
 
 export interface ResendRequest {
   readonly path: string
-  /** Default: all topics of the file. */
+  /** Default: all topics and ledgers of the file. */
   readonly topic: string | undefined
   readonly addresses: readonly string[]
   readonly createsTopics: boolean
@@ -36,20 +39,37 @@ export interface ResendIo extends Pick<Operator, 'note' | 'startProgress'> {
 }
 
 /** `undecided` counts the open transactions, and `skipped` the consumed messages, that are left out. */
-export type ResendCounts = Readonly<Record<'sent' | 'present' | 'expired' | 'undecided' | 'skipped', number>>
+export interface ResendCounts
+  extends Readonly<Record<'sent' | 'present' | 'expired' | 'undecided' | 'skipped', number>> {
+  /** Only for a file with ledger entries. */
+  readonly ledgerEntries?: AppendCounts
+}
 
 /** The lines of one topic in one broker group. Their keys in the scratch store start with `id`. */
 interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
   readonly id: number
 }
 
+/** The lines of one ledger, whose name is unique in a cluster. `common` is the earliest of the lines. */
+interface LedgerPart extends Pick<EntryOrigin, 'group' | 'ledger' | 'common' | 'retention'> {
+  readonly id: string
+}
+
+interface Sorted extends Pick<ResendCounts, 'undecided' | 'skipped'> {
+  readonly parts: readonly Part[]
+  readonly ledgers: readonly LedgerPart[]
+}
+
 export function resend(request: ResendRequest, io: ResendIo): Promise<ResendCounts> {
   const { path, topic } = request
   return withScratch(tmpdir(), async (scratch) => {
-    const { parts, undecided, skipped } = await sortByTopic(io.openInput(path), request, scratch)
+    const { parts, ledgers, undecided, skipped } = await sortByTopic(io.openInput(path), request, scratch)
     if (topic !== undefined && parts.length + undecided + skipped === 0)
       throw new BrokerError('BAD_REQUEST', `${path} has no message of topic "${topic}"`)
-    return { ...(await sendParts(parts, scratch, request, io)), undecided, skipped }
+    const hasGroups = (await listBackupGroups(request.addresses)).length > 1
+    const counts = { ...(await sendParts(parts, scratch, { ...request, hasGroups }, io)), undecided, skipped }
+    if (ledgers.length === 0) return counts
+    return { ...counts, ledgerEntries: await appendParts(ledgers, scratch, { ...request, hasGroups }, io) }
   })
 }
 
@@ -58,14 +78,20 @@ async function sortByTopic(
   input: Input,
   { topic: selected, skipsConsumed = false }: ResendRequest,
   scratch: Kv,
-): Promise<{ readonly parts: readonly Part[]; readonly undecided: number; readonly skipped: number }> {
+): Promise<Sorted> {
   const parts = new Map<string, Part>()
+  const ledgers = new Map<string, LedgerPart>()
   let [number, undecided, skipped] = [0, 0, 0]
   for await (const lines of readLines(input, LINE_BYTES_MAX, 'text')) {
     for (const value of lines) {
       number++
       if (value.length === 0) continue
-      const line = parseExportedLine(value.toString(), `line ${number} of ${input.name}`)
+      const line = parseAnyLine(value.toString(), `line ${number} of ${input.name}`)
+      if ('ledger' in line) {
+        if (selected === undefined)
+          await scratch.batch([{ key: lineKey(addToLedger(ledgers, line), number), value }])
+        continue
+      }
       const { group, topic, creation } = line
       if (topic !== (selected ?? topic)) continue
       if (line.undecided) {
@@ -81,16 +107,48 @@ async function sortByTopic(
       await scratch.batch([{ key: lineKey(part, number), value }])
     }
   }
-  return { parts: [...parts.values()], undecided, skipped }
+  return { parts: [...parts.values()], ledgers: [...ledgers.values()], undecided, skipped }
+}
+
+function addToLedger(
+  ledgers: Map<string, LedgerPart>,
+  { group, ledger, common, retention }: EntryOrigin,
+): LedgerPart {
+  const known = ledgers.get(ledger) ?? { group, ledger, common, retention, id: `ledger-${ledgers.size}` }
+  const part = common.index < known.common.index ? { ...known, common } : known
+  ledgers.set(ledger, part)
+  return part
+}
+
+async function appendParts(
+  parts: readonly LedgerPart[],
+  scratch: Kv,
+  { addresses, createsTopics, hasGroups }: ResendRequest & { readonly hasGroups: boolean },
+  io: ResendIo,
+): Promise<AppendCounts> {
+  using client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  using progress = io.startProgress()
+  const total = { appended: 0, present: 0 }
+  for (const part of parts) {
+    progress.update(`Ledger ${part.ledger}`)
+    const creation = createsTopics ? { brokerGroup: hasGroups ? part.group : undefined } : undefined
+    const { appended, present } = await resuming(
+      (onStored) =>
+        appendMissing(() => entriesOf(part, scratch), { ...part, client, scratch, creation, onStored }),
+      io,
+    )
+    total.appended += appended
+    total.present += present
+  }
+  return total
 }
 
 async function sendParts(
   parts: readonly Part[],
   scratch: Kv,
-  { addresses, createsTopics }: ResendRequest,
+  { addresses, createsTopics, hasGroups }: ResendRequest & { readonly hasGroups: boolean },
   io: ResendIo,
 ): Promise<Record<'sent' | 'present' | 'expired', number>> {
-  const hasGroups = (await listBackupGroups(addresses)).length > 1
   using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
   using progress = io.startProgress()
@@ -132,6 +190,11 @@ async function* messagesOf(part: Part, scratch: Kv): AsyncGenerator<SavedMessage
     for (const [, line] of rows) yield parseExportedLine(utf8Text(line), 'a line of the temporary copy')
 }
 
-function lineKey({ id }: Part, number: number): Uint8Array {
+async function* entriesOf(part: LedgerPart, scratch: Kv): AsyncGenerator<ExportedEntry> {
+  for await (const rows of scratch.scan(lineKey(part, 0), lineKey(part, Number.MAX_SAFE_INTEGER)))
+    for (const [, line] of rows) yield entryOfLine(JSON.parse(utf8Text(line)))
+}
+
+function lineKey({ id }: Part | LedgerPart, number: number): Uint8Array {
   return utf8(`${id}/${String(number).padStart(16, '0')}`)
 }

@@ -11,11 +11,13 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { listCopies } from '../../../src/dledger/set-aside/copy-list.ts'
 import { deletableCopy, deleteCopy } from '../../../src/ops/data/delete-copy.ts'
 import { exportDirectory } from '../../../src/ops/data/export-directory.ts'
@@ -27,7 +29,10 @@ const FORMATS = readdirSync('test/formats').filter((name) => name.startsWith('fo
 /** These fixtures were filled with bytes that no front end would have accepted as a message. */
 const MALFORMED = { 'folder-13': 131, 'folder-14': 131, 'folder-15': 131, 'folder-16': 4_367 }
 const QUIET = { note: () => {}, startProgress: () => ({ update() {}, end() {}, [Symbol.dispose]() {} }) }
-const EMPTY_CLUSTER = [{ name: 'new', leader: undefined, hasTopic: async () => false }]
+const EMPTY_CLUSTER = {
+  groups: [{ name: 'new', leader: undefined, hasTopic: async () => false }],
+  ledgerClient: { call: () => Promise.reject(new BrokerError('LEDGER_NOT_FOUND', 'the cluster is empty')) },
+}
 
 function temporary(parent = tmpdir()): string {
   const folder = mkdtempSync(join(parent, 'dledger-data-'))
@@ -69,6 +74,25 @@ test('an export rebuilds tables that do not open, and keeps an earlier file', as
   await expect(exported(data, output)).rejects.toThrow('--overwrite')
   await expect(exported(data, temporary())).rejects.toThrow('is not a regular file')
   await expect(exported(temporary())).rejects.toThrow('not a data directory')
+})
+
+test('the directory of a running member is not exported', async () => {
+  const data = member()
+  const output = join(temporary(), 'lost.jsonl')
+  const lock = await FolderLock.take(data)
+  await expect(exported(data, output)).rejects.toThrow('Stop the member')
+  await lock.release()
+  // The lock of a member in another container names no visible process, so only its writes show.
+  const hasTopic = async (): Promise<boolean> => {
+    for (const name of readdirSync(join(data, 'log'))) utimesSync(join(data, 'log', name), 1, 1)
+    return false
+  }
+  const cluster = { ...EMPTY_CLUSTER, groups: [{ name: 'new', hasTopic }] }
+  await expect(exportDirectory({ directory: data, output }, cluster, QUIET)).rejects.toThrow(
+    'Stop the member',
+  )
+  expect(existsSync(output)).toBe(false)
+  expect((await exported(data, output)).messages).toBeGreaterThan(0)
 })
 
 test('a label can be used twice, and only a member of another cluster is set aside', async () => {

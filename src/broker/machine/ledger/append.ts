@@ -83,7 +83,10 @@ function store(
   const firstIndex = ledgerIndex(ledger.nextIndex)
   const { count, placesAt, rawAt, crc } = place
   for (let at = placesAt; at < rawAt; at += APPEND_PLACE_BYTES) {
-    ledger.append(position + rawAt + entry.getUint32(at), entry.getUint32(at + 4), now)
+    const entryPosition = position + rawAt + entry.getUint32(at)
+    const size = entry.getUint32(at + 4)
+    state.observer?.(ledger, entryPosition, size, now)
+    ledger.append(entryPosition, size, now)
   }
   state.rows.touch(ledger)
   state.changed.add(ledger.id)

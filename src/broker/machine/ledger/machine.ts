@@ -16,7 +16,14 @@ import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import { LedgerLoader } from './loader.ts'
 import { LedgerState } from './state.ts'
 import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
-import type { LedgerCounts, LedgerPageLocation, LedgerPageView, LedgersView, LedgerView } from './view.ts'
+import type {
+  AppendObserver,
+  LedgerCounts,
+  LedgerPageLocation,
+  LedgerPageView,
+  LedgersView,
+  LedgerView,
+} from './view.ts'
 
 /** What a page keeps in memory once its pointers are drained. */
 const PAGE_MEMORY_BYTES = 300
@@ -28,6 +35,10 @@ export class LedgerMachine implements MachinePart, LedgersView {
   /** `rows` belongs to the enclosing broker machine. */
   constructor(rows: RowTracker, keysMax?: number) {
     this.#state = new LedgerState(rows, keysMax)
+  }
+
+  setObserver(observer: AppendObserver): void {
+    this.#state.observer = observer
   }
 
   knows(kind: number, version: number): boolean {

@@ -12,6 +12,7 @@ import type { LedgerId } from './commands.ts'
 import { KeyWindow } from './key-window.ts'
 import type { Ledger, PageAccounting } from './ledger.ts'
 import { TABLE_LEDGER_META } from './tables.ts'
+import type { AppendObserver } from './view.ts'
 
 /** The state that all ledgers share. Its row exists once the first ledger has been created. */
 export class LedgerMeta extends Row {
@@ -59,6 +60,7 @@ export class LedgerState {
   expiryTime = 0 as Millis
   /** Log time of the last entry; 0 until one was applied. */
   now = 0 as Millis
+  observer: AppendObserver | undefined
 
   /** Tests may lower `keysMax`. It must be the same on all members. */
   constructor(rows: RowTracker, keysMax?: number) {

@@ -1,0 +1,240 @@
+/** Ledger entries on their way from a stopped member, through the file of `site return` or `data export`, into a running ledger. */
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { withDirectoryState } from '../../../src/backup/directory-state.ts'
+import { exportLackingEntries } from '../../../src/backup/export-lacking-entries.ts'
+import { exportMessagesAfter } from '../../../src/backup/export-messages.ts'
+import { parseAnyLine, parseExportedLine } from '../../../src/backup/exported-message.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../src/base/limits.ts'
+import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
+import { LedgerService } from '../../../src/frontends/ledger/service.ts'
+import { LOG_LIMITS } from '../../../src/ops/member/offline-member.ts'
+import { appendMissing } from '../../../src/ops/topic-restore/append-missing.ts'
+import { ClusterLedger } from '../../../src/ops/topic-restore/cluster-ledger.ts'
+import { callsOf } from '../../../src/rpc/protos.ts'
+import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { SimBroker, type SimBrokerOptions, SMALL_LOG } from '../../support/sim-broker.ts'
+import { SimKv } from '../../support/sim-kv.ts'
+
+const CALLS = callsOf('dledger.v1.Ledger')
+const FIXTURE = new URL('../../formats/exported-messages-2.jsonl', import.meta.url)
+const ledger = 'events'
+
+/** A group of one member with the service of ledgers. */
+class Site {
+  readonly sim: SimBroker
+  readonly #service: LedgerService
+  readonly #limits: typeof LOG_LIMITS
+
+  private constructor(sim: SimBroker, limits: typeof LOG_LIMITS) {
+    const { broker, ledgers, clock } = sim
+    const common = { view: ledgers, log: broker.log, clock }
+    const { room, repeats } = broker
+    this.sim = sim
+    this.#limits = limits
+    this.#service = new LedgerService({
+      ...common,
+      leaderPart: new LedgerLeader({
+        ...common,
+        room,
+        repeats,
+        term: () => broker.log.role.term,
+        requireSpace() {},
+      }),
+      cluster: { leaderPlace: () => 'here', leaderChange: () => new Promise(() => undefined) },
+      leadership: () => broker.log.role,
+      members: { Transfer() {} },
+    })
+  }
+
+  static async start(options: SimBrokerOptions = {}): Promise<Site> {
+    return new Site(await SimBroker.start(options), options.segmentBytes ? SMALL_LOG : LOG_LIMITS)
+  }
+
+  /** A member that has the log up to here, and continues on its own. */
+  async branch(): Promise<Site> {
+    const clock = new ManualClock()
+    clock.advance(this.sim.clock.mono() + 5_000)
+    return Site.start({ after: { clock, disk: this.sim.disk.copy(), kv: this.sim.kv.copy() } })
+  }
+
+  async call(name: string, request: object) {
+    const { path, request: requests, response } = CALLS[name]
+    const method = this.#service.methods().find((one) => one.path === path)
+    const context = {
+      signal: new AbortController().signal,
+      deadlineMono: Infinity,
+      metadata: () => undefined,
+    }
+    const bytes = await this.sim.finish(method.handle(context, requests.encode(request))).catch((error) => {
+      throw new BrokerError(error.metadata['dledger-code'], error.message)
+    })
+    return response.decode(bytes)
+  }
+
+  append(texts: readonly string[], terms = {}) {
+    return this.call('Append', { ledger, entries: texts.map((text) => Buffer.from(text)), ...terms })
+  }
+
+  async texts(name = ledger): Promise<string[]> {
+    return (await this.call('ReadPage', { ledger: name })).entries.map(({ body }) => `${Buffer.from(body)}`)
+  }
+
+  /** As `site return`. */
+  async exportAfter(index: number): Promise<string[]> {
+    await this.sim.finish(this.sim.broker.close())
+    const { disk, kv, clock } = this.sim
+    const lines: string[] = []
+    const folder = { disk, kv, clock, identity: { group: 'a' }, limits: this.#limits }
+    await exportMessagesAfter(folder, index, async (chunks) => void lines.push(chunks.join('')))
+    return lines
+  }
+
+  /** As `data export`. */
+  exportAgainst(site: Site): Promise<string[]> {
+    const stores = { disk: this.sim.disk.copy(), kv: this.sim.kv.copy(), spareKv: new SimKv() }
+    const source = { ...stores, clock: new ManualClock(), logger: new QuietLogger(), limits: this.#limits }
+    return withDirectoryState(source, async (state) => {
+      const lines: string[] = []
+      await exportLackingEntries(state, {
+        group: 'a',
+        ledger: (name) => ClusterLedger.find(name, site, new SimKv()),
+        write: async (line) => void lines.push(`${line}`),
+      })
+      return lines
+    })
+  }
+
+  /** The lines are of one ledger. */
+  resend(lines: readonly string[], changes = {}) {
+    const entries = lines.map((line) => parseAnyLine(line, 'a line'))
+    async function* saved() {
+      yield* entries
+    }
+    return appendMissing(saved, {
+      ...entries[0],
+      client: this,
+      scratch: new SimKv(),
+      onStored() {},
+      ...changes,
+    })
+  }
+}
+
+const previews = (lines: readonly string[]): string[] => lines.map((line) => JSON.parse(line).preview.trim())
+
+async function forked(retention = {}): Promise<{ old: Site; active: Site; fork: number }> {
+  const old = await Site.start()
+  await old.call('CreateLedger', { name: ledger, retention })
+  await old.append(['first', 'tick'])
+  return { old, fork: old.sim.log.lastIndex, active: await old.branch() }
+}
+
+test.each(['site return', 'data export'])(
+  'the entries of %s are appended once, in order',
+  async (command) => {
+    const { old, active, fork } = await forked()
+    for (const _ of [1, 2]) await old.append(['tick', '', 'tick'], { idempotencyKey: 'repeated' })
+    await expect(old.append(['refused'], { expectedLastIndex: 1 })).rejects.toThrow('expected')
+    await old.append(['last'])
+    await active.append(['meanwhile'])
+    const lines = await (command === 'site return' ? old.exportAfter(fork) : old.exportAgainst(active))
+    expect(previews(lines)).toEqual(['tick', '', 'tick', 'last'])
+    expect(await active.resend(lines.slice(0, 1))).toEqual({ appended: 1, present: 0 })
+    expect(await active.resend(lines)).toEqual({ appended: 3, present: 1 })
+    expect(await active.resend(lines)).toEqual({ appended: 0, present: 4 })
+    expect(await active.texts()).toEqual(['first', 'tick', 'meanwhile', 'tick', '', 'tick', 'last'])
+    expect(await old.exportAgainst(active)).toEqual([])
+  },
+)
+
+test('a ledger that only the old site had is created with its retention, if that is asked for', async () => {
+  const [old, active] = [await Site.start(), await Site.start()]
+  const retention = { entriesMax: 2, bytesMax: 4_096, ageMsMax: 86_400_000, whenFull: 1 }
+  await old.call('CreateLedger', { name: ledger, retention })
+  await old.append(['a', 'b', 'c'])
+  const lines = await old.exportAfter(0)
+  await expect(active.resend(lines)).rejects.toThrow('--create')
+  expect(await active.resend(lines, { creation: {} })).toEqual({ appended: 3, present: 0 })
+  expect((await active.call('Status', { ledger })).retention).toEqual(retention)
+  // The ledger has dropped the first line, which must not return after the others.
+  expect(await active.resend(lines)).toEqual({ appended: 0, present: 3 })
+  expect(await active.texts()).toEqual(['b', 'c'])
+})
+
+test('an append that commits after the next attempt has read the ledger is stored once', async () => {
+  const { old, active, fork } = await forked()
+  await old.append(['lost'])
+  const lines = await old.exportAfter(fork)
+  const call = async (name: string, request: object) => {
+    if (name === 'Append') await active.resend(lines)
+    return active.call(name, request)
+  }
+  await active.resend(lines, { client: { call } })
+  expect(await active.texts()).toEqual(['first', 'tick', 'lost'])
+})
+
+test('the largest entries, and more than one append can hold, are appended', async () => {
+  const { old, active, fork } = await forked()
+  for (const letter of 'ab') await old.append([letter.repeat(LEDGER_ENTRY_BYTES_MAX)])
+  await old.append(Array.from({ length: LEDGER_APPEND_ENTRIES_MAX }, (_, n) => `${n}`))
+  await old.append(['last'])
+  expect(await active.resend(await old.exportAfter(fork))).toEqual({
+    appended: LEDGER_APPEND_ENTRIES_MAX + 3,
+    present: 0,
+  })
+})
+
+test('a full ledger refuses the entries, and takes them after a trim', async () => {
+  const { old, active, fork } = await forked({ entriesMax: 3 })
+  await old.append(['lost'])
+  await active.append(['meanwhile'])
+  const lines = await old.exportAfter(fork)
+  await expect(active.resend(lines)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
+  await active.call('Trim', { ledger, firstIndex: 3 })
+  await active.resend(lines)
+  expect(await active.texts()).toEqual(['meanwhile', 'lost'])
+})
+
+test('an entry that retention has moved behind the fork is not new', async () => {
+  const segmentBytes = 1 << 17
+  const old = await Site.start({
+    segmentBytes,
+    retention: { hours: 1_000, bytes: 3 * segmentBytes, awayBytes: 0 },
+  })
+  await old.call('CreateLedger', { name: ledger })
+  await old.append(['moved'])
+  await old.sim.finish(old.sim.admin.createTopic('filler', 0, 1))
+  await old.sim.run(100)
+  for (let n = 0; n < 40; n++) await old.sim.send('filler', [`${n}`.padEnd(16_000)])
+  const { lastIndex: fork, end } = old.sim.log
+  await old.sim.run(25_000, 500)
+  expect(old.sim.ledgers.neededFrom()).toBeGreaterThan(end)
+  await old.append(['lost'])
+  await old.sim.run(12_000, 500)
+  const lines = await old.exportAfter(fork)
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { preview: 'lost', index: 2, common: { index: 1 } },
+  ])
+})
+
+test('a version 2 file is appended, and the reader of version 1 refuses its entries', async () => {
+  const [message, ...lines] = readFileSync(FIXTURE, 'utf8').trimEnd().split('\n')
+  const active = await Site.start()
+  await active.resend(lines, { creation: {} })
+  expect(await active.texts()).toEqual(['tick', '', 'tick', 'last'])
+  expect(parseAnyLine(message, 'line 1')).toEqual(parseExportedLine(message, 'line 1'))
+  expect(() => parseExportedLine(lines[0], 'line 2')).toThrow(/line 2 is not a message.*version/)
+})
+
+test('an entry that is cut, altered, too large or newer is refused by its number', () => {
+  const line = readFileSync(FIXTURE, 'utf8').split('\n')[1]
+  const large = Buffer.alloc(LEDGER_ENTRY_BYTES_MAX + 1).toString('base64')
+  const changed = [{ body: 'no base64' }, { body: large }, { version: 3 }, { common: null }]
+  for (const text of [
+    line.slice(0, -3),
+    ...changed.map((one) => JSON.stringify({ ...JSON.parse(line), ...one })),
+  ])
+    expect(() => parseAnyLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
+})
