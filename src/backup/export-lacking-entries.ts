@@ -90,7 +90,7 @@ async function lastCommon(
       if (entry.position < state.startPosition) common = entry
   let first = Math.max(common.index + 1, ledger.firstIndex, running?.firstIndex ?? 0)
   let last = Math.min(ledger.nextIndex - 1, running?.lastIndex ?? 0)
-  while (running !== undefined && first <= last) {
+  while (first <= last) {
     const middle = Math.floor((first + last) / 2)
     const { value: entry } = await savedEntries(state, ledger, middle).next()
     if (await isCommon(state, entry, running)) [common, first] = [entry, middle + 1]
@@ -99,8 +99,12 @@ async function lastCommon(
   return { index: common.index, appendedAtMs: common.appendedAtMs }
 }
 
-async function isCommon(state: DirectoryState, entry: SavedEntry, running: RunningLedger): Promise<boolean> {
-  const other = await running.entryAt(entry.index)
+async function isCommon(
+  state: DirectoryState,
+  entry: SavedEntry,
+  running: RunningLedger | undefined,
+): Promise<boolean> {
+  const other = await running?.entryAt(entry.index)
   return (
     other?.appendedAtMs === entry.appendedAtMs && (await state.readBytes(entry))?.equals(other.body) === true
   )

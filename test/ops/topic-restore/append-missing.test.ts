@@ -78,7 +78,9 @@ class Site {
   }
 
   async texts(name = ledger): Promise<string[]> {
-    return (await this.call('ReadPage', { ledger: name })).entries.map(({ body }) => `${Buffer.from(body)}`)
+    return (await this.call('ReadPage', { ledger: name })).entries.map(({ body }) =>
+      Buffer.from(body).toString(),
+    )
   }
 
   /** As `site return`. */
@@ -100,7 +102,7 @@ class Site {
       await exportLackingEntries(state, {
         group: 'a',
         ledger: (name) => ClusterLedger.find(name, site, new SimKv()),
-        write: async (line) => void lines.push(`${line}`),
+        write: async (line) => void lines.push(Buffer.from(line).toString()),
       })
       return lines
     })
