@@ -42,10 +42,11 @@ class Site {
   async failOver(voters: readonly number[]): Promise<void> {
     await this.sim.send('other', ['the last entry is later than the last message'])
     const { lastIndex } = this.sim.log
-    const clusterId = `c.r${this.#failovers.length + 1}`
+    const formerClusterId = this.#failovers.at(-1)?.clusterId ?? 'c'
+    const clusterId = `c.r${this.#failovers.length + 1}-0123abcd`
     const log = { runs: [{ first: 0, term: 0 }], lastIndex }
     const details = { highestId: 1, members: [] }
-    this.#failovers.push({ formerClusterId: 'c', clusterId, sourceId: 1, log, floor: 0, term: 1, details })
+    this.#failovers.push({ formerClusterId, clusterId, sourceId: 1, log, floor: 0, term: 1, details })
     await writeFailovers(this.sim.disk, this.#failovers)
     this.#options = { clusterId, foundedAt: lastIndex }
     await this.elect()
