@@ -7,6 +7,7 @@ import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
+import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -16,4 +17,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...DIRECTED_MUTANTS,
   ...CONSERVATION_MUTANTS,
   ...OPERATOR_MUTANTS,
+  ...REJOIN_MUTANTS,
 ]

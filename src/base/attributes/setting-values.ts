@@ -57,7 +57,7 @@ const NOTATIONS: Readonly<Record<SettingDefinition['kind'], Notation>> = {
   size: { parse: parseSizeBytes, print: (bytes) => exactText(bytes, SIZE_UNITS, 'B'), noun: 'a size' },
   milliseconds: {
     parse: (text) => parseDurationMs(text, 1),
-    print: (ms) => exactText(ms, DURATION_UNITS, 'ms'),
+    print: exactDurationText,
     noun: 'a duration',
   },
   hours: {
@@ -116,6 +116,11 @@ export function parseSetting(id: Pick<SettingId, 'scope' | 'key'>, text: string)
 /** The exact value with its unit. The key of a newer version has no unit. */
 export function settingText(key: string, value: number): string {
   return NOTATIONS[SETTINGS.get(key)?.kind ?? 'count'].print(value)
+}
+
+/** A duration without rounding, as flags and settings accept it. */
+export function exactDurationText(ms: number): string {
+  return exactText(ms, DURATION_UNITS, 'ms')
 }
 
 /** For example `retention.hours`, or `quota.connections of user ann`. It also identifies the setting. */

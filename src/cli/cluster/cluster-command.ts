@@ -13,6 +13,7 @@ import { type ChangeOptions, DRY_RUN, reportChanges } from './changes-text.ts'
 import { callCluster } from '../../ops/clients/cluster-client.ts'
 import { addDrainCommands } from './drain-command.ts'
 import { groupList } from './extend-command.ts'
+import { InterruptedRejoinError } from '../../cluster/growth/join.ts'
 import { joinCluster } from '../../ops/growth/join-cluster.ts'
 import { addRestartCommand } from './restart-command.ts'
 
@@ -63,7 +64,14 @@ export function addClusterCommand(program: Command): void {
 async function join(names: readonly string[], options: JoinOptions): Promise<void> {
   const { groupProfile: profile, dryRun = false } = options
   const otherSecurity = profile === undefined ? undefined : await resolveSecurity({ profile }, {})
-  const result = await joinCluster({ targets: await targetsOf(names, options), dryRun }, otherSecurity)
+  const request = { targets: await targetsOf(names, options), dryRun }
+  const result = await joinCluster(request, otherSecurity).catch((error: unknown) => {
+    if (error instanceof InterruptedRejoinError) {
+      for (const change of error.begun.changes) note(`Possibly done: ${change}`)
+      for (const warning of error.begun.warnings) note(`warning: ${warning}`)
+    }
+    throw error
+  })
   const hint =
     result.joined.length === 0 ? '' : ` To spread existing topics: ${cliCommand()} topic extend --all`
   reportChanges(options, result, `The cluster consists of ${listText(result.groups)}.${hint}`)

@@ -65,11 +65,11 @@ export function addRestoreCommand(program: Command): void {
 async function runRestore(directory: string, flags: RestoreFlags): Promise<void> {
   const operator = terminalOperator(flags)
   const request = { ...flags, directory, waitMs: flags.wait * 1_000 }
-  const { groups, marks, dryRun, needsDeploy, hasStandbySite, leftOut } = await restore(
+  const { groups, marks, dryRun, needsDeploy, hasStandbySite, leftOut, rejoin } = await restore(
     request,
     realPorts(operator, flags),
   )
-  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy, leftOut, marks }))
+  if (flags.json === true) say(JSON.stringify({ groups, dryRun, needsDeploy, leftOut, marks, rejoin }))
   else
     say(
       dryRun

@@ -36,8 +36,8 @@ export async function siteFailover(directory: string, flags: FailoverFlags): Pro
 
 export async function siteReturn(directory: string, flags: ReturnFlags): Promise<void> {
   const operator = terminalOperator(flags)
-  const groups = await returnDeployment({ ...flags, directory }, realPorts(operator, flags))
-  if (flags.json === true) say(JSON.stringify({ groups }))
+  const { groups, rejoin } = await returnDeployment({ ...flags, directory }, realPorts(operator, flags))
+  if (flags.json === true) say(JSON.stringify({ groups, rejoin }))
   for (const { path, messages } of groups.flatMap(({ files }) => files))
     if (messages > 0)
       operator.report(`To send the saved messages: ${cliCommand()} produce --resend ${shellWord(path)}`)

@@ -3,8 +3,10 @@ import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { messageTypeName } from '../../broker/api/catalog.ts'
 import { CLUSTER_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupInventory, GroupRecord } from '../../rpc/generated/cluster-types.ts'
+import { byFreshness, isRecovered, isRecreated, isRejoining, stateTimeOf, untimedOf } from './freshness.ts'
 import { homeStatesIn } from './home-state.ts'
 import { isOrdered, isOutdated, lists, ownOf } from './survey.ts'
+import { mayHoldMessages } from './topic-retention.ts'
 
 export interface JoinPlan {
   /** The group whose users and consumer groups prevail (`referenceOf`). */
@@ -31,10 +33,12 @@ export function referenceOf(groups: readonly [GroupInventory, ...GroupInventory[
     (group) => isOutdated(group) || groups.some((other) => isRemovedCopy(group, other)),
   )
   const current = groups.filter((group) => !outdated.includes(group) && group.groups.length > 0)
+  // A further failover during a rejoin gives a group a recent time, although the group has not caught up.
+  const candidates = outdated.filter((group) => !(isRejoining(group) && isRecovered(group)))
   return (
     current.find((group) => group.groups.length > 1) ??
     current.find((group) => outdated.some((other) => recordOfName(other, group) !== undefined)) ??
-    outdated.toSorted((a, b) => stateTimeOf(b) - stateTimeOf(a))[0] ??
+    byFreshness(candidates.length > 0 ? candidates : outdated)[0] ??
     groups[0]
   )
 }
@@ -90,6 +94,7 @@ function planRejoin(
     const faults = [...levelFaults(group), ...settingFaults(reference, group)]
     if (!group.reportsForwards)
       faults.push(`${name} runs a version that cannot take part in a rejoin: upgrade its members`)
+    if (rejoining.includes(group)) faults.push(...deletionFaults(reference, group))
     if (group !== reference && !rejoining.includes(group) && !lists(reference, group))
       faults.push(
         `${name} is not in the cluster of ${nameOf(reference)}: repeat the command without it, and join it afterwards`,
@@ -111,10 +116,7 @@ function planRejoin(
       (group) =>
         `${nameOf(group)} had been removed: its unconsumed ordered messages are delivered after later ones`,
     )
-  if (isOutdated(reference))
-    warnings.push(
-      `where the groups differ, the users, placements and forwards of ${nameOf(reference)} prevail`,
-    )
+  warnings.push(...precedenceWarnings(reference, groups))
   return { reference, joining: [], rejoining, isRejoin: true, records, refusals, warnings }
 }
 
@@ -124,10 +126,35 @@ function isRemovedCopy(group: GroupInventory, other: GroupInventory): boolean {
   return group.restoredStateMs > 0 && lists(group, other) && isForgotten
 }
 
-/** A recovered group lacks only its last entries, so it counts as newer than any backup. */
-function stateTimeOf(group: GroupInventory): number {
-  const isRecovered = supersedes(ownOf(group).clusterId, recordOfName(group, group)?.clusterId ?? '')
-  return isRecovered ? Number.MAX_SAFE_INTEGER : group.restoredStateMs
+/** A leader of an earlier version would delete a topic of another type with its messages, so it must not run the catch-up. */
+function deletionFaults(reference: GroupInventory, group: GroupInventory): string[] {
+  if (reference.forkTimeMs !== undefined) return []
+  return pairs(group.topics, reference.topics)
+    .filter(
+      ([copy, other]) =>
+        mayHoldMessages(copy) && isRecreated({ group, copy }, { group: reference, copy: other }),
+    )
+    .map(
+      ([{ name }]) =>
+        `topic "${name}" has another type in ${nameOf(group)} than in ${nameOf(reference)}, whose version would delete its messages there: upgrade the members, or delete the copy that you do not need`,
+    )
+}
+
+/** Tells whose state prevails if no group is current, and how certain that is. */
+function precedenceWarnings(reference: GroupInventory, groups: readonly GroupInventory[]): string[] {
+  if (!isOutdated(reference)) return []
+  const prevail = `where the groups differ, the users, placements and forwards of ${nameOf(reference)} prevail`
+  const untimed = untimedOf(groups).map(nameOf)
+  if (untimed.length > 0)
+    return [
+      `${prevail}, but the age of the state of ${untimed.join(', ')} is unknown: check the latest changes of users, topics and settings`,
+    ]
+  const timeMs = stateTimeOf(reference)
+  return [
+    timeMs === 0
+      ? prevail
+      : `${prevail}, whose state of ${new Date(timeMs).toISOString()} is the most recent`,
+  ]
 }
 
 function recordOfName(group: GroupInventory, other: GroupInventory): GroupRecord | undefined {

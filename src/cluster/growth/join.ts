@@ -1,5 +1,6 @@
 /** Joins broker groups. Each group is checked and told through its own client port, by one of its own super users. */
 import { randomUUID } from 'node:crypto'
+import { REJOINING_ID } from './freshness.ts'
 import { isReturning, type JoinPlan, planJoin, referenceOf } from './join-plan.ts'
 import { isOutdated, onEach, ownOf, settle } from './survey.ts'
 import { broken } from '../../base/assert.ts'
@@ -18,8 +19,6 @@ import type { ServiceCaller } from '../fan-out/group-client.ts'
 /** How long groups that have recorded each other get to connect. */
 const CONNECT_MS_MAX = 20_000
 const CONNECT_POLL_MS = 100
-/** A rejoining group records itself under this cluster id until it has caught up, which keeps it outdated. */
-const REJOINING_ID = '(rejoining)'
 
 export interface JoinRequest {
   /** Lists of client addresses. Each list belongs to one group, and several can belong to the same. */
@@ -42,6 +41,18 @@ export class TooFewGroupsError extends BrokerError {
   constructor(message: string) {
     super('BAD_REQUEST', message)
     this.name = 'TooFewGroupsError'
+  }
+}
+
+/** A rejoin has failed after it began to change the groups. A repeat does not report the changes that were already made. */
+export class InterruptedRejoinError extends BrokerError {
+  /** The changes that may have been made. */
+  readonly begun: ClusterChanges
+
+  constructor(cause: BrokerError, begun: ClusterChanges) {
+    super(cause.code, cause.message, { cause, outcome: cause.outcome })
+    this.name = 'InterruptedRejoinError'
+    this.begun = begun
   }
 }
 
@@ -78,10 +89,7 @@ export async function joinGroups(request: JoinRequest, ports: JoinPorts): Promis
   const rejoined = plan.rejoining.map((group) => ownOf(group).name)
   if (request.dryRun === true)
     return { groups, joined, rejoined, changes: plannedChanges(plan), warnings: plan.warnings }
-  if (plan.isRejoin) {
-    const { changes, warnings } = await rejoin(plan, contacts, reference, clock)
-    return { groups, joined, rejoined, changes, warnings: [...plan.warnings, ...warnings] }
-  }
+  if (plan.isRejoin) return { groups, joined, rejoined, ...(await rejoin(plan, contacts, reference, clock)) }
   // The cluster records a new group before that group records the cluster, which tells it from a removed group.
   const isNew = ({ inventory }: Contact): boolean => plan.joining.includes(inventory)
   for (const lone of contacts.filter((one) => isNew(one) && one.inventory.groups.length === 1)) {
@@ -111,27 +119,56 @@ export async function joinGroups(request: JoinRequest, ports: JoinPorts): Promis
   }
 }
 
-/** The returning groups record the cluster first, because a group that they refuse would take that for its own removal. */
+/** Throws `InterruptedRejoinError` in place of any other `BrokerError`. */
 async function rejoin(
   plan: JoinPlan,
   contacts: readonly Contact[],
   reference: Contact,
   clock: JoinPorts['clock'],
 ): Promise<ClusterChanges> {
-  const isRejoining = ({ inventory }: Contact): boolean => plan.rejoining.includes(inventory)
-  for (const part of [contacts.filter(isRejoining), contacts.filter((one) => !isRejoining(one))]) {
-    await onEach(part.map(nameOf), 'recording the groups', (name) => {
-      const target = part.find((one) => nameOf(one) === name) ?? reference
-      const groups = plan.records.map((record) =>
-        record.name === name && isRejoining(target) ? { ...record, clusterId: REJOINING_ID } : record,
-      )
-      return target.call('Record', { groups, replace: true })
-    })
+  const rejoining = contacts.filter(({ inventory }) => plan.rejoining.includes(inventory))
+  let synced: ClusterChanges = { changes: [], warnings: [] }
+  const result = (): ClusterChanges => ({
+    changes: [...directoryChanges(plan, contacts), ...synced.changes],
+    warnings: [...plan.warnings, ...synced.warnings],
+  })
+  try {
+    // The returning groups record the cluster first, because a group that they refuse would take that for its own removal.
+    for (const part of [rejoining, contacts.filter((one) => !rejoining.includes(one))]) {
+      await onEach(part.map(nameOf), 'recording the groups', (name) => {
+        const target = part.find((one) => nameOf(one) === name) ?? reference
+        const groups = plan.records.map((record) =>
+          record.name === name && part === rejoining ? { ...record, clusterId: REJOINING_ID } : record,
+        )
+        return target.call('Record', { groups, replace: true })
+      })
+    }
+    await awaitLinks(reference.call, clock)
+    // A call that fails does not return what it has changed, so the plan is fetched first.
+    synced = await reference.call('Sync', { dryRun: true })
+    synced = await reference.call('Sync', {})
+    await Promise.all(rejoining.map(({ callAsCommand }) => awaitLinks(callAsCommand, clock)))
+  } catch (error) {
+    throw error instanceof BrokerError ? new InterruptedRejoinError(error, result()) : error
   }
-  await awaitLinks(reference.call, clock)
-  const result = await reference.call('Sync', {})
-  await Promise.all(contacts.filter(isRejoining).map(({ callAsCommand }) => awaitLinks(callAsCommand, clock)))
-  return result
+  return result()
+}
+
+/** What a rejoin changes in the groups' lists of groups. */
+function directoryChanges({ records }: JoinPlan, contacts: readonly Contact[]): string[] {
+  const isKnown = ({ name, clusterId, state }: GroupRecord, { inventory }: Contact): boolean =>
+    inventory.groups.some((one) => one.name === name && one.clusterId === clusterId && one.state === state)
+  const forgotten = contacts.flatMap((one) =>
+    one.inventory.groups
+      .filter(({ name }) => records.every((record) => record.name !== name))
+      .map(({ name }) => `forget the removed group ${name} in ${nameOf(one)}`),
+  )
+  const recorded = records
+    .filter((record) => !contacts.every((one) => isKnown(record, one)))
+    .map(
+      ({ name, state, clusterId }) => `record ${name} as ${state} with cluster id ${clusterId} in all groups`,
+    )
+  return [...recorded, ...forgotten]
 }
 
 /** A copy that was restored for a test must not displace a group that still serves the cluster. */

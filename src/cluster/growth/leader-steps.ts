@@ -6,8 +6,9 @@ import { deletesData, settingName } from '../../base/attributes/setting-values.t
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
-import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
+import { isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import {
   allQueuesOf,
   type CatalogAdmin,
@@ -65,6 +66,8 @@ export interface LeaderStepsOptions {
   readonly facts: () => GroupFacts
   /** As `GroupInventory.restoredStateMs`. */
   readonly restoredStateMs: () => Promise<number>
+  /** As `readForkTime`. */
+  readonly forkTimeMs: (recordedId: string) => Promise<number>
 }
 
 /** Every step throws NOT_LEADER on a follower, and reads are linearizable. */
@@ -79,6 +82,8 @@ export class LeaderSteps implements GroupSteps {
 
   async inventory({ salt }: { readonly salt: string }): Promise<GroupInventory> {
     const restoredStateMs = await this.#options.restoredStateMs()
+    const forkTimeMs = await this.#forkTime()
+    const hours = (await this.#options.settings.list()).find(({ key }) => key === 'retention.hours')?.value
     const view = await this.#read()
     const { own, ...facts } = this.#options.facts()
     const { groups } = view.brokerGroups
@@ -102,11 +107,17 @@ export class LeaderSteps implements GroupSteps {
           .update(JSON.stringify(policyUpdateOf(policy)))
           .digest('base64url'),
       })),
-      users: view.users.list().map((user) => ({ name: user.name, digest: userDigest(user, salt, view.now) })),
+      users: view.users.list().map((user) => ({
+        name: user.name,
+        digest: userDigest(user, salt, view.now),
+        updatedMs: user.updatedAtMs,
+      })),
       reportsForwards: true,
       forwards: this.#listForwards(),
       deadLetterTopics: Array.from(view.topics(), ({ name }) => name).filter(isDeadLetterTopic),
       restoredStateMs,
+      forkTimeMs,
+      ...(hours !== undefined && { logRetentionMs: hours * HOUR_MS }),
       settings: view.settings(),
       ...homeInventoryOf(view),
     }
@@ -295,6 +306,12 @@ export class LeaderSteps implements GroupSteps {
       await this.#forwards.stop(forward)
   }
 
+  async #forkTime(): Promise<number> {
+    const { groups, own } = (await this.#read()).brokerGroups
+    const isOutdated = isOutdatedRecord(own, groups.size, this.#options.facts().own.clusterId)
+    return own !== undefined && isOutdated ? this.#options.forkTimeMs(own.clusterId) : 0
+  }
+
   #listForwards(): ForwardInventory[] {
     return this.#forwards.list().map(({ from, to }) => ({ from, to }))
   }
@@ -333,13 +350,18 @@ export class LeaderSteps implements GroupSteps {
 }
 
 function topicInventory(view: MachineView, topic: TopicView): TopicInventory {
-  const { name, placement } = topic
+  const { id, name, placement } = topic
+  const queues = [...allQueuesOf(view, topic)].flatMap((queue) => view.queue(queue) ?? [])
   return {
     name,
     ...withDefaults(TOPIC_ATTRIBUTES, topic),
     placement: placement?.groups ?? [],
     placementEpoch: placement?.epoch ?? 0,
-    used: [...allQueuesOf(view, topic)].some((queue) => (view.queue(queue)?.nextOffset ?? 0) > 0),
+    used: queues.some(({ nextOffset }) => nextOffset > 0),
+    holdsMessages:
+      queues.some(({ minOffset, nextOffset }) => minOffset < nextOffset) ||
+      [view.timersByTopic, view.transactionsByTopic].some((counts) => (counts.get(id) ?? 0) > 0),
+    createdMs: topic.createdAt,
     moving: placement?.next !== undefined,
     nextPlacement: placement?.next ?? [],
     ...(topic.queueMapping && { isStatic: true }),

@@ -1,10 +1,10 @@
 /** Copies settings and quotas between groups. A copy never makes retention delete messages. */
-import { checkScope, settingName } from '../../base/attributes/setting-values.ts'
+import { checkScope, settingName, settingText } from '../../base/attributes/setting-values.ts'
 import type { SettingChange } from '../../base/attributes/settings.ts'
 import { SETTING_CHANGES_MAX } from '../../base/limits.ts'
 import { SETTINGS_LEVEL } from '../../broker/machine/levels.ts'
 import type { ClusterChanges, GroupInventory, SettingInventory } from '../../rpc/generated/cluster-types.ts'
-import { batches, namesText } from './catalog-copy.ts'
+import { batches, namesText, namesTexts } from './catalog-copy.ts'
 import { type ClusterAccess, namesOfTopics, ownOf } from './survey.ts'
 
 export interface SettingsCopy {
@@ -14,6 +14,8 @@ export interface SettingsCopy {
    */
   readonly mode: 'missing' | 'differing' | 'exact'
   readonly dryRun: boolean
+  /** Names every setting in the changes, instead of the first few. */
+  readonly namesAll?: boolean
 }
 
 /** Copies settings to `target`. A topic's settings come from the first source that has the topic, and all others from `sources[0]`. */
@@ -21,7 +23,7 @@ export async function copySettings(
   access: ClusterAccess,
   sources: readonly GroupInventory[],
   target: GroupInventory,
-  { mode, dryRun }: SettingsCopy,
+  { mode, dryRun, namesAll }: SettingsCopy,
 ): Promise<ClusterChanges> {
   const held = new Set(namesOfTopics(target))
   const deciders = decidersOf(sources)
@@ -39,7 +41,7 @@ export async function copySettings(
     ({ scope, name }) => scope !== 'topic' || deciders.has(name),
   )
   const unset = mode === 'exact' ? extra.map((one) => ({ ...changeOf(one), value: undefined })) : []
-  return applySettings(access, target, [...wanted.filter(isDue).map(changeOf), ...unset], dryRun)
+  return applySettings(access, target, [...wanted.filter(isDue).map(changeOf), ...unset], dryRun, namesAll)
 }
 
 /** Makes the changes in `target`, and reports them. A dry run does not find those that would be withheld. */
@@ -48,6 +50,7 @@ export async function applySettings(
   target: GroupInventory,
   changes: readonly SettingChange[],
   dryRun: boolean,
+  namesAll = false,
 ): Promise<ClusterChanges> {
   if (changes.length === 0) return { changes: [], warnings: [] }
   const to = ownOf(target).name
@@ -60,10 +63,16 @@ export async function applySettings(
   for (const batch of dryRun ? [] : batches(changes, SETTING_CHANGES_MAX))
     withheld.push(...(await at(to).importSettings({ changes: batch })).withheld)
   const made = changes.filter((one) => !withheld.includes(settingName(one)))
-  const warning = `${to} keeps its ${namesText('setting', withheld)}, because a change would delete messages there: use "config set" or "config unset"`
   return {
-    changes: made.length === 0 ? [] : [`update ${text(made)} in ${to}`],
-    warnings: withheld.length === 0 ? [] : [warning],
+    changes: namesTexts('setting', made.map(settingName), namesAll).map(
+      (names) => `update ${names} in ${to}`,
+    ),
+    warnings: changes
+      .filter((one) => !made.includes(one))
+      .map(({ key, value }) => {
+        const words = value === undefined ? `unset ${key}` : `set ${key}=${settingText(key, value)}`
+        return `${to} keeps its setting ${key}, because a change would delete messages there: to accept that, use "config ${words} --broker-groups ${to}"`
+      }),
   }
 }
 

@@ -1,8 +1,14 @@
 /** What the groups of a cluster hold at the start of a cluster-wide change. */
 import { randomUUID } from 'node:crypto'
 import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
-import { BrokerError } from '../../base/errors.ts'
-import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE, TOPIC_TYPE_MIXED } from '../../broker/api/catalog.ts'
+import { BrokerError, type ErrorCode } from '../../base/errors.ts'
+import {
+  isTypeChangeInCluster,
+  MESSAGE_TYPE_FIFO,
+  MESSAGE_TYPE_LITE,
+  PERMISSION_READ,
+  TOPIC_TYPE_MIXED,
+} from '../../broker/api/catalog.ts'
 import type { GroupInventory, GroupRecord, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { PlacementPort } from '../placement/change-placement.ts'
@@ -75,6 +81,20 @@ export async function onEach<Result>(
   const { results, failures } = await settle(groups, step)
   if (failures.size > 0) throw partialResult(what, [...results.keys()], failures)
   return results
+}
+
+/** Runs a step, and returns its error if that has one of `codes`. Throws any other error. */
+export async function refusalOf(
+  codes: readonly ErrorCode[],
+  step: () => Promise<void>,
+): Promise<BrokerError | undefined> {
+  try {
+    await step()
+    return undefined
+  } catch (error) {
+    if (error instanceof BrokerError && codes.includes(error.code)) return error
+    throw error
+  }
 }
 
 /** The error for a change that is not done everywhere. The code is one that clients do not retry on another member. */
@@ -176,6 +196,20 @@ export function topicsOf({ inventories }: Pick<Survey, 'inventories'>): Map<stri
 /** The groups that take the ordered messages of a topic. Without a placement, that is its first group by name. */
 export function ownersOf({ newest, copies }: ClusterTopic): readonly string[] {
   return newest.placement.length > 0 ? newest.placement : [...copies.keys()].slice(0, 1)
+}
+
+/** The groups whose copy is a former topic of this name, which a rejoin has kept read-only for its messages. */
+export function formerCopiesOf({ copies }: ClusterTopic): string[] {
+  const writable = [...copies.values()].find(({ permission }) => permission !== PERMISSION_READ)
+  const isFormer = ({ permission, messageType }: TopicInventory): boolean =>
+    permission === PERMISSION_READ &&
+    !isTypeChangeInCluster(messageType, writable?.messageType ?? messageType)
+  return [...copies].filter(([, copy]) => isFormer(copy)).map(([group]) => group)
+}
+
+/** Tells the operator about a copy that `formerCopiesOf` finds. */
+export function formerCopyText(topic: string, group: string): string {
+  return `${group} keeps the messages of a former topic ${topic} of another type, read-only: when they are consumed, use "topic delete ${topic} --broker-groups ${group}"`
 }
 
 /** Whether a change of the topic's placement was begun and has not reached all groups. */

@@ -1,4 +1,4 @@
-/** Repairs differences between groups by copying from the own group. It deletes only in groups that are rejoining. */
+/** Repairs differences between groups by copying from the own group. It deletes no message. */
 import type { ClusterChanges, GroupInventory, SyncGroupsRequest } from '../../rpc/generated/cluster-types.ts'
 import { syncPlacement } from '../placement/change-placement.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
@@ -6,6 +6,8 @@ import { catchUp } from './catch-up.ts'
 import { copySettings, extraSettings } from './settings-copy.ts'
 import {
   type ClusterAccess,
+  formerCopiesOf,
+  formerCopyText,
   isOrdered,
   isOutdated,
   ownOf,
@@ -32,7 +34,8 @@ export async function syncGroups(
   let survey = await takeSurvey(access)
   requireJoined(survey.own, 'synchronize')
   requireCurrent(survey.own, 'synchronize')
-  if ([...survey.inventories.values()].some(isOutdated)) {
+  const isRejoin = [...survey.inventories.values()].some(isOutdated)
+  if (isRejoin) {
     requireAnswers(survey, 'synchronize')
     const caughtUp = await catchUp(access, survey, dryRun)
     if (dryRun) return caughtUp
@@ -43,9 +46,9 @@ export async function syncGroups(
   for (const name of importFrom) {
     const source = survey.inventories.get(recordOf(survey, name).name)
     if (source === undefined) throw partialResult('synchronizing', [], survey.failures)
-    const imported = await copyCatalog(access, source, survey.own, { onlyMissing: true, dryRun })
+    const catalog = await copyCatalog(access, source, survey.own, { onlyMissing: true, dryRun })
     const settings = await copySettings(access, [source], survey.own, { mode: 'missing', dryRun })
-    imported.push(...settings.changes)
+    const imported = [...catalog.changes, ...settings.changes]
     changes.push(...imported)
     warnings.push(...settings.warnings)
     if (imported.length > 0 && !dryRun) survey = await takeSurvey(access)
@@ -53,14 +56,16 @@ export async function syncGroups(
   const { own, inventories } = survey
   const { results, failures } = await settle([...inventories.keys()], async (name) => {
     const target = inventories.get(name) ?? own
-    const copied = [
-      ...(await copyDirectory(access, survey, target, dryRun)),
-      ...(await copyCatalog(access, own, target, { onlyMissing: false, dryRun })),
-    ]
+    const recorded = await copyDirectory(access, survey, target, dryRun)
+    const catalog = await copyCatalog(access, own, target, { onlyMissing: false, dryRun })
     const sources = [...new Set([own, ...inventories.values()])]
-    const settings = await copySettings(access, sources, target, { mode: 'differing', dryRun })
-    warnings.push(...settings.warnings)
-    return [...copied, ...settings.changes]
+    const settings = await copySettings(access, sources, target, {
+      mode: 'differing',
+      dryRun,
+      namesAll: isRejoin,
+    })
+    warnings.push(...catalog.warnings, ...settings.warnings)
+    return [...recorded, ...catalog.changes, ...settings.changes]
   })
   const failed = new Map([...survey.failures, ...failures])
   if (failed.size > 0) throw partialResult('synchronizing', [...results.keys()], failed)
@@ -69,7 +74,7 @@ export async function syncGroups(
   const forwarded = await copier.copyForwards(forwardsIn(inventories.values()), [...inventories.keys()])
   return {
     changes: [...changes, ...forwarded.changes],
-    warnings: [...new Set(warnings), ...forwarded.warnings, ...remainingDifferences(survey)],
+    warnings: [...new Set([...warnings, ...forwarded.warnings, ...remainingDifferences(survey)])],
   }
 }
 
@@ -98,7 +103,9 @@ async function copyDirectory(
 /** Gives every copy of an ordered topic the placement that is in effect. No key moves. */
 async function settlePlacements(access: ClusterAccess, survey: Survey, dryRun: boolean): Promise<string[]> {
   const changes: string[] = []
-  for (const [name, { newest, copies }] of topicsOf(survey)) {
+  for (const [name, topic] of topicsOf(survey)) {
+    const { newest, copies } = topic
+    if (formerCopiesOf(topic).length > 0) continue
     const epoch = Math.max(1, newest.placementEpoch)
     const behind = [...copies].filter(([, copy]) => copy.placementEpoch < epoch).map(([group]) => group)
     if (!isOrdered(newest) || behind.length === 0) continue
@@ -133,12 +140,18 @@ function remainingDifferences(survey: Survey): string[] {
       )
     }
   }
-  for (const [name, { newest, copies }] of topicsOf(survey)) {
+  for (const [name, topic] of topicsOf(survey)) {
+    const { newest, copies } = topic
+    const former = formerCopiesOf(topic)
+    warnings.push(...former.map((group) => formerCopyText(name, group)))
     if (newest.moving)
       warnings.push(
         `the placement of topic ${name} is changing: if no "topic extend" or "cluster drain" is running, repeat it`,
       )
-    if ([...copies.values()].some(({ messageType }) => messageType !== newest.messageType)) {
+    if (
+      former.length === 0 &&
+      [...copies.values()].some(({ messageType }) => messageType !== newest.messageType)
+    ) {
       warnings.push(`topic ${name} has different types in ${[...copies.keys()].join(', ')}`)
     }
   }

@@ -12,6 +12,7 @@ import { applySettings, settingsOfTopic } from './settings-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
+  formerCopiesOf,
   isOrdered,
   namesOfTopics,
   onEach,
@@ -82,15 +83,23 @@ export class TopicCopier {
     for (const [group, inventory] of this.#survey.inventories) {
       if (!groups.includes(group)) continue
       const held = [...namesOfTopics(inventory), ...(this.#created.get(group) ?? [])]
-      const obstacleTo = (to: string): string | undefined => obstacleToCopy(topics.get(to), [group])
-      const blocked = forwards.filter(({ to }) => obstacleTo(to) !== undefined)
+      const isFormer = (name: string): boolean => {
+        const topic = topics.get(name)
+        return topic !== undefined && formerCopiesOf(topic).includes(group)
+      }
+      const obstacleTo = ({ from, to }: ForwardInventory): string | undefined => {
+        const former = [from, to].find(isFormer)
+        if (former === undefined) return obstacleToCopy(topics.get(to), [group])
+        return `it still has a former topic ${former}; delete that, and run "cluster sync"`
+      }
+      const blocked = forwards.filter((forward) => obstacleTo(forward) !== undefined)
       const open = forwardsFrom(
         held,
         forwards.filter((forward) => !blocked.includes(forward)),
       )
       for (const { from, to } of blocked) {
         if (held.includes(from) || open.some((forward) => forward.to === from))
-          warnings.push(`${group} does not forward topic ${from}: ${obstacleTo(to)}`)
+          warnings.push(`${group} does not forward topic ${from}: ${obstacleTo({ from, to })}`)
       }
       for (const forward of open) {
         const { from, to } = forward
@@ -154,8 +163,10 @@ export function obstacleToCopy(
 }
 
 /** The copy whose settings new copies get. */
-export function templateOf({ newest, copies }: ClusterTopic): TopicInventory {
-  const all = [...copies.values()]
+export function templateOf(topic: ClusterTopic): TopicInventory {
+  const { newest, copies } = topic
+  const former = formerCopiesOf(topic)
+  const all = [...copies].filter(([group]) => !former.includes(group)).map(([, copy]) => copy)
   return (
     all.find(({ used }) => used) ?? all.find(({ permission }) => permission !== PERMISSION_READ) ?? newest
   )
@@ -171,6 +182,7 @@ function isMissing(copy: TopicInventory | undefined, template: TopicInventory): 
     (copy.permission === PERMISSION_READ &&
       template.permission !== PERMISSION_READ &&
       !copy.used &&
+      copy.holdsMessages !== true &&
       copy.isStatic !== true)
   )
 }

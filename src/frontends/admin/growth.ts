@@ -1,4 +1,5 @@
 /** Wires the administration of the cluster's broker groups. */
+import { readForkTime } from '../../cluster/growth/fork-time.ts'
 import { GrowthAdmin } from '../../cluster/growth/growth-admin.ts'
 import { type GroupFacts, LeaderSteps } from '../../cluster/growth/leader-steps.ts'
 import { probePeerPort } from '../../cluster/growth/peer-probe.ts'
@@ -30,6 +31,7 @@ export function openGrowth(core: Core): MemberGrowth {
     settings: new SettingsOperations(broker),
     facts: () => groupFacts(facts(), ledgers),
     restoredStateMs: () => readRestoredStateTime(core.storage.disk),
+    forkTimeMs: (recordedId) => readForkTime(core.storage, core.storage.identity.identity, recordedId),
   })
   const probePeer = (group: string, address: string): Promise<string | undefined> =>
     probePeerPort(group, address, core.process.peerTls())

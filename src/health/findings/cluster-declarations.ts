@@ -105,6 +105,14 @@ export const CLUSTER_DECLARATIONS = {
     advice: () =>
       `repeat "topic update --type", or delete the topic in the groups where its type is wrong, and create it again (${DRIFT})`,
   }),
+  'former-topic-kept': declared({
+    meaning: 'A rejoin has kept a topic read-only that the cluster has created again with another type.',
+    fields: { topic: TEXT, group: TEXT },
+    text: ({ topic }) =>
+      `the group keeps the messages of a former topic "${topic}" of another type, read-only`,
+    advice: ({ topic, group }, { cli }) =>
+      `when they are consumed, delete them: ${cli} topic delete ${topic} --broker-groups ${group}`,
+  }),
   'forward-missing': declared({
     meaning: 'Other groups forward `topic` to `target`, and this group does not.',
     fields: { topic: TEXT, target: TEXT },

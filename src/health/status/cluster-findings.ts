@@ -1,4 +1,5 @@
 /** Compares the joined broker groups with each other: missing groups, broken links between groups, and drift. Pure. */
+import { isTypeChangeInCluster } from '../../broker/api/catalog.ts'
 import type {
   CatalogSummary,
   MemberStatus,
@@ -66,6 +67,7 @@ export function clusterFindings(group: GroupVerdict, all: readonly GroupVerdict[
     ],
     warnings: [
       ...(isDraining ? [draining] : []),
+      ...(catalog == null ? [] : limited(formerTopicFindings(group.group, catalog, catalogs))),
       ...(catalog == null ? [] : settingFindings(catalog, catalogs)),
     ],
   }
@@ -159,6 +161,7 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
         if (!topic.placement.includes(other)) continue
         findings.push({ code: 'topic-missing', ...about })
       } else if (copy.messageType !== topic.messageType) {
+        if (isFormer(topic, copy) || isFormer(copy, topic)) continue
         findings.push({ code: 'topic-type-differs', ...about })
       } else if (!isSamePlacement(copy, topic)) {
         findings.push({
@@ -173,6 +176,23 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
     }
   }
   return findings
+}
+
+function formerTopicFindings(group: string, own: CatalogSummary, others: readonly NamedCatalog[]): Finding[] {
+  const closed = new Map(
+    own.topics.filter(({ isReadOnly }) => isReadOnly).map((topic) => [topic.name, topic]),
+  )
+  const names = others
+    .flatMap(({ catalog }) => catalog.topics)
+    .filter((copy) => isFormer(closed.get(copy.name), copy))
+    .map(({ name }) => name)
+  return Array.from(new Set(names), (topic) => ({ code: 'former-topic-kept', topic, group }))
+}
+
+/** Whether a rejoin has closed `topic`, because `successor` was created under its name with another type. */
+function isFormer(topic: TopicPlacementSummary | undefined, successor: TopicPlacementSummary): boolean {
+  if (topic?.isReadOnly !== true || successor.isReadOnly === true) return false
+  return !isTypeChangeInCluster(topic.messageType, successor.messageType)
 }
 
 /** Reports each forward that other groups have and this group lacks, once. */

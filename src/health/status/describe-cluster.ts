@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import type { Setting } from '../../base/attributes/settings.ts'
 import { appendTo } from '../../base/collections.ts'
+import { PERMISSION_READ } from '../../broker/api/catalog.ts'
 import type { MachineView } from '../../broker/api/state.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
@@ -42,7 +43,7 @@ export function catalogSummary(
   }
   const settingsDigest = (topic: string): string => (settings.has(topic) ? digestOf(settings.get(topic)) : '')
   return {
-    topics: [...view.topics()].map(({ id, name, messageType, placement }) => ({
+    topics: [...view.topics()].map(({ id, name, messageType, placement, permission }) => ({
       name,
       messageType,
       placementEpoch: placement?.epoch ?? 0,
@@ -50,6 +51,7 @@ export function catalogSummary(
       nextPlacement: placement?.next ?? [],
       forwards: { topics: targets.get(id) ?? [] },
       settingsDigest: settingsDigest(name),
+      ...(permission === PERMISSION_READ && { isReadOnly: true }),
     })),
     consumerGroups: [...view.groups()]
       .filter(({ name }) => !view.amqp.reserves(name))

@@ -113,7 +113,7 @@ export function connectCluster(
       })
       return [...joined.warnings, ...extended.warnings]
     },
-    rejoin: async (groups, otherSecurity) => (await joinCluster({ targets: groups }, otherSecurity)).warnings,
+    rejoin: (groups, otherSecurity) => joinCluster({ targets: groups }, otherSecurity),
     [Symbol.dispose]: () => ask.close(),
   }
 }

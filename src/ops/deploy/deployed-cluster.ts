@@ -2,6 +2,7 @@
 import { BrokerError } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import type { ClusterChanges } from '../../rpc/generated/cluster-types.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { SECRET_FILES } from '../deployment/host-set.ts'
@@ -23,9 +24,9 @@ export interface DeployedCluster {
   join(groups: readonly string[]): Promise<readonly string[]>
   /**
    * Joins the groups again after a restore or a failover. `groups` has the client addresses of each group, and
-   * `otherSecurity` is for those that refuse the deployment's credentials. Returns warnings.
+   * `otherSecurity` is for those that refuse the deployment's credentials.
    */
-  rejoin(groups: readonly (readonly string[])[], otherSecurity?: ClientSecurity): Promise<readonly string[]>
+  rejoin(groups: readonly (readonly string[])[], otherSecurity?: ClientSecurity): Promise<ClusterChanges>
 }
 
 /** Hides the members of a replaced cluster, such as one on a host that missed a restore, while their successor answers. */

@@ -21,6 +21,8 @@ import { endpointsOf, SECRETS_DIRECTORY } from '../deployment/host-set.ts'
 import { onAll } from '../hosts/hosts.ts'
 import { clusterText } from '../record/check-directory.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
+import type { ClusterChanges } from '../../rpc/generated/cluster-types.ts'
+import { RejoinReport } from '../deploy/rejoin-report.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import { formerHosts, informFormerHosts } from './former-hosts.ts'
 import { checkOtherMembers } from './other-members.ts'
@@ -45,6 +47,7 @@ export interface RestoreResult {
   readonly hasStandbySite: boolean
   /** The hosts on which a restored group lacks its member until the next `deploy`. */
   readonly leftOut: readonly string[]
+  readonly rejoin: ClusterChanges
 }
 
 interface Run extends RestorePorts, OpenedDeployment {
@@ -56,6 +59,7 @@ interface Run extends RestorePorts, OpenedDeployment {
   /** The hosts of the restored groups and of the backups. */
   readonly involved: readonly string[]
   readonly otherSecurity: ClientSecurity | undefined
+  readonly rejoinReport: RejoinReport
 }
 
 /** Unless the run is dry, resolves only when the restored groups serve. A repeat continues with the same backups. */
@@ -85,6 +89,7 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
     program: release.program,
     otherSecurity: profile === undefined ? undefined : await resolveSecurity({ profile }, {}),
     report: (line) => operator.report(line),
+    rejoinReport: new RejoinReport(operator, 'warning:'),
   }
   const warnings = await checkForSecondCluster(run, targets)
   const installations = await planInstallations(
@@ -123,6 +128,7 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
     needsDeploy,
     hasStandbySite: siteNamesOf(deployment).length > 1,
     leftOut: leftOutBy(jobs),
+    rejoin: run.rejoinReport.result,
   }
 }
 
@@ -273,9 +279,7 @@ async function rejoin(run: Run, jobs: readonly Job[]): Promise<void> {
   report(needsJoin ? 'Rejoining the groups' : 'Waiting for the group')
   const attempt = async (): Promise<string | undefined> => {
     try {
-      if (needsJoin)
-        for (const warning of await cluster.rejoin(targets, otherSecurity))
-          ports.operator.note(`warning: ${warning}`)
+      if (needsJoin) await run.rejoinReport.add(cluster.rejoin(targets, otherSecurity))
     } catch (error) {
       if (accessFailureOf(error) === 'unauthenticated') throw error
       return messageOf(error) + (request.brokerGroup === undefined ? '' : OTHER_GROUPS_HINT)

@@ -3,11 +3,13 @@ import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { awaitsRejoin } from '../../health/status/cluster-findings.ts'
+import type { ClusterChanges } from '../../rpc/generated/cluster-types.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import type { HostAgent, HostMember } from '../deploy/host-agent.ts'
 import { openDeployment } from '../deploy/open-deployment.ts'
+import { RejoinReport } from '../deploy/rejoin-report.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -37,6 +39,11 @@ export interface DeployedFailoverRequest extends Selection, FailoverRequest {
 
 export type DeployedReturnRequest = Selection & Partial<ReturnRequest>
 
+/** What the rejoin of the groups has changed. */
+interface Rejoined {
+  readonly rejoin: ClusterChanges
+}
+
 interface Deployed extends SiteMembers, Disposable {
   readonly cluster: DeployedCluster
   readonly keeper: RecordKeeper
@@ -48,40 +55,44 @@ interface Deployed extends SiteMembers, Disposable {
 export async function failOverDeployment(
   request: DeployedFailoverRequest,
   ports: DeploymentPorts,
-): Promise<FailoverResult> {
+): Promise<FailoverResult & Partial<Rejoined>> {
   using deployed = await openDeployed(request, ports, request.to)
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ failover: request.to })
   const result = await failOver({ ...deployed, onChange }, request)
   if (!result.done) return result
-  await rejoin(deployed, request, ports.operator)
+  const rejoined = await rejoin(deployed, request, ports.operator)
   await deployed.keeper.setUnfinished({ failover: undefined })
   if (request.brokerGroup === undefined) await checkOtherGroups(deployed, request)
-  return result
+  return { ...result, rejoin: rejoined }
 }
 
 /** The return is unfinished while a group of the result has absent members. */
 export async function returnDeployment(
   request: DeployedReturnRequest,
   ports: DeploymentPorts,
-): Promise<GroupReturn[]> {
+): Promise<{ readonly groups: GroupReturn[] } & Rejoined> {
   using deployed = await openDeployed(request, ports)
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ return: true })
   const output = request.output ?? join(request.directory, 'LOST')
   const groups = await returnSite({ ...deployed, onChange }, { ...request, output })
-  await finishRejoin(deployed, ports.operator)
+  const rejoined = await finishRejoin(deployed, ports.operator)
   if (groups.every(({ absent }) => absent.length === 0))
     await deployed.keeper.setUnfinished({ return: undefined })
-  return groups
+  return { groups, rejoin: rejoined }
 }
 
 /** A failover that was interrupted after its elections leaves groups that refuse sends. */
-async function finishRejoin({ cluster, targets, leaderSites }: Deployed, operator: Operator): Promise<void> {
-  if (!(await cluster.check()).some(awaitsRejoin)) return
-  const warnings = await cluster.rejoin(targets(await leaderSites())).catch((cause: unknown) => {
+async function finishRejoin(
+  { cluster, targets, leaderSites }: Deployed,
+  operator: Operator,
+): Promise<ClusterChanges> {
+  const report = new RejoinReport(operator, 'note:')
+  if (!(await cluster.check()).some(awaitsRejoin)) return report.result
+  await report.add(cluster.rejoin(targets(await leaderSites()))).catch((cause: unknown) => {
     const message = `${messageOf(cause)}\nThe groups refuse sends until they have rejoined. Fix the cause, and repeat the command.`
     throw new BrokerError('INCOMPLETE', message, { cause })
   })
-  for (const warning of warnings) operator.note(`note: ${warning}`)
+  return report.result
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */
@@ -89,15 +100,15 @@ async function rejoin(
   { members, leaderSites, targets, cluster, clock }: Deployed,
   { to, waitMs }: DeployedFailoverRequest,
   operator: Operator,
-): Promise<void> {
+): Promise<ClusterChanges> {
   using progress = operator.startProgress()
+  const report = new RejoinReport(operator, 'note:')
   const attempt = async (): Promise<string | undefined> => {
     try {
       const leaders = await leaderSites()
       const waiting = members.find(({ group }) => leaders.get(group) !== to)
       if (waiting !== undefined) throw new Error(`${waiting.group} has no leader at ${to}`)
-      if (targets(leaders).length > 1)
-        for (const warning of await cluster.rejoin(targets(leaders))) operator.note(`note: ${warning}`)
+      if (targets(leaders).length > 1) await report.add(cluster.rejoin(targets(leaders)))
       return undefined
     } catch (error) {
       progress.update(`Waiting: ${messageOf(error)}`)
@@ -110,6 +121,7 @@ async function rejoin(
       'INCOMPLETE',
       `${obstacle}\nThe failover is unfinished. Fix the cause, and repeat the command.`,
     )
+  return report.result
 }
 
 /** Throws INCOMPLETE if the cluster has a group without a leader on hosts that the deployment does not list. */

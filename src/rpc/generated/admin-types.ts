@@ -286,6 +286,8 @@ export interface TopicPlacementSummary {
   readonly forwards?: ForwardTargets
   /** Of the topic's quotas. Empty if none is set. */
   readonly settingsDigest: string
+  /** Present if the topic's permission is `read`. */
+  readonly isReadOnly?: boolean
 }
 
 export interface ForwardTargets {

@@ -22,7 +22,7 @@ export type ClusterCalls = {
   readonly List: { readonly request: ListBrokerGroupsRequest; readonly response: BrokerGroupList }
   /**
    * Copies this group's list of groups, users, policies and consumer groups to the other groups, and starts missing
-   * forwards. It deletes only in outdated groups, which get the cluster's users, placements and forwards.
+   * forwards. Outdated groups get the cluster's users, placements and forwards. It deletes no message.
    */
   readonly Sync: { readonly request: SyncGroupsRequest; readonly response: ClusterChanges }
   /** Creates topics on further groups, and adds those groups to the placements of ordered topics. */
@@ -82,6 +82,10 @@ export interface TopicInventory {
   readonly isStatic?: boolean
   /** JMS consumers read it, so it must stay in this one group. */
   readonly isJms?: boolean
+  /** The log time at which this group created its copy. */
+  readonly createdMs?: number
+  /** It has a stored or delayed message, or an open transaction. */
+  readonly holdsMessages?: boolean
 }
 
 export interface ForwardInventory {
@@ -100,6 +104,8 @@ export interface UserInventory {
   readonly name: string
   /** Equal for equal type, state, secrets and policy under the same salt. */
   readonly digest: string
+  /** The log time of its last change in this group. */
+  readonly updatedMs?: number
 }
 
 export interface GroupInventory {
@@ -132,6 +138,13 @@ export interface GroupInventory {
   readonly mqtt?: MqttInventory
   /** Present if the group has AMQP connections, JMS subscriptions or JMS queues. */
   readonly amqp?: AmqpInventory
+  /**
+   * For a group that is outdated by a site failover or a forced recovery: the log time of the last entry that it kept.
+   * Otherwise 0, also if the leader cannot tell. Absent from a version whose rejoin can delete messages.
+   */
+  readonly forkTimeMs?: number
+  /** The retention of topics without one of their own. */
+  readonly logRetentionMs?: number
 }
 
 export interface AmqpInventory {

@@ -12,6 +12,8 @@ import { bodyText, groupRequest, message, requestKey } from '../../support/sim-b
 import { NEVER, World } from './world.ts'
 
 const CHANGE = { fenceMs: 200, dryRun: false }
+/** Longer than the retention of the log. */
+const LONG_RETENTION_MS = 1_000 * 3_600_000
 
 const machine = (world: World, name: string) => world.at(name).sim.broker.machine
 const extend = (world: World, topic: string, ...brokerGroups: readonly string[]) =>
@@ -34,7 +36,12 @@ async function shared(world: World, name: string): Promise<object> {
     topic.placementEpoch,
     topic.retentionMs,
   ])
-  return { groups, users, forwards, placements: placements.sort((x, y) => (String(x) < String(y) ? -1 : 1)) }
+  return {
+    groups,
+    users: users.map(({ name, digest }) => [name, digest]),
+    forwards,
+    placements: placements.sort((x, y) => (String(x) < String(y) ? -1 : 1)),
+  }
 }
 
 /** `a` and `b` are joined, and share the topics `t` and `f` (FIFO) and the users `ann` and `bob`. */
@@ -117,7 +124,7 @@ test('a rejoin that is interrupted at any call is finished by a repeat, and keep
     await world.finish(
       world
         .at(name)
-        .sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, retentionMs: 3_600_000 }),
+        .sim.admin.updateTopic({ name: 't', queueCount: 0, permission: 0, retentionMs: LONG_RETENTION_MS }),
     )
   }
   await create(world, 'new', MESSAGE_TYPE_FIFO)
@@ -215,10 +222,10 @@ test('a restored group rejoins with its own share of a static topic', async () =
     await world.finish(world.at(name).sim.broker.classic.setQueueMapping('t', mapping))
   }
   const backup = await world.backUp('b')
-  await world.finish(world.at('a').sim.admin.updateTopic({ name: 't', retentionMs: 3_600_000 }))
+  await world.finish(world.at('a').sim.admin.updateTopic({ name: 't', retentionMs: LONG_RETENTION_MS }))
   await world.restore(backup)
   await world.join(['a', 'b'])
-  expect(machine(world, 'b').topic('t')).toMatchObject({ queueCount: 1, retentionMs: 3_600_000 })
+  expect(machine(world, 'b').topic('t')).toMatchObject({ queueCount: 1, retentionMs: LONG_RETENTION_MS })
 })
 
 test('a restored group rejoins with the queues that were hidden after the backup, which have a backlog again', async () => {
@@ -251,7 +258,7 @@ test('a restored group rejoins after a forward was stopped and its target got an
   expect(await shared(world, 'b')).toEqual(await shared(world, 'a'))
 })
 
-test('topics that were deleted or created again after the backup end with one type and one placement', async () => {
+test('topics that were deleted or created again after the backup end with one placement, and keep their messages', async () => {
   const world = await start()
   await create(world, 'gone', MESSAGE_TYPE_FIFO)
   await extend(world, 'gone')
@@ -260,13 +267,14 @@ test('topics that were deleted or created again after the backup end with one ty
   for (const topic of ['t', 'f']) await create(world, topic, MESSAGE_TYPE_FIFO)
   await world.restore(backup)
   expect((await world.join(['a', 'b'])).warnings).toEqual([
+    expect.stringContaining('b keeps the messages of a former topic t'),
     expect.stringContaining('topic gone is only in b'),
   ])
-  for (const topic of ['t', 'f']) {
-    const { messageType, placement } = machine(world, 'b').topic(topic) ?? {}
-    expect([messageType, placement?.groups]).toEqual([MESSAGE_TYPE_FIFO, ['a']])
-    expect(machine(world, 'a').topic(topic)?.placement).toEqual(placement)
-  }
+  const { messageType, placement } = machine(world, 'b').topic('f') ?? {}
+  expect([messageType, placement?.groups]).toEqual([MESSAGE_TYPE_FIFO, ['a']])
+  expect(machine(world, 'a').topic('f')?.placement).toEqual(placement)
+  expect(machine(world, 'a').topic('t')?.placement?.groups).toEqual(['a'])
+  expect(world.at('b').sim.admin.describeTopic('t').summary.messageCount).toBe(1)
   expect(machine(world, 'b').topic('gone')?.placement?.groups).toEqual(['b'])
 })
 

@@ -107,9 +107,13 @@ test('a removed group cannot bring itself back by being named first', () => {
 
 test('a failover of all groups is not reported as their loss', () => {
   const failedOver = (name: string): GroupInventory =>
-    group(name, { own: record(name, `${name}-1.r1-0123abcd`), groups: [record('a'), record('b')] })
+    group(name, {
+      own: record(name, `${name}-1.r1-0123abcd`),
+      forkTimeMs: 1_000,
+      groups: [record('a'), record('b')],
+    })
   const groups = [failedOver('a'), failedOver('b')] as const
   expect(planJoin(referenceOf(groups), groups).warnings).toEqual([
-    'where the groups differ, the users, placements and forwards of a prevail',
+    'where the groups differ, the users, placements and forwards of a prevail, whose state of 1970-01-01T00:00:01.000Z is the most recent',
   ])
 })

@@ -1,4 +1,5 @@
 /** Broker groups of one simulated member each, whose steps reach each other as bytes. */
+import { readForkTime } from '../../../src/cluster/growth/fork-time.ts'
 import { GrowthAdmin } from '../../../src/cluster/growth/growth-admin.ts'
 import { LeaderSteps } from '../../../src/cluster/growth/leader-steps.ts'
 import { ownOf } from '../../../src/cluster/growth/survey.ts'
@@ -38,6 +39,8 @@ export interface SimGroup {
 export interface Backup extends Pick<SimBroker, 'disk' | 'kv'> {
   readonly name: string
   readonly stateMs: number
+  /** The index at which a successor forks the log. 0 stands for a leader that does not know it. */
+  readonly lastIndex: number
 }
 
 interface Incarnation {
@@ -108,7 +111,13 @@ export class World {
   async backUp(name: string): Promise<Backup> {
     const { sim } = this.at(name)
     await this.finish(sim.clock.sleep(100, NEVER))
-    return { name, disk: sim.disk.copy(), kv: sim.kv.durable(), stateMs: sim.broker.machine.now }
+    return {
+      name,
+      disk: sim.disk.copy(),
+      kv: sim.kv.durable(),
+      stateMs: sim.broker.machine.now,
+      lastIndex: sim.log.lastIndex,
+    }
   }
 
   /** Starts a group from a backup. At its own host it replaces the original; at another one it runs beside it. */
@@ -116,6 +125,12 @@ export class World {
     const lost = this.#groups.get(host)
     if (lost !== undefined) await this.finish(lost.sim.broker.close())
     await this.#add(backup.name, { clusterId, host, backup })
+  }
+
+  /** Continues each group from what its standby had, under a successor id. */
+  async failOver(standbys: readonly Backup[], generation = 1): Promise<void> {
+    for (const standby of standbys)
+      await this.restore({ ...standby, stateMs: 0 }, `${standby.name}-1.r${generation}-0123abcd`)
   }
 
   #connect([address = '']: readonly string[]): ClusterCall {
@@ -127,7 +142,8 @@ export class World {
       if (name === 'Probe') return { faults: await admin.probe(request.groups) }
       if (name === 'Record')
         return request.dissolve ? admin.dissolve() : admin.record(request.groups, request.replace)
-      if (name === 'Sync') return admin.sync({ importFrom: request.importFrom ?? [], dryRun: false }, NEVER)
+      if (name === 'Sync')
+        return admin.sync({ importFrom: request.importFrom ?? [], dryRun: request.dryRun ?? false }, NEVER)
       // The command polls this call in real time, so it is never interrupted.
       const { callsLeft } = this
       this.callsLeft = Infinity
@@ -169,6 +185,7 @@ export class World {
       progress: broker.placementProgress,
       settings: new SettingsOperations(broker),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
+      forkTimeMs: (recordedId) => readForkTime(sim, { clusterId, foundedAt: backup?.lastIndex }, recordedId),
       facts: () => ({
         own,
         ledgers,

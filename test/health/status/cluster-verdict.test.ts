@@ -196,6 +196,13 @@ test.each([
   expect(degraded.flatMap(({ reasons }) => reasons).join()).toContain(reason)
 })
 
+test('a former topic that a rejoin has kept is a warning with the command that deletes it', async () => {
+  const former = member('b', [a, b], topic({ messageType: 1, isReadOnly: true }))
+  const groups = await status('a:1', [member('a', [a, b], topic()), former])
+  expect(verdicts(groups)).toEqual(['a healthy', 'b healthy'])
+  expect(groups.map(({ warnings }) => warnings)).toEqual([[], [expect.stringContaining('a former topic')]])
+})
+
 test('different users and consumer group settings are warnings, and long lists are cut', async () => {
   const catalog = (digest: string): Partial<CatalogSummary> => ({
     usersDigest: digest,

@@ -79,7 +79,7 @@ function setUp(hostSets = '{hosts: [a], groups: [{name: g}]}', keys = '') {
     list: async () => undefined,
     async rejoin(targets) {
       if (world.rejoins.push(targets) === 1) throw new Error('no leader yet')
-      return ['a warning']
+      return { changes: ['a change'], warnings: ['a warning'] }
     },
   })
   ports.openBackups = (location, options) => backupSource(location, options, { run })
@@ -126,6 +126,7 @@ test('everything is verified before a member stops, and all members stop before 
     'Starting g',
     'Starting h',
     'Rejoining the groups',
+    'Done: a change',
     'warning: a warning',
   ])
 })

@@ -37,7 +37,7 @@ function setUp(names = ['g']) {
       check: async () => names.map((name, at) => verdictOf(name, 8081 + 10 * at)),
       async rejoin(targets) {
         rejoined.push(targets)
-        return ['a warning']
+        return { changes: ['a change'], warnings: ['a warning'] }
       },
     },
   )
@@ -53,11 +53,15 @@ test('a failover needs consent, contacts only the surviving site, and rejoins th
   expect(await failOver({ acceptDataLoss: false })).toMatchObject({ done: false })
   expect([groups.g.moved, groups.g.stopped, rejoined]).toEqual([[], [], []])
 
-  expect(await failOver()).toMatchObject({ done: true, groups: [{ group: 'g', lastIndex: 6 }] })
+  expect(await failOver()).toMatchObject({
+    done: true,
+    groups: [{ group: 'g', lastIndex: 6 }],
+    rejoin: { changes: ['a change'], warnings: ['a warning'] },
+  })
   expect(groups.g.moved).toEqual([4, 5, 6])
   expect([...ports.contacted]).toEqual(WEST)
   expect(rejoined).toEqual([[['other:8081'], ['h4:8081', 'h5:8081', 'h6:8081']]])
-  expect(ports.lines.at(-1)).toBe('note: a warning')
+  expect(ports.lines.slice(-2)).toEqual(['Done: a change', 'note: a warning'])
   expect([ports.locked.size, ports.clock.timers, ports.records.size]).toEqual([0, 0, 0])
 })
 

@@ -205,7 +205,10 @@ describe('on a deployment', () => {
       ),
     )
     const targets: unknown[] = []
-    const cluster = { ...ports.openCluster(), rejoin: async (groups) => (targets.push(...groups), []) }
+    const cluster = {
+      ...ports.openCluster(),
+      rejoin: async (groups) => (targets.push(...groups), { changes: ['a change'], warnings: [] }),
+    }
     Object.assign(ports, { openCluster: () => cluster })
     await failover({ brokerGroup: 'g' })
     expect([targets, sites.stopped]).toEqual([
@@ -225,7 +228,9 @@ describe('on a deployment', () => {
 
   test('a return saves the messages in LOST, and releases the hosts', async () => {
     const { directory, sites, ports } = setUp(SITES, 'h5:8081', await failedOver())
-    const [{ returned, files }] = await ports.finish(returnDeployment({ directory }, ports))
+    const {
+      groups: [{ returned, files }],
+    } = await ports.finish(returnDeployment({ directory }, ports))
     expect([returned, files[0].path]).toEqual([['h1', 'h2', 'h3'], join(directory, 'LOST/g-prod-1.jsonl')])
     expect([sites.stopped, ports.locked.size]).toEqual([[], 0])
   })

@@ -77,7 +77,7 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
         named.map(({ addresses }) => addresses),
       )
     },
-    rejoin: (groups) => join(session, groups),
+    rejoin: (groups) => ({ changes: [], warnings: join(session, groups) }),
   }
   return { ...(session.guard(cluster) as DeployedCluster), [Symbol.dispose]() {} }
 }

@@ -107,7 +107,7 @@ async function start({ verb, flags }: Command, directory: string, ports: Deploym
   if (verb === 'failover')
     return failOverDeployment({ ...request, to: flags.to ?? '', acceptDataLoss: true }, ports)
   if (verb !== 'return') throw new Error(`there is no command ${verb}`)
-  const absent = (await returnDeployment(request, ports)).flatMap((group) =>
+  const absent = (await returnDeployment(request, ports)).groups.flatMap((group) =>
     group.absent.map(({ host }) => host),
   )
   if (absent.length > 0)
