@@ -4,6 +4,7 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { awaitsRejoin } from '../../health/status/cluster-findings.ts'
 import type { ClusterChanges } from '../../rpc/generated/cluster-types.ts'
+import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { pollUntil } from '../clients/status-wait.ts'
 import { checkCredentials, type DeployedCluster } from '../deploy/deployed-cluster.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
@@ -248,6 +249,7 @@ function deployedOf(
     keeper: claim.keeper,
     members: chosen.map((member) => ({
       ...placeOf(member),
+      isEmpty: claim.facts.get(member.host)?.identities.has(member.group.name) === false,
       stop: async () => agentFor(member).stop(member),
       start: async () => agentFor(member).start(member),
       run: async (words, streams) => agentFor(member).runCli(member, words, streams),
@@ -267,6 +269,10 @@ function deployedOf(
         ]),
       )
     },
+    async answers() {
+      const clusterIds = new Map((await cluster.check()).flatMap(clusterIdsByEndpoint))
+      return places.map(({ group, site, endpoint }) => ({ group, site, clusterId: clusterIds.get(endpoint) }))
+    },
     targets: (leaders) => [
       ...(joins === undefined ? [] : [joins]),
       ...[...new Set(places.map(({ group }) => group))].map((name) =>
@@ -282,4 +288,13 @@ function deployedOf(
       cluster[Symbol.dispose]()
     },
   }
+}
+
+function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, string | undefined][] {
+  return [
+    ...members.map(({ endpoint, status }): [string, string | undefined] => [endpoint, status?.clusterId]),
+    ...findings.flatMap((one): [string, string][] =>
+      one.code === 'member-superseded' ? [[one.endpoint, one.clusterId]] : [],
+    ),
+  ]
 }
