@@ -42,7 +42,7 @@ const SLOW = [
   'raft/slow-disks',
   'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
-  'sim/{campaign,run,operator/*}',
+  'sim/{campaign,rejoin,run,operator/*}',
 ].map(testFile)
 
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */

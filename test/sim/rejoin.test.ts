@@ -1,21 +1,21 @@
 /** After a failover or a restore of several groups, the freshest change prevails, and no message is deleted. */
 import { expect, test } from 'vitest'
-import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
-import { PERMISSION_READ } from '../../../src/broker/api/catalog.ts'
+import { type ChangeRequest, commandOf } from '../../src/admin/access/access-changes.ts'
+import { PERMISSION_READ } from '../../src/broker/api/catalog.ts'
 import {
   encodeCommand,
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
-} from '../../../src/broker/machine/index.ts'
-import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { readForkTime } from '../../../src/cluster/growth/fork-time.ts'
-import { planJoin } from '../../../src/cluster/growth/join-plan.ts'
-import { FAILOVER, writeFailovers } from '../../../src/dledger/membership/failover-history.ts'
-import { RejoinReport } from '../../../src/ops/deploy/rejoin-report.ts'
-import type { Operator } from '../../../src/ops/operator.ts'
-import { bodyText, groupRequest, half, requestKey } from '../../support/sim-broker.ts'
-import { type Backup, NEVER, World } from './world.ts'
+} from '../../src/broker/machine/index.ts'
+import { SettingsOperations } from '../../src/broker/settings/settings-operations.ts'
+import { readForkTime } from '../../src/cluster/growth/fork-time.ts'
+import { planJoin } from '../../src/cluster/growth/join-plan.ts'
+import { FAILOVER, writeFailovers } from '../../src/dledger/membership/failover-history.ts'
+import { RejoinReport } from '../../src/ops/deploy/rejoin-report.ts'
+import type { Operator } from '../../src/ops/operator.ts'
+import { bodyText, groupRequest, half, requestKey } from '../support/sim-broker.ts'
+import { type Backup, NEVER, World } from '../cluster/growth/world.ts'
 
 const HOUR_MS = 3_600_000
 
