@@ -153,7 +153,7 @@ test.each([
   }
   groups.g.members[0].isEmpty = true
   change(model.host('h1'))
-  expect(await ports.finish(returnDeployment({ directory, trustDirectory: true }, ports))).toMatchObject([
-    { returned: ['h2', 'h3'], absent },
-  ])
+  expect(
+    (await ports.finish(returnDeployment({ directory, trustDirectory: true }, ports))).groups,
+  ).toMatchObject([{ returned: ['h2', 'h3'], absent }])
 })
