@@ -38,11 +38,11 @@ const SLOW = [
   'mutate/tester',
   'namesrv/security',
   'frontends/grpc/{access/confinement,send/cut-message}',
-  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports}',
+  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
   'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
-  'sim/{campaign,relay-recovery,run,operator/*}',
+  'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
 
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
