@@ -9,6 +9,7 @@ import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
+import { SITE_MUTANTS } from './site-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,
   ...CONSERVATION_MUTANTS,
+  ...SITE_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...REJOIN_MUTANTS,
 ]

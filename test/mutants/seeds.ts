@@ -15,6 +15,7 @@ describe.each<[Kind, number]>([
   ['node', 20],
   ['directed', 2 * DIRECTED.length],
   ['service', 30],
+  ['sites', 100],
 ])('%s', (kind, count) => {
   test.each(Array.from({ length: count }, (_, at) => at + 1))(
     'seed %i holds',

@@ -78,9 +78,12 @@ export class CatalogChanges {
     const world = this.#world
     if (!world.has('topicRestore')) return
     const topic = this.#name('restored')
-    const answer = await world.call(this.#restoring, undefined, (service) =>
-      copyInto(service, topic, TOPIC_TYPES.MIXED, this.#saved),
-    )
+    const answer = await world.call(this.#restoring, undefined, async (service) => {
+      // A repeat would restore the messages that have expired again.
+      await service.admin.createTopic(topic, TOPIC_TYPES.MIXED, 2)
+      await service.admin.updateTopic({ name: topic, keepUnconsumed: true })
+      await copyInto(service, topic, TOPIC_TYPES.MIXED, this.#saved)
+    })
     if (answer === undefined) return
     for (const { stored } of this.#saved)
       this.#senders.owed.set(idOf({ topic, key: keyOf(stored) }), 'restored')

@@ -105,42 +105,44 @@ export class Consumers {
     }
   }
 
-  /** As in the Java client, a slow message holds the commit back while the pulls continue. */
+  /** As the Java client, it pulls ahead of what it has processed and committed, and drops that when it is moved. */
   #pullQueue(reader: Reader, cluster: Cluster, queueId: number): void {
     const [world, prng] = [this.#world, this.#prng]
-    const request = {
-      topic: TOPIC,
-      queueId,
-      group: CLASSIC_GROUP,
-      peer: PEER,
-      messagesMax: 32,
-      filter: parseFilter('tag', '*'),
-    }
-    let [offset, committed] = [0, 0]
-    let slow: { readonly offset: number; readonly untilMs: number } | undefined
+    const queue = { topic: TOPIC, queueId, group: CLASSIC_GROUP, peer: PEER }
+    const request = { ...queue, messagesMax: 32, filter: parseFilter('tag', '*') }
+    const lagMs = prng.pick([0, 5000, 10_000, 10_000])
+    let held: { readonly offset: number; readonly key: string; readonly dueMs: number }[] = []
+    let [offset, committed, pausedUntilMs, branch] = [0, 0, 0, reader.branch]
     this.#repeat(reader, 1500, async () => {
-      const clusterId = reader.branch.get(cluster)
-      if (this.#isDraining || cluster.nowMs > (slow?.untilMs ?? 0)) slow = undefined
-      const done = slow?.offset ?? offset
-      if ((done !== committed || slow !== undefined) && prng.chance(0.6)) {
-        committed = done
-        await world.call(cluster, clusterId, ({ broker }) =>
-          broker.classic.commitOffset(this.#commitOf(queueId, done)),
-        )
-      }
       // Flow control pauses the pulls, and not the commits.
-      if (slow !== undefined && reader.branch !== world.latest) return
-      const answer = await world.call(cluster, clusterId, ({ broker, clock }) =>
+      if (branch !== reader.branch) pausedUntilMs = cluster.nowMs + prng.below(5000)
+      branch = reader.branch
+      const isDue = ({ dueMs }: (typeof held)[number]): boolean => this.#isDraining || dueMs <= cluster.nowMs
+      for (const { key } of held.filter(isDue)) reader.received.add(key)
+      held = held.filter((message) => !isDue(message))
+      const done = Math.min(offset, ...held.map((message) => message.offset))
+      if (done !== committed) {
+        const commit = this.#commitOf(queueId, done)
+        if (
+          await world.call(
+            cluster,
+            branch.get(cluster),
+            ({ broker }) => broker.classic.commitOffset(commit),
+            1,
+          )
+        )
+          committed = done
+      }
+      if (cluster.nowMs < pausedUntilMs) return
+      const answer = await world.call(cluster, branch.get(cluster), ({ broker, clock }) =>
         broker.classic.pull({ ...request, offset, pollUntilMono: clock.mono(), signal: new Aborter() }),
       )
       if (answer === undefined) return
       const { status, messages, nextOffset } = answer.value
+      const dueMs = cluster.nowMs + lagMs
       offset = nextOffset
-      if (status !== 'read') slow = undefined
-      for (const message of messages) {
-        reader.received.add(keyOf(message.stored))
-        if (prng.chance(0.2)) slow ??= { offset: message.offset, untilMs: cluster.nowMs + prng.below(20_000) }
-      }
+      if (status !== 'read') held = []
+      held.push(...messages.map((message) => ({ offset: message.offset, key: keyOf(message.stored), dueMs })))
     })
   }
 

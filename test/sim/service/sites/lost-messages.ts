@@ -7,6 +7,7 @@ import { parseAnyLine, type parseExportedLine } from '../../../../src/backup/exp
 import type { SavedMessage } from '../../../../src/backup/saved-topic.ts'
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { EntryReader } from '../../../../src/broker/ledger/entry-reader.ts'
+import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
 import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
 import { appendMissing } from '../../../../src/ops/topic-restore/append-missing.ts'
 import { copyMissing } from '../../../../src/ops/topic-restore/copy-missing.ts'
@@ -19,7 +20,7 @@ import { keyOf, keysIn } from '../messages.ts'
 import type { StoredMessage } from './history.ts'
 import type { Senders } from './senders.ts'
 import type { SiteOperator } from './site-operator.ts'
-import { idOf, LEDGER } from './topics.ts'
+import { idOf, JOBS, LEDGER } from './topics.ts'
 import type { World } from './world.ts'
 
 type Line = (ReturnType<typeof parseExportedLine> | ExportedEntry) & {
@@ -142,10 +143,16 @@ export class LostMessages {
     }
   }
 
-  /** As `produce --resend --create`, which recognizes the messages that a topic has, but not those that have expired. */
+  /**
+   * As `produce --resend --create`, which recognizes the messages that a topic has. It cannot recognize an expired one, nor an
+   * MQTT or AMQP message that two leaders have converted, so the operator deletes those lines.
+   */
   async #resend({ cluster, lines }: LostFile, stored: Set<string>): Promise<void> {
     const mayExpire = this.#world.has('outage')
-    const wanted = lines.filter((line) => !line.undecided && !(mayExpire && stored.has(idOf(line))))
+    const isConverted = (line: Line): boolean =>
+      line.topic === JOBS || ('stored' in line && readStoredHeader(line.stored)?.isMqtt === true)
+    const isDeleted = (line: Line): boolean => stored.has(idOf(line)) && (mayExpire || isConverted(line))
+    const wanted = lines.filter((line) => !line.undecided && !isDeleted(line))
     for (const line of wanted) stored.add(idOf(line))
     await this.#append(lines.filter((line) => 'ledger' in line))
     const messages = wanted.filter((line) => 'stored' in line)

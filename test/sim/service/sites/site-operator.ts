@@ -72,7 +72,7 @@ export class SiteOperator {
     this.workstation.site = to
     world.isFailingOver = true
     await this.#untilUninterrupted(`site failover --to ${to}`, async (members) => {
-      const { done } = await failOver(members, { to, acceptDataLoss: true, allowMinority: true })
+      const { done } = await failOver(hurried(members), { to, acceptDataLoss: true, allowMinority: true })
       return done
     })
     const leaderAt = (group: Cluster): Host | undefined =>
@@ -220,6 +220,12 @@ export class SiteOperator {
   #report(line: string): void {
     this.#first.note(`  ${line.replaceAll(/\S*\.jsonl|-[0-9a-f]{8}\b/g, '').split('\n')[0]}`)
   }
+}
+
+/** Shortens the wait for a leader of the lost site, during which little happens. */
+function hurried(members: SiteMembers): SiteMembers {
+  const { clock } = members
+  return { ...members, clock: { ...clock, mono: () => 5 * clock.mono() } }
 }
 
 function refusalOf(error: unknown): string {

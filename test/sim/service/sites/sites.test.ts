@@ -1,17 +1,17 @@
 /** `npm run sim -- --ring sites` runs many more seeds. */
 import { expect, test } from 'vitest'
 import { runServiceSeed } from '../seed.ts'
-import { drawSiteSettings } from '../settings.ts'
+import { drawSiteSettings } from './plan.ts'
 
-test.each([1, 9])(
-  'seed %i loses nothing in a switch, and exports what a failover loses',
-  async (seed) => {
-    const { failure, tally } = await runServiceSeed({
-      ...drawSiteSettings(seed, ['outage']),
-      siteEpisodes: 2,
-    })
+test.each([
+  [2, 'a cut switch, and failovers by both sites', ['fault: site switchCut', 'fault: site bothSites']],
+  [5, 'a failover of two groups', ['fault: site failover of a second group', 'reached: exported grpc']],
+])(
+  'seed %i has one writer and every message after %s',
+  async (seed, _, reached) => {
+    const { failure, tally } = await runServiceSeed(drawSiteSettings(seed))
     expect(failure).toBeNull()
-    expect(tally).toMatchObject({ 'fault: site switch': 1, 'fault: site failover': 1 })
+    expect(Object.keys(tally)).toEqual(expect.arrayContaining(reached))
   },
   300_000,
 )
