@@ -65,11 +65,15 @@ export const SITE_MUTANTS: readonly Mutant[] = [
     'if (!this.#isObserving) return',
     'if (size >= 0) return',
   ]),
-  reverted('lets a classic consumer skip messages after it has committed below a fork', [
-    'broker/classic/offset-fences.ts',
-    '    const safeOffset = stored ?? commonEnd',
-    '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > (forks.at(-1)?.time ?? Infinity)) return undefined\n    const safeOffset = stored ?? commonEnd',
-  ]),
+  reverted(
+    'lets a classic consumer skip messages after it has committed below a fork',
+    [
+      'broker/classic/offset-fences.ts',
+      '    const safeOffset = stored ?? commonEnd',
+      '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > (forks.at(-1)?.time ?? Infinity)) return undefined\n    const safeOffset = stored ?? commonEnd',
+    ],
+    ['broker/classic/offset-fences.ts', 'isRecent ? queue.minOffset : commonEnd', 'commonEnd'],
+  ),
 ]
 
 /** The files are below `src`. */
