@@ -69,8 +69,10 @@ export class Sites {
   }
 
   async #breakConnections(): Promise<void> {
+    // Its own numbers keep the course of the stories independent of their duration.
+    const prng = new Prng(this.#first.settings.seed + 12)
     for (;;) {
-      await this.#first.sleep(this.#prng.below(1000))
+      await this.#first.sleep(prng.below(1000))
       if (!this.#first.isFaultFreeSince(this.#first.nowMs + 1) && this.#senders.isSending)
         this.#world.network.breakAny()
     }
