@@ -31,12 +31,13 @@ export function violationOf(scan: RequestScan, request: Uint8Array): BrokerError
 }
 
 function checked(method: Method, { reply }: CheckOptions): Method {
-  if (method.limits === 'undecoded') return method
+  const { limits } = method
+  if (limits === 'undecoded') return method
   const [, service = '', name = ''] = method.path.split('/')
   const call = callsOf(service)[name] ?? broken('a method has a definition', { path: method.path })
   let compiled: RequestScan | undefined
   // Most members never get a call of most methods.
-  const scan = (): RequestScan => (compiled ??= new RequestScan(call.requestShape(), method.limits))
+  const scan = (): RequestScan => (compiled ??= new RequestScan(call.requestShape(), limits))
   const refuse = async (error: BrokerError): Promise<Uint8Array> => {
     const response = reply?.(call, error)
     if (response === undefined) throw failureOf(error)
