@@ -100,7 +100,7 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
     await appendConfiguration(member, log.shape, last)
 }
 
-async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<MemberSurvey> {
+async function surveyOf(member: OfflineMember, { index, inDoubt }: OfflineLog): Promise<MemberSurvey> {
   const { disk, logger, identity, tablesIndex = -1 } = member
   assert(!(await isSnapshotReceived(disk)), 'a received snapshot is installed before a survey')
   const { memberId: id, clusterId, folderId, fenced } = identity
@@ -130,6 +130,7 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
     log: { runs: [{ first: base.index, term: base.term }, ...index.termRuns], lastIndex },
     startPosition: base.position,
     appliedIndex: logIndex(Math.min(Math.max(stateIndex, base.index), lastIndex)),
+    inDoubt,
     defect: defects.find(([applies]) => applies)?.[1],
     quorums: [[...voters], [...votersOutgoing]].filter((ids) => ids.length > 0),
     details,

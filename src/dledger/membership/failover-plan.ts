@@ -1,5 +1,5 @@
 /** Decides a site failover from surveys of stopped members. */
-import { type NodeId, term } from '../../base/brand.ts'
+import { logIndex, type NodeId, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { storedSuccessor } from '../../base/text/legacy-text.ts'
 import { majorityOf } from '../../raft/quorum.ts'
@@ -39,8 +39,9 @@ export function planFailover(
   epoch: Epoch,
   { always = false } = {},
 ): FailoverPlan {
-  const { clusterId, current, past, late } = sortedByCluster(surveys)
-  const alien = surveys.find((one) => !current.includes(one) && !supersedes(clusterId, one.clusterId))
+  const continued = withoutOvertakenEpoch(surveys)
+  const { clusterId, current, past, late } = sortedByCluster(continued)
+  const alien = continued.find((one) => !current.includes(one) && !supersedes(clusterId, one.clusterId))
   if (alien !== undefined)
     refuse(`member ${alien.id} belongs to cluster ${alien.clusterId}, not to ${clusterId}`)
   if (!always && canElectLeader(surveys)) {
@@ -106,6 +107,30 @@ function sortedByCluster(surveys: readonly MemberSurvey[]): Sorted {
   return { clusterId, current, past, late: surveys.filter((one) => canFollow(one, past)) }
 }
 
+/**
+ * Leaves out the members of the newest cluster if that has provably committed nothing, and its former cluster has a more
+ * complete log by now. The voters that an interrupted failover did not reach can have elected a leader and accepted sends.
+ */
+function withoutOvertakenEpoch(surveys: readonly MemberSurvey[]): readonly MemberSurvey[] {
+  const { current, past } = sortedByCluster(surveys)
+  const fork = past.at(-1)
+  if (fork === undefined) return surveys
+  // The entry after the fork is the first configuration, which needs no leader.
+  if (current.some(({ log, inDoubt }) => inDoubt === true || log.lastIndex > fork.log.lastIndex + 1))
+    return surveys
+  const former = surveys.filter((one) => one.clusterId === fork.formerClusterId)
+  const voters = fork.details.members.filter(({ goal }) => goal !== 'standby')
+  const unseen = voters.filter(({ id }) => !idsOf([...current, ...former]).includes(id))
+  if (unseen.length >= majorityOf(voters.length)) return surveys
+  const atFork = current.map((one) => ({
+    ...one,
+    log: fork.log,
+    appliedIndex: logIndex(Math.min(one.appliedIndex, fork.log.lastIndex)),
+  }))
+  const best = mostComplete([...atFork, ...former.filter(({ defect }) => defect === undefined)])
+  return best?.clusterId === fork.formerClusterId ? surveys.filter((one) => !current.includes(one)) : surveys
+}
+
 function sourceOf(surveys: readonly MemberSurvey[]): MemberSurvey {
   const source = mostComplete(surveys.filter(({ defect }) => defect === undefined))
   const defects = surveys.map(({ id, defect }) => `member ${id} ${defect}`).join('; ')
@@ -121,6 +146,7 @@ function canFollow(survey: MemberSurvey, failovers: readonly Failover[]): boolea
 
 /** Whether a member of the newest cluster can win an election, once the late members have followed. Their logs end before the last fork. */
 export function canElectLeader(surveys: readonly MemberSurvey[]): boolean {
+  if (withoutOvertakenEpoch(surveys).length < surveys.length) return false
   const { current, late } = sortedByCluster(surveys)
   const startable = current.filter(({ fenced }) => fenced === undefined)
   return startable.some(({ id, log, quorums }) => {
@@ -132,6 +158,22 @@ export function canElectLeader(surveys: readonly MemberSurvey[]): boolean {
       voters.filter((voter) => votes.includes(voter)).length >= majorityOf(voters.length)
     return quorums.flat().includes(id) && quorums.every(isWon)
   })
+}
+
+/**
+ * Whether the surveys prove that the log of `source` has every entry that its cluster has committed, by the rules of an
+ * election: a majority of the voters without doubt, or all voters, have no more recent log.
+ */
+export function hasAllCommitted(source: MemberSurvey, surveys: readonly MemberSurvey[]): boolean {
+  const behind = surveys.filter(
+    (one) => one.clusterId !== source.clusterId || compareLogs(one.log, source.log) <= 0,
+  )
+  const isProven = (voters: readonly number[]): boolean => {
+    const votes = behind.filter(({ id }) => voters.includes(id))
+    const certain = votes.filter(({ inDoubt }) => inDoubt !== true)
+    return votes.length === voters.length || certain.length >= majorityOf(voters.length)
+  }
+  return source.quorums.length > 0 && source.quorums.every(isProven)
 }
 
 function compareLogs(one: LogTerms, other: LogTerms): number {

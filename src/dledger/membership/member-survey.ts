@@ -15,6 +15,8 @@ export const MEMBER_SURVEY = z.object({
   startPosition: z.int(),
   /** The last entry that is known to be committed. */
   appliedIndex: z.int().transform(logIndex),
+  /** The log may lack entries that the member has acknowledged. Version 0.3.0 does not report that. */
+  inDoubt: z.boolean().optional(),
   /** Why the group cannot continue from this member's data. */
   defect: z.string().optional(),
   /** The voter sets of the latest configuration: two during a change, and none if the log has no configuration. */

@@ -6,6 +6,7 @@ import { divergenceOf, isListed } from '../../dledger/membership/divergence.ts'
 import {
   canElectLeader,
   type FailoverPlan,
+  hasAllCommitted,
   knownClusterIds,
   planFailover,
 } from '../../dledger/membership/failover-plan.ts'
@@ -93,7 +94,9 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
       ...answers.flatMap(({ clusterId }) => clusterId ?? []),
     ]
     const epoch = nextEpoch(known, cluster.clock.wall(), randomBytes(4).toString('hex'))
-    const jobs = surveyed.map((one) => planGroup(one, epoch, renews(one.group), request))
+    const jobs = surveyed.map((one) =>
+      planGroup(one, epoch, { renews: renews(one.group), hasLeader: leaders.has(one.group) }, request),
+    )
     for (const job of jobs) report(planText(job))
     const mayLose = jobs.some(({ plan }) => plan.failover !== undefined)
     if (mayLose) report(AT_STAKE)
@@ -127,7 +130,7 @@ async function surveyGroup(group: string, members: readonly SiteMember[]): Promi
 function planGroup(
   { group, memberCount, surveys, absent }: SurveyedGroup,
   epoch: Epoch,
-  renews: boolean,
+  { renews, hasLeader }: { readonly renews: boolean; readonly hasLeader: boolean },
   request: FailoverRequest,
 ): Job {
   const refusal = (reason: string): BrokerError =>
@@ -149,8 +152,18 @@ function planGroup(
     )
   const plan = planned(renews)
   const source = surveys.find(({ id }) => id === plan.failover?.sourceId)
+  const isRenewal = renews && (hasLeader || canElectLeader(surveys))
+  if (
+    isRenewal &&
+    source !== undefined &&
+    request.allowMinority !== true &&
+    !hasAllCommitted(source, surveys)
+  )
+    throw refusal(
+      `${request.to} is active already, and a new epoch could lack messages that it has acknowledged, because too few of its voters are present and intact. Bring them back, or add --allow-minority`,
+    )
   const end = { lastIndex: source?.log.lastIndex, lastEntryTimeMs: source?.lastEntryTimeMs }
-  return { plan, isRenewal: renews && canElectLeader(surveys), surveys, result: { group, ...end, absent } }
+  return { plan, isRenewal, surveys, result: { group, ...end, absent } }
 }
 
 function planText({ plan, isRenewal, result: { group, lastIndex, lastEntryTimeMs, absent } }: Job): string {

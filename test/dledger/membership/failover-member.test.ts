@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { assert, expect, test } from 'vitest'
-import { logIndex, nodeId } from '../../../src/base/brand.ts'
+import { logIndex, nodeId, term } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { segmentPath, segmentStart } from '../../../src/dledger/log/files/segment.ts'
 import { shapeOf } from '../../../src/dledger/log/log-options.ts'
@@ -16,6 +16,7 @@ import { knownClusterIds, planFailover } from '../../../src/dledger/membership/f
 import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { encodeDetails, type GroupDetails } from '../../../src/dledger/membership/member-details.ts'
+import { DoubtFile } from '../../../src/dledger/repair/doubt-file.ts'
 import { RecordsGone } from '../../../src/dledger/repair/records-gone.ts'
 import { openOrFetchSnapshot } from '../../../src/dledger/snapshot/snapshot-fetcher.ts'
 import { isSnapshotReceived } from '../../../src/dledger/snapshot/snapshot-install.ts'
@@ -519,4 +520,52 @@ test('a returned member forgets the peers that only its discarded branch had', a
   )
   await follow([old], [{ ...failover, details: { ...failover.details, members } }])
   expect(Object.keys((await offline(old)).identity.peers)).toEqual(['4'])
+})
+
+test('a failover that only its source followed does not outrank what the other voters have committed since', async () => {
+  const { group, east, west } = await twoSites()
+  await stop(group.members)
+  const [source, ...others] = east
+  await follow(
+    [source],
+    planFailover(await Promise.all(east.map(surveyOf)), EPOCH, { always: true }).failovers,
+  )
+  await start(group, others)
+  await write(group, 'after the interruption')
+  await stop(others)
+  const failovers = await failOver(east)
+  expect(failovers.at(-1)?.details.members.filter(({ goal }) => goal === 'none')).toHaveLength(3)
+  await follow(west, failovers)
+  await start(group, group.members)
+  await write(group, 'renewed')
+  await group.converge()
+  const texts = new Set(source.machine.texts.map((text) => text.trim()))
+  expect([...texts]).toEqual(['both', 'after the interruption', 'renewed'])
+})
+
+test('a failover stands if it may have elected a leader, whatever the former cluster has committed since', () => {
+  const { failovers } = planFailover(
+    [1, 2, 3].map((id) => surveyed(id, '11', 2)),
+    EPOCH,
+    { always: true },
+  )
+  const founded = { clusterId: failovers[0].clusterId, failovers }
+  const sourceAmong = (...surveys: MemberSurvey[]): unknown =>
+    planFailover(surveys, { ...EPOCH, generation: 2 }, { always: true }).failover?.sourceId
+  const former = surveyed(2, '1122', 2)
+  expect(sourceAmong(surveyed(1, '116', 2, founded), former)).toBe(2)
+  expect(sourceAmong(surveyed(1, '1167', 2, founded), former)).toBe(1)
+  expect(sourceAmong(surveyed(1, '116', 2, founded), { ...former, id: nodeId(4) })).toBe(1)
+})
+
+test('a survey reports that the member may have lost acknowledged entries', async () => {
+  const { group, east } = await twoSites()
+  const [damaged, doubting, intact] = east
+  const lastByte = (damaged.log?.end ?? 0) - 1
+  await stop(group.members)
+  const first = segmentStart(lastByte, SHAPE.segmentBytes)
+  damaged.disk.edit(segmentPath(first), (bytes) => bytes.fill(0xff, lastByte - first - 8, lastByte - first))
+  await (await DoubtFile.open(doubting.disk, term(1))).raise(term(1))
+  const surveys = await Promise.all([damaged, doubting, intact].map(surveyOf))
+  expect(surveys.map(({ inDoubt }) => inDoubt)).toEqual([true, true, false])
 })

@@ -114,3 +114,33 @@ test('all groups fail over to one epoch', async () => {
   await failOver({ ...one, members: [...one.members, ...other.members] }, CONSENT)
   expect(other.members[3].survey.clusterId).toBe(one.members[3].survey.clusterId)
 })
+
+test.each([
+  ['is in doubt', 7, { inDoubt: true }],
+  ['has them but cannot continue the group', 9, { defect: 'has neither usable tables nor a checkpoint' }],
+])(
+  'an active site founds no epoch if one holder of its last entries is absent and the other %s',
+  async (_, lastIndex, surveyed) => {
+    const sites = new TwoSites([9, lastIndex, 7], [5, 5, 5])
+    Object.assign(sites.members[1], { surveyed })
+    const request = { to: 'east', acceptDataLoss: true }
+    sites.fail('all', [1, 4, 5, 6])
+    await expect(failOver(sites, request)).rejects.toThrow(/acknowledged.*--allow-minority/)
+    expect([sites.moved, sites.stopped]).toEqual([[], []])
+    sites.fail('all', [4, 5, 6])
+    expect(await failOver(sites, request)).toMatchObject({ groups: [{ lastIndex: 9 }] })
+  },
+)
+
+test('the standbys of an active site do not replace its only voter, which leads but cannot be stopped', async () => {
+  const sites = new TwoSites([9, 7, 7], [5, 5, 5])
+  for (const member of sites.members) member.surveyed = { quorums: [[1]] }
+  sites.leaderSite = 'east'
+  sites.fail('all', [1, 4, 5, 6])
+  const request = { to: 'east', acceptDataLoss: true }
+  await expect(failOver(sites, request)).rejects.toThrow('--allow-minority')
+  expect(sites.moved).toEqual([])
+  expect(await failOver(sites, { ...request, allowMinority: true })).toMatchObject({
+    groups: [{ lastIndex: 7 }],
+  })
+})

@@ -77,6 +77,8 @@ class Host implements SiteMember {
   isEmpty = false
   /** A member that joined after its cluster's failover has no history. */
   hasHistory = true
+  /** Replaces fields of the survey. */
+  surveyed: Partial<MemberSurvey> = {}
   readonly host: string
   readonly site: string
   isRunning = true
@@ -105,6 +107,7 @@ class Host implements SiteMember {
       quorums: last === undefined || last.sourceId === this.id ? [voters] : [],
       details,
       failovers: this.hasHistory ? this.failovers : [],
+      ...this.surveyed,
     })
   }
 
