@@ -72,8 +72,9 @@ export class RouteTable {
   /** The groups that hold each topic. Rule: no inner map is empty. */
   readonly #byTopic = new Map<string, Map<Group, TopicEntry>>()
   /**
-   * The newest epoch that has registered, by `lineageKey`. It outlasts the registrations, because a link that is cut again
-   * does not revive a superseded epoch. Rule: at most `GROUPS_MAX` entries, and none for an original cluster id.
+   * The newest epoch that has registered with standbys, by `lineageKey`. It outlasts the registrations, because a link that is
+   * cut again does not revive a superseded site. A recovered member has no standbys, and may run on a copy for a drill.
+   * Rule: at most `GROUPS_MAX` entries, and none for an original cluster id.
    */
   readonly #newestEpochs = new Map<string, string>()
   #bytes = 0
@@ -111,7 +112,7 @@ export class RouteTable {
     entries.set(request.memberId, { request, seenMs: nowMs, bytes, led })
     this.#bytes = tableBytes
     this.#oldestMs = Math.min(this.#oldestMs, nowMs)
-    this.#noteEpoch(request)
+    if (request.hasStandbys === true) this.#noteEpoch(request)
     this.#index(known ?? this.#add(request, entries))
   }
 
@@ -154,7 +155,9 @@ export class RouteTable {
   }
 
   /** A group leaves the routes once any member of a later epoch has registered, even if its own members still register. */
-  #isRouted({ lineage, clusterId }: Group): boolean {
+  #isRouted({ name, lineage, clusterId }: Group): boolean {
+    for (const otherId of this.#byName.get(name)?.keys() ?? [])
+      if (otherId !== clusterId && supersedes(otherId, clusterId)) return false
     const newest = this.#newestEpochs.get(lineage)
     return newest === undefined || newest === clusterId || !supersedes(newest, clusterId)
   }

@@ -152,8 +152,16 @@ test('a superseded group leaves the routes once its successor registers, althoug
 test('a superseded group stays out of the routes after the registrations of its successor expire', () => {
   const table = new RouteTable()
   const laterMs = ENTRY_MS_MAX + 1
-  table.register(registration(1, { clusterId: 'c1.r2-0123abcd' }), 0)
+  table.register(registration(1, { clusterId: 'c1.r2-0123abcd', hasStandbys: true }), 0)
   for (const clusterId of ['c1', 'c1.r1-ffffffff', 'other'])
     table.register(registration(1, { clusterId }), laterMs)
   expect(table.registrations(laterMs).map(({ leader }) => leader?.clusterId)).toEqual(['other'])
+})
+
+test('a group is routed again once a recovered copy of one of its members has stopped registering', () => {
+  const table = new RouteTable()
+  const laterMs = ENTRY_MS_MAX + 1
+  table.register(registration(1, { clusterId: 'c1.r2-0123abcd' }), 0)
+  table.register(registration(1), laterMs)
+  expect(table.registrations(laterMs).map(({ leader }) => leader?.clusterId)).toEqual(['c1'])
 })

@@ -43,6 +43,7 @@ export function registration(facts: MemberFacts): RegisterRequest {
       }),
     ),
     cluster,
+    ...(members.members.some(isStandby) && { hasStandbys: true }),
     ...(directory.groups.size === 0 ? {} : { directoryDigest: directoryDigest(directory) }),
     ...(classic === undefined ? {} : { classic }),
   }

@@ -39,6 +39,8 @@ export interface RegisterRequest {
   readonly directoryDigest?: string
   /** Absent unless the member serves the Remoting protocol. */
   readonly classic?: ClassicRegistration
+  /** Absent unless the group has members at a standby site. */
+  readonly hasStandbys?: boolean
 }
 
 /** What a name server needs for the routes of classic clients. */
