@@ -52,4 +52,18 @@ export const REJOIN_MUTANTS: readonly Mutant[] = [
       '',
     ],
   ]),
+  ...mutantsOf('cluster/growth/drain.ts', null, [
+    [
+      'drains ordered keys into a former topic',
+      '(group) => !former.includes(group)',
+      '() => former.length >= 0',
+    ],
+  ]),
+  ...mutantsOf('cluster/growth/extend.ts', null, [
+    [
+      'extends no topic while a former topic is kept',
+      'formerCopyOf(topic) === undefined',
+      'topic !== undefined',
+    ],
+  ]),
 ]

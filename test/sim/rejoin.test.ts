@@ -177,6 +177,35 @@ test('a former topic stays readable through a sync and a further failover, and t
   expect(await bodiesIn(world, 'b')).toEqual(['older'])
 })
 
+test('a former topic keeps no other topic from being extended', async () => {
+  const world = await start()
+  await world.at('b').sim.send('t', ['older'])
+  const backup = await world.backUp('b')
+  await recreateTopic(world, 'ab', MESSAGE_TYPE_FIFO)
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  await createTopic(world, 'a', 'u', MESSAGE_TYPE_NORMAL)
+  const request = { all: true, topics: [], brokerGroups: [], dryRun: false, fenceMs: 1_000 }
+  const extend = (changes: object) =>
+    world.finish(world.at('a').admin.extend({ ...request, ...changes }, NEVER))
+  const advice = '"topic delete t --broker-groups b"'
+  expect((await extend({})).warnings).toEqual([expect.stringContaining(advice)])
+  expect(machine(world, 'b').topic('u')).toBeDefined()
+  expect(machine(world, 'a').topic('t')?.placement?.groups).toEqual(['a'])
+  await expect(extend({ all: false, topics: ['t'] })).rejects.toThrow(advice)
+})
+
+test('a drain gives no ordered keys to a former topic', async () => {
+  const world = await start()
+  await world.at('b').sim.send('t', ['older'])
+  const backup = await world.backUp('b')
+  await recreateTopic(world, 'ab', MESSAGE_TYPE_FIFO)
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  const drain = world.at('a').admin.drain({ group: 'a', cancel: false, fenceMs: 1_000, dryRun: false }, NEVER)
+  await expect(world.finish(drain)).rejects.toThrow('no other active group has topic t')
+})
+
 test('a former topic with only an open transaction is kept', async () => {
   const world = await start('ab', MESSAGE_TYPE_TRANSACTION)
   await world.finish(world.at('b').sim.broker.operations.send(half('t', 'open', HOUR_MS)))

@@ -8,6 +8,7 @@ import { homeStatesIn } from './home-state.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
+  formerCopiesOf,
   isActive,
   isOrdered,
   isUnsettled,
@@ -50,7 +51,7 @@ export function obstaclesToDrain(survey: Survey, group: string): string[] {
   const isAlternative = (name: string): boolean => name !== group && isActive(survey, name)
   if (![...survey.records.keys()].some(isAlternative)) return ['the cluster has no other active group']
   const stranded = [...topicsOf(survey)]
-    .filter(([, { copies }]) => copies.has(group) && ![...copies.keys()].some(isAlternative))
+    .filter(([, topic]) => topic.copies.has(group) && !holdersOf(topic).some(isAlternative))
     .map(([name]) => name)
   const inventory = survey.inventories.get(group)
   const ledgers = inventory?.ledgers ?? []
@@ -90,7 +91,7 @@ export async function moveKeys(
   const changes: string[] = []
   for (const topic of topics) {
     const { name } = topic.newest
-    const holders = [...topic.copies.keys()].filter((holder) => holder !== group)
+    const holders = holdersOf(topic).filter((holder) => holder !== group)
     const target = (current: readonly string[]): readonly string[] =>
       [current.filter((owner) => owner !== group), holders.filter((holder) => isActive(survey, holder))].find(
         (groups) => groups.length > 0,
@@ -101,6 +102,12 @@ export async function moveKeys(
     changes.push(`place the ordered messages of topic ${name} on ${groups.join(', ')}`)
   }
   return changes
+}
+
+/** A former topic of the same name takes no messages. */
+function holdersOf(topic: ClusterTopic): string[] {
+  const former = formerCopiesOf(topic)
+  return [...topic.copies.keys()].filter((group) => !former.includes(group))
 }
 
 async function setState(

@@ -7,6 +7,8 @@ import { copyConsumerGroups, namesText } from './catalog-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
+  formerCopiesOf,
+  formerCopyText,
   isActive,
   isOrdered,
   isUnsettled,
@@ -37,7 +39,10 @@ export async function extendTopics(
   const skipped = obstaclesOf(
     survey,
     chosen,
-    (topic) => obstacleToCopy(topic, targets) ?? (request.all ? asDestination(survey, topic) : undefined),
+    (topic) =>
+      formerCopyOf(topic) ??
+      obstacleToCopy(topic, targets) ??
+      (request.all ? asDestination(survey, topic) : undefined),
   )
   if (!request.all && skipped.size > 0) throw refusal('extend topics', [...new Set(skipped.values())])
   const topics = chosen.filter(({ newest }) => !skipped.has(newest.name))
@@ -94,6 +99,7 @@ function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsReques
     return topic
   })
   const conflicts = topics
+    .filter((topic) => formerCopyOf(topic) === undefined)
     .filter(({ newest, copies }) =>
       [...copies.values()].some(({ messageType }) => messageType !== newest.messageType),
     )
@@ -105,6 +111,12 @@ function chosenTopics(survey: Survey, { all, topics: names }: ExtendTopicsReques
     })
   if (conflicts.length > 0) throw refusal('extend topics', conflicts)
   return topics
+}
+
+/** The reason to skip a topic of which a rejoin has kept a former copy. */
+function formerCopyOf(topic: ClusterTopic): string | undefined {
+  const [group] = formerCopiesOf(topic)
+  return group === undefined ? undefined : formerCopyText(topic.newest.name, group)
 }
 
 /** Why each topic cannot be extended, by name. A topic also inherits the obstacle of a topic to which it is forwarded. */

@@ -68,6 +68,7 @@ export function clusterFindings(group: GroupVerdict, all: readonly GroupVerdict[
     warnings: [
       ...(isDraining ? [draining] : []),
       ...(catalog == null ? [] : limited(formerTopicFindings(group.group, catalog, catalogs))),
+      ...(catalog == null ? [] : limited(closedTopicFindings(catalog, catalogs))),
       ...(catalog == null ? [] : settingFindings(catalog, catalogs)),
     ],
   }
@@ -161,7 +162,7 @@ function topicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Fi
         if (!topic.placement.includes(other)) continue
         findings.push({ code: 'topic-missing', ...about })
       } else if (copy.messageType !== topic.messageType) {
-        if (isFormer(topic, copy) || isFormer(copy, topic)) continue
+        if (isFormer(topic, copy) || isFormer(copy, topic) || areClosed(topic, copy)) continue
         findings.push({ code: 'topic-type-differs', ...about })
       } else if (!isSamePlacement(copy, topic)) {
         findings.push({
@@ -187,6 +188,22 @@ function formerTopicFindings(group: string, own: CatalogSummary, others: readonl
     .filter((copy) => isFormer(closed.get(copy.name), copy))
     .map(({ name }) => name)
   return Array.from(new Set(names), (topic) => ({ code: 'former-topic-kept', topic, group }))
+}
+
+/** Copies that take no sends may differ in type. A rejoin leaves such copies if the topic that prevails is read-only too. */
+function closedTopicFindings(own: CatalogSummary, others: readonly NamedCatalog[]): Finding[] {
+  const ours = new Map(own.topics.map((topic) => [topic.name, topic]))
+  return others.flatMap(({ name: otherGroup, catalog }) =>
+    catalog.topics.flatMap((copy): Finding[] => {
+      const topic = ours.get(copy.name)
+      const differs = topic !== undefined && topic.messageType !== copy.messageType && areClosed(topic, copy)
+      return differs ? [{ code: 'topic-type-differs', topic: copy.name, otherGroup }] : []
+    }),
+  )
+}
+
+function areClosed(one: TopicPlacementSummary, other: TopicPlacementSummary): boolean {
+  return one.isReadOnly === true && other.isReadOnly === true
 }
 
 /** Whether a rejoin has closed `topic`, because `successor` was created under its name with another type. */

@@ -203,6 +203,16 @@ test('a former topic that a rejoin has kept is a warning with the command that d
   expect(groups.map(({ warnings }) => warnings)).toEqual([[], [expect.stringContaining('a former topic')]])
 })
 
+test('copies of different types that are all read-only leave the groups healthy', async () => {
+  const former = member('b', [a, b], topic({ messageType: 1, isReadOnly: true }))
+  const groups = await status('a:1', [member('a', [a, b], topic({ isReadOnly: true })), former])
+  expect(verdicts(groups)).toEqual(['a healthy', 'b healthy'])
+  expect(groups.map(({ warnings }) => warnings.join())).toEqual([
+    expect.stringContaining('another message type in group b'),
+    expect.stringContaining('another message type in group a'),
+  ])
+})
+
 test('different users and consumer group settings are warnings, and long lists are cut', async () => {
   const catalog = (digest: string): Partial<CatalogSummary> => ({
     usersDigest: digest,
