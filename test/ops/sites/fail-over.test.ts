@@ -111,7 +111,7 @@ test.each([
 test('all groups fail over to one epoch', async () => {
   const [one, other] = [new TwoSites([9, 9, 9], [5, 5, 5]), new TwoSites([9, 9, 9], [5, 5, 5])]
   for (const member of other.members) member.group = 'h'
-  await failOver({ ...one, members: [...one.members, ...other.members] }, CONSENT)
+  await failOver(Object.assign(one, { members: [...one.members, ...other.members] }), CONSENT)
   expect(other.members[3].survey.clusterId).toBe(one.members[3].survey.clusterId)
 })
 
