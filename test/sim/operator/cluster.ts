@@ -24,7 +24,7 @@ import {
 import type { Immediate, Session } from './session.ts'
 import { answers, type Seat, type World } from './world.ts'
 
-const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
+export const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
 
 export function simulatedCluster(session: Session, { sets }: Deployment): DeployedCluster & Disposable {
   const { world } = session
@@ -97,7 +97,7 @@ export async function verdictsFrom(world: World, endpoints: readonly string[]): 
   return judgeCluster(facts)
 }
 
-function isAt({ host, address }: Member, endpoint: string): boolean {
+export function isAt({ host, address }: Member, endpoint: string): boolean {
   return address.client === endpoint && answers(host)
 }
 

@@ -13,6 +13,7 @@ import { simulatedBackups } from './backups.ts'
 import { simulatedCluster } from './cluster.ts'
 import { promoteLearners } from './replication.ts'
 import { type Interruption, Session } from './session.ts'
+import { runSwitch } from './sites/switch.ts'
 import type { Workstation } from './workstation.ts'
 import { Violation, type World } from './world.ts'
 
@@ -24,6 +25,7 @@ const START_MS = Date.UTC(2027, 0)
 const OPTIONS = {
   'allow-downtime': { type: 'boolean' },
   'allow-degraded': { type: 'boolean' },
+  'allow-minority': { type: 'boolean' },
   'broker-group': { type: 'string' },
   canary: { type: 'boolean' },
   from: { type: 'string' },
@@ -75,7 +77,10 @@ export async function runCommand(
   const [status, error] = await workstation.open(command.directory, workspace, (path) =>
     Promise.race([
       session.ended.then(() => ['killed', ''] as const),
-      start(command, path, portsOf(session, lines)).then(
+      (command.verb === 'switch'
+        ? runSwitch(session, command.flags.to ?? '')
+        : start(command, path, portsOf(session, lines))
+      ).then(
         () => ['done', ''] as const,
         (cause: unknown) => {
           if (cause instanceof BrokerError || cause instanceof UsageError)

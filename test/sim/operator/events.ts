@@ -7,16 +7,19 @@ import { hostsIn as hostsInRecord } from '../../../src/ops/record/check-director
 import { setAside } from './agent.ts'
 import { backUp } from './backups.ts'
 import { join } from './cluster.ts'
-import { edit, firstFile, hostsIn, replaceHosts } from './edits.ts'
+import { edit, fileOf, firstFile, hostsIn, replaceHosts } from './edits.ts'
 import { forgiveDestroyed, send } from './messages.ts'
 import { changeSeats, settle } from './replication.ts'
 import { Session } from './session.ts'
+import { SITE_EVENTS } from './sites/events.ts'
 import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
 import { copyOf, emptyWorld, type Host, hostNamed, type Workspace, type World } from './world.ts'
 
-type Event = (world: World, ...words: string[]) => void
+export type Event = (world: World, ...words: string[]) => void
 
 const EVENTS: readonly (readonly [RegExp, Event])[] = [
+  ...SITE_EVENTS,
+  [/^give each site a copy of (\w+)$/, shareDirectory],
   [/^create (\w+) for (\S+)(?: and (\S+))?$/, create],
   [/^copy (\w+) to (\w+)$/, (world, from, to) => (world.directories[to] = copyOf(directory(world, from)))],
   [/^lose (\w+)$/, (world, name) => destroy(world, () => (directory(world, name).files = {}))],
@@ -97,6 +100,13 @@ function create(world: World, name: string, east: string, west?: string): void {
       : { sites: { east: east.split(','), west: west.split(',') } }
   const owner = name === 'staging' ? name : 'production'
   world.directories[name] = { owner, files: { 'deployment.yaml': firstFile(hosts) } }
+}
+
+function shareDirectory(world: World, name: string): void {
+  const hosts = fileOf(directory(world, name)).hostSets[0].sites ?? {}
+  for (const site of Object.keys(hosts)) world.directories[site] = copyOf(directory(world, name))
+  delete world.directories[name]
+  world.sites = { hosts, here: 'east', chosen: {}, isDisturbed: false }
 }
 
 /** The host reboots with a new address, which is its name with a 2. */

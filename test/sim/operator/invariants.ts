@@ -5,6 +5,7 @@ import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { checkMessages, writersIn } from './messages.ts'
 import { type Leader, membershipOf } from './replication.ts'
+import { checkSites } from './sites/invariants.ts'
 import { answers, Violation, type World } from './world.ts'
 
 export function checkSafety(world: World): void {
@@ -16,7 +17,11 @@ export function checkSafety(world: World): void {
   const writers = writersIn(world).filter((one) => !isWarnedOf(one))
   for (const one of writers) {
     const other = writers.find(
-      ({ data }) => data !== one.data && data.owner === one.data.owner && data.group === one.data.group,
+      ({ data, host }) =>
+        data !== one.data &&
+        data.owner === one.data.owner &&
+        data.group === one.data.group &&
+        (world.sites === undefined || host.isCutOff === one.host.isCutOff),
     )
     if (other !== undefined)
       throw new Violation(
@@ -27,6 +32,7 @@ export function checkSafety(world: World): void {
     if (Object.values(root).some(({ data }) => data !== undefined))
       throw new Violation(`${name} has a member on its root file system, which its data disk will shadow`)
   checkMessages(world)
+  if (world.sites !== undefined) checkSites(world, world.sites)
 }
 
 export function checkSuccess(world: World, { verb, directory: name, flags }: Command): void {

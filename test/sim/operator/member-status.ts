@@ -5,11 +5,14 @@ import { state } from '../../cli/made-up.ts'
 import { awaitsRejoin, joinedOf, type Leader, type Member, membershipOf, peerAt } from './replication.ts'
 import type { Seat } from './world.ts'
 
+const RECOVERY_POINT_MS_MAX = 60_000
+
 export function statusOf(member: Member, all: readonly Member[], leaders: readonly Leader[]): MemberStatus {
   const { memberId: id, clusterId, group, term, log, fenced } = member.data
   const leader = leaders.find(({ followers }) => followers.some(({ data }) => data === member.data))
-  const { seats } = membershipOf(member)
+  const { seats, outgoing = [] } = membershipOf(member)
   const index = log.length
+  const { commitIndex = index } = member.data
   return state(id, {
     clusterId,
     group,
@@ -18,17 +21,22 @@ export function statusOf(member: Member, all: readonly Member[], leaders: readon
     leaderId: leader?.data.memberId ?? 0,
     lastIndex: index,
     durableIndex: index,
-    commitIndex: index,
-    appliedIndex: index,
+    commitIndex,
+    appliedIndex: commitIndex,
+    recoveryPointMsMax: RECOVERY_POINT_MS_MAX,
     digests: [],
     version: member.process.program.split('/')[2] ?? '',
-    members: seats.map(addressOf),
+    members: seats.map((seat) => ({
+      ...addressOf(seat),
+      ...(!seat.isVoter && outgoing.includes(seat.id) && { role: 'leaving', standby: false }),
+    })),
     peers: seats
       .filter((seat) => seat.id !== id)
       .map((seat) => ({
         id: seat.id,
         connected: fenced === undefined && peerAt(member, seat, all) !== undefined,
         refusal: '',
+        ...(leader?.followers.some(({ data }) => data.memberId === seat.id) === true && { behindMs: 0 }),
       })),
     problems: [fenced ?? [], awaitsRejoin(member.data) ? rejoinReasonOf(group) : []].flat(),
     brokerGroups: joinedOf(member.data).map((one) => ({

@@ -26,6 +26,11 @@ export function dataIn({ hosts }: World): Data[] {
     .flatMap(({ data, copies }) => [...(data === undefined ? [] : [data]), ...Object.values(copies)])
 }
 
+/** The members' data on the hosts with these names. */
+export function memberDataIn({ hosts }: World, names: readonly string[] = Object.keys(hosts)): Data[] {
+  return names.flatMap((name) => Object.values(hosts[name]?.disk ?? {})).flatMap(({ data }) => data ?? [])
+}
+
 /** Call it right after the simulator has destroyed a disk or a directory. */
 export function forgiveDestroyed(world: World): void {
   const kept = recoverable(world)
@@ -37,7 +42,7 @@ export function checkMessages(world: World): void {
   const kept = recoverable(world)
   const lost = world.acknowledged.find(({ number }) => !kept.has(number))
   if (lost !== undefined)
-    throw new Violation(`an acknowledged message of ${lost.group} is on no data disk and in no file`)
+    throw new Violation(`an acknowledged message of ${lost.group} is ${world.sites ? 'at no member' : 'on no data disk'} and in no file`)
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const isLeft = (clusterId: string): boolean =>
     world.abandoned.includes(rootOf(clusterId)) || clusterIds.some((other) => supersedes(other, clusterId))
@@ -56,10 +61,19 @@ export function checkMessages(world: World): void {
   }
 }
 
-function recoverable(world: World): Set<number> {
-  const saved = Object.values(world.directories)
+/** The messages in the files of `site return`. */
+export function savedMessages(world: World): number[] {
+  return Object.values(world.directories)
     .flatMap(({ files }) => Object.entries(files))
     .flatMap(([path, text]) => (/^LOST\/.*\.jsonl$/.test(path) ? (text.match(/\d+/g) ?? []).map(Number) : []))
-  const logs = new Set(dataIn(world).map(({ log }) => log))
-  return new Set([...saved, ...[...logs].flatMap((log) => log.flatMap(({ message }) => message ?? []))])
+}
+
+export function messagesIn(log: Data['log']): number[] {
+  return log.flatMap(({ message }) => message ?? [])
+}
+
+/** Only a restore may leave a message in nothing but set-aside data, and the operators of two sites run none. */
+function recoverable(world: World): Set<number> {
+  const logs = new Set((world.sites ? memberDataIn(world) : dataIn(world)).map(({ log }) => log))
+  return new Set([...savedMessages(world), ...[...logs].flatMap(messagesIn)])
 }

@@ -4,6 +4,8 @@ import type { Outcome } from './commands.ts'
 import { isInformed } from './informed.ts'
 import { checkHealth } from './invariants.ts'
 import type { Sequence } from './sequence.ts'
+import { nextSiteStep } from './sites/advice.ts'
+import { siteFingerprintOf } from './sites/fingerprint.ts'
 import { fingerprintOf, Violation, type World } from './world.ts'
 
 /** The commands that an operator may need to reach health. */
@@ -15,8 +17,9 @@ const UNMODELLED = /member recover -c|add --allow-minority|no host has a record 
 export async function recover(sequence: Sequence, healed: Set<string>): Promise<void> {
   const { world } = sequence
   const visited: string[] = []
-  for (let step = nextStep(sequence); step !== undefined; step = nextStep(sequence)) {
-    const state = `${fingerprintOf(world)} ${step}`
+  const [next, stateOf] = world.sites ? [nextSiteStep, siteFingerprintOf] : [nextStep, fingerprintOf]
+  for (let step = await next(sequence); step !== undefined; step = await next(sequence)) {
+    const state = `${stateOf(world)} ${step}`
     if (healed.has(state)) break
     if (visited.includes(state)) throw new Violation('the advice leads in a circle')
     if (visited.push(state) > COMMANDS_MAX)

@@ -11,6 +11,7 @@ import {
   type Membership,
   type Process,
   type Seat,
+  Violation,
   visibleOn,
   type World,
 } from './world.ts'
@@ -47,6 +48,17 @@ export function membershipOf({ data, config }: Pick<Member, 'data' | 'config'>):
     .filter(({ id }) => data.members.includes(id))
     .map((address): Seat => ({ ...address, isVoter: true, goal: 'none', replaces: 0, site: undefined }))
   return { seats, highestId: Math.max(0, ...data.members) }
+}
+
+/** The voter sets of which each needs a majority. */
+export function quorumsOf({ seats, outgoing }: Membership): (readonly number[])[] {
+  return [seats.filter(({ isVoter }) => isVoter).map(({ id }) => id), ...(outgoing ? [outgoing] : [])]
+}
+
+export function isQuorum(membership: Membership, members: readonly Member[]): boolean {
+  return quorumsOf(membership).every(
+    (voters) => 2 * members.filter(({ data }) => voters.includes(data.memberId)).length > voters.length,
+  )
 }
 
 export function joinedOf({ log }: Data): readonly JoinedGroup[] {
@@ -98,14 +110,15 @@ export function settle(world: World): Leader[] {
   const isFree = (one: Member): boolean => !leaders.some(({ followers }) => followers.includes(one))
   for (const member of all.toSorted((a, b) => Number(b.process.isLeader) - Number(a.process.isLeader))) {
     const { data, process } = member
-    const { seats } = membershipOf(member)
-    const voters = seats.filter(({ isVoter }) => isVoter)
-    const peers = seats.flatMap((seat) => peerAt(member, seat, all) ?? []).filter(isFree)
-    const votes = peers.filter(
-      (peer) => voters.some(({ id }) => id === peer.data.memberId) && compareLogs(peer.data, data) <= 0,
-    )
+    const membership = membershipOf(member)
+    const isVoter = quorumsOf(membership).some((voters) => voters.includes(data.memberId))
     const wasLeader = process.isLeader
-    process.isLeader = votes.includes(member) && 2 * votes.length > voters.length
+    process.isLeader = false
+    // A member campaigns until the change that takes its vote is committed (thesis 4.2.2).
+    if (!isFree(member) || (!isVoter && data.commitIndex === undefined)) continue
+    const peers = membership.seats.flatMap((seat) => peerAt(member, seat, all) ?? []).filter(isFree)
+    const votes = peers.filter((peer) => compareLogs(peer.data, data) <= 0)
+    process.isLeader = votes.includes(member) && isQuorum(membership, votes)
     if (!process.isLeader) continue
     const leader = { ...member, followers: peers }
     const term = Math.max(...peers.map((peer) => peer.data.term))
@@ -114,6 +127,11 @@ export function settle(world: World): Leader[] {
       data.log = [...data.log, { term: data.term }]
     }
     replicate(leader)
+    if (membership.outgoing !== undefined) changeSeats(leader, (seats) => seats)
+    if (!membership.seats.some((seat) => seat.isVoter && seat.id === data.memberId)) {
+      process.isLeader = false
+      return settle(world)
+    }
     leaders.push(leader)
   }
   for (const leader of leaders) refreshJoined(leader, leaders)
@@ -154,8 +172,16 @@ export function promoteLearners(world: World): void {
   }
 }
 
-function replicate({ data: { log, term }, followers }: Leader): void {
-  for (const { data } of followers) Object.assign(data, { log, term })
+/** Raft keeps a follower's log up to the last index with the leader's term. Throws `Violation` if that part differs. */
+export function replicate({ data: { log, term }, followers }: Leader, commitIndex?: number): void {
+  for (const { data, host } of followers) {
+    if (data.log.at(-1) !== log[data.log.length - 1]) {
+      const last = data.log.findLastIndex((entry, at) => entry.term === log[at]?.term)
+      if (data.log[last] !== log[last])
+        throw new Violation(`the log of ${data.group} on ${host.name} keeps entries of another branch`)
+    }
+    Object.assign(data, { log, term, commitIndex })
+  }
 }
 
 function compareLogs(one: Data, other: Data): number {
@@ -166,10 +192,11 @@ function compareLogs(one: Data, other: Data): number {
 function greetPeers(member: Member, all: readonly Member[]): void {
   const { data: own } = member
   for (const seat of membershipOf(member).seats) {
-    const { data } =
-      all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff) ?? {}
-    if (data === undefined) continue
-    if (supersedes(own.clusterId, data.clusterId))
+    const other = all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff)
+    if (other === undefined) continue
+    const { data } = other
+    const isKnown = membershipOf(other).seats.some(({ id }) => id === own.memberId)
+    if (supersedes(own.clusterId, data.clusterId) && isKnown)
       data.fenced ??= supersededReason(own.clusterId, data.clusterId)
     if (supersedes(data.clusterId, own.clusterId))
       own.fenced ??= supersededReason(data.clusterId, own.clusterId)

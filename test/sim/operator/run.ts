@@ -3,14 +3,19 @@ import { parseArgs } from 'node:util'
 import { STARTS } from './choices.ts'
 import { kindOf, Search } from './search.ts'
 import type { Failure } from './sequence.ts'
+import { DRAWN_SITE_STARTS, SITE_STARTS } from './sites/choices.ts'
+
+const ALL_STARTS = [...Object.keys(STARTS), ...Object.keys(SITE_STARTS)]
 
 const HELP = `npm run sim -- --ring operator [options]
 
-  --depth N      enumerates all sequences of up to N steps; an interruption counts as a step (1)
-  --seeds N      then draws N longer sequences (100)
-  --first F      the first seed (1)
-  --start NAME   enumerates only from this start; can be repeated: ${Object.keys(STARTS).join(', ')}
-  --step WORDS   replays these steps from the start instead, and then follows the advice; can be repeated`
+  --depth N       enumerates all sequences of up to N steps; an interruption counts as a step (1)
+  --seeds N       then draws N longer sequences (100)
+  --site-depth N  enumerates all orders of up to N site events, and shorter ones with more hosts or rarer events (3)
+  --site-seeds N  then draws N longer sequences of site events (20)
+  --first F       the first seed (1)
+  --start NAME    enumerates only from this start; can be repeated: ${ALL_STARTS.join(', ')}
+  --step WORDS    replays these steps from the start instead, and then follows the advice; can be repeated`
 
 /** Returns the exit code. */
 export async function runOperator(args: readonly string[]): Promise<number> {
@@ -20,8 +25,10 @@ export async function runOperator(args: readonly string[]): Promise<number> {
       ring: { type: 'string' },
       depth: { type: 'string', default: '1' },
       seeds: { type: 'string', default: '100' },
+      'site-depth': { type: 'string', default: '3' },
+      'site-seeds': { type: 'string', default: '20' },
       first: { type: 'string', default: '1' },
-      start: { type: 'string', multiple: true, default: Object.keys(STARTS) },
+      start: { type: 'string', multiple: true, default: ALL_STARTS },
       step: { type: 'string', multiple: true },
       help: { type: 'boolean', default: false },
     },
@@ -30,7 +37,7 @@ export async function runOperator(args: readonly string[]): Promise<number> {
     console.log(HELP)
     return 0
   }
-  for (const name of ['depth', 'seeds', 'first'] as const)
+  for (const name of ['depth', 'seeds', 'site-depth', 'site-seeds', 'first'] as const)
     if (!/^\d+$/.test(values[name])) throw new Error(`--${name} takes a whole number`)
   using search = new Search()
   const kinds = new Set<string>()
@@ -44,13 +51,18 @@ export async function runOperator(args: readonly string[]): Promise<number> {
     search.count++
     await report(await search.replay(values.start[0] ?? '', values.step))
   } else {
-    for (const start of values.depth === '0' ? [] : values.start) {
-      const before = search.count
-      for await (const failure of search.enumerate(start, Number(values.depth))) await report(failure)
-      console.log(`${start}: ${search.count - before} sequences of up to ${values.depth} steps`)
+    for (const start of values.start) {
+      const { fewerSteps } = SITE_STARTS[start] ?? {}
+      const depth = fewerSteps === undefined ? Number(values.depth) : Number(values['site-depth']) - fewerSteps
+      if (depth <= 0) continue
+      const { count, stateCount } = search
+      for await (const failure of search.enumerate(start, depth)) await report(failure)
+      console.log(
+        `${start}: ${search.count - count} sequences of up to ${depth} steps, to ${search.stateCount - stateCount} states`,
+      )
     }
-    for (let at = 0; at < Number(values.seeds); at++)
-      await report(await search.draw(Number(values.first) + at))
+    for (const [seeds, starts] of [[values.seeds, Object.keys(STARTS)], [values['site-seeds'], DRAWN_SITE_STARTS]] as const)
+      for (let at = 0; at < Number(seeds); at++) await report(await search.draw(Number(values.first) + at, starts))
   }
   console.log(`${search.count - failedCount} passed, ${failedCount} failed`)
   return failedCount === 0 && search.count > 0 ? 0 : 1

@@ -3,6 +3,7 @@ import { DEPLOYMENT_FILE } from '../../../src/ops/deployment/deployment-file.ts'
 import { STARTS } from './choices.ts'
 import type { Outcome } from './commands.ts'
 import { recover } from './recovery.ts'
+import { SITE_STARTS } from './sites/choices.ts'
 import { takeStep } from './step.ts'
 import type { Workstation } from './workstation.ts'
 import { copyOf, emptyWorld, Violation, type World } from './world.ts'
@@ -33,7 +34,7 @@ export class Sequence {
   }
 
   static async at(start: string, workstation: Workstation): Promise<Sequence> {
-    const steps = STARTS[start]
+    const steps = STARTS[start] ?? SITE_STARTS[start]?.steps
     if (steps === undefined) throw new Error(`there is no start "${start}"`)
     const sequence = new Sequence(start, emptyWorld(), workstation)
     for (const step of steps) {

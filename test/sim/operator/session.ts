@@ -1,11 +1,12 @@
 /** One run of a command: the points at which it can be interrupted, and the calls that end with its process. */
 import { BrokerError } from '../../../src/base/errors.ts'
+import { setLink } from './sites/link.ts'
 import { isMemberUnit, powerOff } from './units.ts'
 import { type Host, type Owner, Violation, type World } from './world.ts'
 
 export interface Interruption {
-  /** `killed` ends the command and its scripts. After a `power cut` of the point's host, the command continues. */
-  readonly kind: 'killed' | 'power cut'
+  /** `killed` ends the command and its scripts. After a `power cut` of the point's host or a `link cut`, the command continues. */
+  readonly kind: 'killed' | 'power cut' | 'link cut'
   readonly before: string
 }
 
@@ -48,8 +49,11 @@ export class Session {
     )
       throw new Violation(`a command of ${this.owner} changes a host of ${host.owner} (${label})`)
     if (label !== this.#interruption?.before) return
-    if (this.#interruption.kind === 'killed' || host === undefined) throw new Killed()
-    powerOff(host)
+    if (this.#interruption.kind === 'link cut') {
+      setLink(this.world, 'cut')
+      if (host?.isCutOff !== true) return
+    } else if (this.#interruption.kind === 'killed' || host === undefined) throw new Killed()
+    else powerOff(host)
     throw new BrokerError('INCOMPLETE', `${host.name}: the connection was lost`)
   }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../src/dledger/membership/failover-plan.ts'
 import type { HostAgent, HostMember } from '../../../src/ops/deploy/host-agent.ts'
 import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
-import { type Member, membershipOf } from './replication.ts'
+import { type Member, membershipOf, quorumsOf } from './replication.ts'
 import { fail, type Session } from './session.ts'
 import { configIn } from './units.ts'
 import { type Host, type Seat, visibleOn } from './world.ts'
@@ -47,7 +47,8 @@ export function runSiteStep(
 
 function surveyOf(member: Stopped): MemberSurvey {
   const { memberId: id, clusterId, fenced, term, log, failovers } = member.data
-  const { seats, highestId } = membershipOf(member)
+  const membership = membershipOf(member)
+  const { seats, highestId } = membership
   const logged = { highestId, members: seats.map((seat) => ({ ...seat, folderId: '' })) }
   const details = seats.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
   const runs = log.flatMap((entry, at) =>
@@ -62,13 +63,13 @@ function surveyOf(member: Stopped): MemberSurvey {
     term,
     log: { runs: [{ first: 0, term: 0 }, ...runs], lastIndex: log.length },
     startPosition: 0,
-    appliedIndex: log.length,
+    appliedIndex: member.data.commitIndex ?? log.length,
     defect: hasLog
       ? hasSites
         ? undefined
         : 'belongs to a group without sites'
       : 'has not copied the log yet',
-    quorums: seats.length === 0 ? [] : [seats.filter(({ isVoter }) => isVoter).map((one) => one.id)],
+    quorums: seats.length === 0 ? [] : quorumsOf(membership),
     details,
     failovers,
   })
@@ -98,6 +99,7 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
       members: [],
       foundedAt: last.log.lastIndex,
       fenced: undefined,
+      commitIndex: undefined,
     })
   }
   if (data.memberId !== last.sourceId || data.log.length !== last.log.lastIndex) return

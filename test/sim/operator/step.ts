@@ -8,8 +8,12 @@ import { directory, happen } from './events.ts'
 import { checkSafety, checkSuccess } from './invariants.ts'
 import { dataIn, send } from './messages.ts'
 import type { Interruption } from './session.ts'
+import { runAtSite } from './sites/decisions.ts'
 import type { Workstation } from './workstation.ts'
 import type { World } from './world.ts'
+
+/** The time between two steps, by which a later failover has a later epoch. */
+const STEP_MS = 60_000
 
 export function interrupted(step: string, { kind, before }: Interruption): string {
   return `${step}; ${kind} before ${before}`
@@ -21,10 +25,12 @@ export async function takeStep(
   workstation: Workstation,
   step: string,
 ): Promise<Outcome | undefined> {
-  const [, text = step, kind, before = ''] = /^(.*); (killed|power cut) before (.*)$/.exec(step) ?? []
+  const [, text = step, kind, before = ''] = /^(.*); (killed|power cut|link cut) before (.*)$/.exec(step) ?? []
   const interruption = kind === undefined ? undefined : ({ kind, before } as Interruption)
   let outcome: Outcome | undefined
   let hasEvents = false
+  world.nowMs += STEP_MS
+  if (interruption !== undefined && world.sites !== undefined) world.sites.isDisturbed = true
   for (const sentence of text.split('; ')) {
     if (happen(world, sentence)) hasEvents ||= !sentence.startsWith('in ')
     else outcome = await runAndRecord(world, workstation, sentence, interruption)
@@ -44,6 +50,8 @@ async function runAndRecord(
   interruption: Interruption | undefined,
 ): Promise<Outcome> {
   const command = parseCommand(line)
+  if (world.sites !== undefined)
+    return runAtSite(world, world.sites, command, () => runCommand(world, workstation, command, interruption))
   const { owner } = directory(world, command.directory)
   const present = dataIn(world)
     .filter((data) => data.owner === owner && data.group === (command.flags['broker-group'] ?? data.group))

@@ -25,6 +25,8 @@ export interface Seat extends Address {
 export interface Membership {
   readonly seats: readonly Seat[]
   readonly highestId: number
+  /** During a joint change, the voters before it. A majority of them is needed too. */
+  readonly outgoing?: readonly number[]
 }
 
 /** A group in the directory of joined groups. */
@@ -56,10 +58,12 @@ export interface Data {
   known?: readonly Address[]
   fenced?: string | undefined
   /** By member id, the directory with which each peer was first seen. */
-  readonly peers: Record<number, number>
+  peers: Record<number, number>
   term: number
   /** Entry N has the index N + 1. */
   log: readonly Entry[]
+  /** The last entry that the member knows to be committed; `undefined` if that is the last one of its log. */
+  commitIndex?: number | undefined
   failovers: readonly Failover[]
 }
 
@@ -129,6 +133,18 @@ export interface Warning {
   readonly script: string | undefined
 }
 
+/** A deployment whose two sites each have an operator, who works from a directory with the site's name. */
+export interface Sites {
+  /** By site. */
+  readonly hosts: Readonly<Record<string, readonly string[]>>
+  /** The site whose operator acts. While the link is cut, the hosts of the other one are cut off. */
+  here: string
+  /** By group, the cluster that the latest consented failover has chosen. */
+  readonly chosen: Record<string, string>
+  /** Whether a fault has interrupted a command or hit part of a site. A group may then need the operator to serve again. */
+  isDisturbed: boolean
+}
+
 export interface World {
   readonly hosts: Record<string, Host>
   readonly directories: Record<string, Workspace>
@@ -147,6 +163,7 @@ export interface World {
   warnings: Warning[]
   /** By deployment and key, the highest value that a host has got. Edits only raise values. */
   settings: Record<string, number>
+  sites?: Sites
 }
 
 /** A broken invariant. */
