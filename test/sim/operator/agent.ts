@@ -25,8 +25,8 @@ import {
   hostNamed,
   MOUNT,
   newData,
+  setAside,
   visibleOn,
-  type World,
 } from './world.ts'
 
 /** `locked`: the hosts whose locks this agent holds. */
@@ -111,16 +111,6 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
     },
   }
   return session.guard(agent) as HostAgent
-}
-
-/** `dledger-cli data set-aside`. Returns the path of the copy. */
-export function setAside(world: World, host: Host, path: string): string | undefined {
-  const directory = visibleOn(host)[path]
-  if (directory?.data === undefined) return undefined
-  const copy = `${path}/before-${++world.counter}`
-  directory.copies[copy] = directory.data
-  directory.data = undefined
-  return copy
 }
 
 function factsOf(host: Host, set: HostSet): HostFacts {

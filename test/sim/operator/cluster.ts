@@ -133,11 +133,11 @@ function admit(world: World, leader: Leader, admission: Admission): void {
     refuse(`member ${replaces} is not a voter or a standby, so it cannot be replaced`)
   const taken = seats.find((seat) => seat !== old && seat.peer === peer)
   if (taken !== undefined) refuse(`member ${taken.id} already uses one of these addresses`)
-  if (peerAt(leader, { id, peer }, membersIn(world)) === undefined)
-    refuse(`member ${id} does not answer at ${peer}`)
+  const { folderId } =
+    peerAt(leader, { id, peer }, membersIn(world))?.data ?? refuse(`member ${id} does not answer at ${peer}`)
   const goal = (old === undefined ? standbySite !== undefined : old.goal === 'standby') ? 'standby' : 'voter'
   const site = old?.site ?? standbySite ?? seats.find(({ isVoter }) => isVoter)?.site
-  changeSeats(leader, () => [...seats, { id, peer, client, isVoter: false, goal, replaces, site }])
+  changeSeats(leader, () => [...seats, { id, peer, client, isVoter: false, goal, replaces, site, folderId }])
 }
 
 /** Each of the named groups, and each group that they record, must have a leader. All then record each other. */

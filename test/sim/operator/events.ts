@@ -4,7 +4,6 @@ import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { FOUNDED_FILE } from '../../../src/ops/deploy/founded-record.ts'
 import { hostsIn as hostsInRecord } from '../../../src/ops/record/check-directory.ts'
-import { setAside } from './agent.ts'
 import { backUp } from './backups.ts'
 import { join } from './cluster.ts'
 import { edit, fileOf, firstFile, hostsIn, replaceHosts } from './edits.ts'
@@ -13,7 +12,7 @@ import { changeSeats, settle } from './replication.ts'
 import { Session } from './session.ts'
 import { SITE_EVENTS } from './sites/events.ts'
 import { boot, configIn, configPathOf, disableUnit, isMemberUnit, powerOff, startUnit } from './units.ts'
-import { copyOf, emptyWorld, type Host, hostNamed, type Workspace, type World } from './world.ts'
+import { copyOf, emptyWorld, type Host, hostNamed, setAside, type Workspace, type World } from './world.ts'
 
 export type Event = (world: World, ...words: string[]) => void
 

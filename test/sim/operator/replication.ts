@@ -1,5 +1,6 @@
 /** Raft between the running members, without time: elections, replication and fencing are complete after `settle`. */
 import { isDeepStrictEqual } from 'node:util'
+import { storedSuccessor } from '../../../src/base/text/legacy-text.ts'
 import { supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { configIn, type MemberConfig, ownAddress } from './units.ts'
 import {
@@ -105,7 +106,9 @@ function dials({ config }: Member, { address }: Member, logged: string): boolean
 /** Returns the leaders. */
 export function settle(world: World): Leader[] {
   const all = membersIn(world)
-  for (const member of all) greetPeers(member, all)
+  const fencedCount = (): number => all.filter(({ data }) => data.fenced !== undefined).length
+  // A fenced member fences the peers that greet it.
+  for (let before = -1; before < (before = fencedCount()); ) for (const member of all) greetPeers(member, all)
   const leaders: Leader[] = []
   const isFree = (one: Member): boolean => !leaders.some(({ followers }) => followers.includes(one))
   for (const member of all.toSorted((a, b) => Number(b.process.isLeader) - Number(a.process.isLeader))) {
@@ -146,7 +149,10 @@ export function append(leader: Leader, entry: Omit<Entry, 'term'>): void {
 
 export function changeSeats(leader: Leader, change: (seats: readonly Seat[]) => readonly Seat[]): void {
   const before = membershipOf(leader)
-  const seats = change(before.seats)
+  const seats = change(before.seats).map((seat) => ({
+    ...seat,
+    folderId: seat.folderId ?? (seat.id === leader.data.memberId ? leader.data.folderId : leader.data.peers[seat.id]),
+  }))
   append(leader, {
     membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) },
   })
@@ -195,11 +201,11 @@ function greetPeers(member: Member, all: readonly Member[]): void {
     const other = all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff)
     if (other === undefined) continue
     const { data } = other
-    const isKnown = membershipOf(other).seats.some(({ id }) => id === own.memberId)
-    if (supersedes(own.clusterId, data.clusterId) && isKnown)
+    if (supersedes(own.clusterId, data.clusterId))
       data.fenced ??= supersededReason(own.clusterId, data.clusterId)
     if (supersedes(data.clusterId, own.clusterId))
       own.fenced ??= supersededReason(data.clusterId, own.clusterId)
+    if (data.clusterId === own.clusterId && storedSuccessor(data.fenced ?? '') !== undefined) own.fenced ??= data.fenced
     if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
     if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
       data.fenced ??= `member ${seat.id} comes with another data folder`

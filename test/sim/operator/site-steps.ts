@@ -1,17 +1,16 @@
 /** `dledger-cli site step` on a simulated member. It follows `failover-member.ts`, and uses the real comparison of logs. */
 import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
-import {
-  divergenceOf,
-  MEMBER_SURVEY,
-  type MemberSurvey,
-} from '../../../src/dledger/membership/failover-plan.ts'
+import { divergenceOf, isListed } from '../../../src/dledger/membership/divergence.ts'
+import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
+import { lostAfter, SURVIVOR, type Survivor } from '../../../src/ops/sites/survivor.ts'
+import { memberDataIn, messagesIn } from './messages.ts'
 import type { HostAgent, HostMember } from '../../../src/ops/deploy/host-agent.ts'
 import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
 import { type Member, membershipOf, quorumsOf } from './replication.ts'
 import { fail, type Session } from './session.ts'
 import { configIn } from './units.ts'
-import { type Host, type Seat, visibleOn } from './world.ts'
+import { type Host, type Seat, setAside, Violation, visibleOn, type World } from './world.ts'
 
 type Stopped = Pick<Member, 'host' | 'config' | 'data'>
 
@@ -19,7 +18,7 @@ export function runSiteStep(
   session: Session,
   host: Host,
   { set, group }: HostMember,
-  [, , step]: readonly string[],
+  [noun, , step]: readonly string[],
   { input = '', output }: Parameters<HostAgent['runCli']>[2] = {},
 ): string {
   const path = memberConfigPathOf(set, group.name)
@@ -30,26 +29,33 @@ export function runSiteStep(
   if (step === 'history')
     return JSON.stringify({ clusterId: data.clusterId, version: 1, failovers: data.failovers })
   if (brokerUnitOf(set, group.name) in host.running) fail(host, `${config.data} is in use`)
+  if (noun === 'data') {
+    session.point(`set aside ${group.name}`, host)
+    return JSON.stringify({ path: setAside(session.world, host, config.data) })
+  }
   const member = { host, config, data }
   if (step === 'survey') return JSON.stringify(surveyOf(member))
-  const { failovers } = FAILOVER_HISTORY.parse(JSON.parse(input))
-  if (step === 'follow') follow(session, member, failovers)
-  else {
-    const { commonIndex } =
-      divergenceOf(surveyOf(member), failovers) ?? fail(host, `no failover superseded ${data.clusterId}`)
-    const lines = data.log
-      .slice(commonIndex)
-      .flatMap(({ message }) => (message ? `{"message":${message}}\n` : []))
-    output?.end(`${lines.join('')}${JSON.stringify({ messages: lines.length, warnings: [] })}\n`)
-  }
+  if (step === 'follow') follow(session, member, FAILOVER_HISTORY.parse(JSON.parse(input)).failovers)
+  else output?.end(exportText(session.world, member, SURVIVOR.parse(JSON.parse(input))))
   return ''
 }
 
+/** Throws `Violation` if a known fork is placed too early, because the operator would then send a message twice. */
+function exportText(world: World, member: Stopped, survivor: Survivor): string {
+  const afterIndex = lostAfter(surveyOf(member), survivor)
+  const messages = messagesIn(member.data.log.slice(afterIndex))
+  const kept = memberDataIn(world).flatMap(({ clusterId, log }) => (clusterId === survivor.clusterId ? messagesIn(log) : []))
+  if (afterIndex !== undefined && messages.some((message) => kept.includes(message)))
+    throw new Violation(`the return saves a message of ${member.data.group} that the cluster has`)
+  const lines = [...messages.map((message) => ({ message })), { messages: messages.length, warnings: [] }]
+  return lines.map((line) => `${JSON.stringify(line)}\n`).join('')
+}
+
 function surveyOf(member: Stopped): MemberSurvey {
-  const { memberId: id, clusterId, fenced, term, log, failovers } = member.data
+  const { memberId: id, clusterId, folderId, fenced, term, log, failovers } = member.data
   const membership = membershipOf(member)
   const { seats, highestId } = membership
-  const logged = { highestId, members: seats.map((seat) => ({ ...seat, folderId: '' })) }
+  const logged = { highestId, members: seats.map((seat) => ({ ...seat, folderId: String(seat.folderId ?? '') })) }
   const details = seats.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
   const runs = log.flatMap((entry, at) =>
     entry.term === log[at - 1]?.term ? [] : { first: at + 1, term: entry.term },
@@ -59,6 +65,7 @@ function surveyOf(member: Stopped): MemberSurvey {
   return MEMBER_SURVEY.parse({
     id,
     clusterId,
+    folderId: String(folderId),
     fenced,
     term,
     log: { runs: [{ first: 0, term: 0 }, ...runs], lastIndex: log.length },
@@ -81,15 +88,17 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
   const last = failovers.at(-1) ?? fail(host, 'there is no failover to follow')
   const { members, highestId } = last.details
   if (data.clusterId !== last.clusterId) {
-    const divergence = divergenceOf(surveyOf(member), failovers)
-    if (divergence === undefined || !members.some(({ id }) => id === data.memberId))
+    const survey = surveyOf(member)
+    const divergence = divergenceOf(survey, failovers)
+    if (divergence === undefined || !isListed(survey, failovers))
       fail(
         host,
-        `member ${data.memberId} of cluster ${data.clusterId} is not part of the failovers that led to ${last.clusterId}: replace it with a new member`,
+        `member ${data.memberId} of cluster ${data.clusterId} is not part of the failovers that led to ${last.clusterId}`,
       )
     session.point(`fence ${data.group}`, host)
     data.fenced ??= supersededReason(last.clusterId, data.clusterId)
     data.log = data.log.slice(0, divergence.commonIndex)
+    data.commitIndex &&= Math.min(data.commitIndex, data.log.length)
     session.point(`follow ${data.group}`, host)
     const { clusterId, term } = last
     Object.assign(data, {
@@ -100,12 +109,13 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
       foundedAt: last.log.lastIndex,
       fenced: undefined,
       commitIndex: undefined,
+      peers: Object.fromEntries(Object.entries(data.peers).filter(([id, folderId]) => members.some((one) => String(one.id) === id && ['', String(folderId)].includes(one.folderId)))),
     })
   }
   if (data.memberId !== last.sourceId || data.log.length !== last.log.lastIndex) return
   session.point(`configure ${data.group}`, host)
   const seats = members.map(
-    ({ id, client, peer, goal, site }): Seat => ({
+    ({ id, client, peer, goal, site, folderId }): Seat => ({
       id,
       client,
       peer,
@@ -113,6 +123,7 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
       site,
       isVoter: goal !== 'standby',
       replaces: 0,
+      folderId: folderId === '' ? undefined : Number(folderId),
     }),
   )
   data.log = [...data.log, { term: last.term, membership: { seats, highestId } }]

@@ -20,6 +20,8 @@ export interface Seat extends Address {
   readonly goal: 'none' | 'voter' | 'standby'
   readonly replaces: number
   readonly site: string | undefined
+  /** The data directory with which the member was admitted. A founder has none until the first change. */
+  readonly folderId?: number | undefined
 }
 
 export interface Membership {
@@ -194,6 +196,16 @@ export function visibleOn(host: Host): Record<string, DataDirectory> {
 
 export function directoryAt(host: Host, path: string): DataDirectory {
   return (visibleOn(host)[path] ??= { data: undefined, copies: {} })
+}
+
+/** `dledger-cli data set-aside`. Returns the path of the copy. */
+export function setAside(world: World, host: Host, path: string): string | undefined {
+  const directory = visibleOn(host)[path]
+  if (directory?.data === undefined) return undefined
+  const copy = `${path}/before-${++world.counter}`
+  directory.copies[copy] = directory.data
+  directory.data = undefined
+  return copy
 }
 
 export function newData(

@@ -43,12 +43,12 @@ function repairsOf(world: World): string[] {
 /** The hardware is repaired first, so the advice for absent hosts does not apply. */
 function adviceOfError(world: World, outcome: Outcome): string | undefined {
   const { here } = sitesOf(world)
-  const { error, output, command } = outcome
+  const { error, output } = outcome
   if (/finish "site failover" first/.test(error)) {
     const [, site = here] = /the failover to (\w+) was begun/.exec(output) ?? []
     return hostsAt(world, site).some(answers) ? failoverTo(world, site) : undefined
   }
-  if (/Use "site switch"/.test(error)) return `switch ${here} --to ${command.flags.to}`
+  if (/still has a leader at site/.test(error)) return undefined
   if (repairsOf(world).length > 0) return undefined
   if (/Only if that site is lost/.test(error)) return undefined
   return adviceAfter(world, outcome)

@@ -78,7 +78,7 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
   // A fork matters only while some member is on another side of it.
   const isOpen = ({ clusterId }: Failover): boolean =>
     filled.some((one) => !one.failovers.some((followed) => followed.clusterId === clusterId))
-  return [
+  const state = [
     firstLog.slice(0, shared).findLast(({ membership }) => membership)?.membership,
     members.map((data) => [
       data.clusterId,
@@ -93,6 +93,7 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
       data.failovers.length > 0,
     ]),
   ]
+  return JSON.stringify(state).replace(/"folderId":"?(\d+)/g, (_, id) => `folder ${folders.indexOf(Number(id))}`)
 }
 
 /** The newest record is the one that counts, so the order of the copies matters, and what each lists as unfinished. */
