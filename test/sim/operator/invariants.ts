@@ -5,7 +5,7 @@ import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { checkMessages, writersIn } from './messages.ts'
 import { type Leader, membershipOf } from './replication.ts'
-import { checkSites } from './sites/invariants.ts'
+import { canMeet, checkSites } from './sites/invariants.ts'
 import { answers, Violation, type World } from './world.ts'
 
 export function checkSafety(world: World): void {
@@ -21,7 +21,7 @@ export function checkSafety(world: World): void {
         data !== one.data &&
         data.owner === one.data.owner &&
         data.group === one.data.group &&
-        (world.sites === undefined || host.isCutOff === one.host.isCutOff),
+        (world.sites === undefined || canMeet(world, one, { data, host })),
     )
     if (other !== undefined)
       throw new Violation(

@@ -42,7 +42,9 @@ export function checkMessages(world: World): void {
   const kept = recoverable(world)
   const lost = world.acknowledged.find(({ number }) => !kept.has(number))
   if (lost !== undefined)
-    throw new Violation(`an acknowledged message of ${lost.group} is ${world.sites ? 'at no member' : 'on no data disk'} and in no file`)
+    throw new Violation(
+      `an acknowledged message of ${lost.group} is ${world.sites ? 'at no member' : 'on no data disk'} and in no file`,
+    )
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const isLeft = (clusterId: string): boolean =>
     world.abandoned.includes(rootOf(clusterId)) || clusterIds.some((other) => supersedes(other, clusterId))

@@ -95,6 +95,12 @@ export function peerAt(
   )
 }
 
+/** A member whose log has no membership dials the members of its failover, or else those of its configuration. */
+export function dialedBy(member: Member): readonly Address[] {
+  const { seats } = membershipOf(member)
+  return seats.length > 0 ? seats : (member.data.known ?? member.config.members)
+}
+
 /** A member tries the address in its log, and the one in its configuration. */
 function dials({ config }: Member, { address }: Member, logged: string): boolean {
   return (
@@ -151,7 +157,8 @@ export function changeSeats(leader: Leader, change: (seats: readonly Seat[]) => 
   const before = membershipOf(leader)
   const seats = change(before.seats).map((seat) => ({
     ...seat,
-    folderId: seat.folderId ?? (seat.id === leader.data.memberId ? leader.data.folderId : leader.data.peers[seat.id]),
+    folderId:
+      seat.folderId ?? (seat.id === leader.data.memberId ? leader.data.folderId : leader.data.peers[seat.id]),
   }))
   append(leader, {
     membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) },
@@ -197,15 +204,18 @@ function compareLogs(one: Data, other: Data): number {
 /** The peer handshake fences a superseded member, and an empty one that has the id of another directory. */
 function greetPeers(member: Member, all: readonly Member[]): void {
   const { data: own } = member
-  for (const seat of membershipOf(member).seats) {
-    const other = all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff)
+  for (const seat of dialedBy(member)) {
+    const other = all.find(
+      (one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff,
+    )
     if (other === undefined) continue
     const { data } = other
     if (supersedes(own.clusterId, data.clusterId))
       data.fenced ??= supersededReason(own.clusterId, data.clusterId)
     if (supersedes(data.clusterId, own.clusterId))
       own.fenced ??= supersededReason(data.clusterId, own.clusterId)
-    if (data.clusterId === own.clusterId && storedSuccessor(data.fenced ?? '') !== undefined) own.fenced ??= data.fenced
+    if (data.clusterId === own.clusterId && storedSuccessor(data.fenced ?? '') !== undefined)
+      own.fenced ??= data.fenced
     if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
     if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
       data.fenced ??= `member ${seat.id} comes with another data folder`

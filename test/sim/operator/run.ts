@@ -53,7 +53,8 @@ export async function runOperator(args: readonly string[]): Promise<number> {
   } else {
     for (const start of values.start) {
       const { fewerSteps } = SITE_STARTS[start] ?? {}
-      const depth = fewerSteps === undefined ? Number(values.depth) : Number(values['site-depth']) - fewerSteps
+      const depth =
+        fewerSteps === undefined ? Number(values.depth) : Number(values['site-depth']) - fewerSteps
       if (depth <= 0) continue
       const { count, stateCount } = search
       for await (const failure of search.enumerate(start, depth)) await report(failure)
@@ -61,8 +62,12 @@ export async function runOperator(args: readonly string[]): Promise<number> {
         `${start}: ${search.count - count} sequences of up to ${depth} steps, to ${search.stateCount - stateCount} states`,
       )
     }
-    for (const [seeds, starts] of [[values.seeds, Object.keys(STARTS)], [values['site-seeds'], DRAWN_SITE_STARTS]] as const)
-      for (let at = 0; at < Number(seeds); at++) await report(await search.draw(Number(values.first) + at, starts))
+    for (const [seeds, starts] of [
+      [values.seeds, Object.keys(STARTS)],
+      [values['site-seeds'], DRAWN_SITE_STARTS],
+    ] as const)
+      for (let at = 0; at < Number(seeds); at++)
+        await report(await search.draw(Number(values.first) + at, starts))
   }
   console.log(`${search.count - failedCount} passed, ${failedCount} failed`)
   return failedCount === 0 && search.count > 0 ? 0 : 1

@@ -44,7 +44,9 @@ export function runSiteStep(
 function exportText(world: World, member: Stopped, survivor: Survivor): string {
   const afterIndex = lostAfter(surveyOf(member), survivor)
   const messages = messagesIn(member.data.log.slice(afterIndex))
-  const kept = memberDataIn(world).flatMap(({ clusterId, log }) => (clusterId === survivor.clusterId ? messagesIn(log) : []))
+  const kept = memberDataIn(world).flatMap(({ clusterId, log }) =>
+    clusterId === survivor.clusterId ? messagesIn(log) : [],
+  )
   if (afterIndex !== undefined && messages.some((message) => kept.includes(message)))
     throw new Violation(`the return saves a message of ${member.data.group} that the cluster has`)
   const lines = [...messages.map((message) => ({ message })), { messages: messages.length, warnings: [] }]
@@ -55,7 +57,10 @@ function surveyOf(member: Stopped): MemberSurvey {
   const { memberId: id, clusterId, folderId, fenced, term, log, failovers } = member.data
   const membership = membershipOf(member)
   const { seats, highestId } = membership
-  const logged = { highestId, members: seats.map((seat) => ({ ...seat, folderId: String(seat.folderId ?? '') })) }
+  const logged = {
+    highestId,
+    members: seats.map((seat) => ({ ...seat, folderId: String(seat.folderId ?? '') })),
+  }
   const details = seats.length > 0 ? logged : (failovers.at(-1)?.details ?? logged)
   const runs = log.flatMap((entry, at) =>
     entry.term === log[at - 1]?.term ? [] : { first: at + 1, term: entry.term },
@@ -106,10 +111,15 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
       term,
       failovers,
       members: [],
+      known: members.map(({ id, client, peer }) => ({ id, client, peer })),
       foundedAt: last.log.lastIndex,
       fenced: undefined,
       commitIndex: undefined,
-      peers: Object.fromEntries(Object.entries(data.peers).filter(([id, folderId]) => members.some((one) => String(one.id) === id && ['', String(folderId)].includes(one.folderId)))),
+      peers: Object.fromEntries(
+        Object.entries(data.peers).filter(([id, folderId]) =>
+          members.some((one) => String(one.id) === id && ['', String(folderId)].includes(one.folderId)),
+        ),
+      ),
     })
   }
   if (data.memberId !== last.sourceId || data.log.length !== last.log.lastIndex) return

@@ -25,7 +25,8 @@ export async function takeStep(
   workstation: Workstation,
   step: string,
 ): Promise<Outcome | undefined> {
-  const [, text = step, kind, before = ''] = /^(.*); (killed|power cut|link cut) before (.*)$/.exec(step) ?? []
+  const [, text = step, kind, before = ''] =
+    /^(.*); (killed|power cut|link cut) before (.*)$/.exec(step) ?? []
   const interruption = kind === undefined ? undefined : ({ kind, before } as Interruption)
   let outcome: Outcome | undefined
   let hasEvents = false

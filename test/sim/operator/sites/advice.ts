@@ -24,19 +24,25 @@ export async function nextSiteStep({ world, outcome }: Sequence): Promise<string
     throw new Violation('deploy fails, and its message gives no advice that applies')
   await checkViews(world)
   const verdicts = await verdictsFrom(world, endpointsAt(world, Object.keys(sites.hosts)))
+  checkWriters(world, verdicts)
+  // Advice that has just been followed leaves its alternative, which is to start the members: a deploy does that.
   const step = adviceOfStatus(world, verdicts)
-  if (step !== undefined && (outcome?.status !== 'failed' || step !== outcome.command.line)) return step
+  if (step !== undefined && step !== outcome?.command.line) return step
   if (outcome?.command.line !== deploy || outcome.status !== 'done') return deploy
   const ill = verdicts.find(({ verdict, standby }) => verdict !== 'healthy' || standby?.verdict !== 'healthy')
   if (ill !== undefined)
-    throw new Violation(`deploy succeeds, but status finds: ${ill.findings.map(({ text }) => text).join('; ')}`)
+    throw new Violation(
+      `deploy succeeds, but status finds: ${ill.findings.map(({ text }) => text).join('; ')}`,
+    )
   checkHealth(world)
   checkSiteHealth(world, sites)
   return undefined
 }
 
 function repairsOf(world: World): string[] {
-  const lost = Object.keys(sitesOf(world).hosts).filter((site) => hostsAt(world, site).some(({ isOn }) => !isOn))
+  const lost = Object.keys(sitesOf(world).hosts).filter((site) =>
+    hostsAt(world, site).some(({ isOn }) => !isOn),
+  )
   return [...lost.map((site) => `boot site ${site}`), ...(isLinkCut(world) ? ['heal the link'] : [])]
 }
 
@@ -58,6 +64,13 @@ function adviceOfStatus(world: World, verdicts: readonly GroupVerdict[]): string
   const text = verdicts.flatMap(({ advice, standby }) => [...advice, ...(standby?.advice ?? [])]).join('\n')
   if (/site return/.test(text)) return `return ${sitesOf(world).here}`
   return undefined
+}
+
+function checkWriters(world: World, verdicts: readonly GroupVerdict[]): void {
+  const writers = writersIn(world)
+  for (const { group, verdict } of verdicts)
+    if (verdict === 'healthy' && writers.filter(({ data }) => data.group === group).length > 1)
+      throw new Violation(`status calls ${group} healthy, although two of its clusters accept writes`)
 }
 
 /** From the addresses of either site alone, `status` shows each group once, and calls only its writer healthy. */

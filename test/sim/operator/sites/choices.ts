@@ -60,7 +60,9 @@ export function failoverTo(world: World, site: string): string {
 
 function hasSeveralClusters(world: World): boolean {
   const all = memberDataIn(world)
-  return all.some((one) => all.some(({ group, clusterId }) => group === one.group && clusterId !== one.clusterId))
+  return all.some((one) =>
+    all.some(({ group, clusterId }) => group === one.group && clusterId !== one.clusterId),
+  )
 }
 
 /** `leaders` are those at `site`. A member is replaced only while the rest of its site has all that it has. */

@@ -8,7 +8,10 @@ import { hostsAt, setLink, sitesOf } from './link.ts'
 export const SITE_EVENTS: readonly (readonly [RegExp, Event])[] = [
   [/^lose site (\w+)$/, (world, site) => hostsAt(world, site).forEach(powerOff)],
   [/^lose most of site (\w+)$/, loseMajority],
-  [/^boot site (\w+)$/, (world, site) => hostsAt(world, site).forEach((host) => host.isOn || boot(world, host))],
+  [
+    /^boot site (\w+)$/,
+    (world, site) => hostsAt(world, site).forEach((host) => host.isOn || boot(world, host)),
+  ],
   [/^cut the link$/, (world) => setLink(world, 'cut')],
   [/^heal the link$/, (world) => setLink(world, 'up')],
   [/^remove the absent standbys at (\w+)$/, removeAbsentStandbys],
@@ -23,6 +26,8 @@ function loseMajority(world: World, site: string): void {
 function removeAbsentStandbys(world: World, site: string): void {
   for (const leader of settle(world).filter(({ host }) => hostsAt(world, site).includes(host)))
     changeSeats(leader, (seats) =>
-      seats.filter(({ id, goal }) => goal !== 'standby' || leader.followers.some(({ data }) => data.memberId === id)),
+      seats.filter(
+        ({ id, goal }) => goal !== 'standby' || leader.followers.some(({ data }) => data.memberId === id),
+      ),
     )
 }

@@ -21,17 +21,28 @@ export function siteFingerprintOf(world: World): string {
   const saved = new Set(savedMessages(world))
   const groups = [...new Set(all.map(({ group }) => group))].sort()
   const lostFiles = Object.values(world.directories).map(({ files }) =>
-    Object.entries(files).filter(([path]) => path.endsWith('.saved') && all.some(({ clusterId }) => path.endsWith(`-${clusterId}.saved`))),
+    Object.entries(files).filter(
+      ([path]) =>
+        path.endsWith('.saved') && all.some(({ clusterId }) => path.endsWith(`-${clusterId}.saved`)),
+    ),
   )
   const state = [
     isLinkCut(world),
     isDisturbed,
-    groups.map((group) => [chosen[group], groupState(all.filter((one) => one.group === group), saved)]),
+    groups.map((group) => [
+      chosen[group],
+      groupState(
+        all.filter((one) => one.group === group),
+        saved,
+      ),
+    ]),
     Object.values(world.hosts).map(({ isOn, disk, files, running, enabled, pending }) => [
       isOn,
       Object.values(disk).map(({ data }) => data?.memberId),
       Object.keys(files).map((path) => (/\/member[^/]*\.yaml$/.test(path) ? configIn(files[path] ?? '') : 0)),
-      Object.entries(running).flatMap(([unit, { isLeader }]) => (isMemberUnit(unit) ? `${unit} ${isLeader}` : [])).sort(),
+      Object.entries(running)
+        .flatMap(([unit, { isLeader }]) => (isMemberUnit(unit) ? `${unit} ${isLeader}` : []))
+        .sort(),
       Object.keys(enabled).length,
       Object.keys(pending),
     ]),
@@ -40,7 +51,8 @@ export function siteFingerprintOf(world: World): string {
   ]
   const text = JSON.stringify(state)
   const ids = [...new Set(text.match(CLUSTER_ID))]
-  const rankOf = (id: string): string => `#${ids.indexOf(id)}>${ids.filter((other) => supersedes(id, other)).length}`
+  const rankOf = (id: string): string =>
+    `#${ids.indexOf(id)}>${ids.filter((other) => supersedes(id, other)).length}`
   const ranks = new Map(ids.map((id) => [id, rankOf(id)]))
   return createHash('sha1')
     .update(text.replace(CLUSTER_ID, (id) => ranks.get(id) ?? id))
@@ -54,7 +66,11 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
   const shared = firstLog.findLastIndex((entry, at) => filled.every(({ log }) => log[at] === entry)) + 1
   const baseTerm = firstLog[shared - 1]?.term ?? 0
   const isAlike = (one: Entry, next: Entry | undefined): boolean =>
-    one.term === next?.term && next.membership === undefined && one.membership === undefined && saved.has(one.message ?? 0) === saved.has(next.message ?? 0) && (one.message === undefined) === (next.message === undefined)
+    one.term === next?.term &&
+    next.membership === undefined &&
+    one.membership === undefined &&
+    saved.has(one.message ?? 0) === saved.has(next.message ?? 0) &&
+    (one.message === undefined) === (next.message === undefined)
   const forks = members.flatMap(({ failovers }) => failovers)
   const ends = new Set([
     shared,
@@ -73,7 +89,12 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
     return [entry.term - baseTerm, entry.membership, entry.message && saved.has(entry.message)]
   }
   const forkState = ({ formerClusterId, clusterId, sourceId, log, term, details }: Failover): unknown => [
-    formerClusterId, clusterId, sourceId, indexes.indexOf(log.lastIndex), term - baseTerm, details,
+    formerClusterId,
+    clusterId,
+    sourceId,
+    indexes.indexOf(log.lastIndex),
+    term - baseTerm,
+    details,
   ]
   // A fork matters only while some member is on another side of it.
   const isOpen = ({ clusterId }: Failover): boolean =>
@@ -93,7 +114,10 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
       data.failovers.length > 0,
     ]),
   ]
-  return JSON.stringify(state).replace(/"folderId":"?(\d+)/g, (_, id) => `folder ${folders.indexOf(Number(id))}`)
+  return JSON.stringify(state).replace(
+    /"folderId":"?(\d+)/g,
+    (_, id) => `folder ${folders.indexOf(Number(id))}`,
+  )
 }
 
 /** The newest record is the one that counts, so the order of the copies matters, and what each lists as unfinished. */

@@ -1,13 +1,15 @@
 /** What must hold between two sites, beyond the invariants of every deployment. Each check throws `Violation`. */
 import { messagesIn, savedMessages, writersIn } from '../messages.ts'
-import { type Member, membershipOf, membersIn } from '../replication.ts'
+import { dialedBy, type Member, membershipOf, membersIn } from '../replication.ts'
 import { answers, type Seat, type Sites, Violation, type World } from '../world.ts'
+
+type Place = Pick<Member, 'data' | 'host'>
 
 export function checkSites(world: World, { chosen, isDisturbed }: Sites): void {
   const [writers, members] = [writersIn(world), membersIn(world)]
   for (const { data, host } of writers) {
     const rival = members.find(
-      (one) => one.data.clusterId === chosen[data.group] && one.host.isCutOff === host.isCutOff,
+      (one) => one.data.clusterId === chosen[data.group] && canMeet(world, one, { data, host }),
     )
     if (rival !== undefined && rival.data.clusterId !== data.clusterId)
       throw new Violation(
@@ -21,7 +23,9 @@ export function checkSites(world: World, { chosen, isDisturbed }: Sites): void {
   for (const standby of members.filter((one) => seatOf(one)?.goal === 'standby')) {
     const voter = members.find((one) => seatOf(one)?.isVoter === true && refusesForGood(standby, one))
     if (voter !== undefined)
-      throw new Violation(`the standby on ${standby.host.name} refuses the voter on ${voter.host.name}, which stops it`)
+      throw new Violation(
+        `the standby on ${standby.host.name} refuses the voter on ${voter.host.name}, which stops it`,
+      )
   }
 }
 
@@ -30,11 +34,30 @@ export function checkSiteHealth(world: World, { chosen }: Sites): void {
   const saved = savedMessages(world)
   for (const { data } of writersIn(world)) {
     if (data.clusterId !== (chosen[data.group] ?? data.clusterId))
-      throw new Violation(`the advice ends with another cluster of ${data.group} than that of the latest failover`)
+      throw new Violation(
+        `the advice ends with another cluster of ${data.group} than that of the latest failover`,
+      )
     const kept = [...saved, ...messagesIn(data.log)]
     if (world.acknowledged.some(({ group, number }) => group === data.group && !kept.includes(number)))
-      throw new Violation(`the advice ends with a message of ${data.group} that is neither in the cluster nor in a file`)
+      throw new Violation(
+        `the advice ends with a message of ${data.group} that is neither in the cluster nor in a file`,
+      )
   }
+}
+
+/**
+ * Whether a member of one's cluster dials a member of the other's. Two sites that have each removed the other's members have
+ * no address to dial. `status` must then name the superseded one, and its advice must end that one.
+ */
+export function canMeet(world: World, one: Place, other: Place): boolean {
+  const clusterOf = ({ data }: Place): Member[] =>
+    membersIn(world).filter(
+      (member) => member.data.clusterId === data.clusterId && member.host.isCutOff === one.host.isCutOff,
+    )
+  const dials = (from: readonly Member[], to: readonly Member[]): boolean =>
+    from.flatMap(dialedBy).some(({ peer }) => to.some(({ address }) => address.peer === peer))
+  const [own, its] = [clusterOf(one), clusterOf(other)]
+  return one.host.isCutOff === other.host.isCutOff && (dials(own, its) || dials(its, own))
 }
 
 function seatOf(member: Member): Seat | undefined {

@@ -7,7 +7,15 @@ import { type SwitchPorts, switchSite } from '../../../../src/ops/sites/switch-s
 import type { SwitchSiteRequest } from '../../../../src/rpc/generated/members-types.ts'
 import { isAt, NO_ANSWER } from '../cluster.ts'
 import { statusOf } from '../member-status.ts'
-import { isQuorum, type Leader, membershipOf, membersIn, quorumsOf, replicate, settle } from '../replication.ts'
+import {
+  isQuorum,
+  type Leader,
+  membershipOf,
+  membersIn,
+  quorumsOf,
+  replicate,
+  settle,
+} from '../replication.ts'
 import type { Session } from '../session.ts'
 import type { Membership } from '../world.ts'
 import { endpointsAt } from './endpoints.ts'
@@ -29,7 +37,9 @@ export async function runSwitch(session: Session, site: string): Promise<void> {
   }
   const ports = {
     open: (addresses: readonly string[]) => ({
-      ...session.guard({ call: (name: string, request: SwitchSiteRequest) => call(addresses, name, request) }),
+      ...session.guard({
+        call: (name: string, request: SwitchSiteRequest) => call(addresses, name, request),
+      }),
       [Symbol.dispose]() {},
     }),
     clock: clockOf(session),
