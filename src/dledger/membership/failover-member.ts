@@ -154,7 +154,7 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
 }
 
 /** The successor may give an id of the discarded branch to another data directory, which the old record would refuse. */
-function survivingPeers({ peers }: Identity, { details }: Failover): Identity['peers'] {
+export function survivingPeers({ peers }: Pick<Identity, 'peers'>, { details }: Failover): Identity['peers'] {
   const isSurviving = ([id, start]: [string, PeerStart]): boolean =>
     details.members.some((one) => String(one.id) === id && ['', start.folderId].includes(one.folderId))
   return Object.fromEntries(Object.entries(peers).filter(isSurviving))

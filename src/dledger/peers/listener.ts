@@ -7,7 +7,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import type { NodeId } from '../../base/brand.ts'
 import { messageOf } from '../../base/errors.ts'
 import { RefusalLog } from '../../rpc/limits/refusal-log.ts'
-import { supersededReason, supersedes } from '../membership/cluster-lineage.ts'
+import { epochFenceOf } from '../membership/epoch-fence.ts'
 import {
   CLUSTER_CHANNEL,
   type ConnectionEvent,
@@ -219,22 +219,23 @@ export class Listener {
 
   #greeted(pendingSocket: PendingSocket, connection: Connection, hello: Hello): void {
     const { clusterId, group, ownId } = this.#options
-    const fence = this.#fenceFor(hello)
-    if (fence !== undefined) {
+    const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
+    const rules = { clusterId, group, ownId, isMember }
+    const fence = epochFenceOf(hello, rules, this.#fence)
+    if (fence?.fenced === 'sender') {
       this.#refuse(connection, hello, {
         accepted: false,
         code: 'superseded',
-        reason: fence,
+        reason: fence.reason,
         folderRefused: true,
       })
       return
     }
-    if (hello.group === group && supersedes(hello.clusterId, clusterId)) {
-      this.#greetedBySuccessor(connection, hello)
+    if (fence !== undefined) {
+      this.#greetedBySuccessor(connection, hello, fence.reason)
       return
     }
-    const isMember = (id: NodeId): boolean => this.#options.isOpen === true || this.#owner.isMember(id)
-    const greeting = checkHello(hello, { clusterId, group, ownId, isMember })
+    const greeting = checkHello(hello, rules)
     if ('reason' in greeting) {
       const isMismatch = hello.toId === ownId && (hello.group !== group || hello.clusterId !== clusterId)
       const reason =
@@ -271,24 +272,12 @@ export class Listener {
     this.#owner.accepted(connection, greeting, pendingSocket.serial, hello.readsErrorDetail === true)
   }
 
-  /** Why the greeting's cluster is superseded, if this member knows that it is. */
-  #fenceFor(hello: Hello): string | undefined {
-    const { clusterId, group } = this.#options
-    if (hello.group !== group) return undefined
-    if (supersedes(clusterId, hello.clusterId)) return supersededReason(clusterId, hello.clusterId)
-    return hello.clusterId === clusterId ? this.#fence : undefined
-  }
-
-  /**
-   * Fences this member even if it cannot dial the successor. Ids and data directories are not checked, because a superseded
-   * branch may have removed the sender or given its id to another member. Its refusal must not stop the successor either.
-   */
-  #greetedBySuccessor(connection: Connection, hello: Hello): void {
+  /** Fences this member even if it cannot dial the successor. Its refusal must not stop the successor. */
+  #greetedBySuccessor(connection: Connection, hello: Hello, reason: string): void {
     const { clusterId, ownId } = this.#options
     const refusal = `Member ${ownId} still belongs to the superseded cluster "${clusterId}": run "site return"`
     this.#refuse(connection, hello, { accepted: false, reason: refusal, folderRefused: false })
     const about = { peer: hello.fromId, channel: 'raft', direction: 'in', refused: 'own' } as const
-    const reason = supersededReason(hello.clusterId, clusterId)
     this.#handlers.onConnection({
       type: 'refused',
       ...about,
