@@ -15,6 +15,7 @@ import {
   awaitLeaderSites,
   follow,
   groupsOf,
+  isUnstarted,
   type MemberAnswer,
   onPresent,
   readHistories,
@@ -71,14 +72,16 @@ const UNCONFIRMED =
 export async function failOver(cluster: SiteMembers, request: FailoverRequest): Promise<FailoverResult> {
   const { report } = cluster
   const members = cluster.members.filter(({ site }) => site === request.to)
-  const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
-  for (const [group] of groupsOf(members)) {
+  const leaders = new Map(await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX))
+  const answers = await cluster.answers()
+  for (const [group, own] of groupsOf(members)) {
+    // The leader of an earlier epoch must not stop the repeat of an interrupted failover.
+    if (leaders.has(group) && isUnstarted(await readHistories(own), answers)) leaders.delete(group)
     const site = leaders.get(group) ?? request.to
     if (site === request.to) continue
     const message = `${group} still has a leader at site ${site}. Use "site switch", which loses nothing, or stop the members there first. --broker-group selects a single group`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }
-  const answers = await cluster.answers()
   const isInDoubt = (group: string): boolean => mayHaveFailedOver(answers, group, request.to)
   const renews = (group: string): boolean => request.acceptDataLoss === true && isInDoubt(group)
   const staysActive = (group: string): boolean => leaders.has(group) && !renews(group)

@@ -8,6 +8,7 @@ import {
   awaitLeaderSites,
   follow,
   groupsOf,
+  isUnstarted,
   onPresent,
   readHistories,
   type SiteMembers,
@@ -63,13 +64,13 @@ export async function returnSite(cluster: SiteMembers, request: ReturnRequest): 
 async function returnGroup(
   group: string,
   leaderSite: string | undefined,
-  { members, report, onChange }: SiteMembers,
+  { members, answers, report, onChange }: SiteMembers,
   request: ReturnRequest,
 ): Promise<GroupReturn> {
   const histories = await readHistories(members)
   const { current, old, failovers, known } = histories
   // Without a working successor, the old members may have the only usable copy.
-  if (!current.some(({ member }) => member.site === leaderSite))
+  if (!current.some(({ member }) => member.site === leaderSite) || isUnstarted(histories, await answers()))
     refuse(
       [
         `${group} has no reachable leader in its newest cluster: finish "site failover" first`,

@@ -84,6 +84,14 @@ export async function readHistories(members: readonly SiteMember[]): Promise<His
   return { current, old: old.map(({ member }) => member), failovers, known, absent }
 }
 
+/** Whether only stopped members have the newest epoch while others run in an earlier one, as after an interrupted failover. */
+export function isUnstarted({ current }: Histories, answers: readonly MemberAnswer[]): boolean {
+  return current.some(({ member, clusterId }) => {
+    const runningIds = answers.flatMap((one) => (one.group === member.group ? (one.clusterId ?? []) : []))
+    return runningIds.length > 0 && runningIds.every((one) => supersedes(clusterId, one))
+  })
+}
+
 export async function stopAndSurvey(member: SiteMember): Promise<Surveyed> {
   await member.stop()
   return { ...SURVEY.parse(JSON.parse(await member.run(['site', 'step', 'survey']))), member }

@@ -174,7 +174,7 @@ describe('on a deployment', () => {
       runCli: ({ host }, words, streams) => memberOn(host).run(words, streams),
     }
     const ports = new FakePorts(agent, {
-      check: async () => (sites.moved.length > 1 ? [{ group: 'g', members }] : []),
+      check: async () => (sites.moved.length > 1 ? [{ group: 'g', members, findings: [] }] : []),
     })
     const failover = (request = {}) =>
       ports.finish(failOverDeployment({ directory, waitMs: 1_000, ...CONSENT, ...request }, ports))

@@ -1,4 +1,5 @@
 /** The part of a plan that concerns sites. Rule: the voters decide which site is active, and no plan changes that. */
+import { storedSuccessor } from '../../../base/text/legacy-text.ts'
 import { supersedes } from '../../../dledger/membership/cluster-lineage.ts'
 import type { MemberList } from '../../../rpc/generated/members-types.ts'
 import { hostOf } from '../../hosts/ssh-template.ts'
@@ -25,7 +26,13 @@ export function foundingSite(set: HostSet, group: string, facts: Facts): string 
 export function siteFault(set: HostSet, group: string, facts: Facts): string | undefined {
   const list = facts.groups.get(group)?.list
   const idOn = (host: string): string => facts.hosts.get(host)?.identities.get(group)?.clusterId ?? ''
-  const ids = [list?.clusterId ?? '', ...set.hosts.map(idOn)]
+  // An interrupted failover leaves a fence that names a cluster without members. Only a leader proves that data to be a copy.
+  const successorOn = (host: string): string =>
+    storedSuccessor(facts.hosts.get(host)?.identities.get(group)?.fenced ?? '') ?? ''
+  const ids = [
+    ...(list === undefined ? set.hosts.map(successorOn) : [list.clusterId]),
+    ...set.hosts.map(idOn),
+  ]
   const outdated = set.hosts.find((host) => ids.some((id) => supersedes(id, idOn(host))))
   if (outdated !== undefined && siteNames(set).length > 1)
     return `${outdated} has the data of ${group} from before a failover, and may hold messages that no other host has. Finish "dledger-cli site failover" and run "site return", or add --without-site ${siteOf(set, outdated)}.`
