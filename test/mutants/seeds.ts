@@ -3,10 +3,12 @@ import { describe, expect, test } from 'vitest'
 import { type Kind, runOne } from '../sim/campaign.ts'
 import { STARTS } from '../sim/operator/choices.ts'
 import { Search } from '../sim/operator/search.ts'
+import { SITE_STARTS } from '../sim/operator/sites/choices.ts'
 import { DIRECTED } from '../sim/service/settings.ts'
 
 /** A seed of the service ring takes minutes on a slow host. */
 const SEED_MS_MAX = 900_000
+const SITE_DEPTH = 5
 
 describe.each<[Kind, number]>([
   ['log', 100],
@@ -31,4 +33,14 @@ describe('operator', () => {
     for await (const { violation, steps } of search.enumerate(start, 1))
       expect.fail(`${violation}: ${steps.join()}`)
   })
+
+  test.each(Object.entries(SITE_STARTS))(
+    'every order of %s holds',
+    { timeout: SEED_MS_MAX },
+    async (start, { fewerSteps }) => {
+      using search = new Search()
+      for await (const { violation, steps } of search.enumerate(start, SITE_DEPTH - fewerSteps))
+        expect.fail(`${violation}: ${steps.join()}`)
+    },
+  )
 })

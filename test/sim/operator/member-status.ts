@@ -1,9 +1,20 @@
 /** What a simulated member reports about itself. The real `gather` and the real judge make the verdicts from it. */
+import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { rejoinReasonOf } from '../../../src/broker/groups/directory-watch.ts'
-import type { MemberAddress, MemberStatus } from '../../../src/rpc/generated/admin-types.ts'
+import { siteSwitchState } from '../../../src/health/status/interrupted-switch.ts'
+import type { Configuration } from '../../../src/raft/types.ts'
+import type { MemberAddress, MemberStatus, SiteSwitchState } from '../../../src/rpc/generated/admin-types.ts'
 import { state } from '../../cli/made-up.ts'
-import { awaitsRejoin, joinedOf, type Leader, type Member, membershipOf, peerAt } from './replication.ts'
-import type { Seat } from './world.ts'
+import {
+  awaitsRejoin,
+  joinedOf,
+  type Leader,
+  type Member,
+  membershipOf,
+  peerAt,
+  quorumsOf,
+} from './replication.ts'
+import type { Membership, Seat } from './world.ts'
 
 const RECOVERY_POINT_MS_MAX = 60_000
 
@@ -38,6 +49,7 @@ export function statusOf(member: Member, all: readonly Member[], leaders: readon
         refusal: '',
         ...(leader?.followers.some(({ data }) => data.memberId === seat.id) === true && { behindMs: 0 }),
       })),
+    ...(seats.some(({ site }) => site) && { siteSwitch: switchOf(member) }),
     problems: [fenced ?? [], awaitsRejoin(member.data) ? rejoinReasonOf(group) : []].flat(),
     brokerGroups: joinedOf(member.data).map((one) => ({
       name: one.name,
@@ -47,6 +59,21 @@ export function statusOf(member: Member, all: readonly Member[], leaders: readon
       members: one.members.map((at) => ({ id: at.id, clientEndpoint: at.client, peerEndpoint: at.peer })),
     })),
   })
+}
+
+function switchOf(member: Member): SiteSwitchState {
+  const { log, commitIndex = log.length } = member.data
+  const configurationOf = (membership: Membership): Configuration => {
+    const [voters = [], outgoing = []] = quorumsOf(membership)
+    return { voters: voters.map(nodeId), votersOutgoing: outgoing.map(nodeId), learners: [] }
+  }
+  const latest = membershipOf(member)
+  const committed = membershipOf({ ...member, data: { ...member.data, log: log.slice(0, commitIndex) } })
+  const index = logIndex(log.findLastIndex(({ membership }) => membership) + 1)
+  return siteSwitchState(
+    { latest: { index, configuration: configurationOf(latest) }, committed: configurationOf(committed) },
+    latest.seats.map(addressOf),
+  )
 }
 
 export function addressOf({

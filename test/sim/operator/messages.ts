@@ -48,12 +48,15 @@ export function checkMessages(world: World): void {
   const clusterIds = dataIn(world).map(({ clusterId }) => clusterId)
   const isLeft = (clusterId: string): boolean =>
     world.abandoned.includes(rootOf(clusterId)) || clusterIds.some((other) => supersedes(other, clusterId))
-  for (const { data, host } of writersIn(world).filter((one) => !isLeft(one.data.clusterId))) {
+  for (const { data, host } of writersIn(world)) {
+    // Between two sites the order of the epochs is under test, so each cluster answers for its own messages.
+    const isOwed = (clusterId: string): boolean =>
+      world.sites ? clusterId === data.clusterId : !isLeft(data.clusterId) && !isLeft(clusterId)
     const missing = world.acknowledged.some(
       ({ number, owner, group, clusterId }) =>
         owner === data.owner &&
         group === data.group &&
-        !isLeft(clusterId) &&
+        isOwed(clusterId) &&
         !data.log.some(({ message }) => message === number),
     )
     if (missing)

@@ -200,6 +200,21 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'restore copy --from /backups --without-host a --site east',
     ],
   ],
+  [
+    'a deploy keeps the only copy, which an interrupted failover has fenced',
+    'rare site events',
+    ['cut the link', 'failover east --to east; killed before a: follow g0'],
+  ],
+  [
+    'a repeat finishes an interrupted failover although the other site answers again',
+    'rare site events',
+    ['cut the link', 'failover west --to west; killed before d: configure g0'],
+  ],
+  [
+    'a return does not stop a serving group for an epoch that never started',
+    'two active sites on six hosts',
+    ['lose most of site west', 'failover west --to west --allow-minority; killed before d: configure g0'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -1,7 +1,8 @@
 /** Raft between the running members, without time: elections, replication and fencing are complete after `settle`. */
 import { isDeepStrictEqual } from 'node:util'
+import { nodeId } from '../../../src/base/brand.ts'
 import { storedSuccessor } from '../../../src/base/text/legacy-text.ts'
-import { supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { epochFenceOf } from '../../../src/dledger/membership/epoch-fence.ts'
 import { configIn, type MemberConfig, ownAddress } from './units.ts'
 import {
   type Address,
@@ -210,12 +211,17 @@ function greetPeers(member: Member, all: readonly Member[]): void {
     )
     if (other === undefined) continue
     const { data } = other
-    if (supersedes(own.clusterId, data.clusterId))
-      data.fenced ??= supersededReason(own.clusterId, data.clusterId)
-    if (supersedes(data.clusterId, own.clusterId))
-      own.fenced ??= supersededReason(data.clusterId, own.clusterId)
-    if (data.clusterId === own.clusterId && storedSuccessor(data.fenced ?? '') !== undefined)
-      own.fenced ??= data.fenced
+    const fence = epochFenceOf(
+      { clusterId: own.clusterId, group: own.group, fromId: nodeId(own.memberId) },
+      {
+        clusterId: data.clusterId,
+        group: data.group,
+        ownId: nodeId(data.memberId),
+        isMember: (id) => dialedBy(other).some((one) => one.id === id),
+      },
+      storedSuccessor(data.fenced ?? '') === undefined ? undefined : data.fenced,
+    )
+    if (fence !== undefined) (fence.fenced === 'sender' ? own : data).fenced ??= fence.reason
     if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
     if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
       data.fenced ??= `member ${seat.id} comes with another data folder`

@@ -2,6 +2,7 @@
 import { supersededReason } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../../src/dledger/membership/failover-history.ts'
 import { divergenceOf, isListed } from '../../../src/dledger/membership/divergence.ts'
+import { survivingPeers } from '../../../src/dledger/membership/failover-member.ts'
 import { MEMBER_SURVEY, type MemberSurvey } from '../../../src/dledger/membership/member-survey.ts'
 import { lostAfter, SURVIVOR, type Survivor } from '../../../src/ops/sites/survivor.ts'
 import { memberDataIn, messagesIn } from './messages.ts'
@@ -10,7 +11,7 @@ import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/ho
 import { type Member, membershipOf, quorumsOf } from './replication.ts'
 import { fail, type Session } from './session.ts'
 import { configIn } from './units.ts'
-import { type Host, type Seat, setAside, Violation, visibleOn, type World } from './world.ts'
+import { type Data, type Host, type Seat, setAside, Violation, visibleOn, type World } from './world.ts'
 
 type Stopped = Pick<Member, 'host' | 'config' | 'data'>
 
@@ -115,11 +116,7 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
       foundedAt: last.log.lastIndex,
       fenced: undefined,
       commitIndex: undefined,
-      peers: Object.fromEntries(
-        Object.entries(data.peers).filter(([id, folderId]) =>
-          members.some((one) => String(one.id) === id && ['', String(folderId)].includes(one.folderId)),
-        ),
-      ),
+      peers: keptPeers(data, last),
     })
   }
   if (data.memberId !== last.sourceId || data.log.length !== last.log.lastIndex) return
@@ -137,4 +134,12 @@ function follow(session: Session, member: Stopped, failovers: readonly Failover[
     }),
   )
   data.log = [...data.log, { term: last.term, membership: { seats, highestId } }]
+}
+
+function keptPeers({ peers }: Data, failover: Failover): Data['peers'] {
+  const starts = Object.entries(peers).map(
+    ([id, folderId]) => [id, { folderId: String(folderId), startCount: 1, processId: '' }] as const,
+  )
+  const kept = survivingPeers({ peers: Object.fromEntries(starts) }, failover)
+  return Object.fromEntries(Object.entries(peers).filter(([id]) => id in kept))
 }

@@ -10,16 +10,18 @@ import { answers, Violation, type World } from '../world.ts'
 import { failoverTo } from './choices.ts'
 import { endpointsAt } from './endpoints.ts'
 import { checkSiteHealth } from './invariants.ts'
+import { shortcutOfSwitch } from './stalled-switch.ts'
 import { hostsAt, isLinkCut, sitesOf } from './link.ts'
 
 /** `undefined` once `site status` is healthy and a plain deploy has succeeded. Throws `Violation`. */
-export async function nextSiteStep({ world, outcome }: Sequence): Promise<string | undefined> {
+export async function nextSiteStep(sequence: Sequence): Promise<string | undefined> {
+  const { world, outcome } = sequence
   const sites = sitesOf(world)
   const deploy = `deploy ${sites.here}`
   const advised = outcome?.status === 'failed' ? adviceOfError(world, outcome) : undefined
   if (advised !== undefined) return advised
   const repairs = repairsOf(world)
-  if (repairs.length > 0) return repairs.join('; ')
+  if (repairs.length > 0) return (await shortcutOfSwitch(sequence)) ?? repairs.join('; ')
   if (outcome?.status === 'failed' && outcome.command.line === deploy)
     throw new Violation('deploy fails, and its message gives no advice that applies')
   await checkViews(world)
@@ -49,12 +51,18 @@ function repairsOf(world: World): string[] {
 /** The hardware is repaired first, so the advice for absent hosts does not apply. */
 function adviceOfError(world: World, outcome: Outcome): string | undefined {
   const { here } = sitesOf(world)
-  const { error, output } = outcome
+  const { error, output, command } = outcome
   if (/finish "site failover" first/.test(error)) {
     const [, site = here] = /the failover to (\w+) was begun/.exec(output) ?? []
     return hostsAt(world, site).some(answers) ? failoverTo(world, site) : undefined
   }
-  if (/still has a leader at site/.test(error)) return undefined
+  const [, led] = /(\w+) still has a leader at site .*--broker-group selects/.exec(error) ?? []
+  if (led !== undefined) {
+    const group = world.backups.find((one) => one.group !== led)?.group
+    return group && command.flags['broker-group'] === undefined
+      ? `${command.line} --broker-group ${group}`
+      : undefined
+  }
   if (repairsOf(world).length > 0) return undefined
   if (/Only if that site is lost/.test(error)) return undefined
   return adviceAfter(world, outcome)
@@ -63,7 +71,8 @@ function adviceOfError(world: World, outcome: Outcome): string | undefined {
 function adviceOfStatus(world: World, verdicts: readonly GroupVerdict[]): string | undefined {
   const text = verdicts.flatMap(({ advice, standby }) => [...advice, ...(standby?.advice ?? [])]).join('\n')
   if (/site return/.test(text)) return `return ${sitesOf(world).here}`
-  return undefined
+  const [, site] = /run: \S+ site switch --to (\w+)/.exec(text) ?? []
+  return site && `switch ${sitesOf(world).here} --to ${site}`
 }
 
 function checkWriters(world: World, verdicts: readonly GroupVerdict[]): void {

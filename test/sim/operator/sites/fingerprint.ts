@@ -9,11 +9,11 @@ import { configIn, isMemberUnit } from '../units.ts'
 import type { Data, Entry, World } from '../world.ts'
 import { isLinkCut, sitesOf } from './link.ts'
 
-const CLUSTER_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}(?:\.r\d+-[\da-f]{8})?/g
+const CLUSTER_ID = /\w+-[\da-f]{8}(?:\.r\d+-[\da-f]{8})?/g
 
 /**
- * The commands only compare epochs, indexes and the serial numbers of records, so each is replaced by its rank. Of the
- * entries that all members share, only the last membership and the last list of groups remain.
+ * The commands only compare epochs and the serial numbers of records, so each is replaced by its rank. Of the entries that all
+ * members share, only the last membership and the last list of groups remain, and indexes and terms count from their end.
  */
 export function siteFingerprintOf(world: World): string {
   const { chosen, isDisturbed } = sitesOf(world)
@@ -61,29 +61,12 @@ export function siteFingerprintOf(world: World): string {
 
 /** `members` are those of one group. */
 function groupState(members: readonly Data[], saved: ReadonlySet<number>): unknown {
-  const [{ log: firstLog = [] } = {}] = members
+  const firstLog = members[0]?.log ?? []
   const filled = members.filter(({ log }) => log.length > 0)
   const shared = firstLog.findLastIndex((entry, at) => filled.every(({ log }) => log[at] === entry)) + 1
   const baseTerm = firstLog[shared - 1]?.term ?? 0
-  const isAlike = (one: Entry, next: Entry | undefined): boolean =>
-    one.term === next?.term &&
-    next.membership === undefined &&
-    one.membership === undefined &&
-    saved.has(one.message ?? 0) === saved.has(next.message ?? 0) &&
-    (one.message === undefined) === (next.message === undefined)
-  const forks = members.flatMap(({ failovers }) => failovers)
-  const ends = new Set([
-    shared,
-    ...members.flatMap(({ log, commitIndex }) => [
-      commitIndex ?? shared,
-      ...log.flatMap((entry, at) => (isAlike(entry, log[at + 1]) ? [] : at + 1)),
-    ]),
-    ...forks.map(({ log }) => log.lastIndex),
-  ])
-  const indexes = [...ends].filter((index) => index >= shared).sort((a, b) => a - b)
   const [entries, folders] = [[] as Entry[], members.map(({ folderId }) => folderId)]
-  const entryState = (entry: Entry | undefined): unknown => {
-    if (entry === undefined) return 0
+  const entryState = (entry: Entry): unknown => {
     if (entries.includes(entry)) return [entries.indexOf(entry)]
     entries.push(entry)
     return [entry.term - baseTerm, entry.membership, entry.message && saved.has(entry.message)]
@@ -92,7 +75,7 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
     formerClusterId,
     clusterId,
     sourceId,
-    indexes.indexOf(log.lastIndex),
+    Math.max(-1, log.lastIndex - shared),
     term - baseTerm,
     details,
   ]
@@ -105,9 +88,9 @@ function groupState(members: readonly Data[], saved: ReadonlySet<number>): unkno
       data.clusterId,
       data.fenced,
       data.term - baseTerm,
-      indexes.indexOf(data.commitIndex ?? -1),
+      data.log.length - (data.commitIndex ?? data.log.length),
       Object.entries(data.peers).map(([id, folder]) => [id, folders.indexOf(folder)]),
-      data.log.length === 0 ? 'empty' : indexes.slice(1).map((index) => entryState(data.log[index - 1])),
+      data.log.length === 0 ? 'empty' : data.log.slice(shared).map(entryState),
       data.log.some(({ membership }, at) => membership && at >= (data.foundedAt ?? 0)),
       joinedOf(data).map(({ clusterId }) => clusterId),
       data.failovers.filter(isOpen).map(forkState),

@@ -10,6 +10,10 @@ export function hostsAt(world: World, site: string): Host[] {
   return (sitesOf(world).hosts[site] ?? []).map((name) => hostNamed(world, name))
 }
 
+export function siteOf(world: World, host: Host): string {
+  return hostsAt(world, 'east').includes(host) ? 'east' : 'west'
+}
+
 export function otherSite(site: string): string {
   return site === 'east' ? 'west' : 'east'
 }

@@ -8,6 +8,7 @@ import type { SwitchSiteRequest } from '../../../../src/rpc/generated/members-ty
 import { isAt, NO_ANSWER } from '../cluster.ts'
 import { statusOf } from '../member-status.ts'
 import {
+  append,
   isQuorum,
   type Leader,
   membershipOf,
@@ -19,7 +20,7 @@ import {
 import type { Session } from '../session.ts'
 import type { Membership } from '../world.ts'
 import { endpointsAt } from './endpoints.ts'
-import { sitesOf } from './link.ts'
+import { hostsAt, siteOf, sitesOf } from './link.ts'
 
 export async function runSwitch(session: Session, site: string): Promise<void> {
   const { world } = session
@@ -84,30 +85,43 @@ function optionsOf(session: Session, leader: Leader): SiteSwitchOptions {
         isVoter: voters.some((id) => id === seat.id),
         goal: changed.find(({ id }) => id === seat.id)?.goal ?? seat.goal,
       }))
-      commit(session, leader, 'the joint change', { ...before, seats, outgoing: quorumsOf(before)[0] ?? [] })
-      commit(session, leader, 'the new voters', { ...before, seats })
+      const joint = { ...before, seats, outgoing: quorumsOf(before)[0] ?? [] }
+      if (!spread(session, leader, 'the joint change', joint)) {
+        append(reachedBy(leader), { membership: before })
+        throw new BrokerError(
+          'ILLEGAL_OPERATION',
+          'the new voters stopped answering, so the change was abandoned',
+        )
+      }
+      const isCommitted = spread(session, leader, 'the new voters', { ...before, seats })
+      if (isCommitted) replicate(reachedBy(leader))
       leader.process.isLeader = false
+      if (!isCommitted)
+        throw new BrokerError('NOT_LEADER', 'the leader has stepped down', { outcome: 'unknown' })
     },
   }
 }
 
-/** An entry can be cut off on its way to the other site, and its acknowledgement on the way back. */
-function commit(session: Session, leader: Leader, what: string, membership: Membership): void {
-  const { data, host } = leader
+/** Returns whether the entry commits. It can be cut off on its way to the other site, and its acknowledgement on the way back. */
+function spread(session: Session, leader: Leader, what: string, membership: Membership): boolean {
+  const { data, host, followers } = leader
   const commitIndex = data.log.length
-  const reached = (): Leader => ({
-    ...leader,
-    followers: leader.followers.filter((one) => one.host.isCutOff === host.isCutOff),
-  })
-  const checkQuorum = (): void => {
-    if (isQuorum(membership, reached().followers)) return
-    throw new BrokerError('NOT_LEADER', 'the leader has lost its majority', { outcome: 'unknown' })
-  }
-  session.point(`send ${what} of ${data.group}`)
+  const own = hostsAt(session.world, siteOf(session.world, host))
   data.log = [...data.log, { term: data.term, membership }]
-  replicate(reached(), commitIndex)
-  checkQuorum()
-  session.point(`acknowledge ${what} of ${data.group}`)
-  checkQuorum()
-  replicate(reached())
+  replicate({ ...leader, followers: followers.filter((one) => own.includes(one.host)) }, commitIndex)
+  for (const work of ['send', 'commit']) {
+    session.point(`${work} ${what} of ${data.group}`)
+    if (!isQuorum(membership, reachedBy(leader).followers)) return false
+    // An interruption at the leader's host ends its part in the change, as its restart does.
+    session.point(`${work} ${what} of ${data.group}`, host)
+    replicate(leader, commitIndex)
+  }
+  return true
+}
+
+function reachedBy(leader: Leader): Leader {
+  return {
+    ...leader,
+    followers: leader.followers.filter(({ host }) => host.isCutOff === leader.host.isCutOff),
+  }
 }
