@@ -117,6 +117,14 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     ]),
     simulated: null,
   },
+  {
+    ...reverted('leaves the operator to guess the site of an unfinished failover', [
+      'ops/sites/return-site.ts',
+      'old.length > 0 ? latestSiteText',
+      'old.length < 0 ? latestSiteText',
+    ]),
+    simulated: null,
+  },
 ]
 
 /** The files are below `src`. */

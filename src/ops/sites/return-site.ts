@@ -1,6 +1,7 @@
 /** Brings back every member that a failover has superseded. A repeat finishes the work, and includes members that were absent. */
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { divergenceOf, isListed } from '../../dledger/membership/divergence.ts'
+import type { Failover } from '../../dledger/membership/failover-history.ts'
 import { mostComplete } from '../../dledger/membership/failover-plan.ts'
 import { LostFiles, type LostFile } from './lost-files.ts'
 import {
@@ -73,7 +74,7 @@ async function returnGroup(
   if (!current.some(({ member }) => member.site === leaderSite) || isUnstarted(histories, await answers()))
     refuse(
       [
-        `${group} has no reachable leader in its newest cluster: finish "site failover" first`,
+        `${group} has no reachable leader in its newest cluster: finish "site failover" first${old.length > 0 ? latestSiteText(failovers) : ''}`,
         ...histories.absent.map(({ reason }) => reason),
       ].join('\n'),
     )
@@ -174,6 +175,13 @@ async function saveMessages(
     report(`warning: ${failure}`)
     return saveMessages(others, survivor, request, report)
   }
+}
+
+/** The operator may not have run that failover, and the hosts' record may have lost it to the other site's copy. */
+function latestSiteText(failovers: readonly Failover[]): string {
+  const last = failovers.at(-1)
+  const site = last?.details.members.find(({ id }) => id === last.sourceId)?.site
+  return site === undefined ? '' : `. The latest one was to ${site}`
 }
 
 function refuse(message: string): never {

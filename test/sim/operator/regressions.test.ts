@@ -211,6 +211,18 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     ['cut the link', 'failover west --to west; killed before d: configure g0'],
   ],
   [
+    "a return names the site of the other operator's unfinished failover",
+    'two active sites on six hosts',
+    [
+      'replace the disk of c; deploy east --without-site west',
+      'replace the disk of c; deploy east --without-site west',
+      'return west',
+      'lose most of site west',
+      'failover west --to west --allow-minority; killed before d: configure g0',
+      'return east',
+    ],
+  ],
+  [
     'a return does not stop a serving group for an epoch that never started',
     'two active sites on six hosts',
     ['lose most of site west', 'failover west --to west --allow-minority; killed before d: configure g0'],

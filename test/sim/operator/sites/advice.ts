@@ -53,7 +53,8 @@ function adviceOfError(world: World, outcome: Outcome): string | undefined {
   const { here } = sitesOf(world)
   const { error, output, command } = outcome
   if (/finish "site failover" first/.test(error)) {
-    const [, site = here] = /the failover to (\w+) was begun/.exec(output) ?? []
+    const [, site = here] =
+      /The latest one was to (\w+)/.exec(error) ?? /the failover to (\w+) was begun/.exec(output) ?? []
     return hostsAt(world, site).some(answers) ? failoverTo(world, site) : undefined
   }
   const [, led] = /(\w+) still has a leader at site .*--broker-group selects/.exec(error) ?? []
