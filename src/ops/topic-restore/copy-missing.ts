@@ -36,16 +36,45 @@ export interface CopyCounts {
   expired: number
 }
 
-export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: Copying): Promise<CopyCounts> {
-  const { name, leader, target, scratch, savedAtMs, dryRun, onProgress } = copying
+/** One broker group's part of the running topic. */
+export type Shard = Pick<Copying, 'leader' | 'target'>
+
+export interface ClusterCopying<Message> extends Omit<Copying, keyof Shard> {
+  /** A message that any of the shards holds is present. */
+  readonly shards: readonly Shard[]
+  /** Chooses one of `shards` for a missing message. */
+  readonly route: (message: Message) => Shard
+}
+
+interface Batch extends Omit<SavedMessage, 'stored'> {
+  readonly shard: Shard
+  readonly messages: Uint8Array[]
+}
+
+export function copyMissing(saved: AsyncIterable<SavedMessage>, copying: Copying): Promise<CopyCounts> {
+  return copyMissingAmong(saved, { ...copying, shards: [copying], route: () => copying })
+}
+
+/** As `copyMissing`, for a topic in several broker groups. */
+export async function copyMissingAmong<Message extends SavedMessage>(
+  saved: AsyncIterable<Message>,
+  copying: ClusterCopying<Message>,
+): Promise<CopyCounts> {
+  const { name, shards, route, scratch, savedAtMs, dryRun, onProgress } = copying
   const session = randomUUID()
-  const heldCount = target === undefined ? 0 : await countHeld(copying, session)
+  let heldCount = 0
+  for (const { leader, target } of shards)
+    if (target !== undefined) heldCount += await countHeld({ ...copying, leader }, session)
   const counts = { restored: 0, delayed: 0, present: 0, expired: 0 }
-  const batches = new Map<string, Omit<SavedMessage, 'stored'> & { readonly messages: Uint8Array[] }>()
-  let [sequence, bytes] = [0, 0]
+  const batches = new Map<string, Batch>()
+  const sequences = new Map<Shard, number>()
+  let bytes = 0
   const flush = async (): Promise<void> => {
-    for (const batch of batches.values())
-      await leader.append({ name, session, sequence: ++sequence, ...batch })
+    for (const { shard, ...batch } of batches.values()) {
+      const sequence = (sequences.get(shard) ?? 0) + 1
+      sequences.set(shard, sequence)
+      await shard.leader.append({ name, session, sequence, ...batch })
+    }
     batches.clear()
     bytes = 0
   }
@@ -58,11 +87,12 @@ export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: C
     else {
       counts.restored++
       if (isPending) counts.delayed++
-      if (dryRun || target === undefined) continue
+      const shard = route(message)
+      if (dryRun || shard.target === undefined) continue
       if (bytes + stored.length > ENTRY_BYTES_TARGET) await flush()
-      const queueId = queueIdOf(message, target)
-      const key = `${queueId}/${isPending}/${liteTopic}`
-      const batch = batches.get(key) ?? { queueId, liteTopic, isPending, messages: [] }
+      const queueId = queueIdOf(message, shard.target)
+      const key = `${shards.indexOf(shard)}/${queueId}/${isPending}/${liteTopic}`
+      const batch = batches.get(key) ?? { shard, queueId, liteTopic, isPending, messages: [] }
       batches.set(key, batch)
       bytes += stored.length
       if (batch.messages.push(stored) === BATCH_MESSAGES_MAX) await flush()

@@ -2,22 +2,25 @@
 import { tmpdir } from 'node:os'
 import { type EntryOrigin, type ExportedEntry, entryOfLine } from '../../backup/exported-entry.ts'
 import { type Origin, parseAnyLine, parseExportedLine } from '../../backup/exported-message.ts'
-import type { SavedMessage } from '../../backup/saved-topic.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
+import type { GroupDirectory } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
+import { unless } from '../../base/tasks/unless.ts'
+import { knownGroup } from '../../cluster/growth/survey.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
-import { listBackupGroups } from '../clients/snapshot-client.ts'
 import { withScratch } from '../backup/verify-backup.ts'
 import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
+import { callCluster } from '../clients/cluster-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import { type AppendCounts, appendMissing } from './append-missing.ts'
-import { copyMissing } from './copy-missing.ts'
+import { copyMissingAmong, type Shard } from './copy-missing.ts'
+import { type Holder, type RoutedMessage, routeAmong } from './resend-route.ts'
 import { leaderOf } from './restore-topic.ts'
 import { resuming } from './resuming.ts'
-import { describe, queuesOf } from './target-topic.ts'
+import { queuesOf } from './target-topic.ts'
 import { type Input, type OpenInput, readLines } from '../byte-input.ts'
 import type { Operator } from '../operator.ts'
 
@@ -45,9 +48,13 @@ export interface ResendCounts
   readonly ledgerEntries?: AppendCounts
 }
 
-/** The lines of one topic in one broker group. Their keys in the scratch store start with `id`. */
-interface Part extends Pick<Origin, 'group' | 'topic' | 'creation'> {
+type Groups = GroupDirectory['groups']
+
+/** The lines of one topic. Their keys in the scratch store start with `id`. */
+interface Part extends Pick<Origin, 'topic'> {
   readonly id: number
+  /** For each broker group that the lines name. */
+  readonly creations: Map<string, Origin['creation']>
 }
 
 /** The lines of one ledger, whose name is unique in a cluster. `common` is the earliest of the lines. */
@@ -66,10 +73,10 @@ export function resend(request: ResendRequest, io: ResendIo): Promise<ResendCoun
     const { parts, ledgers, undecided, skipped } = await sortByTopic(io.openInput(path), request, scratch)
     if (topic !== undefined && parts.length + undecided + skipped === 0)
       throw new BrokerError('BAD_REQUEST', `${path} has no message of topic "${topic}"`)
-    const hasGroups = (await listBackupGroups(request.addresses)).length > 1
-    const counts = { ...(await sendParts(parts, scratch, { ...request, hasGroups }, io)), undecided, skipped }
+    const groups = await listGroups(request.addresses)
+    const counts = { ...(await sendParts(parts, scratch, { ...request, groups }, io)), undecided, skipped }
     if (ledgers.length === 0) return counts
-    return { ...counts, ledgerEntries: await appendParts(ledgers, scratch, { ...request, hasGroups }, io) }
+    return { ...counts, ledgerEntries: await appendParts(ledgers, scratch, { ...request, groups }, io) }
   })
 }
 
@@ -102,8 +109,9 @@ async function sortByTopic(
         skipped++
         continue
       }
-      const part = parts.get(`${group}/${topic}`) ?? { group, topic, creation, id: parts.size }
-      parts.set(`${group}/${topic}`, part)
+      const part: Part = parts.get(topic) ?? { topic, id: parts.size, creations: new Map() }
+      parts.set(topic, part)
+      if (!part.creations.has(group)) part.creations.set(group, creation)
       await scratch.batch([{ key: lineKey(part, number), value }])
     }
   }
@@ -123,7 +131,7 @@ function addToLedger(
 async function appendParts(
   parts: readonly LedgerPart[],
   scratch: Kv,
-  { addresses, createsTopics, hasGroups }: ResendRequest & { readonly hasGroups: boolean },
+  { addresses, createsTopics, groups }: ResendRequest & { readonly groups: Groups },
   io: ResendIo,
 ): Promise<AppendCounts> {
   using client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
@@ -131,7 +139,8 @@ async function appendParts(
   const total = { appended: 0, present: 0 }
   for (const part of parts) {
     progress.update(`Ledger ${part.ledger}`)
-    const creation = createsTopics ? { brokerGroup: hasGroups ? part.group : undefined } : undefined
+    const [brokerGroup] = scopeOf(activeInsteadOf(part.group, groups), groups)
+    const creation = createsTopics ? { brokerGroup } : undefined
     const { appended, present } = await resuming(
       (onStored) =>
         appendMissing(() => entriesOf(part, scratch), { ...part, client, scratch, creation, onStored }),
@@ -146,7 +155,7 @@ async function appendParts(
 async function sendParts(
   parts: readonly Part[],
   scratch: Kv,
-  { addresses, createsTopics, hasGroups }: ResendRequest & { readonly hasGroups: boolean },
+  { addresses, createsTopics, groups }: ResendRequest & { readonly groups: Groups },
   io: ResendIo,
 ): Promise<Record<'sent' | 'present' | 'expired', number>> {
   using admin = new AdminClient(addresses, io.onCoverage)
@@ -154,30 +163,24 @@ async function sendParts(
   using progress = io.startProgress()
   const total = { sent: 0, present: 0, expired: 0 }
   for (const part of parts) {
-    const { group, topic: name } = part
-    const place = { name, brokerGroups: hasGroups ? [group] : [] }
-    const { destination, ...creation } = part.creation
-    if (createsTopics && (await describe(admin, place)) === undefined)
-      await admin.call('CreateTopic', { ...place, ...creation, ...(destination > 0 && { destination }) })
-    const topic = await describe(admin, place)
-    if (topic === undefined)
-      throw new BrokerError(
-        'BAD_REQUEST',
-        `broker group ${group} has no topic "${name}": repeat the command with --create, or without the lines of that topic`,
-      )
-    const { restored, present, expired } = await resuming(
-      (onStored) =>
-        copyMissing(messagesOf(part, scratch), {
-          name,
-          leader: leaderOf(storage, place.brokerGroups, onStored),
-          target: queuesOf(topic),
-          scratch,
-          savedAtMs: Date.now(),
-          dryRun: false,
-          onProgress: (text) => progress.update(`Topic ${name}: ${text}`),
-        }),
-      io,
-    )
+    const name = part.topic
+    if (createsTopics) await createMissing(admin, part, groups)
+    const { restored, present, expired } = await resuming(async (onStored) => {
+      // An earlier run may have chosen other groups, so every holder is read.
+      const shards = (await holdersOf(admin, name, groups)).map((holder) => ({
+        ...holder,
+        leader: leaderOf(storage, scopeOf(holder.group, groups), onStored),
+      }))
+      return copyMissingAmong(messagesOf(part, scratch), {
+        name,
+        shards,
+        route: routeAmong(name, shards),
+        scratch,
+        savedAtMs: Date.now(),
+        dryRun: false,
+        onProgress: (text) => progress.update(`Topic ${name}: ${text}`),
+      })
+    }, io)
     total.sent += restored
     total.present += present
     total.expired += expired
@@ -185,7 +188,49 @@ async function sendParts(
   return total
 }
 
-async function* messagesOf(part: Part, scratch: Kv): AsyncGenerator<SavedMessage> {
+async function listGroups(addresses: readonly string[]): Promise<Groups> {
+  const { groups } = await callCluster({ addresses }, 'List', {})
+  return new Map(groups.flatMap(({ group }) => (group === null ? [] : [[group.name, knownGroup(group)]])))
+}
+
+/** The value of `brokerGroups` that selects the group. */
+function scopeOf(group: string, groups: Groups): string[] {
+  return groups.size > 1 ? [group] : []
+}
+
+/** The group itself if it is active, and otherwise the first one that is. */
+function activeInsteadOf(group: string, groups: Groups): string {
+  return [group, ...groups.keys()].find((name) => groups.get(name)?.state === 'active') ?? group
+}
+
+/** Creates the topic in the active groups of its lines. Another group gets it only if no active group would have it. */
+async function createMissing(admin: AdminClient, { topic, creations }: Part, groups: Groups): Promise<void> {
+  const isActive = (group: string): boolean => groups.get(group)?.state === 'active'
+  const activeFirst = [...creations].sort(([a], [b]) => Number(isActive(b)) - Number(isActive(a)))
+  for (const [group, { destination, ...creation }] of activeFirst) {
+    const holders = await holdersOf(admin, topic, groups)
+    if (holders.some((one) => one.isActive && (one.group === group || !isActive(group)))) continue
+    const place = { name: topic, brokerGroups: scopeOf(activeInsteadOf(group, groups), groups) }
+    await admin.call('CreateTopic', { ...place, ...creation, ...(destination > 0 && { destination }) })
+  }
+}
+
+/** Throws if a group does not answer, because that group may have the messages. */
+async function holdersOf(
+  admin: AdminClient,
+  name: string,
+  groups: Groups,
+): Promise<(Holder & Pick<Shard, 'target'>)[]> {
+  const holders = [...groups].map(async ([group, { state }]) => {
+    const place = { name, brokerGroups: scopeOf(group, groups) }
+    const { summary, placement } =
+      (await unless(['TOPIC_NOT_FOUND'], admin.call('DescribeTopic', place))) ?? {}
+    return summary ? [{ group, isActive: state === 'active', placement, target: queuesOf(summary) }] : []
+  })
+  return (await Promise.all(holders)).flat()
+}
+
+async function* messagesOf(part: Part, scratch: Kv): AsyncGenerator<RoutedMessage> {
   for await (const rows of scratch.scan(lineKey(part, 0), lineKey(part, Number.MAX_SAFE_INTEGER)))
     for (const [, line] of rows) yield parseExportedLine(utf8Text(line), 'a line of the temporary copy')
 }
