@@ -37,7 +37,7 @@ const ADDRESSES = {
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place
     exportUsers importUsers deleteUsers exportConsumerGroups importConsumerGroups importSettings addTopic deleteTopic forwards
-    startForward stopForward`,
+    startForward stopForward standbyProgress`,
 }
 
 const GREET: Call<string, string> = {

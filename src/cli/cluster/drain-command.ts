@@ -36,7 +36,7 @@ export function addDrainCommands(cluster: Command): void {
     .action(drain)
   withCommonOptions(cluster.command('remove <GROUP>'))
     .description('remove a drained broker group from the cluster')
-    .option('--force', 'remove a group that is gone for good or not drained')
+    .option('--force', 'remove a group that is gone for good or not drained, or while standbys lag')
     .option('--accept-data-loss', 'confirm --force; without this flag, only report what would be lost')
     .option(...DRY_RUN)
     .action(remove)

@@ -44,7 +44,7 @@ import type {
 } from '../../rpc/generated/cluster-types.ts'
 import { backlogOf, readersIn } from './backlog.ts'
 import { homeInventoryOf, jmsTopicsOf } from './home-state.ts'
-import type { GroupSteps, NewTopic, TopicReaders } from './steps.ts'
+import type { GroupSteps, NewTopic, StandbyPosition, StandbyProgress, TopicReaders } from './steps.ts'
 import { isOrdered } from './survey.ts'
 import { commandsToCopy, userDigest } from './user-copy.ts'
 
@@ -63,6 +63,7 @@ export interface LeaderStepsOptions {
   readonly progress: PlacementProgress
   readonly settings: SettingsOperations
   readonly facts: () => GroupFacts
+  readonly standbys: () => readonly StandbyPosition[]
   /** As `GroupInventory.restoredStateMs`. */
   readonly restoredStateMs: () => Promise<number>
 }
@@ -118,6 +119,12 @@ export class LeaderSteps implements GroupSteps {
 
   async backlog({ readers }: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog> {
     return backlogOf(await this.#read(), readers)
+  }
+
+  async standbyProgress(): Promise<StandbyProgress> {
+    await this.#read()
+    const { log, standbys } = this.#options
+    return { commitIndex: log.status.commitIndex, standbys: standbys() }
   }
 
   async record({ groups }: { readonly groups: readonly KnownGroup[] }): Promise<void> {

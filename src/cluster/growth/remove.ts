@@ -5,6 +5,7 @@ import type {
 } from '../../rpc/generated/cluster-types.ts'
 import { backlogPhrases } from './backlog.ts'
 import { moveKeys, obstaclesToDrain, placedOn } from './drain.ts'
+import { awaitStandbys } from './standby-wait.ts'
 import {
   type ClusterAccess,
   isActive,
@@ -15,6 +16,7 @@ import {
   readersOf,
   recordOf,
   refusal,
+  requireAnswers,
   requireComplete,
   requireJoined,
   type Survey,
@@ -53,6 +55,13 @@ export async function removeGroup(
     throw refusal(what, [others.size === 0 ? 'no other group answers' : 'ask a member of another group'])
   const losses = await lossesOf(access, survey, group)
   if (!force) requireDrained(survey, group, losses)
+  // The wait follows the reading of the backlog, so that it covers everything that the group has relayed.
+  const { lags, failures } = await awaitStandbys(
+    access,
+    survey.inventories.has(group) ? [...others.keys()] : [],
+  )
+  if (!force) requireStandbys({ ...survey, failures }, group, lags)
+  losses.push(...lags.map((lag) => `at a site failover, ${lag}`))
   if (!dryRun) {
     // The removed group stays draining, so clients that still reach it directly cannot send to it.
     if (survey.inventories.has(group)) await at(group).setState({ name: group, state: 'draining' })
@@ -93,6 +102,17 @@ function requireDrained(survey: Survey, group: string, losses: readonly string[]
     throw refusal(what, [`it is not drained (use "cluster drain ${group}")`])
   }
   if (losses.length > 0) throw refusal(`${what} without loss`, losses)
+}
+
+function requireStandbys(survey: Survey, group: string, lags: readonly string[]): void {
+  requireAnswers(survey, `remove ${group}`)
+  if (lags.length === 0) return
+  const remedy =
+    'see "site status" and repeat the command, or use --force if the site will be absent for long'
+  throw refusal(
+    `remove ${group} yet (${remedy})`,
+    lags.map((lag) => `a site failover would lose ${lag}`),
+  )
 }
 
 async function lossesOf(access: ClusterAccess, survey: Survey, group: string): Promise<string[]> {

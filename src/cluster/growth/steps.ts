@@ -20,6 +20,17 @@ export interface TopicReaders {
   readonly consumerGroups: readonly string[]
 }
 
+export interface StandbyPosition {
+  readonly site: string
+  /** The standby has the leader's log on disk up to this index; 0 if the leader has not heard from it. */
+  readonly matchIndex: number
+}
+
+export interface StandbyProgress {
+  readonly commitIndex: number
+  readonly standbys: readonly StandbyPosition[]
+}
+
 /** A further copy of a topic. */
 export interface NewTopic {
   /** The settings of the topic. The placement fields in this value are ignored. */
@@ -37,6 +48,7 @@ export interface GroupSteps {
    * here.
    */
   backlog(request: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog>
+  standbyProgress(): Promise<StandbyProgress>
   /** Adds the missing groups to the directory. */
   record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>
   /** Replaces the directory with `groups`, including their cluster ids. */
@@ -92,6 +104,7 @@ const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>
   }),
   readers: step('readers', EMPTY_JSON, json()),
   backlog: step('backlog', json(), json()),
+  standbyProgress: step('standbyProgress', EMPTY_JSON, json()),
   record: step('record', json(), EMPTY_JSON),
   replaceGroups: step('replaceGroups', json(), EMPTY_JSON),
   setState: step('setState', json(), EMPTY_JSON),
@@ -129,6 +142,7 @@ export function stepsAt(calls: Calls, group: string): GroupSteps {
     inventory: at('inventory'),
     readers: at('readers'),
     backlog: at('backlog'),
+    standbyProgress: at('standbyProgress'),
     record: at('record'),
     replaceGroups: at('replaceGroups'),
     setState: at('setState'),

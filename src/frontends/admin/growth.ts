@@ -3,8 +3,10 @@ import { GrowthAdmin } from '../../cluster/growth/growth-admin.ts'
 import { type GroupFacts, LeaderSteps } from '../../cluster/growth/leader-steps.ts'
 import { probePeerPort } from '../../cluster/growth/peer-probe.ts'
 import { watchRemoval } from '../../cluster/growth/removal-watch.ts'
+import type { StandbyPosition } from '../../cluster/growth/steps.ts'
 import { clusterService } from './cluster-service.ts'
 import type { MemberFacts } from '../../health/status/describe-member.ts'
+import { isStandby } from '../../dledger/membership/known-members.ts'
 import { readRestoredStateTime } from '../../dledger/membership/restore-record.ts'
 import { SettingsOperations } from '../../broker/api/catalog.ts'
 import type { LedgersView } from '../../broker/api/ledger.ts'
@@ -29,6 +31,7 @@ export function openGrowth(core: Core): MemberGrowth {
     progress: broker.placementProgress,
     settings: new SettingsOperations(broker),
     facts: () => groupFacts(facts(), ledgers),
+    standbys: () => standbyPositions(core),
     restoredStateMs: () => readRestoredStateTime(core.storage.disk),
   })
   const probePeer = (group: string, address: string): Promise<string | undefined> =>
@@ -48,6 +51,14 @@ export function openGrowth(core: Core): MemberGrowth {
     service: clusterService(admin),
     run: (stop) => Promise.all([watchRemoval(watch, stop), admin.watchForwards(forwards, stop)]),
   }
+}
+
+function standbyPositions({ members, broker }: Core): StandbyPosition[] {
+  const { peers } = broker.log.status
+  return members.members.filter(isStandby).map(({ id, site = '' }) => ({
+    site,
+    matchIndex: peers.find(({ peer }) => peer === id)?.matchIndex ?? 0,
+  }))
 }
 
 function groupFacts(

@@ -17,7 +17,7 @@ import type {
 import { ManualClock } from '../../support/manual-clock.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
-import { serveSteps } from '../../../src/cluster/growth/steps.ts'
+import { type StandbyPosition, serveSteps } from '../../../src/cluster/growth/steps.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
 
 export const SALT = 'sixteen-characters'
@@ -51,6 +51,8 @@ export class World {
   readonly down = new Set<string>()
   /** Groups that start from now on also list members at these unreachable addresses. */
   lostPeers: readonly string[] = []
+  /** What the leader of each group knows of its standbys. */
+  readonly standbys = new Map<string, () => StandbyPosition[]>()
   /** Every call fails once this many more have been made. */
   callsLeft = Infinity
   #segmentBytes: number | undefined
@@ -169,6 +171,7 @@ export class World {
       progress: broker.placementProgress,
       settings: new SettingsOperations(broker),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
+      standbys: () => this.standbys.get(name)?.() ?? [],
       facts: () => ({
         own,
         ledgers,
