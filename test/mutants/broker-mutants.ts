@@ -29,6 +29,17 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       '0',
     ],
   ]),
+  ...mutantsOf('cluster/growth/remove.ts', null, [
+    [
+      'removes a group before the standbys have its drain',
+      'if (lags.length === 0) return',
+      'if (lags.length >= 0) return',
+    ],
+  ]),
+  ...mutantsOf('ops/topic-restore/resend-route.ts', null, [
+    ['resends to a draining group', 'holders.filter(({ isActive }) => isActive)', 'holders'],
+    ['resends an ordered message to its former owner', 'return hasKey ?', 'return hasKey && hash < 0n ?'],
+  ]),
   ...mutantsOf('broker/retention/compaction.ts', null, [
     ['copies relayed messages in a compaction', '    await trimRelayed(this.#options)\n', ''],
   ]),
