@@ -495,6 +495,31 @@ test('a directory of format level 15 opens with its MQTT bridge, ended session a
   await closed(storage)
 })
 
+test('a directory of format level 16 opens with its relay cursor and positions, and its log gives the same digest', async () => {
+  useFolder('folder-17')
+  const storage = await opened([1])
+  const { machine } = storage
+  const { cluster, relayQueue } = machine.mqtt
+  expect([storage.rebuilds.tableCount, machine.level, machine.faults()]).toEqual([0, 16, []])
+  expect(cluster.fields.progress).toEqual({
+    home: { name: 'right', clusterId: 'right-1' },
+    ownClusterId: 'format-3',
+    start: 0,
+    cursor: 1,
+    forks: [{ clusterId: 'format-earlier', end: 1 }],
+  })
+  expect([relayQueue?.minOffset, relayQueue?.nextOffset]).toEqual([0, 2])
+  // The position of `left` has outlasted its new cluster id and this group's role as home group.
+  expect(machine.brokerGroups.groups.get('left')?.clusterId).toBe('left-2')
+  expect(cluster.fields.isElected).toBe(false)
+  expect(cluster.fields.sources).toContainEqual({ name: 'left', clusterId: 'left-1', end: 7 })
+
+  const written = { index: 304, digest: 'b95666cc40196183' }
+  expect(machine.digests().applied).toEqual(written)
+  await expectReplay(storage, written)
+  await closed(storage)
+})
+
 test('a file that names other members than the founders is refused as long as there was no change', async () => {
   await expect(opened([1, 2])).rejects.toThrow('belongs to members 1, not to members 1, 2')
   // The refusal has released the directory and its tables.

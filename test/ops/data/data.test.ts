@@ -27,7 +27,13 @@ import { LevelKv } from '../../../src/store/level-kv.ts'
 
 const FORMATS = readdirSync('test/formats').filter((name) => name.startsWith('folder-'))
 /** These fixtures were filled with bytes that no front end would have accepted as a message. */
-const MALFORMED = { 'folder-13': 131, 'folder-14': 131, 'folder-15': 131, 'folder-16': 4_367 }
+const MALFORMED = {
+  'folder-13': 131,
+  'folder-14': 131,
+  'folder-15': 131,
+  'folder-16': 4_367,
+  'folder-17': 4_367,
+}
 const QUIET = { note: () => {}, startProgress: () => ({ update() {}, end() {}, [Symbol.dispose]() {} }) }
 const EMPTY_CLUSTER = {
   groups: [{ name: 'new', leader: undefined, hasTopic: async () => false }],
