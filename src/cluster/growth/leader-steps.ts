@@ -133,9 +133,8 @@ export class LeaderSteps implements GroupSteps {
   }
 
   async standbyProgress(): Promise<StandbyProgress> {
-    await this.#read()
-    const { log, standbys } = this.#options
-    return { commitIndex: log.status.commitIndex, standbys: standbys() }
+    const { appliedIndex } = await this.#read()
+    return { appliedIndex, standbys: this.#options.standbys() }
   }
 
   async record({ groups }: { readonly groups: readonly KnownGroup[] }): Promise<void> {

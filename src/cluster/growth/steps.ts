@@ -27,7 +27,7 @@ export interface StandbyPosition {
 }
 
 export interface StandbyProgress {
-  readonly commitIndex: number
+  readonly appliedIndex: number
   readonly standbys: readonly StandbyPosition[]
 }
 

@@ -278,7 +278,7 @@ export interface DrainGroupResponse {
 
 export interface RemoveBrokerGroupRequest {
   readonly group: string
-  /** Remove it even if it is unreachable or has a backlog. */
+  /** Remove it even if it is unreachable or has a backlog, or if the standbys of another group are behind. */
   readonly force: boolean
   readonly dryRun: boolean
 }
