@@ -133,8 +133,9 @@ export class LeaderSteps implements GroupSteps {
   }
 
   async standbyProgress(): Promise<StandbyProgress> {
-    const { appliedIndex } = await this.#read()
-    return { appliedIndex, standbys: this.#options.standbys() }
+    await this.#read()
+    const { log, standbys } = this.#options
+    return { commitIndex: log.commitIndex, standbys: standbys() }
   }
 
   async record({ groups }: { readonly groups: readonly KnownGroup[] }): Promise<void> {

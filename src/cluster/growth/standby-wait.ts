@@ -32,7 +32,7 @@ async function awaitSites({ at, clock, signal }: ClusterAccess, group: string): 
   for (;;) {
     const progress = await unless(['NOT_IMPLEMENTED'], at(group).standbyProgress())
     if (progress === undefined) return []
-    goalIndex ??= progress.appliedIndex
+    goalIndex ??= progress.commitIndex
     const sites = sitesBehind(progress.standbys, goalIndex)
     if (sites.length === 0 || clock.mono() >= deadline) return sites
     await clock.sleep(POLL_MS, signal)

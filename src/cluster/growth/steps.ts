@@ -27,7 +27,7 @@ export interface StandbyPosition {
 }
 
 export interface StandbyProgress {
-  readonly appliedIndex: number
+  readonly commitIndex: number
   readonly standbys: readonly StandbyPosition[]
 }
 
