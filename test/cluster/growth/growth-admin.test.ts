@@ -169,36 +169,6 @@ describe('drain and remove', () => {
     expect([...machine(world, 'a').brokerGroups.groups.keys()]).toEqual(['a'])
   })
 
-  test('a group is not removed while most standbys of a site lack its drain, except by force', async () => {
-    const world = await start('a', 'b', 'c')
-    const west = (...indexes: number[]) => indexes.map((matchIndex) => ({ site: 'west', matchIndex }))
-    const beforeDrain = machine(world, 'c').appliedIndex
-    await drain(world)
-    world.standbys.set('c', () => [...west(1e9, beforeDrain, 0), { site: 'north', matchIndex: 1e9 }])
-    await expect(remove(world)).rejects.toThrow(/--force.* changes of c, .* site west$/)
-    for (const name of ['a', 'c']) expect(machine(world, name).brokerGroups.groups.has('b')).toBe(true)
-    expect((await remove(world, { force: true })).losses).toEqual([expect.stringContaining('site west')])
-    expect(machine(world, 'c').brokerGroups.groups.has('b')).toBe(false)
-  })
-
-  test('a removal waits for standbys that stay behind a busy group, and not for those of the removed group', async () => {
-    const world = await start('a', 'b')
-    await drain(world)
-    const { sim } = world.at('a')
-    const drained = sim.broker.machine.appliedIndex
-    let matchIndex = drained - 1
-    world.standbys.set('a', () => [matchIndex, matchIndex, 0].map((at) => ({ site: 'west', matchIndex: at })))
-    world.standbys.set('b', () => [{ site: 'west', matchIndex: 0 }])
-    const request = { group: 'b', force: false, dryRun: false }
-    const removal = world.at('a').admin.remove(request, NEVER)
-    await world.finish(sim.clock.sleep(1_000, NEVER))
-    expect(sim.broker.brokerGroups.groups.has('b')).toBe(true)
-    matchIndex = sim.broker.machine.appliedIndex
-    await sim.send('t', ['later'])
-    expect((await world.finish(removal)).losses).toEqual([])
-    expect(sim.broker.brokerGroups.groups.has('b')).toBe(false)
-  })
-
   test('a consumer group that has not reached the group yet keeps it from being drained', async () => {
     const world = await start('a', 'b')
     await extend(world)

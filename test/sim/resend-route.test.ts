@@ -1,14 +1,14 @@
 /** Exported messages reach a cluster whose groups have changed since the export, exactly once. */
 import { expect, test } from 'vitest'
-import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
-import { ownerOf } from '../../../src/base/cluster/placement.ts'
-import { fingerprintOf } from '../../../src/broker/restore/restored-message.ts'
-import { TopicRestore } from '../../../src/broker/restore/topic-restore.ts'
-import { copyMissingAmong } from '../../../src/ops/topic-restore/copy-missing.ts'
-import { routeAmong } from '../../../src/ops/topic-restore/resend-route.ts'
-import { NEVER, World } from '../../cluster/growth/world.ts'
-import { SimKv } from '../../support/sim-kv.ts'
-import { storedFor } from '../../support/stored.ts'
+import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
+import { ownerOf } from '../../src/base/cluster/placement.ts'
+import { fingerprintOf } from '../../src/broker/restore/restored-message.ts'
+import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
+import { copyMissingAmong } from '../../src/ops/topic-restore/copy-missing.ts'
+import { routeAmong } from '../../src/ops/topic-restore/resend-route.ts'
+import { NEVER, World } from '../cluster/growth/world.ts'
+import { SimKv } from '../support/sim-kv.ts'
+import { storedFor } from '../support/stored.ts'
 
 const name = 'orders'
 const GROUPS = ['a', 'b', 'c']
