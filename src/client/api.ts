@@ -177,6 +177,8 @@ export interface AppendResult {
 export interface ReadOptions extends CallOptions {
   /** An index, a time, or `end` for new entries only. Default: the oldest entry. */
   readonly from?: number | Date | 'end' | undefined
+  /** Instead of `from`: continues after an entry of an earlier read, or fails with `LEDGER_FORKED` if that entry was lost. */
+  readonly after?: Pick<LedgerEntry, 'index' | 'appendedAt'> | undefined
   /** The last index to yield. */
   readonly to?: number | undefined
 }

@@ -38,7 +38,12 @@ export async function readEverywhere(options: ReadEverywhereOptions): Promise<vo
       await client.each('Read', request, { timeoutMs: Number.POSITIVE_INFINITY }, ({ entries }) => {
         for (const entry of entries) {
           take(entry)
-          request = { ...request, fromIndex: entry.index + 1, fromTimeMs: null }
+          request = {
+            ...request,
+            fromIndex: entry.index + 1,
+            fromTimeMs: null,
+            previousAppendedAtMs: entry.appendedAtMs,
+          }
           failures = 0
         }
       })

@@ -12,7 +12,10 @@ import { isTransient, publicError } from './error-mapping.ts'
 
 const RESUME_PAUSE_MS = 100
 
-/** Yields each entry once, in order. Without `follow`, it fails when no entry has arrived for the client's timeout. */
+/**
+ * Yields each entry once, in order, and so fails with LEDGER_FORKED rather than repeat an index. Without `follow`, it fails
+ * when no entry has arrived for the client's timeout.
+ */
 export async function* readLedger(
   connection: Connection,
   name: string,
@@ -23,6 +26,8 @@ export async function* readLedger(
   const scope = connection.scope(options.signal)
   const { signal } = scope
   let { from, to = Number.POSITIVE_INFINITY } = options
+  if (options.after !== undefined) from = options.after.index + 1
+  let previousAppendedAtMs = options.after?.appendedAt.getTime() ?? null
   let createdAtMs: number | undefined
   let progressAt = clock.mono()
   try {
@@ -42,10 +47,21 @@ export async function* readLedger(
         if (createdAtMs !== status.createdAtMs) {
           throw new DledgerError('LEDGER_NOT_FOUND', `ledger "${name}" was deleted during the read`)
         }
-        if (from === 'end') from = status.lastIndex + 1
+        if (from === 'end') {
+          from = status.lastIndex + 1
+          if (follow) previousAppendedAtMs = status.lastAppendedAtMs || null
+        }
         if (!follow) to = Math.min(to, status.lastIndex)
-        if (to < (typeof from === 'number' ? from : status.firstIndex)) return
-        const request = { ledger: name, follow, ...startOf(from), toIndex: Number.isFinite(to) ? to : null }
+        // A ledger that has become shorter looks like a finished read, until the member has checked the previous entry.
+        if (previousAppendedAtMs === null && to < (typeof from === 'number' ? from : status.firstIndex))
+          return
+        const request = {
+          ledger: name,
+          follow,
+          ...startOf(from),
+          previousAppendedAtMs,
+          toIndex: Number.isFinite(to) ? to : null,
+        }
         member = address
         streamEnd = clock.mono() + attemptTimeoutMs
         for await (const { entries } of responses(ledger, request, attemptTimeoutMs, signal)) {
@@ -59,6 +75,7 @@ export async function* readLedger(
               text: () => body.toString(),
             }
             from = entry.index + 1
+            previousAppendedAtMs = entry.appendedAtMs
             progressAt = clock.mono()
           }
         }

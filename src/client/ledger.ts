@@ -43,8 +43,9 @@ const READ_OPTIONS = CALL_OPTIONS.extend({
   from: z
     .union([INDEX, z.date(), z.literal('end')], { error: 'expected an index, a Date or "end"' })
     .optional(),
+  after: z.object({ index: INDEX, appendedAt: z.date() }).optional(),
   to: INDEX.optional(),
-})
+}).refine(({ from, after }) => from === undefined || after === undefined, 'expected either from or after')
 
 export class LedgerHandle implements Ledger {
   readonly name: string

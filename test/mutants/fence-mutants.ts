@@ -1,4 +1,4 @@
-/** Bugs that let a classic consumer skip messages after a fork of the log. */
+/** Bugs that let a consumer or a ledger reader skip messages after a fork of the log. */
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const FENCE_MUTANTS: readonly Mutant[] = [
@@ -6,12 +6,12 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
     [
       'ends the offset fence with a commit below the fork',
       '    const safeOffset = stored ?? commonEnd',
-      '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > found.time) return undefined\n    const safeOffset = stored ?? commonEnd',
+      '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > time) return undefined\n    const safeOffset = stored ?? commonEnd',
     ],
     [
       'admits the stale offset of a consumer whose peer has pulled that far',
-      'const key = `${groupId}/${number}/',
-      'peer = isBroadcasting ? peer : String()\n    const key = `${groupId}/${number}/',
+      'const key = `${group}/${number}/',
+      'peer = isBroadcasting ? peer : String()\n    const key = `${group}/${number}/',
     ],
     [
       'makes a consumer drop the messages below the fork that it holds',
@@ -19,15 +19,56 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
       'true',
     ],
     ['forgets the earlier fork of two failovers in a row', 'earlier.endsAt >= forkedAt', 'false'],
-    [
-      'trusts the offsets of a discarded branch up to its own fork',
-      'if (mayHaveEarlierBranch)',
-      'if (false)',
-    ],
+    ['trusts the offsets of a discarded branch up to its own fork', 'if (branchTime < time)', 'if (false)'],
     [
       'trusts the offsets of an unknown branch up to its own fork',
       'isRecent ? queue.minOffset : commonEnd',
       'commonEnd',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/offset-fences.ts', null, [
+    [
+      'ends the offset fence while the other site is absent',
+      'open.length === 0 && lingering.length === 0',
+      'open.length === 0',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/fork-keeper.ts', null, [
+    [
+      'keeps the forks from members that join later',
+      'if (view.level < FORKS_LEVEL) return',
+      'if (view.level >= 0) return',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/forks.ts', null, [
+    [
+      'replays the whole queue after a repeated failover',
+      'forks.at(-1)?.branchTime ?? millis(0)',
+      'millis(0)',
+    ],
+  ]),
+  ...mutantsOf('broker/classic/classic-offsets.ts', null, [
+    [
+      'trusts a broadcasting consumer whose group was lost',
+      'isBroadcasting && connection === undefined',
+      'reader === undefined',
+    ],
+  ]),
+  ...mutantsOf('broker/consume/offset-operations.ts', null, [
+    ['serves a gRPC pull at a stale offset', 'fence?.admits(request.offset) === false', 'false'],
+  ]),
+  ...mutantsOf('frontends/ledger/read-stream.ts', null, [
+    [
+      'continues a ledger read after a lost entry',
+      'timeMs === undefined || timeMs === previousAppendedAtMs',
+      'true',
+    ],
+  ]),
+  ...mutantsOf('client/ledger-stream.ts', null, [
+    [
+      'resumes a ledger stream by its index alone',
+      'previousAppendedAtMs = entry.appendedAtMs',
+      'previousAppendedAtMs = null',
     ],
   ]),
 ]

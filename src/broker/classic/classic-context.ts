@@ -15,8 +15,8 @@ import type { TopicView } from '../machine/view.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
 import type { MessageRecall } from '../timer/recall.ts'
-import type { Fork } from './forks.ts'
 import type { GroupProtocols } from './group-protocols.ts'
+import type { OffsetFences } from './offset-fences.ts'
 import type { RecentResets } from './recent-resets.ts'
 
 export interface ClassicContext extends BrokerContext {
@@ -33,7 +33,7 @@ export interface ClassicContext extends BrokerContext {
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
   /** The current log time, counting only periods with a leader. */
   readonly timeWithLeader: () => number
-  readonly forks: () => Promise<readonly Fork[]>
+  readonly fences: OffsetFences
 }
 
 /** Resolves when the command is applied. A refusal becomes a `BrokerError`. */

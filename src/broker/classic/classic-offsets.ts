@@ -21,7 +21,6 @@ import type {
 } from './classic-operations.ts'
 import type { ConsumeModes } from './consume-modes.ts'
 import { queueToken, requireTokenRange } from './message-token.ts'
-import { OffsetFences } from './offset-fences.ts'
 import { pullStart } from './pull-start.ts'
 
 /** Confirming a reset is idempotent, so it needs no request key. */
@@ -30,18 +29,16 @@ const NO_REQUEST = new Uint8Array(16)
 export class ClassicOffsets {
   readonly #context: ClassicContext
   readonly #modes: ConsumeModes
-  readonly #fences: OffsetFences
   /** The latest commit that is proposed and not applied, by group id and queue number. */
   readonly #committing = new Map<string, { readonly offset: number }>()
 
   constructor(context: ClassicContext, modes: ConsumeModes) {
     this.#context = context
     this.#modes = modes
-    this.#fences = new OffsetFences(context)
   }
 
   sweep(): void {
-    this.#fences.sweep()
+    this.#context.fences.sweep()
     this.#context.resets.sweep()
   }
 
@@ -60,7 +57,7 @@ export class ClassicOffsets {
   }
 
   async pull(request: ClassicPullRequest): Promise<ClassicPullResult> {
-    const { view, log, reads, resets } = this.#context
+    const { view, log, reads, resets, fences } = this.#context
     const queue = await this.#queue(request)
     const group = request.isDetached === true ? undefined : await this.#admit(request.group, request)
     const { connection, peer = connection } = request
@@ -70,7 +67,8 @@ export class ClassicOffsets {
       throw new BrokerError('FORBIDDEN', text)
     }
     const isBroadcasting = group === undefined
-    const fence = reader && (await this.#fences.of({ groupId: reader.id, peer, isBroadcasting }, queue))
+    const isTool = isBroadcasting && connection === undefined
+    const fence = isTool ? undefined : await fences.of({ group: request.group, peer, isBroadcasting }, queue)
     const redirect = (): ClassicPullResult | undefined => {
       const offset = reader && resets.redirect(reader.id, queue, request.offset, connection)
       if (offset === undefined) return undefined
@@ -86,7 +84,7 @@ export class ClassicOffsets {
       await this.#confirmReset(group, queue, reset, 'pulled')
     }
     const isForeign = (): boolean =>
-      request.offset < 0 || request.offset > Math.min(this.#end(queue), fence?.highestOffset ?? Infinity)
+      request.offset < 0 || fence?.admits(request.offset) === false || request.offset > this.#end(queue)
     if (isForeign()) {
       // The client overwrites its offset with the answer, which therefore must not come from a deposed leader.
       await readBarrier(log)
@@ -175,11 +173,12 @@ export class ClassicOffsets {
     }
     const queue = await this.#queue(queueName)
     const group = await this.#admit(name, queueName)
-    const fence = await this.#fences.of({ groupId: group.id, peer, isBroadcasting: false }, queue)
-    if (fence !== undefined && offset > fence.highestOffset) {
-      const text = `offset ${offset} may be from before topic "${queueName.topic}" was created again or restored; to move the group, reset it`
-      throw new BrokerError('ILLEGAL_OFFSET', text)
-    }
+    await this.#context.fences.checkCommit(
+      { group: name, peer, isBroadcasting: false },
+      queue,
+      queueName.topic,
+      offset,
+    )
     const key = `${group.id}/${queue}`
     const running = this.#committing.get(key)
     if (running === undefined && this.#changesNothing(group, queue, offset)) return

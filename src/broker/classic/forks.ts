@@ -1,13 +1,15 @@
 /** Finds the points at which restores, recoveries and site failovers have forked this broker group's log. */
+import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Disk } from '../../base/ports.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import { type Failover, readFailovers } from '../../dledger/membership/failover-history.ts'
-import { readRestorePoint, type RestorePoint } from './restore-point.ts'
+import type { Fork } from '../machine/consume/fork-table.ts'
+import { readRestorePoint } from './restore-point.ts'
 
-export interface Fork extends RestorePoint {
-  /** The active site failed over to itself, so the other site may have left this log at any earlier entry. */
-  readonly mayHaveEarlierBranch: boolean
+/** A fork as a founder of the successor cluster finds it in its data directory. */
+export interface LocalFork extends Omit<Fork, 'otherSiteUntil'> {
+  readonly isFailover: boolean
 }
 
 interface ForkSource {
@@ -18,7 +20,12 @@ interface ForkSource {
 }
 
 /** Oldest first, without the forks that retention has deleted from the log. */
-export async function readForks({ log, disk, clusterId = '', foundedAt = 0 }: ForkSource): Promise<Fork[]> {
+export async function readForks({
+  log,
+  disk,
+  clusterId = '',
+  foundedAt = 0,
+}: ForkSource): Promise<LocalFork[]> {
   if (foundedAt === 0) return []
   const failovers = await readFailovers(disk, clusterId).catch(ignoreDamage)
   // A restore or a recovery has no record of failovers.
@@ -28,10 +35,14 @@ export async function readForks({ log, disk, clusterId = '', foundedAt = 0 }: Fo
         mayHaveEarlierBranch: wasVoter(log, failover),
       }))
     : [{ index: foundedAt, mayHaveEarlierBranch: failovers === undefined }]
-  const forks: Fork[] = []
+  const forks: LocalFork[] = []
   for (const { index, mayHaveEarlierBranch } of places) {
     const point = await readRestorePoint(log, index)
-    if (point !== undefined) forks.push({ ...point, mayHaveEarlierBranch })
+    if (point === undefined) continue
+    // If the active site failed over to itself, the other site left earlier, but not before the previous failover's branch.
+    const earliest = forks.at(-1)?.branchTime ?? millis(0)
+    const branchTime = mayHaveEarlierBranch ? earliest : point.time
+    forks.push({ ...point, index, branchTime, isFailover: failovers?.length !== 0 })
   }
   return forks
 }

@@ -1,31 +1,42 @@
 /**
- * A running classic consumer keeps its offsets when its topic is created again or its broker group's log forks, and the same
+ * A consumer that pulls keeps its offsets when its topic is created again or its broker group's log forks, and the same
  * numbers then mean other messages. For `STALE_OFFSETS_MS` after either, a fence admits only the offsets that are safe in
- * every history, and those that this leader has since given to the same connection. No commit ends a fence: a consumer pulls
+ * every history, and those that this leader has since given to the same reader. No commit ends a fence: a consumer pulls
  * ahead of its commits, and another member of its group can return later. A restored group may stay closed to clients for
  * long, so there the time counts from each queue's first new message.
+ *
+ * After a site failover, consumers can arrive from the other site for as long as it is absent. The fence then lingers, but
+ * only for readers that have not yet shown a valid offset.
  */
 import { millis, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { BrokerContext } from '../context.ts'
 import { STALE_OFFSETS_MS, staleOffsetsLease } from '../machine/classic/subscriptions.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
+import type { Fork } from '../machine/consume/fork-table.ts'
 import type { QueueView } from '../machine/view.ts'
 import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
-import type { ClassicContext } from './classic-context.ts'
-import type { Fork } from './forks.ts'
+
+export interface OffsetFencesOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
+  readonly timeWithLeader: () => number
+  readonly forks: () => Promise<readonly Fork[]>
+}
 
 export interface OffsetFence {
   /** Where the reader continues without skipping anything. */
   readonly safeOffset: number
   /** Whether the reader may drop its unconsumed messages, because none of them is below `safeOffset`. */
   readonly mayDropHeld: boolean
-  /** The highest offset that the reader can validly hold. */
-  readonly highestOffset: number
+  /** Whether the reader can validly hold the offset. The fence remembers a refusal. */
+  readonly admits: (offset: number) => boolean
   /** Records an offset that the reader has reached from an admitted one. */
   readonly give: (offset: number) => void
 }
 
 export interface FencedReader {
-  readonly groupId: GroupId
+  /** The group need not exist: its creation may have been lost. */
+  readonly group: string
+  /** The connection of a classic client, or the id of a gRPC client. */
   readonly peer: string | undefined
   /** A broadcasting consumer has its own offsets, so those of its group prove nothing. */
   readonly isBroadcasting: boolean
@@ -38,10 +49,17 @@ interface Discontinuity {
   endsAt: number
 }
 
-/** The highest offset that a connection was given, until the end of the fence. */
-interface Given {
+/** An offset that a reader got from this leader, remembered until `endsAt` on the `timeWithLeader` clock. */
+interface Answered {
   offset: number
   endsAt: number
+}
+
+/** The highest offset that a reader was given. */
+interface Given extends Answered {
+  wasRefused: boolean
+  /** When a lingering fence ends for the reader. A corrected reader may still commit its stale offset for a while. */
+  trustedAt: number
 }
 
 /** A queue of a topic that existed at a fork. */
@@ -53,79 +71,107 @@ interface RestoredQueue {
 
 /** Late pointers have their time in whole seconds, so only what is this much later than the backup is certainly new. */
 const NEW_AFTER_MS = 1_000
+/** A consumer pulls from the offset that it has asked for within this time. */
+const QUERIED_MS = 60_000
 
 export class OffsetFences {
-  readonly #context: ClassicContext
+  readonly #context: OffsetFencesOptions
   /** A new leader starts without them, which can repeat messages but skips none. */
   readonly #given = new Map<string, Given>()
+  /** The latest answer to an offset query, by queue number and peer. */
+  readonly #queried = new Map<string, Answered>()
   /** Both by queue number and time of the discontinuity. */
   readonly #restoredQueues = new Map<string, RestoredQueue>()
   readonly #commonEnds = new Map<string, QueueOffset>()
-  #forks: readonly Fork[] | undefined
 
-  constructor(context: ClassicContext) {
+  constructor(context: OffsetFencesOptions) {
     this.#context = context
   }
 
   sweep(): void {
     const now = this.#context.timeWithLeader()
-    for (const [key, { endsAt }] of this.#given) if (endsAt < now) this.#given.delete(key)
+    for (const answers of [this.#given, this.#queried])
+      for (const [key, { endsAt }] of answers) if (endsAt < now) answers.delete(key)
+  }
+
+  /** A lingering fence admits the offset that a peer has just asked for, so that a new consumer can start there. */
+  noteQuery(peer: string, number: QueueNumber, offset: number): void {
+    const { view, timeWithLeader } = this.#context
+    const now = timeWithLeader()
+    if (view.forks.some((fork) => lingers(fork, now)))
+      this.#queried.set(`${number}/${peer}`, { offset, endsAt: now + QUERIED_MS })
+  }
+
+  /** Throws ILLEGAL_OFFSET for an offset that the reader cannot validly hold. */
+  async checkCommit(reader: FencedReader, number: QueueNumber, topic: string, offset: number): Promise<void> {
+    if ((await this.of(reader, number))?.admits(offset) !== false) return
+    const text = `offset ${offset} may be from before topic "${topic}" was created again or restored; to move the group, reset it`
+    throw new BrokerError('ILLEGAL_OFFSET', text)
   }
 
   /** `undefined`: any offset is plausible. */
   async of(
-    { groupId, peer = '', isBroadcasting }: FencedReader,
+    { group, peer = '', isBroadcasting }: FencedReader,
     number: QueueNumber,
   ): Promise<OffsetFence | undefined> {
     const { view, timeWithLeader } = this.#context
-    const forks = (this.#forks ??= await this.#context.forks())
+    const forks = await this.#context.forks()
+    const groupId = view.group(group)?.id
     const queue = view.queue(number)
-    const found = queue && (await this.#discontinuityOf(groupId, queue, forks))
-    if (queue === undefined || found === undefined) return undefined
-    const commonEnd = await this.#commonEnd(queue, found.time)
-    const stored = isBroadcasting ? undefined : view.pullOffset(groupId, number)?.offset
+    if (queue === undefined) return undefined
+    const open = await this.#openDiscontinuities(groupId, queue, forks)
+    const now = timeWithLeader()
+    const lingering = forks.filter((fork) => lingers(fork, now))
+    if (open.length === 0 && lingering.length === 0) return undefined
+    const time = millis(Math.min(...open.map((one) => one.time), ...lingering.map((fork) => fork.branchTime)))
+    const commonEnd = await this.#commonEnd(queue, time)
+    const stored =
+      isBroadcasting || groupId === undefined ? undefined : view.pullOffset(groupId, number)?.offset
     const safeOffset = stored ?? commonEnd
     // Only the stored offset is safe on a branch that this member has never heard of, such as an earlier restore.
-    const isRecent = (forks.at(-1)?.timeWithLeader ?? -Infinity) + STALE_OFFSETS_MS >= timeWithLeader()
-    const key = `${groupId}/${number}/${peer}`
-    const given = this.#given.get(key) ?? { offset: 0, endsAt: 0 }
-    given.endsAt = found.endsAt
+    const isRecent = (forks.at(-1)?.timeWithLeader ?? -Infinity) + STALE_OFFSETS_MS >= now
+    const key = `${group}/${number}/${peer}`
+    const given = this.#given.get(key) ?? { offset: 0, endsAt: 0, wasRefused: false, trustedAt: Infinity }
+    given.endsAt = Math.max(now + STALE_OFFSETS_MS, ...open.map(({ endsAt }) => endsAt))
     this.#given.set(key, given)
+    const highestOffset = Math.max(safeOffset, isRecent ? queue.minOffset : commonEnd, given.offset)
+    const isTrusted = (offset: number): boolean =>
+      given.trustedAt <= now || this.#queried.get(`${number}/${peer}`)?.offset === offset
     return {
       safeOffset,
       mayDropHeld: stored !== undefined || safeOffset <= queue.minOffset,
-      highestOffset: Math.max(safeOffset, isRecent ? queue.minOffset : commonEnd, given.offset),
+      admits: (offset) => {
+        const isAdmitted = offset <= highestOffset || (open.length === 0 && isTrusted(offset))
+        given.wasRefused ||= !isAdmitted
+        return isAdmitted && offset <= (view.queue(number)?.nextOffset ?? 0)
+      },
       give: (offset) => {
         given.offset = Math.max(given.offset, offset)
+        given.trustedAt = Math.min(given.trustedAt, given.wasRefused ? now + STALE_OFFSETS_MS : now)
       },
     }
   }
 
-  /** The earliest time, and the latest end, of the discontinuities whose fences are open. */
-  async #discontinuityOf(
-    groupId: GroupId,
+  async #openDiscontinuities(
+    groupId: GroupId | undefined,
     queue: QueueView,
     forks: readonly Fork[],
-  ): Promise<Discontinuity | undefined> {
+  ): Promise<Discontinuity[]> {
     const { view, timeWithLeader } = this.#context
     const all: Discontinuity[] = []
-    for (const { time, timeWithLeader: forkedAt, mayHaveEarlierBranch } of forks) {
+    for (const { time, timeWithLeader: forkedAt, branchTime } of forks) {
       const endsAt = forkedAt + STALE_OFFSETS_MS
       // A consumer that an earlier fence has not corrected yet gets the whole time again.
       for (const earlier of all)
         if (earlier.endsAt >= forkedAt) earlier.endsAt = Math.max(earlier.endsAt, endsAt)
       all.push({ time, endsAt: Math.max(endsAt, (await this.#reopenedAt(queue, time)) + STALE_OFFSETS_MS) })
-      if (mayHaveEarlierBranch) all.push({ time: millis(0), endsAt })
+      if (branchTime < time) all.push({ time: branchTime, endsAt })
     }
-    const recreated = view.leases.get(staleOffsetsLease(groupId, queue.topicId))
+    const recreated =
+      groupId === undefined ? undefined : view.leases.get(staleOffsetsLease(groupId, queue.topicId))
     if (recreated !== undefined) all.push({ time: millis(0), endsAt: recreated.expiresAt })
     const now = timeWithLeader()
-    const open = all.filter(({ endsAt }) => endsAt >= now)
-    if (open.length === 0) return undefined
-    return {
-      time: millis(Math.min(...open.map(({ time }) => time))),
-      endsAt: Math.max(...open.map(({ endsAt }) => endsAt)),
-    }
+    return all.filter(({ endsAt }) => endsAt >= now)
   }
 
   /** The first offset that may have another message in another history. */
@@ -156,4 +202,8 @@ export class OffsetFences {
     }
     return restored.enteredAt
   }
+}
+
+function lingers({ otherSiteUntil = Infinity }: Fork, timeWithLeader: number): boolean {
+  return otherSiteUntil !== 0 && otherSiteUntil + STALE_OFFSETS_MS >= timeWithLeader
 }

@@ -23,6 +23,7 @@ import { SCAN_MAX } from '../delivery/scanner.ts'
 import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
+import type { OffsetFence, OffsetFences } from '../classic/offset-fences.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 
@@ -53,6 +54,8 @@ export interface PullRequest extends QueueName {
   readonly memory?: ReplyMemory | undefined
   /** A broadcasting consumer or a tool: it has no offsets here, so its group is not created, checked or taken over. */
   readonly isDetached?: boolean
+  /** Puts a gRPC client behind the offset fence. `ClassicOffsets` consults the fence itself, to order it with resets. */
+  readonly clientId?: string
 }
 
 export interface PulledMessage {
@@ -74,6 +77,7 @@ export interface UpdateOffsetRequest extends QueueName {
   readonly requestKey: Uint8Array
   readonly group: string
   readonly offset: number
+  readonly clientId?: string
 }
 
 /** An offset of a queue: its oldest message, its end, or the first message stored at or after a time. */
@@ -83,14 +87,15 @@ export type OffsetPolicy = 'beginning' | 'end' | { readonly time: Millis }
 export interface OffsetOperations {
   /**
    * Reads messages from an offset on, without claiming them. An offset below the queue's minimum is raised to it.
-   * Throws ILLEGAL_OFFSET beyond the end of the queue.
+   * An offset that the fence refuses gets an empty result with a safe offset. Otherwise throws ILLEGAL_OFFSET beyond the end of the queue.
    */
   pull(request: PullRequest, isInterrupted?: () => boolean): Promise<PullResult>
-  /** Throws ILLEGAL_OFFSET beyond the end of the queue. */
+  /** Throws ILLEGAL_OFFSET beyond the end of the queue, and for an offset that the fence refuses. */
   updateOffset(request: UpdateOffsetRequest): Promise<void>
   /** The offset that the group stored, or else its committed offset from receiving. Throws OFFSET_NOT_FOUND. */
   getOffset(group: string, name: QueueName): Promise<number>
-  queryOffset(name: QueueName, policy: OffsetPolicy): Promise<number>
+  /** `peer` names the client as the offset fence knows it. */
+  queryOffset(name: QueueName, policy: OffsetPolicy, peer?: string): Promise<number>
 }
 
 export interface OffsetOperationsOptions
@@ -100,6 +105,7 @@ export interface OffsetOperationsOptions
   readonly arrivals: Arrivals
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
   readonly traffic: Traffic
+  readonly fences: OffsetFences
 }
 
 /** A queue that was looked up. */
@@ -138,6 +144,9 @@ export class QueueReads implements OffsetOperations {
     // Tools read every topic with detached pulls.
     if (found.topic.messageType === MESSAGE_TYPE_LITE && request.isDetached !== true)
       throw new BrokerError('ILLEGAL_TOPIC', `topic ${request.topic} is of type LITE, which cannot be pulled`)
+    const fence = request.clientId === undefined ? undefined : await this.#fenceOf(request, found)
+    // The correction has no messages: if it were lost, the fence would count them as given, and admit the retry.
+    if (fence?.admits(request.offset) === false) return { messages: [], nextOffset: fence.safeOffset }
     // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
     if (request.isDetached !== true) await names.contact(request.group, null)
@@ -155,7 +164,10 @@ export class QueueReads implements OffsetOperations {
       await this.#scan(found, request, scan)
       const { nextOffset } = this.#queue(found)
       this.#options.traffic.delivered(group?.id, found.topic.id, scan.messages)
-      if (scan.messages.length > 0 || isPollEnded()) return { messages: scan.messages, nextOffset: scan.next }
+      if (scan.messages.length > 0 || isPollEnded()) {
+        fence?.give(scan.next)
+        return { messages: scan.messages, nextOffset: scan.next }
+      }
       request.memory?.release()
       if (scan.next < nextOffset) await scheduler.wait(user)
       else if (!log.leading) throw notLeader()
@@ -163,14 +175,26 @@ export class QueueReads implements OffsetOperations {
     }
   }
 
-  async updateOffset({ requestKey, group: name, offset, ...queue }: UpdateOffsetRequest): Promise<void> {
-    const { log, names, view } = this.#options
+  async updateOffset({
+    requestKey,
+    group: name,
+    offset,
+    clientId,
+    ...queue
+  }: UpdateOffsetRequest): Promise<void> {
+    const { log, names, view, fences } = this.#options
     if (!log.leading) throw notLeader()
     // Only a refusal needs the barrier: an accepted update goes through the log.
     if (view.topic(queue.topic)?.queues[queue.queueId] === undefined) await readBarrier(log)
     const found = await this.#find(queue)
     if (offset > this.#queue(found).nextOffset) await readBarrier(log)
     this.#checkEnd(found, queueOffset(offset))
+    await fences.checkCommit(
+      { group: name, peer: clientId, isBroadcasting: false },
+      found.queue,
+      queue.topic,
+      offset,
+    )
     await this.#options.protocols.admitGrpc(name)
     const group = await names.contact(name, null)
     const { reply } = await log.propose(
@@ -197,12 +221,18 @@ export class QueueReads implements OffsetOperations {
     throw new BrokerError('OFFSET_NOT_FOUND', words)
   }
 
-  async queryOffset(name: QueueName, policy: OffsetPolicy): Promise<number> {
-    await readBarrier(this.#options.log)
+  async queryOffset(name: QueueName, policy: OffsetPolicy, peer?: string): Promise<number> {
+    const { log, reader, fences } = this.#options
+    await readBarrier(log)
     const queue = this.#queue(await this.#find(name))
     if (policy === 'beginning') return queue.minOffset
-    if (policy === 'end') return queue.nextOffset
-    return offsetByTime(this.#options.reader, queue, policy.time)
+    const offset = policy === 'end' ? queue.nextOffset : await offsetByTime(reader, queue, policy.time)
+    if (peer !== undefined) fences.noteQuery(peer, queue.queue, offset)
+    return offset
+  }
+
+  #fenceOf({ group, clientId }: PullRequest, { queue }: Found): Promise<OffsetFence | undefined> {
+    return this.#options.fences.of({ group, peer: clientId, isBroadcasting: false }, queue)
   }
 
   async #find({ topic: name, queueId }: QueueName): Promise<Found> {

@@ -66,6 +66,15 @@ export class EntryReader {
     }
   }
 
+  /** When an entry was appended; `undefined` if the ledger does not hold it. */
+  async timeOf(id: LedgerId, index: number): Promise<Millis | undefined> {
+    const page = this.#view.pageAt(id, index)
+    if (page === undefined) return undefined
+    const at = index - page.firstIndex
+    const pointers = await this.pointers(id, page)
+    return pointers && pointerAt(pointers, at).stampMs
+  }
+
   /** The first index that was appended at or after a log time; the end of the ledger when there is none. */
   async indexAt(id: LedgerId, timeMs: number): Promise<LedgerIndex> {
     const ledger = this.#view.ledgerById(id)

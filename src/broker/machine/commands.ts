@@ -29,6 +29,7 @@ import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
+import type { SetForks } from './consume/fork-table.ts'
 import type { SetNameValue } from './names/name-values.ts'
 import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
 import type { ChangeSettings } from './settings/settings-codec.ts'
@@ -367,6 +368,7 @@ export type Command =
   | SetGrace
   | SetLeases
   | SetNameValue
+  | SetForks
   | StageMessages
   | AppendStaged
   | ChangeSettings

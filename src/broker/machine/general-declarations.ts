@@ -12,9 +12,11 @@ import {
 } from '../../base/encoding/layout.ts'
 import type { CommandTable } from './codec/declaration.ts'
 import { REQUEST } from './codec/fields.ts'
+import { FORKS } from './consume/fork-table.ts'
 import { traceNoteRepeats } from './dedupe/dedupe-trace.ts'
 import {
   FIRST_LEVEL,
+  FORKS_LEVEL,
   LEASES_LEVEL,
   NAME_VALUES_LEVEL,
   NEWEST_LEVEL,
@@ -101,6 +103,19 @@ export const GENERAL_COMMANDS = {
     ],
     apply: setNameValue,
     diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  setForks: {
+    kind: 143,
+    versions: [{ level: FORKS_LEVEL, layout: struct({ forks: FORKS }) }],
+    apply: (state, command) => {
+      state.forkTable.set(command)
+      return { type: 'done' }
+    },
+    // Consumers drain a full disk, and must skip nothing meanwhile.
+    diskSpace: 'frees',
     isBulk: false,
     isLazy: false,
     trace: null,

@@ -225,3 +225,5 @@ export const JMS_COMMON_DEAD_LETTERS_LEVEL = 15
 export const JMS_DEAD_LETTER_ORIGINS_LEVEL = 15
 /** A relay queue keeps its relayed messages behind a cursor, which the step `resumeRelay` can set back (`mqtt/relay.ts`). */
 export const MQTT_RELAY_CURSOR_LEVEL = 16
+/** `setForks` records where restores, recoveries and site failovers have forked the log (`consume/fork-table.ts`). */
+export const FORKS_LEVEL = 16

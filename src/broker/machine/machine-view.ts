@@ -40,6 +40,7 @@ import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { isAbandoned } from './catalog/reclaim-groups.ts'
 import type { MqttView } from './mqtt/mqtt-state.ts'
+import type { Fork } from './consume/fork-table.ts'
 import type { NameValueView } from './names/name-values.ts'
 import { fenceOf } from './cluster/send-fence.ts'
 import type { LeaseView } from './lease/leases.ts'
@@ -203,6 +204,11 @@ export class MachineView {
   /** The key-value configuration of the name servers. */
   get nameValues(): NameValueView {
     return this.state.nameValues
+  }
+
+  /** Oldest first. */
+  get forks(): readonly Fork[] {
+    return this.state.forkTable.forks
   }
 
   /** Changes whenever a setting does. It is comparable only within one machine. */

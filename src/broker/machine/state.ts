@@ -36,6 +36,7 @@ import type { LossRow } from './retention/losses.ts'
 import type { MachineObserver } from './observer.ts'
 import { MqttState } from './mqtt/mqtt-state.ts'
 import { isLightQueueNumber, LIGHT_QUEUES_END } from './queue/light-queues.ts'
+import { ForkTable } from './consume/fork-table.ts'
 import { NameValues } from './names/name-values.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
@@ -87,6 +88,7 @@ export class MachineState {
   readonly users = new Users(this.rows)
   readonly settings = new SettingsTable(this.rows)
   readonly nameValues = new NameValues(this.rows)
+  readonly forkTable = new ForkTable(this.rows)
   readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined

@@ -3,6 +3,9 @@ import { UserMaintenance } from '../access/user-maintenance.ts'
 import { Activation } from '../activation.ts'
 import { BulkDriver } from '../bulk-driver.ts'
 import { NameResolver } from '../catalog/name-resolver.ts'
+import { ForkKeeper } from '../classic/fork-keeper.ts'
+import { readForks } from '../classic/forks.ts'
+import { OffsetFences } from '../classic/offset-fences.ts'
 import { RecentResets } from '../classic/recent-resets.ts'
 import { Arrivals } from '../consume/arrivals.ts'
 import { DeadLetters } from '../consume/dead-letter-operations.ts'
@@ -24,6 +27,7 @@ export interface OperationParts {
   readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly resets: RecentResets
+  readonly fences: OffsetFences
   readonly queueReads: QueueReads
   readonly deadLetters: DeadLetters
   readonly offsetReset: OffsetReset
@@ -40,7 +44,8 @@ export function wireOperations(parts: Earlier): OperationParts {
   const names = new NameResolver({ ...context, settings, peers: () => options.host.groupPeers() })
   const arrivals = new Arrivals(context.clock)
   const resets = new RecentResets(context.clock)
-  const queueReads = new QueueReads({ ...context, matcher, names, arrivals, traffic, protocols })
+  const fences = wireFences(parts)
+  const queueReads = new QueueReads({ ...context, matcher, names, arrivals, traffic, protocols, fences })
   const deadLetters = new DeadLetters({ ...context, names })
   const offsetReset = new OffsetReset({ ...context, names, resets, arrivals })
   const lite = new LiteOperations({ ...context, names, receivers })
@@ -64,6 +69,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     names,
     arrivals,
     resets,
+    fences,
     queueReads,
     deadLetters,
     offsetReset,
@@ -71,6 +77,18 @@ export function wireOperations(parts: Earlier): OperationParts {
     delays,
     operations,
   }
+}
+
+function wireFences({ options, context, jobs, time }: Earlier): OffsetFences {
+  const timeWithLeader = (): number => time.timeWithLeader()
+  const keeper = new ForkKeeper({
+    ...context,
+    timeWithLeader,
+    baseIndex: () => options.log.base.index,
+    readLocal: () => readForks(options),
+  })
+  jobs.add('leader', keeper)
+  return new OffsetFences({ ...context, timeWithLeader, forks: () => keeper.forks() })
 }
 
 /** Returns the only one of these jobs that other parts consult. */

@@ -7,7 +7,6 @@ import type { AmqpStore } from '../amqp/amqp-store.ts'
 import type { May } from '../amqp/destinations.ts'
 import { GroupReclaimer } from '../catalog/group-reclaimer.ts'
 import { ClassicBroker } from '../classic/classic-broker.ts'
-import { readForks } from '../classic/forks.ts'
 import { Deduplicator } from '../dedupe/deduplicator.ts'
 import { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 import { windowExpiryJob } from '../dedupe/window-expiry.ts'
@@ -136,7 +135,7 @@ function wireClassic(parts: Shared): Pick<Protocols, 'classic' | 'writePermissio
     leases: parts.leases,
     writePermission,
     timeWithLeader,
-    forks: () => readForks(options),
+    fences: parts.fences,
     names: parts.names,
     protocols: parts.protocols,
     operations: parts.operations,

@@ -122,8 +122,12 @@ async function requestOf(
   if (since !== undefined) return { ...request, fromTimeMs: since }
   if (from !== undefined || !follow) return { ...request, fromIndex: from ?? null }
   using client = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
-  const { lastIndex } = await client.call('Status', { ledger: name }, { timeoutMs: CALL_MS })
-  return { ...request, fromIndex: lastIndex + 1 }
+  const { lastIndex, lastAppendedAtMs } = await client.call(
+    'Status',
+    { ledger: name },
+    { timeoutMs: CALL_MS },
+  )
+  return { ...request, fromIndex: lastIndex + 1, previousAppendedAtMs: lastAppendedAtMs || null }
 }
 
 function print(entry: LedgerEntry, options: ReadOptions): void {

@@ -39,6 +39,7 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   CONDITION_FAILED: true,
   INCOMPLETE: true,
   INDEX_OUT_OF_RANGE: true,
+  LEDGER_FORKED: true,
   ILLEGAL_TOPIC: true,
   ILLEGAL_GROUP: true,
   INVALID_RECEIPT_HANDLE: true,

@@ -21,7 +21,7 @@ export interface ReadOptions {
 }
 
 /**
- * Resolves when the requested range has been sent or the client has cancelled. Throws LEDGER_NOT_FOUND and
+ * Resolves when the requested range has been sent or the client has cancelled. Throws LEDGER_NOT_FOUND, LEDGER_FORKED and
  * INDEX_OUT_OF_RANGE, also if the next entry is deleted during the read, and BUSY if there is no memory for a response.
  */
 export async function readStream(options: ReadOptions, request: ReadRequest, flow: Flow): Promise<void> {
@@ -29,10 +29,15 @@ export async function readStream(options: ReadOptions, request: ReadRequest, flo
   const { id, name, nextIndex } = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
   const last = lastOf(request, nextIndex - 1)
   let next: number = await startOf(options, request, id)
+  let isChecked = await checkPrevious(options, request, id)
   while (!flow.over.aborted && next <= last) {
     const ledger = view.ledgerById(id) ?? ledgerMissing(name)
     if (next >= ledger.nextIndex) {
       await watch.next(id, flow.over)
+      continue
+    }
+    if (!isChecked) {
+      isChecked = await checkPrevious(options, request, id)
       continue
     }
     requireHeld(ledger, next)
@@ -57,6 +62,28 @@ async function sendEntries(
   const entries = fromTimeMs === undefined ? found : found.filter((one) => one.appendedAtMs >= fromTimeMs)
   const hasRoom = entries.length === 0 ? Promise.resolve(true) : flow.send(codec.encode({ entries }))
   return { count: found.length, hasRoom }
+}
+
+/**
+ * Throws LEDGER_FORKED if the reader's previous entry belongs to a lost history, in which the same index had another time.
+ * Returns false if a stale read must first wait for that entry.
+ */
+async function checkPrevious(
+  { view, reader }: ReadOptions,
+  request: ReadRequest,
+  id: number,
+): Promise<boolean> {
+  const { ledger: name, fromIndex = 0, previousAppendedAtMs, stale } = request
+  if (previousAppendedAtMs === undefined || fromIndex <= 1) return true
+  const index = fromIndex - 1
+  if (index < (view.ledgerById(id) ?? ledgerMissing(name)).nextIndex) {
+    const timeMs = await reader.timeOf(id, index)
+    if (timeMs === undefined || timeMs === previousAppendedAtMs) return true
+  } else if (stale) return false
+  throw new BrokerError(
+    'LEDGER_FORKED',
+    `entry ${index} of ledger "${name}" is not the one that was read: the broker group was failed over or restored, or the ledger was created again. Read again from a time before that`,
+  )
 }
 
 /** The last index to send. */

@@ -19,8 +19,8 @@ import type {
  * A call that fails ends with a gRPC status; the metadata keys of the trailers say more: "dledger-code" names the
  * error, "dledger-outcome" is "none" (nothing happened and nothing will) or "unknown" (it may have happened or may
  * still happen). Codes of this service: LEDGER_NOT_FOUND, LEDGER_EXISTS, ILLEGAL_LEDGER, CONDITION_FAILED (another
- * last index than expected), LIMIT_REACHED (the ledger is full), INDEX_OUT_OF_RANGE, BAD_REQUEST, BUSY, DISK_FULL,
- * NO_LEADER, NOT_LEADER, TIMEOUT, CLOSED.
+ * last index than expected), LIMIT_REACHED (the ledger is full), INDEX_OUT_OF_RANGE, LEDGER_FORKED, BAD_REQUEST, BUSY,
+ * DISK_FULL, NO_LEADER, NOT_LEADER, TIMEOUT, CLOSED.
  */
 export type LedgerCalls = {
   /**
@@ -112,6 +112,11 @@ export interface ReadRequest {
   readonly follow: boolean
   /** Answer from what the asked member knows, without asking the leader: may miss the newest entries. */
   readonly stale: boolean
+  /**
+   * With `from_index`: the `appended_at_ms` of the entry before it, as the reader knows it. A site failover or a restore
+   * gives out indexes again. The read fails with LEDGER_FORKED if that entry was lost, unless its index has been trimmed.
+   */
+  readonly previousAppendedAtMs?: number
 }
 
 export interface ReadPageResponse {

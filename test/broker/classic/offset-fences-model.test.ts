@@ -1,9 +1,11 @@
-/** Classic consumers bring the offsets that a lost history has given them, and must get all the messages that it lacked. */
-import { expect, test } from 'vitest'
+/** Pulling consumers bring the offsets that a lost history has given them, and must get all the messages that it lacked. */
+import { afterEach, expect, test, vi } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscriptions.ts'
+import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { writeFailovers } from '../../../src/dledger/membership/failover-history.ts'
+import { DLedgerServer } from '../../../src/dledger/server.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { storedFor } from '../../support/stored.ts'
 
@@ -11,15 +13,27 @@ const QUEUE = { topic: 't', queueId: 0 }
 /** Offsets below this one mean the same in every history. */
 const COMMON = 2
 const END = 6
+const TERMS = { filter: ALL_MESSAGES, messagesMax: 2, pollUntilMono: 0, signal: new AbortController().signal }
+const STATUS = Object.getOwnPropertyDescriptor(DLedgerServer.prototype, 'status')
+
+afterEach(() => void vi.restoreAllMocks())
 
 /** One queue of a broker group that fails over. */
 class Site {
   sim: SimBroker
   readonly #failovers = []
   #options = {}
+  /** The lone member of the simulation has no peers and writes no configurations, so the test supplies both. */
+  readonly #configurations = []
+  standbyMatchIndex = 1
 
   constructor(sim: SimBroker) {
     this.sim = sim
+    const peers = () => [{ peer: 2, state: 'probe', matchIndex: this.standbyMatchIndex, silentTicks: 0 }]
+    vi.spyOn(DLedgerServer.prototype, 'status', 'get').mockImplementation(function (this: unknown) {
+      return { ...STATUS.get.call(this), peers: peers() }
+    })
+    vi.spyOn(LogStore.prototype, 'configurations', 'get').mockReturnValue(this.#configurations)
   }
 
   async fill(count: number): Promise<void> {
@@ -49,11 +63,24 @@ class Site {
     this.#failovers.push({ formerClusterId, clusterId, sourceId: 1, log, floor: 0, term: 1, details })
     await writeFailovers(this.sim.disk, this.#failovers)
     this.#options = { clusterId, foundedAt: lastIndex }
+    this.#configurations.push({
+      index: lastIndex,
+      configuration: { voters, votersOutgoing: [], learners: [] },
+    })
     await this.elect()
-    // The lone member of the simulation writes no configurations.
-    const configurations = [{ index: 1, configuration: { voters, votersOutgoing: [], learners: [] } }]
-    Object.defineProperty(this.sim.log, 'configurations', { value: configurations })
     await this.sim.run(1_500, 500)
+  }
+
+  /** A member that joined after the failovers has the log, but neither `foundedAt` nor `failovers.json`. */
+  async electNewcomer(): Promise<void> {
+    await writeFailovers(this.sim.disk, [])
+    this.#options = { clusterId: this.#failovers.at(-1).clusterId }
+    await this.elect()
+  }
+
+  async outlastFence(): Promise<void> {
+    await this.sim.run(STALE_OFFSETS_MS + 20_000, 20_000)
+    await this.sim.send('other', ['the next leader counts the time since the last entry as an outage'])
   }
 
   async elect(): Promise<void> {
@@ -79,6 +106,13 @@ class Consumer {
     for (let offset = 0; offset < Math.min(next, COMMON); offset++) this.received.add(offset)
   }
 
+  /** Returns the next offset. */
+  async pullAt(offset: number): Promise<number> {
+    const { sim } = this.#site
+    const request = { ...QUEUE, ...this.#who, ...TERMS, offset }
+    return (await sim.finish(sim.broker.classic.pull(request))).nextOffset
+  }
+
   async commit(isOfPull = false): Promise<void> {
     const { sim } = this.#site
     const request = { ...QUEUE, ...this.#who, requestKey: requestKey(), offset: this.consumed, isOfPull }
@@ -90,17 +124,11 @@ class Consumer {
   /** Pulls up to the end, and returns the offsets that it has skipped. */
   async drain(): Promise<number[]> {
     const { sim } = this.#site
-    const terms = {
-      filter: ALL_MESSAGES,
-      messagesMax: 2,
-      pollUntilMono: 0,
-      signal: new AbortController().signal,
-    }
     for (let pulls = 0, last = -1; last !== this.next; pulls++) {
       expect(pulls).toBeLessThan(2 * END)
       last = this.next
       const result = await sim.finish(
-        sim.broker.classic.pull({ ...QUEUE, ...this.#who, ...terms, offset: last }),
+        sim.broker.classic.pull({ ...QUEUE, ...this.#who, ...TERMS, offset: last }),
       )
       if (result.status === 'moved')
         for (const offset of this.received) if (offset >= this.consumed) this.received.delete(offset)
@@ -128,6 +156,25 @@ const HISTORIES: Record<string, (site: Site) => Promise<void>> = {
   },
   'a failover of the active site, after the other site had branched off': async (site) => {
     await site.fill(2)
+    await site.failOver(VOTER)
+    await site.fill(2)
+  },
+  'a failover and the election of a member that joined later': async (site) => {
+    await site.failOver(STANDBY)
+    await site.fill(4)
+    await site.electNewcomer()
+  },
+  'a long stay at the other site': async (site) => {
+    site.standbyMatchIndex = 0
+    await site.failOver(STANDBY)
+    await site.fill(4)
+    await site.outlastFence()
+    await site.electNewcomer()
+  },
+  'a repeated failover': async (site) => {
+    await site.failOver(STANDBY)
+    await site.fill(2)
+    await site.outlastFence()
     await site.failOver(VOTER)
     await site.fill(2)
   },
@@ -217,4 +264,63 @@ test('a consumer of an unknown branch returns to the stored offset', async () =>
   const consumer = new Consumer(site, 'g', 'a', 4, 4)
   await consumer.commit()
   expect(await consumer.drain()).toEqual([])
+})
+
+test('a repeated failover sends a broadcasting consumer back to the first fork, and no further', async () => {
+  const site = await siteAfter('a repeated failover', ['broadcast'])
+  expect(await new Consumer(site, 'broadcast', 'a', END, END).pullAt(END)).toBe(COMMON)
+})
+
+test('a broadcasting consumer is corrected although only the other site had its group', async () => {
+  const site = await siteAfter('one failover', [])
+  expect(await new Consumer(site, 'broadcast', 'a', 4, 4).drain()).toEqual([])
+})
+
+test('while the other site is absent, a consumer that has shown a valid offset seeks forward', async () => {
+  const site = await siteAfter('a long stay at the other site', ['g'])
+  const [valid, stale] = [new Consumer(site, 'g', 'a', 1, 1), new Consumer(site, 'g', 'b', 5, 5)]
+  expect([await valid.pullAt(1), await valid.pullAt(5)]).toEqual([3, END])
+  expect([await stale.pullAt(5), await stale.pullAt(1), await stale.pullAt(5)]).toEqual([1, 3, 1])
+  for (let half = 0; half < 2; half++) {
+    await stale.pullAt(1)
+    await site.sim.run(STALE_OFFSETS_MS / 2 + 20_000, 20_000)
+  }
+  expect(await stale.pullAt(5)).toBe(END)
+})
+
+test('while the other site is absent, a new consumer starts at the end that it has asked for', async () => {
+  const site = await siteAfter('a long stay at the other site', ['broadcast'])
+  const end = await site.sim.finish(site.sim.broker.queueReads.queryOffset(QUEUE, 'end', 'a'))
+  const pullAtEnd = (peer: string) => new Consumer(site, 'broadcast', peer, end, end).pullAt(end)
+  expect([await pullAtEnd('a'), await pullAtEnd('b')]).toEqual([END, COMMON])
+})
+
+test('the fence outlasts the return of the other site by its usual time, and stays ended', async () => {
+  const site = await siteAfter('a long stay at the other site', ['g'])
+  site.standbyMatchIndex = 1
+  await site.sim.run(60_000, 20_000)
+  expect(await new Consumer(site, 'g', 'a', 5, 5).pullAt(5)).toBe(1)
+  await site.outlastFence()
+  site.standbyMatchIndex = 0
+  await site.elect()
+  expect(await new Consumer(site, 'g', 'b', 5, 5).pullAt(5)).toBe(END)
+})
+
+test.each([
+  ['g', 4, 1],
+  ['g', END + 3, 1],
+  ['new', 4, COMMON],
+])('a gRPC consumer of group %s returns from offset %i to %i', async (group, stale, safe) => {
+  const { sim } = await siteAfter('one failover', [])
+  const { queueReads } = sim.broker
+  const who = { ...QUEUE, group, clientId: 'a' }
+  const commit = (offset: number) =>
+    sim.finish(queueReads.updateOffset({ ...who, requestKey: requestKey(), offset }))
+  const pull = (offset: number) => sim.finish(queueReads.pull({ ...who, ...TERMS, offset }))
+  if (group === 'g') await commit(1)
+  await expect(commit(stale)).rejects.toMatchObject({ code: 'ILLEGAL_OFFSET' })
+  expect(await pull(stale)).toEqual({ messages: [], nextOffset: safe })
+  expect((await pull(safe)).nextOffset).toBe(safe + 2)
+  await commit(safe + 2)
+  expect((await pull(safe + 2)).messages).toHaveLength(2)
 })

@@ -339,3 +339,29 @@ describe('changing', () => {
     sweeper.stop()
   })
 })
+
+test('a read that continues after an entry of another history is refused', async () => {
+  const one = await Case.start()
+  await one.unary('CreateLedger', { name: 'l' })
+  const { appendedAtMs } = await one.append('l', ['a', 'b'])
+  await one.sim.run(100)
+  await one.append('l', ['c'])
+  const after = (index: number, previousAppendedAtMs: number, stale = false) =>
+    one.readAll({ ledger: 'l', fromIndex: index + 1, previousAppendedAtMs, stale })
+  expect(await after(2, appendedAtMs)).toEqual(['3:c'])
+  for (const index of [2, 3, 4]) await expect(after(index, appendedAtMs + 1)).rejects.toThrow(/failed over/)
+  // A member that lags proves nothing.
+  expect(await after(4, appendedAtMs, true)).toEqual([])
+  await one.unary('Trim', { ledger: 'l', firstIndex: 3 })
+  expect(await after(2, appendedAtMs)).toEqual(['3:c'])
+})
+
+test('a stale read that waits for its previous entry checks it on arrival', async () => {
+  const one = await Case.start()
+  await one.unary('CreateLedger', { name: 'l' })
+  const reading = one.read({ ledger: 'l', fromIndex: 2, previousAppendedAtMs: 1, stale: true, follow: true })
+  await one.sim.run(100)
+  await one.append('l', ['a', 'b'])
+  expect(reading.texts).toEqual([])
+  await expect(one.sim.finish(reading.done)).rejects.toThrow(/failed over/)
+})

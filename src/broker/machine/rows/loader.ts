@@ -52,6 +52,7 @@ import {
   TABLE_DELETED_TOPICS,
   TABLE_ENDED_ENDS,
   TABLE_ENDED_TRANSACTION,
+  TABLE_FORKS,
   TABLE_FORWARD,
   TABLE_GRACE,
   TABLE_GROUP,
@@ -86,6 +87,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_LEASE,
   TABLE_SETTING,
   TABLE_NAME_VALUE,
+  TABLE_FORKS,
   TABLE_LOSS,
   TABLE_TOPIC,
   TABLE_GROUP,
@@ -254,6 +256,7 @@ export class StateLoader {
     yield* this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
     yield* this.#each(TABLE_SETTING, ({ key, value }) => state.settings.restore(key, value))
     yield* this.#each(TABLE_NAME_VALUE, ({ key, value }) => state.nameValues.restore(key, value))
+    yield* this.#each(TABLE_FORKS, ({ key, value }) => state.forkTable.restore(key, value))
     yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))
     yield* this.#each(TABLE_QUEUE_MAPPING, (row) => restoreQueueMapping(state.rows, state.topics.byId, row))

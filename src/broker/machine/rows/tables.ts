@@ -37,6 +37,7 @@
  *    86 compaction         nothing                              the latest compaction, and the copies
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
  *    89 queue mapping      u32 topic id                         the logical queue ids of a static topic
+ *    93 forks              nothing                              where the log has forked
  *    95 send page          u64 page number                      128 messages of the deduplication window
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
@@ -90,6 +91,7 @@ export const TABLE_COMPACTION = 86
 export const TABLE_REDRIVEN = 87
 export const TABLE_QUEUE_MAPPING = 89
 export const TABLE_NAME_VALUE = 91
+export const TABLE_FORKS = 93
 export const TABLE_SEND_PAGE = 95
 export const TABLE_MQTT_COUNTERS = 100
 export const TABLE_MQTT_HOLDER = 101

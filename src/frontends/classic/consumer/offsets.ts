@@ -10,14 +10,14 @@ import { addressText } from '../session/registrations.ts'
 import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
 
 export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
-  const ofQueue = (code: number, handle: (command: Command) => Promise<Reply>): Handler => ({
+  const ofQueue = (code: number, handle: (command: Command, peer: string) => Promise<Reply>): Handler => ({
     code,
     at: 'leader',
     permissions: (command) => [readsTopic(command)],
-    handle: (_: Call, command: Command) => handle(command),
+    handle: (call: Call, command: Command) => handle(command, addressText(call.peer)),
   })
-  const at = async (command: Command, position: 'beginning' | 'end'): Promise<Reply> =>
-    offsetReply(await broker.queueReads.queryOffset(queueNameOf(command), position))
+  const at = async (command: Command, position: 'beginning' | 'end', peer?: string): Promise<Reply> =>
+    offsetReply(await broker.queueReads.queryOffset(queueNameOf(command), position, peer))
   return [
     {
       code: RequestCode.QUERY_CONSUMER_OFFSET,
@@ -35,8 +35,8 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
       handle: (call, command) => commit(broker, call, command),
     },
     ofQueue(RequestCode.GET_MIN_OFFSET, (command) => at(command, 'beginning')),
-    ofQueue(RequestCode.GET_MAX_OFFSET, (command) => at(command, 'end')),
-    ofQueue(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (command) => offsetAtTime(broker, command)),
+    ofQueue(RequestCode.GET_MAX_OFFSET, (command, peer) => at(command, 'end', peer)),
+    ofQueue(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (command, peer) => offsetAtTime(broker, command, peer)),
     ofQueue(RequestCode.GET_EARLIEST_MSG_STORETIME, (command) => oldestTime(broker, command)),
   ]
 }
@@ -64,11 +64,11 @@ async function commit(broker: Broker, call: Call, command: Command): Promise<Rep
 }
 
 /** The first message at or after the time; with the boundary type UPPER, the last one at or before it. */
-async function offsetAtTime({ queueReads }: Broker, command: Command): Promise<Reply> {
+async function offsetAtTime({ queueReads }: Broker, command: Command, peer: string): Promise<Reply> {
   const queue = queueNameOf(command)
   const time = Math.max(0, Math.min(integerField(command, 'timestamp'), Number.MAX_SAFE_INTEGER - 1))
   if (textField(command, 'boundaryType', '').toUpperCase() !== 'UPPER') {
-    return offsetReply(await queueReads.queryOffset(queue, { time: millis(time) }))
+    return offsetReply(await queueReads.queryOffset(queue, { time: millis(time) }, peer))
   }
   const after = await queueReads.queryOffset(queue, { time: millis(time + 1) })
   return offsetReply(Math.max(after - 1, await queueReads.queryOffset(queue, 'beginning')))

@@ -30,7 +30,8 @@ export const updateOffset: LeaderPart = async (context, head, request) => {
   const queue = checkQueue(decoded.messageQueue)
   const offset = checkOffset(decoded.offset)
   if (wouldCreateGroup(context.view, head, group)) await requireGroup(context, group)
-  await context.offsets.updateOffset({ requestKey: head.requestKey, group, offset, ...queue })
+  const { requestKey, clientId } = head
+  await context.offsets.updateOffset({ requestKey, clientId, group, offset, ...queue })
   return [OK_REPLY]
 }
 
@@ -42,9 +43,9 @@ export const getOffset: LeaderPart = async ({ offsets }, _head, request) => {
 }
 
 /** Returns a queue's first offset, its end offset, or the offset of the first message stored at or after a time. */
-export const queryOffset: LeaderPart = async ({ offsets }, _head, request) => {
+export const queryOffset: LeaderPart = async ({ offsets }, { clientId }, request) => {
   const decoded = queryOffsetRequests.decode(request)
-  const offset = await offsets.queryOffset(checkQueue(decoded.messageQueue), policyOf(decoded))
+  const offset = await offsets.queryOffset(checkQueue(decoded.messageQueue), policyOf(decoded), clientId)
   return [queryOffsetResponses.encode({ status: OK, offset })]
 }
 

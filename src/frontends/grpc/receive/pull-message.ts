@@ -32,7 +32,14 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
   const pollUntilMono = clock.mono() + head.remainingMs
   const memory = budget?.replyMemory(signal)
   const { user } = splitClientId(head.clientId)
-  const pulling = offsets.pull({ ...parameters, user, pollUntilMono, signal, memory })
+  const pulling = offsets.pull({
+    ...parameters,
+    user,
+    clientId: head.clientId,
+    pollUntilMono,
+    signal,
+    memory,
+  })
   const pulled = await pulling.finally(() => memory?.release())
   const messages = hasCompressedBody(pulled.messages)
     ? await withPlainBodies(pulled.messages)

@@ -105,14 +105,21 @@ export class RemoteLedgers {
         next,
       )
       if (!follow) last = Math.min(last, lastIndex)
-      const newest = entries.at(-1)?.index
+      const newest = entries.at(-1)
       if (newest === undefined) {
         if (!follow || lastIndex >= last || (request.fromIndex ?? 0) > last) return
         continue
       }
-      if (!(await flow.send(readResponses.encode({ entries }))) || newest >= last) return
+      if (!(await flow.send(readResponses.encode({ entries }))) || newest.index >= last) return
       // A stale page from a member that lags would end the read early.
-      request = { ledger, follow, stale: false, fromIndex: newest + 1, toIndex: last }
+      request = {
+        ledger,
+        follow,
+        stale: false,
+        fromIndex: newest.index + 1,
+        previousAppendedAtMs: newest.appendedAtMs,
+        toIndex: last,
+      }
     }
   }
 

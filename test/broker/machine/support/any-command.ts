@@ -199,6 +199,16 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     const changes = [{ scope: 'topic', name: random.pick(TOPICS), key: 'quota.storedBytes', value }] as const
     return [{ type: 'changeSettings', request, changes }]
   },
+  ({ random }) => {
+    const fork = {
+      index: 7,
+      time: 9,
+      timeWithLeader: 8,
+      branchTime: 0,
+      otherSiteUntil: random.pick([undefined, 10]),
+    }
+    return [{ type: 'setForks', forks: random.pick([[], [fork]]) }]
+  },
   ({ request, text, random }) => [
     { type: 'setNameValue', request, namespace: 'n', key: text, value: random.pick([null, '', text]) },
   ],

@@ -100,6 +100,7 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'noteRepeats':
       case 'setLeases':
       case 'setNameValue':
+      case 'setForks':
       case 'changeSettings':
       case 'setGrace':
       case 'activate':

@@ -223,6 +223,13 @@ export const SAMPLES: readonly Command[] = [
     firstHeader: Buffer.alloc(48, 1),
     pointers: Buffer.alloc(42, 2),
   },
+  {
+    type: 'setForks',
+    forks: [
+      { index: 7, time: 9, timeWithLeader: 8, branchTime: 0, otherSiteUntil: 10 },
+      { index: 70, time: 90, timeWithLeader: 80, branchTime: 9, otherSiteUntil: undefined },
+    ],
+  },
   { type: 'setLeases', ttlMs: 65_000, names: ['lock/1/2', 'member/1/é'] },
   { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },

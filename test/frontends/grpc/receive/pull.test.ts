@@ -75,6 +75,7 @@ describe('PullMessage answers', () => {
     expect(system?.receiptHandle ?? '').toBe('')
     expect([next?.nextOffset, rest]).toEqual([5, []])
     expect(offsets.pulls[0]).toMatchObject({ group: 'billing', topic: 'orders', queueId: 1, offset: 4 })
+    expect(offsets.pulls[0]?.clientId).toEqual(expect.stringMatching(/./))
     expect(offsets.pulls[0]?.pollUntilMono).toBe(10_000)
   })
 
