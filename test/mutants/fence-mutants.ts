@@ -1,4 +1,4 @@
-/** Bugs that let a consumer or a ledger reader skip messages after a fork of the log. */
+/** Bugs that let a consumer that pulls skip messages after a fork of the log. */
 import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const FENCE_MUTANTS: readonly Mutant[] = [
@@ -56,19 +56,5 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
   ]),
   ...mutantsOf('broker/consume/offset-operations.ts', null, [
     ['serves a gRPC pull at a stale offset', 'fence?.admits(request.offset) === false', 'false'],
-  ]),
-  ...mutantsOf('frontends/ledger/read-stream.ts', null, [
-    [
-      'continues a ledger read after a lost entry',
-      'timeMs === undefined || timeMs === previousAppendedAtMs',
-      'true',
-    ],
-  ]),
-  ...mutantsOf('client/ledger-stream.ts', null, [
-    [
-      'resumes a ledger stream by its index alone',
-      'previousAppendedAtMs = entry.appendedAtMs',
-      'previousAppendedAtMs = null',
-    ],
   ]),
 ]
