@@ -36,11 +36,9 @@ export async function siteFailover(directory: string, flags: FailoverFlags): Pro
 
 export async function siteReturn(directory: string, flags: ReturnFlags): Promise<void> {
   const operator = terminalOperator(flags)
-  const { groups, rejoin } = await returnDeployment({ ...flags, directory }, realPorts(operator, flags))
-  if (flags.json === true) say(JSON.stringify({ groups, rejoin }))
-  for (const { path, messages } of groups.flatMap(({ files }) => files))
-    if (messages > 0)
-      operator.report(`To send the saved messages: ${cliCommand()} produce --resend ${shellWord(path)}`)
+  const result = await returnDeployment({ ...flags, directory }, realPorts(operator, flags))
+  const { groups } = result
+  if (flags.json === true) say(JSON.stringify(result))
   if (groups.some(({ emptied }) => emptied.length > 0))
     operator.report(`To give the empty hosts new members: ${serverCommand()} deploy ${shellWord(directory)}`)
   const absent = new Set(groups.flatMap((group) => group.absent.map(({ host }) => host)))

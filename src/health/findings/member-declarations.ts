@@ -61,7 +61,7 @@ export const MEMBER_DECLARATIONS = {
         case 'read-log':
           return `${who(member)} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
         case 'start-standby':
-          return `after a failover, bring the old site back with: ${cli} site return (${SITES_PAGE}#returning-the-old-site). Otherwise start the standby, or restore the network to it (${runbook('standby-behind')})`
+          return `after a failover, bring the old site back with: ${cli} site return (${SITES_PAGE}#returning-the-old-site). Otherwise start the standby, or restore the network to it (${runbook('standby-behind')}). If its site took over while this one was down, fail over to this site first, or that site supersedes it (${SITES_PAGE}#several-failovers)`
         case 'return-site':
           return returnAdvice(cli)
         case 'start-member': {

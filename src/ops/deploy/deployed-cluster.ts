@@ -76,7 +76,7 @@ export function checkCredentials(groups: readonly GroupVerdict[]): void {
     if (refusing === undefined || members.some(({ status }) => status !== undefined)) continue
     throw new BrokerError(
       'ILLEGAL_OPERATION',
-      `${refusing.endpoint} refuses the credentials in ${SECRET_FILES.profile}, which must be those of a super user: ${refusing.error}`,
+      `${refusing.endpoint} refuses the credentials in ${SECRET_FILES.profile}, which must be those of a super user. A failover or a restore can bring back an earlier secret: ${refusing.error}`,
     )
   }
 }

@@ -1,7 +1,8 @@
 /** Runs `site failover` and `site return` on the hosts of a deployment. */
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import { awaitsRejoin } from '../../health/status/cluster-findings.ts'
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import type { ClusterChanges } from '../../rpc/generated/cluster-types.ts'
@@ -15,13 +16,15 @@ import { type Deployment, hostsOf } from '../deployment/deployment.ts'
 import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
+import { cliCommand } from '../program-path.ts'
 import { clusterText } from '../record/check-directory.ts'
 import { mountFault } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import type { RecordKeeper } from '../record/record-keeper.ts'
-import { type FailoverRequest, type FailoverResult, failOver } from './fail-over.ts'
+import { type FailoverRequest, type FailoverResult, failOver, LEADER_WAIT_MS_MAX } from './fail-over.ts'
 import { withInstalledGroups } from './installed-groups.ts'
+import { clearPending, pendingFiles } from './lost-files.ts'
 import { type GroupReturn, type ReturnRequest, returnSite } from './return-site.ts'
 import type { SiteMember, SiteMembers } from './site-members.ts'
 
@@ -59,6 +62,8 @@ export async function failOverDeployment(
   ports: DeploymentPorts,
 ): Promise<FailoverResult & Partial<Rejoined>> {
   using deployed = await openDeployed(request, ports, request.to)
+  if (request.brokerGroup !== undefined && request.acceptDataLoss === true)
+    await checkRejoin(deployed, request)
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ failover: request.to })
   const result = await failOver({ ...deployed, onChange }, request)
   if (!result.done) return result
@@ -68,19 +73,46 @@ export async function failOverDeployment(
   return { ...result, rejoin: rejoined }
 }
 
-/** The return is unfinished while a group of the result has absent members. */
+/** The return is unfinished while a group of the result has absent members. `resend` has the files of all its runs. */
 export async function returnDeployment(
   request: DeployedReturnRequest,
   ports: DeploymentPorts,
-): Promise<{ readonly groups: GroupReturn[] } & Rejoined> {
+): Promise<{ readonly groups: GroupReturn[]; readonly resend: readonly string[] } & Rejoined> {
   using deployed = await openDeployed(request, ports)
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ return: true })
   const output = request.output ?? join(request.directory, 'LOST')
   const groups = await returnSite({ ...deployed, onChange }, { ...request, output })
   const rejoined = await finishRejoin(deployed, ports.operator)
-  if (groups.every(({ absent }) => absent.length === 0))
-    await deployed.keeper.setUnfinished({ return: undefined })
-  return { groups, rejoin: rejoined }
+  const isFinished = groups.every(({ absent }) => absent.length === 0)
+  if (isFinished) await deployed.keeper.setUnfinished({ return: undefined })
+  const resend = await pendingFiles(output)
+  const profile = `--profile ${shellWord(request.directory)}`
+  for (const path of resend)
+    ports.operator.report(
+      `To send the saved messages: ${cliCommand()} produce --resend ${shellWord(path)} ${profile}`,
+    )
+  if (isFinished) await clearPending(resend)
+  return { groups, resend, rejoin: rejoined }
+}
+
+/** A group refuses sends from its failover until its rejoin, which needs a leader of every other group. */
+async function checkRejoin(
+  { answers, leaderSites, clock }: Deployed,
+  { to, brokerGroup }: DeployedFailoverRequest,
+): Promise<void> {
+  const others = new Set(
+    (await answers()).flatMap(({ group, site }) => (site === to && group !== brokerGroup ? group : [])),
+  )
+  const leaderless = async (): Promise<string[]> => {
+    const leaders = await leaderSites()
+    return [...others].filter((group) => !leaders.has(group))
+  }
+  const missing = await pollUntil(leaderless, (groups) => groups.length === 0, LEADER_WAIT_MS_MAX, clock)
+  if (missing.length > 0)
+    throw new BrokerError(
+      'ILLEGAL_OPERATION',
+      `${brokerGroup} would refuse sends until it reaches a leader of ${missing.join(', ')}. Restore the link, or stop all members at the other site and omit --broker-group. "site return" then saves what only that site has. Nothing was changed.`,
+    )
 }
 
 /** A failover that was interrupted after its elections leaves groups that refuse sends. */
@@ -211,7 +243,11 @@ function refuseSelection(directory: string, places: readonly HostMember[]): neve
 /** The record with the cluster ids that the hosts have, which a failover changes. */
 function withIdsOf({ keeper, proposed, facts }: Claim): DeploymentRecord {
   const identities = [...facts.values()].flatMap((host) => [...host.identities.values()])
-  const groups = identities.map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
+  const newest = identities.filter(
+    (one) =>
+      !identities.some((other) => other.group === one.group && supersedes(other.clusterId, one.clusterId)),
+  )
+  const groups = newest.map(({ group, clusterId }) => [group, { clusterId, state: 'founded' }] as const)
   return { ...(keeper.record ?? proposed), groups: Object.fromEntries(groups) }
 }
 

@@ -61,7 +61,7 @@ interface Job {
 }
 
 /** Longer than an election, but short, because every real failover waits this long. */
-const LEADER_WAIT_MS_MAX = 5_000
+export const LEADER_WAIT_MS_MAX = 5_000
 
 const AT_STAKE = `What may be lost: whatever the other site acknowledged after these times. Its later messages are missing until "site return" saves them, messages consumed since then are delivered again, and later changes to topics and users are undone.
 Keep clients away from the other site: while it is cut off from this one, it can still accept messages.`
@@ -88,6 +88,8 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
   const staysActive = (group: string): boolean => leaders.has(group) && !renews(group)
   for (const [group] of groupsOf(members))
     if (staysActive(group)) report(`${group} is already active at ${request.to}.`)
+  if (members.some(({ group }) => !staysActive(group)))
+    report(`Stopping the members at ${request.to}. If the command is interrupted, repeat it.`)
   try {
     const surveyed = await all(
       groupsOf(members).flatMap(([group, own]) => (staysActive(group) ? [] : surveyGroup(group, own))),
@@ -177,7 +179,7 @@ function planText({ plan, isRenewal, result: { group, lastIndex, lastEntryTimeMs
       : `${group} continues from entry ${lastIndex} of member ${plan.failover.sourceId}${time}. Voters: ${plan.followers.toSorted((a, b) => a - b).join(', ')}.`,
     ...(isRenewal
       ? [
-          '  This site was active already. It founds a new epoch, which prevails if the other site has failed over too.',
+          '  This site can lead already. It founds a new epoch, which prevails over any earlier failover to the other site.',
         ]
       : []),
     ...plan.excluded.map((id) => `  Member ${id} is left out until "site return", because its log differs.`),

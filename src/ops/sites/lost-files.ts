@@ -1,11 +1,12 @@
 /**
  * The files with the lost messages of one superseded cluster, `NAME-1.jsonl` and so on. A file never changes, and a later
- * one has only what the earlier ones lack, so each is sent once. `.NAME.saved` lists the logs that need no further export.
+ * one has only what the earlier ones lack, so each is sent once. `.NAME.saved` lists the logs that need no further export, and
+ * `.FILE.pending` marks a file that no finished return has named yet.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream, existsSync } from 'node:fs'
-import { appendFile, mkdir, open, readFile, rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { appendFile, mkdir, open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
 import { PassThrough, type Readable, type Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { z } from 'zod'
@@ -72,6 +73,7 @@ export class LostFiles {
       const { data: summary } = SUMMARY.safeParse(JSON.parse(last || '{}'))
       if (summary === undefined) throw new Error('the export ended early')
       if (messages === 0 && number > 1) return undefined
+      if (messages > 0) await writeFile(markerOf(path), '', { flush: true })
       await renameDurably(part, path)
       return { path, messages, warnings: summary.warnings }
     } finally {
@@ -82,6 +84,20 @@ export class LostFiles {
   #pathOf(number: number): string {
     return `${this.#stem}-${number}.jsonl`
   }
+}
+
+/** The files in `directory` that have messages, and that no finished return has named. An interrupted run may have written them. */
+export async function pendingFiles(directory: string): Promise<string[]> {
+  const paths = existsSync(directory) ? (await readdir(directory)).map((name) => join(directory, name)) : []
+  return paths.filter((path) => paths.includes(markerOf(path))).toSorted()
+}
+
+export async function clearPending(paths: readonly string[]): Promise<void> {
+  for (const path of paths) await rm(markerOf(path), { force: true })
+}
+
+function markerOf(path: string): string {
+  return join(dirname(path), `.${basename(path)}.pending`)
 }
 
 /** `TERM/INDEX` for the last entry of each term of a log. */

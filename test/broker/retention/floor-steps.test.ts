@@ -30,7 +30,7 @@ function setUp({
     level: PASS_FLOOR_LEVEL,
     movedRoom: Number.POSITIVE_INFINITY,
     isCompacting: false,
-    mqtt: { filters: new Map() },
+    mqtt: { filters: new Map(), cluster: { fields: {} } },
     queues: () => [],
     stranded: () => [],
     copiedBytesFrom: () => 0,

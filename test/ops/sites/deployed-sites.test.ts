@@ -157,3 +157,30 @@ test.each([
     (await ports.finish(returnDeployment({ directory, trustDirectory: true }, ports))).groups,
   ).toMatchObject([{ returned: ['h2', 'h3'], absent }])
 })
+
+test('the run that finishes a return names the files of the earlier runs, and a later one does not', async () => {
+  const { directory, groups, ports, failOver } = setUp()
+  await failOver()
+  const resendsOf = async () => {
+    ports.lines.length = 0
+    const { resend } = await ports.finish(returnDeployment({ directory }, ports))
+    expect(ports.lines.filter((line) => line.includes('--resend'))).toHaveLength(resend.length)
+    return resend
+  }
+  const path = join(directory, 'LOST', 'g-prod-1.jsonl')
+  groups.g.fail('follow', [1])
+  expect(await resendsOf()).toEqual([path])
+  groups.g.repair()
+  expect(await resendsOf()).toEqual([path])
+  expect(ports.lines.at(-1)).toContain(`--resend ${path} --profile ${directory}`)
+  expect(await resendsOf()).toEqual([])
+})
+
+test('one group does not fail over while another has no leader, because it could not rejoin', async () => {
+  const { directory, groups, failOver } = setUp(['g', 'g1'])
+  writeFileSync(join(directory, 'deployment.yaml'), NEWER_FILE)
+  await expect(failOver({ brokerGroup: 'g' })).rejects.toThrow('until it reaches a leader of g1')
+  expect(groups.g.moved).toEqual([])
+  await failOver()
+  await expect(failOver({ brokerGroup: 'g' })).resolves.toMatchObject({ done: true })
+})

@@ -78,7 +78,7 @@ test.each([true, false])(
       groups: [{ lastIndex: 9 }],
     })
     expect([prevails(), sites.stopped]).toEqual([true, []])
-    expect(sites.lines.join()).toContain('This site was active already')
+    expect(sites.lines.join()).toContain('This site can lead already')
   },
 )
 

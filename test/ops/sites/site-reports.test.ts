@@ -42,6 +42,7 @@ describe('a failover', () => {
       groups: [{ group: 'g', lastIndex: 6, lastEntryTimeMs: 60_000, absent }],
     })
     expect(sites.lines).toEqual([
+      expect.stringMatching(/^Stopping the members at west/),
       'g continues from entry 6 of member 5, written at 1970-01-01T00:01:00.000Z. Voters: 4, 5.\n' +
         '  The member on h6 is left out until "site return": stop failed on h6',
       expect.stringMatching(/^What may be lost/),
@@ -56,6 +57,7 @@ describe('a failover', () => {
     expect(await failOver(sites, { to: 'west' })).toMatchObject({ done: true })
     expect(sites.lines).toEqual([
       'g is already active at west.',
+      expect.stringMatching(/^Stopping/),
       expect.stringContaining('needs no new failover'),
     ])
   })
@@ -196,7 +198,7 @@ describe('on a deployment', () => {
       groups: [{ absent: [{ host: 'h4', reason: 'no route' }] }],
     })
     expect(contacted.filter((host) => host === 'h4')).toEqual(['h4'])
-    expect(ports.lines[1]).toMatch(/^g continues/)
+    expect(ports.lines[2]).toMatch(/^g continues/)
   })
 
   test('each group rejoins from the addresses at its active site, or from all if it has no leader', async () => {
@@ -206,7 +208,7 @@ describe('on a deployment', () => {
       path,
       readFileSync(path, 'utf8').replace(
         '{name: g}]}',
-        '{name: g}]}, {sites: {east: [o], west: [p]}, groups: [{name: h}]}',
+        '{name: g}]}, {sites: {north: [o], south: [p]}, groups: [{name: h}]}',
       ),
     )
     const targets: unknown[] = []
