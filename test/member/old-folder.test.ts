@@ -514,7 +514,12 @@ test('a directory of format level 16 opens with its relay cursor and positions, 
   expect(cluster.fields.isElected).toBe(false)
   expect(cluster.fields.sources).toContainEqual({ name: 'left', clusterId: 'left-1', end: 7 })
 
-  const written = { index: 304, digest: 'b95666cc40196183' }
+  expect(machine.forks.map(({ index, otherSiteUntil }) => [index, otherSiteUntil])).toEqual([
+    [3, 0],
+    [7, undefined],
+  ])
+
+  const written = { index: 305, digest: '02a96d4ebb58fb6b' }
   expect(machine.digests().applied).toEqual(written)
   await expectReplay(storage, written)
   await closed(storage)
