@@ -100,7 +100,7 @@ export async function followFailovers(member: OfflineMember, failovers: readonly
     await appendConfiguration(member, log.shape, last)
 }
 
-async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<MemberSurvey> {
+async function surveyOf(member: OfflineMember, { index, inDoubt }: OfflineLog): Promise<MemberSurvey> {
   const { disk, logger, identity, tablesIndex = -1 } = member
   assert(!(await isSnapshotReceived(disk)), 'a received snapshot is installed before a survey')
   const { memberId: id, clusterId, folderId, fenced } = identity
@@ -130,6 +130,7 @@ async function surveyOf(member: OfflineMember, { index }: OfflineLog): Promise<M
     log: { runs: [{ first: base.index, term: base.term }, ...index.termRuns], lastIndex },
     startPosition: base.position,
     appliedIndex: logIndex(Math.min(Math.max(stateIndex, base.index), lastIndex)),
+    inDoubt,
     defect: defects.find(([applies]) => applies)?.[1],
     quorums: [[...voters], [...votersOutgoing]].filter((ids) => ids.length > 0),
     details,
@@ -154,7 +155,7 @@ function checkedDivergence(survey: MemberSurvey, failovers: readonly Failover[],
 }
 
 /** The successor may give an id of the discarded branch to another data directory, which the old record would refuse. */
-function survivingPeers({ peers }: Identity, { details }: Failover): Identity['peers'] {
+export function survivingPeers({ peers }: Pick<Identity, 'peers'>, { details }: Failover): Identity['peers'] {
   const isSurviving = ([id, start]: [string, PeerStart]): boolean =>
     details.members.some((one) => String(one.id) === id && ['', start.folderId].includes(one.folderId))
   return Object.fromEntries(Object.entries(peers).filter(isSurviving))

@@ -6,6 +6,7 @@ import { divergenceOf, isListed } from '../../dledger/membership/divergence.ts'
 import {
   canElectLeader,
   type FailoverPlan,
+  hasAllCommitted,
   knownClusterIds,
   planFailover,
 } from '../../dledger/membership/failover-plan.ts'
@@ -15,6 +16,7 @@ import {
   awaitLeaderSites,
   follow,
   groupsOf,
+  isUnstarted,
   type MemberAnswer,
   onPresent,
   readHistories,
@@ -59,7 +61,7 @@ interface Job {
 }
 
 /** Longer than an election, but short, because every real failover waits this long. */
-const LEADER_WAIT_MS_MAX = 5_000
+export const LEADER_WAIT_MS_MAX = 5_000
 
 const AT_STAKE = `What may be lost: whatever the other site acknowledged after these times. Its later messages are missing until "site return" saves them, messages consumed since then are delivered again, and later changes to topics and users are undone.
 Keep clients away from the other site: while it is cut off from this one, it can still accept messages.`
@@ -71,19 +73,23 @@ const UNCONFIRMED =
 export async function failOver(cluster: SiteMembers, request: FailoverRequest): Promise<FailoverResult> {
   const { report } = cluster
   const members = cluster.members.filter(({ site }) => site === request.to)
-  const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
-  for (const [group] of groupsOf(members)) {
+  const leaders = new Map(await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX))
+  const answers = await cluster.answers()
+  for (const [group, own] of groupsOf(members)) {
+    // The leader of an earlier epoch must not stop the repeat of an interrupted failover.
+    if (leaders.has(group) && isUnstarted(await readHistories(own), answers)) leaders.delete(group)
     const site = leaders.get(group) ?? request.to
     if (site === request.to) continue
     const message = `${group} still has a leader at site ${site}. Use "site switch", which loses nothing, or stop the members there first. --broker-group selects a single group`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }
-  const answers = await cluster.answers()
   const isInDoubt = (group: string): boolean => mayHaveFailedOver(answers, group, request.to)
   const renews = (group: string): boolean => request.acceptDataLoss === true && isInDoubt(group)
   const staysActive = (group: string): boolean => leaders.has(group) && !renews(group)
   for (const [group] of groupsOf(members))
     if (staysActive(group)) report(`${group} is already active at ${request.to}.`)
+  if (members.some(({ group }) => !staysActive(group)))
+    report(`Stopping the members at ${request.to}. If the command is interrupted, repeat it.`)
   try {
     const surveyed = await all(
       groupsOf(members).flatMap(([group, own]) => (staysActive(group) ? [] : surveyGroup(group, own))),
@@ -93,7 +99,9 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
       ...answers.flatMap(({ clusterId }) => clusterId ?? []),
     ]
     const epoch = nextEpoch(known, cluster.clock.wall(), randomBytes(4).toString('hex'))
-    const jobs = surveyed.map((one) => planGroup(one, epoch, renews(one.group), request))
+    const jobs = surveyed.map((one) =>
+      planGroup(one, epoch, { renews: renews(one.group), hasLeader: leaders.has(one.group) }, request),
+    )
     for (const job of jobs) report(planText(job))
     const mayLose = jobs.some(({ plan }) => plan.failover !== undefined)
     if (mayLose) report(AT_STAKE)
@@ -127,7 +135,7 @@ async function surveyGroup(group: string, members: readonly SiteMember[]): Promi
 function planGroup(
   { group, memberCount, surveys, absent }: SurveyedGroup,
   epoch: Epoch,
-  renews: boolean,
+  { renews, hasLeader }: { readonly renews: boolean; readonly hasLeader: boolean },
   request: FailoverRequest,
 ): Job {
   const refusal = (reason: string): BrokerError =>
@@ -149,8 +157,18 @@ function planGroup(
     )
   const plan = planned(renews)
   const source = surveys.find(({ id }) => id === plan.failover?.sourceId)
+  const isRenewal = renews && (hasLeader || canElectLeader(surveys))
+  if (
+    isRenewal &&
+    source !== undefined &&
+    request.allowMinority !== true &&
+    !hasAllCommitted(source, surveys)
+  )
+    throw refusal(
+      `${request.to} is active already, and a new epoch could lack messages that it has acknowledged, because too few of its voters are present and intact. Bring them back, or add --allow-minority`,
+    )
   const end = { lastIndex: source?.log.lastIndex, lastEntryTimeMs: source?.lastEntryTimeMs }
-  return { plan, isRenewal: renews && canElectLeader(surveys), surveys, result: { group, ...end, absent } }
+  return { plan, isRenewal, surveys, result: { group, ...end, absent } }
 }
 
 function planText({ plan, isRenewal, result: { group, lastIndex, lastEntryTimeMs, absent } }: Job): string {
@@ -161,7 +179,7 @@ function planText({ plan, isRenewal, result: { group, lastIndex, lastEntryTimeMs
       : `${group} continues from entry ${lastIndex} of member ${plan.failover.sourceId}${time}. Voters: ${plan.followers.toSorted((a, b) => a - b).join(', ')}.`,
     ...(isRenewal
       ? [
-          '  This site was active already. It founds a new epoch, which prevails if the other site has failed over too.',
+          '  This site can lead already. It founds a new epoch, which prevails over any earlier failover to the other site.',
         ]
       : []),
     ...plan.excluded.map((id) => `  Member ${id} is left out until "site return", because its log differs.`),

@@ -24,7 +24,7 @@ import {
 import type { Immediate, Session } from './session.ts'
 import { answers, type Seat, type World } from './world.ts'
 
-const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
+export const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
 
 export function simulatedCluster(session: Session, { sets }: Deployment): DeployedCluster & Disposable {
   const { world } = session
@@ -97,7 +97,7 @@ export async function verdictsFrom(world: World, endpoints: readonly string[]): 
   return judgeCluster(facts)
 }
 
-function isAt({ host, address }: Member, endpoint: string): boolean {
+export function isAt({ host, address }: Member, endpoint: string): boolean {
   return address.client === endpoint && answers(host)
 }
 
@@ -133,11 +133,11 @@ function admit(world: World, leader: Leader, admission: Admission): void {
     refuse(`member ${replaces} is not a voter or a standby, so it cannot be replaced`)
   const taken = seats.find((seat) => seat !== old && seat.peer === peer)
   if (taken !== undefined) refuse(`member ${taken.id} already uses one of these addresses`)
-  if (peerAt(leader, { id, peer }, membersIn(world)) === undefined)
-    refuse(`member ${id} does not answer at ${peer}`)
+  const { folderId } =
+    peerAt(leader, { id, peer }, membersIn(world))?.data ?? refuse(`member ${id} does not answer at ${peer}`)
   const goal = (old === undefined ? standbySite !== undefined : old.goal === 'standby') ? 'standby' : 'voter'
   const site = old?.site ?? standbySite ?? seats.find(({ isVoter }) => isVoter)?.site
-  changeSeats(leader, () => [...seats, { id, peer, client, isVoter: false, goal, replaces, site }])
+  changeSeats(leader, () => [...seats, { id, peer, client, isVoter: false, goal, replaces, site, folderId }])
 }
 
 /** Each of the named groups, and each group that they record, must have a leader. All then record each other. */

@@ -1,6 +1,8 @@
 /** Raft between the running members, without time: elections, replication and fencing are complete after `settle`. */
 import { isDeepStrictEqual } from 'node:util'
-import { supersededReason, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { nodeId } from '../../../src/base/brand.ts'
+import { storedSuccessor } from '../../../src/base/text/legacy-text.ts'
+import { epochFenceOf } from '../../../src/dledger/membership/epoch-fence.ts'
 import { configIn, type MemberConfig, ownAddress } from './units.ts'
 import {
   type Address,
@@ -11,6 +13,7 @@ import {
   type Membership,
   type Process,
   type Seat,
+  Violation,
   visibleOn,
   type World,
 } from './world.ts'
@@ -49,6 +52,17 @@ export function membershipOf({ data, config }: Pick<Member, 'data' | 'config'>):
   return { seats, highestId: Math.max(0, ...data.members) }
 }
 
+/** The voter sets of which each needs a majority. */
+export function quorumsOf({ seats, outgoing }: Membership): (readonly number[])[] {
+  return [seats.filter(({ isVoter }) => isVoter).map(({ id }) => id), ...(outgoing ? [outgoing] : [])]
+}
+
+export function isQuorum(membership: Membership, members: readonly Member[]): boolean {
+  return quorumsOf(membership).every(
+    (voters) => 2 * members.filter(({ data }) => voters.includes(data.memberId)).length > voters.length,
+  )
+}
+
 export function joinedOf({ log }: Data): readonly JoinedGroup[] {
   return log.findLast(({ joined }) => joined)?.joined ?? []
 }
@@ -82,6 +96,12 @@ export function peerAt(
   )
 }
 
+/** A member whose log has no membership dials the members of its failover, or else those of its configuration. */
+export function dialedBy(member: Member): readonly Address[] {
+  const { seats } = membershipOf(member)
+  return seats.length > 0 ? seats : (member.data.known ?? member.config.members)
+}
+
 /** A member tries the address in its log, and the one in its configuration. */
 function dials({ config }: Member, { address }: Member, logged: string): boolean {
   return (
@@ -93,19 +113,22 @@ function dials({ config }: Member, { address }: Member, logged: string): boolean
 /** Returns the leaders. */
 export function settle(world: World): Leader[] {
   const all = membersIn(world)
-  for (const member of all) greetPeers(member, all)
+  const fencedCount = (): number => all.filter(({ data }) => data.fenced !== undefined).length
+  // A fenced member fences the peers that greet it.
+  for (let before = -1; before < (before = fencedCount()); ) for (const member of all) greetPeers(member, all)
   const leaders: Leader[] = []
   const isFree = (one: Member): boolean => !leaders.some(({ followers }) => followers.includes(one))
   for (const member of all.toSorted((a, b) => Number(b.process.isLeader) - Number(a.process.isLeader))) {
     const { data, process } = member
-    const { seats } = membershipOf(member)
-    const voters = seats.filter(({ isVoter }) => isVoter)
-    const peers = seats.flatMap((seat) => peerAt(member, seat, all) ?? []).filter(isFree)
-    const votes = peers.filter(
-      (peer) => voters.some(({ id }) => id === peer.data.memberId) && compareLogs(peer.data, data) <= 0,
-    )
+    const membership = membershipOf(member)
+    const isVoter = quorumsOf(membership).some((voters) => voters.includes(data.memberId))
     const wasLeader = process.isLeader
-    process.isLeader = votes.includes(member) && 2 * votes.length > voters.length
+    process.isLeader = false
+    // A member campaigns until the change that takes its vote is committed (thesis 4.2.2).
+    if (!isFree(member) || (!isVoter && data.commitIndex === undefined)) continue
+    const peers = membership.seats.flatMap((seat) => peerAt(member, seat, all) ?? []).filter(isFree)
+    const votes = peers.filter((peer) => compareLogs(peer.data, data) <= 0)
+    process.isLeader = votes.includes(member) && isQuorum(membership, votes)
     if (!process.isLeader) continue
     const leader = { ...member, followers: peers }
     const term = Math.max(...peers.map((peer) => peer.data.term))
@@ -114,6 +137,11 @@ export function settle(world: World): Leader[] {
       data.log = [...data.log, { term: data.term }]
     }
     replicate(leader)
+    if (membership.outgoing !== undefined) changeSeats(leader, (seats) => seats)
+    if (!membership.seats.some((seat) => seat.isVoter && seat.id === data.memberId)) {
+      process.isLeader = false
+      return settle(world)
+    }
     leaders.push(leader)
   }
   for (const leader of leaders) refreshJoined(leader, leaders)
@@ -128,7 +156,11 @@ export function append(leader: Leader, entry: Omit<Entry, 'term'>): void {
 
 export function changeSeats(leader: Leader, change: (seats: readonly Seat[]) => readonly Seat[]): void {
   const before = membershipOf(leader)
-  const seats = change(before.seats)
+  const seats = change(before.seats).map((seat) => ({
+    ...seat,
+    folderId:
+      seat.folderId ?? (seat.id === leader.data.memberId ? leader.data.folderId : leader.data.peers[seat.id]),
+  }))
   append(leader, {
     membership: { seats, highestId: Math.max(before.highestId, ...seats.map(({ id }) => id)) },
   })
@@ -154,8 +186,16 @@ export function promoteLearners(world: World): void {
   }
 }
 
-function replicate({ data: { log, term }, followers }: Leader): void {
-  for (const { data } of followers) Object.assign(data, { log, term })
+/** Raft keeps a follower's log up to the last index with the leader's term. Throws `Violation` if that part differs. */
+export function replicate({ data: { log, term }, followers }: Leader, commitIndex?: number): void {
+  for (const { data, host } of followers) {
+    if (data.log.at(-1) !== log[data.log.length - 1]) {
+      const last = data.log.findLastIndex((entry, at) => entry.term === log[at]?.term)
+      if (data.log[last] !== log[last])
+        throw new Violation(`the log of ${data.group} on ${host.name} keeps entries of another branch`)
+    }
+    Object.assign(data, { log, term, commitIndex })
+  }
 }
 
 function compareLogs(one: Data, other: Data): number {
@@ -165,14 +205,23 @@ function compareLogs(one: Data, other: Data): number {
 /** The peer handshake fences a superseded member, and an empty one that has the id of another directory. */
 function greetPeers(member: Member, all: readonly Member[]): void {
   const { data: own } = member
-  for (const seat of membershipOf(member).seats) {
-    const { data } =
-      all.find((one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff) ?? {}
-    if (data === undefined) continue
-    if (supersedes(own.clusterId, data.clusterId))
-      data.fenced ??= supersededReason(own.clusterId, data.clusterId)
-    if (supersedes(data.clusterId, own.clusterId))
-      own.fenced ??= supersededReason(data.clusterId, own.clusterId)
+  for (const seat of dialedBy(member)) {
+    const other = all.find(
+      (one) => one.address.peer === seat.peer && one.host.isCutOff === member.host.isCutOff,
+    )
+    if (other === undefined) continue
+    const { data } = other
+    const fence = epochFenceOf(
+      { clusterId: own.clusterId, group: own.group, fromId: nodeId(own.memberId) },
+      {
+        clusterId: data.clusterId,
+        group: data.group,
+        ownId: nodeId(data.memberId),
+        isMember: (id) => dialedBy(other).some((one) => one.id === id),
+      },
+      storedSuccessor(data.fenced ?? '') === undefined ? undefined : data.fenced,
+    )
+    if (fence !== undefined) (fence.fenced === 'sender' ? own : data).fenced ??= fence.reason
     if (data.clusterId !== own.clusterId || data.memberId !== seat.id) continue
     if ((own.peers[seat.id] ??= data.folderId) !== data.folderId && data.log.length === 0)
       data.fenced ??= `member ${seat.id} comes with another data folder`

@@ -5,7 +5,7 @@ import { drawSiteSettings } from './plan.ts'
 
 test.each([
   [2, 'a cut switch, and failovers by both sites', ['fault: site switchCut', 'fault: site bothSites']],
-  [5, 'a failover of two groups', ['fault: site failover of a second group', 'reached: exported grpc']],
+  [50, 'a failover of two groups', ['fault: site failover of a second group', 'reached: exported grpc']],
 ])(
   'seed %i has one writer and every message after %s',
   async (seed, _, reached) => {
