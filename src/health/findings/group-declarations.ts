@@ -106,7 +106,7 @@ export const GROUP_DECLARATIONS = {
       fromSite: TEXT,
       toSite: TEXT,
       fromEndpoints: TEXTS,
-      remedy: oneOf('wait', 'fail-over-to-target', 'ask-former-site'),
+      remedy: oneOf('wait', 'fail-over-to-target', 'ask-former-site', 'restore-link'),
     },
     text: ({ fromSite, toSite }) => `the switch from site ${fromSite} to site ${toSite} was interrupted`,
     advice: ({ group, fromSite, toSite, fromEndpoints, remedy }, { cli }) => {
@@ -116,7 +116,8 @@ export const GROUP_DECLARATIONS = {
       const page = `(${SITES_PAGE}#an-interrupted-switch)`
       return {
         wait: 'check again in a few seconds: the group may still finish or abandon the switch by itself',
-        'fail-over-to-target': `${restore} stop this group's members at ${fromSite}, and run at ${toSite}: ${failover}. That loses no acknowledged message, and needs a leader of every other broker group that ${toSite} can reach. Do not fail over to ${fromSite}: ${toSite} may already accept messages ${page}`,
+        'fail-over-to-target': `${restore} stop this group's members at ${fromSite}, and run at ${toSite}: ${failover}. That loses no acknowledged message. Do not fail over to ${fromSite}: ${toSite} may already accept messages ${page}`,
+        'restore-link': `${restore} stop all members at ${fromSite}, and run at ${toSite}: ${cli} site failover conf --to ${toSite} --accept-data-loss. What the groups that are still active at ${fromSite} have accepted since the cut is then missing until "site return". This group cannot fail over alone, because it must rejoin them ${page}`,
         'ask-former-site': `${restore} run at ${fromSite}, and follow its advice: ${cli} status -e ${fromEndpoints.join(',')}. That site may have abandoned the switch and accept messages, so fail over to ${toSite} only on that advice, or if ${fromSite} is lost ${page}`,
       }[remedy]
     },

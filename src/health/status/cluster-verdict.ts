@@ -4,7 +4,7 @@ import { adviceOf, type Finding, reported, textsOf } from '../findings/finding.t
 import { activeSiteFindings } from './active-sites.ts'
 import { awaitsRejoin, clusterFindings, newestState, recordersOf } from './cluster-findings.ts'
 import { removedAmong } from './removed-groups.ts'
-import type { GroupFacts, GroupVerdict } from './status-facts.ts'
+import type { GroupFacts, GroupVerdict, MemberFacts } from './status-facts.ts'
 import { judgeGroup } from './status-verdict.ts'
 
 /**
@@ -15,7 +15,9 @@ export function judgeCluster(
   facts: readonly GroupFacts[],
   commands: Commands = { cli: 'dledger-cli' },
 ): GroupVerdict[] {
-  const found = facts.map((one) => judgeGroup(one, commands))
+  const othersOf = (own: GroupFacts): MemberFacts[] =>
+    facts.flatMap((one) => (one === own ? [] : one.members))
+  const found = facts.map((one) => judgeGroup({ ...one, others: othersOf(one) }, commands))
   const removed = removedAmong(found.flatMap((group) => newestState(group) ?? []))
   const all = found.filter(
     (group) => !removed.some((state) => state === newestState(group)) && !isReplaced(group, found),

@@ -13,7 +13,10 @@ type Interrupted = FindingOf<'switch-interrupted'>
 const NO_SWITCH: SiteSwitchState = { stage: 'none', index: 0, formerIds: [], targetIds: [] }
 
 /** `members` are those of a group without a leader. `undefined` if no switch is the cause. */
-export function interruptedSwitch(members: readonly MemberFacts[]): Interrupted | undefined {
+export function interruptedSwitch(
+  members: readonly MemberFacts[],
+  others: readonly MemberFacts[] = [],
+): Interrupted | undefined {
   const states = members.flatMap(({ status }) =>
     status === undefined || status.role === 'refused' ? [] : status,
   )
@@ -26,13 +29,20 @@ export function interruptedSwitch(members: readonly MemberFacts[]): Interrupted 
   if (states.some((state) => targetIds.includes(state.id) && switchOf(state).stage === 'final'))
     return undefined
   const former = witness.members.filter(({ id }) => formerIds.includes(id))
+  const toSite = siteOf(targetIds, witness.members) ?? ''
+  const remedy = remedyOf(pending, states)
+  // After a failover the group refuses sends until it has reached the leaders of all joined groups.
+  const isLeftBehind = ({ status }: MemberFacts): boolean =>
+    status !== undefined &&
+    witness.brokerGroups.some(({ name }) => name === status.group) &&
+    status.members.some(({ role, site }) => role === 'voter' && site !== toSite)
   return {
     code: 'switch-interrupted',
     group: witness.group,
     fromSite: siteOf(formerIds, witness.members) ?? '',
-    toSite: siteOf(targetIds, witness.members) ?? '',
+    toSite,
     fromEndpoints: former.map(({ clientEndpoint }) => clientEndpoint),
-    remedy: remedyOf(pending, states),
+    remedy: remedy === 'fail-over-to-target' && others.some(isLeftBehind) ? 'restore-link' : remedy,
   }
 }
 

@@ -40,6 +40,8 @@ export interface GroupFacts {
   readonly members: readonly MemberFacts[]
   /** Running members of the epochs that this one has superseded, by a site failover or `member recover`. */
   readonly superseded?: readonly SupersededMember[]
+  /** The members of the other groups that were found. */
+  readonly others?: readonly MemberFacts[]
   /** Entry points that do not answer and are not the address of any member. */
   readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error' | 'denied'>[]
 }

@@ -18,7 +18,7 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum): Finding
     status: status && { ...status, peers: status.peers.filter(({ id }) => !omitted.includes(id)) },
   }))
   return [
-    ...electionFindings(quorum),
+    ...electionFindings(facts, quorum),
     ...members.flatMap((member) => memberFindings(member, facts, quorum)),
     ...fenceFindings(quorum),
     ...linkFindings(members, quorum),
@@ -74,14 +74,15 @@ export function warningsOf(facts: GroupFacts, quorum: Quorum): Finding[] {
 
 type NoLeader = FindingOf<'no-leader'>
 
-function electionFindings(quorum: Quorum): Finding[] {
+function electionFindings({ others }: GroupFacts, quorum: Quorum): Finding[] {
   const { missing, voters } = quorum
   if (missing === undefined) return []
   const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
   const needed = majorityOf(voters.length)
   const counts = { ...missing, voters: voters.length, needed, running: voting.length }
   const remedy = electionRemedy(quorum, voting, needed)
-  const interrupted = fencedAmong(quorum) === undefined ? interruptedSwitch(quorum.members) : undefined
+  const interrupted =
+    fencedAmong(quorum) === undefined ? interruptedSwitch(quorum.members, others) : undefined
   if (interrupted !== undefined) return [{ code: 'no-leader', ...counts, remedy: 'end-switch' }, interrupted]
   if (remedy !== undefined) return [{ code: 'no-leader', ...counts, remedy }]
   const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)

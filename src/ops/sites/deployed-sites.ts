@@ -294,6 +294,7 @@ function deployedOf(
     async leaderSites() {
       const verdicts = await cluster.check()
       checkCredentials(verdicts)
+      for (const verdict of verdicts) checkHiddenLeader(verdict)
       const leaders = verdicts.flatMap(({ group, members }) =>
         members
           .filter(({ status }) => status?.role === 'leader')
@@ -332,6 +333,16 @@ function isEmpty({ set, group: { name }, host }: HostMember, { facts, keeper }: 
   const own = facts.get(host)
   if (own === undefined || own.identities.has(name) || own.damaged.has(name)) return false
   return mountFault(set, name, host, facts, keeper.record?.mounts ?? {}) === undefined
+}
+
+/** The sites can have different secrets after a fork, so a member that refuses the profile may be the missing leader. */
+function checkHiddenLeader({ group, members }: GroupVerdict): void {
+  const refusing = members.find(({ denied }) => denied !== undefined)
+  if (refusing === undefined || members.some(({ status }) => status?.role === 'leader')) return
+  throw new BrokerError(
+    'ILLEGAL_OPERATION',
+    `${refusing.endpoint} may lead ${group}, but refuses this directory's profile: ${refusing.error}\nGive the profile the secret that this site knows, which may be an earlier one, or stop that member.`,
+  )
 }
 
 function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, string | undefined][] {

@@ -16,7 +16,7 @@ const NEWER_FILE = FILE.replace('single}', 'single}, {name: g1}')
 const WEST = ['h4', 'h5', 'h6']
 
 /** The hosts have two groups. `names` are those that the members report. */
-function setUp(names = ['g']) {
+function setUp(names = ['g'], leaderless: object[] = []) {
   const directory = temporaryDirectory()
   writeFileSync(join(directory, 'deployment.yaml'), FILE)
   const groups = { g: new TwoSites([9, 9, 9], [4, 6, 5]), g1: new TwoSites([9, 9, 9], [7, 7, 7]) }
@@ -30,7 +30,7 @@ function setUp(names = ['g']) {
           findings: [],
           members: [{ endpoint: `h5:${port}`, status: { role: 'leader' } }],
         }
-      : { group, verdict: 'no leader', findings: [], members: [] }
+      : { group, verdict: 'no leader', findings: [], members: leaderless }
   const ports = new FakePorts(
     {
       observe: (_set, host) => model.host(host),
@@ -183,4 +183,14 @@ test('one group does not fail over while another has no leader, because it could
   expect(groups.g.moved).toEqual([])
   await failOver()
   await expect(failOver({ brokerGroup: 'g' })).resolves.toMatchObject({ done: true })
+})
+
+test('a member that refuses the profile may be the leader, and stops a failover', async () => {
+  const members = [
+    { endpoint: 'h1:8081', denied: 'credentials', error: 'wrong secret' },
+    { endpoint: 'h4:8081', status: { role: 'refused' } },
+  ]
+  const { groups, failOver } = setUp(['g'], members)
+  await expect(failOver()).rejects.toThrow('h1:8081 may lead g')
+  expect(groups.g.moved).toEqual([])
 })

@@ -227,6 +227,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two active sites on six hosts',
     ['lose most of site west', 'failover west --to west --allow-minority; killed before d: configure g0'],
   ],
+  [
+    'status names no failover of one group that could not rejoin the others',
+    'rare site events of two groups',
+    ['switch west --to west; link cut before a: send the joint change of g0'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
