@@ -74,6 +74,7 @@ export async function* readLedger(
               body,
               text: () => body.toString(),
             }
+            if (entry.index >= to) return
             from = entry.index + 1
             previousAppendedAtMs = entry.appendedAtMs
             progressAt = clock.mono()
