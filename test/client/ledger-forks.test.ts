@@ -8,7 +8,7 @@ import { codecOf } from '../../src/rpc/protos.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { dropped, fakeGroup } from './fake-group.ts'
 
-/** A group that fails over during its first read. The lists have the times of the entries. */
+/** A group that fails over during its first read, after two entries. The lists have the times of the entries. */
 function failingOver(before: readonly number[], after: readonly number[]) {
   let times = before
   return {
@@ -27,7 +27,7 @@ function failingOver(before: readonly number[], after: readonly number[]) {
         appendedAtMs,
         body: Buffer.alloc(0),
       }))
-      await take({ entries: entries.slice(first - 1) })
+      await take({ entries: entries.slice(first - 1, times === after ? undefined : 2) })
       if (times === after) return
       await new Promise(setImmediate)
       times = after
@@ -52,12 +52,15 @@ async function clientTimes(group: ReturnType<typeof failingOver>, options: objec
 
 test.each([
   ['reused indexes', {}, true, [10, 21, 31], [10, 20, 'LEDGER_FORKED']],
-  ['a shorter ledger', {}, false, [10], [10, 20, 'LEDGER_FORKED']],
   ['a fork before its first entry', { from: 'end' }, true, [10, 21, 31], ['LEDGER_FORKED']],
   ['a fork before its start', { after: { index: 2, appendedAt: new Date(19) } }, true, [], ['LEDGER_FORKED']],
   ['no fork if its entries survive', {}, true, [10, 20, 31], [10, 20, 31]],
 ])('the client reports %s', async (_, options, follow, after, expected) => {
   expect(await clientTimes(failingOver([10, 20], after), options, follow)).toEqual(expected)
+})
+
+test('the client reports a ledger that has become shorter during a read', async () => {
+  expect(await clientTimes(failingOver([10, 20, 30], [10]), {}, false)).toEqual([10, 20, 'LEDGER_FORKED'])
 })
 
 test('the reader of the CLI reports reused indexes', async () => {
