@@ -143,7 +143,7 @@ test('after a recovery, an old member that returns on a reused address is named,
 
   await fresh.signal('SIGKILL')
   old.start()
-  const returned = await statusShows(/which a recovery has superseded, and is fenced/)
+  const returned = await statusShows(/which "\S+" has superseded, and is fenced/)
   expect(returned.text.match(/^Group .* is [A-Z ]+/gm)).toEqual(['Group broker-test is DEGRADED'])
   expect(returned.text).toContain(`stop the process at ${old.endpoint}, and start member ${nextId} there`)
   expect(returned.text).not.toContain('member recover')
