@@ -41,7 +41,6 @@ export {
   plainPolicy,
   type RetryBackoff,
 } from '../machine/catalog/group-policy.ts'
-export { isTypeChangeInCluster } from '../machine/catalog/topic-changes.ts'
 export {
   acceptedTypes,
   DEAD_LETTER_PREFIX,

@@ -2,7 +2,8 @@
  * Decides whose state is the more recent, for whole groups and for single items. An outdated group has a prefix of its log, so
  * it knows the cluster-wide changes up to the time of that prefix. It makes no calls.
  */
-import { isTypeChangeInCluster, PERMISSION_READ } from '../../broker/api/catalog.ts'
+import { isTypeChangeInCluster } from '../../base/cluster/type-change.ts'
+import { PERMISSION_READ } from '../../broker/api/catalog.ts'
 import { TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
 import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { GroupInventory, TopicInventory, UserInventory } from '../../rpc/generated/cluster-types.ts'

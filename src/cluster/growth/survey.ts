@@ -1,9 +1,9 @@
 /** What the groups of a cluster hold at the start of a cluster-wide change. */
 import { randomUUID } from 'node:crypto'
 import { type GroupDirectory, isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
+import { isTypeChangeInCluster } from '../../base/cluster/type-change.ts'
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
 import {
-  isTypeChangeInCluster,
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_LITE,
   PERMISSION_READ,

@@ -1,5 +1,5 @@
 /** Compares the joined broker groups with each other: missing groups, broken links between groups, and drift. Pure. */
-import { isTypeChangeInCluster } from '../../broker/api/catalog.ts'
+import { isTypeChangeInCluster } from '../../base/cluster/type-change.ts'
 import type {
   CatalogSummary,
   MemberStatus,

@@ -97,13 +97,6 @@ export function typeChangeFault(state: MachineState, topic: Topic, messageType: 
   return reason && `topic ${topic.name} cannot change from ${from} to ${to}: ${reason}`
 }
 
-/** Whether a topic of a cluster can have changed between these types while it held messages. */
-export function isTypeChangeInCluster(before: number, after: number): boolean {
-  return [MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, MESSAGE_TYPE_FIFO].every(
-    (type) => acceptedTypes(before).includes(type) === acceptedTypes(after).includes(type),
-  )
-}
-
 function typeChangeObstacle(state: MachineState, topic: Topic, messageType: number): string | undefined {
   const had = (type: number): boolean => acceptedTypes(topic.messageType).includes(type)
   const differsIn = (type: number): boolean => had(type) !== acceptedTypes(messageType).includes(type)
