@@ -318,6 +318,8 @@ describe('a restore', () => {
     const survey = await surveyStep(config)
     expect(survey).toMatchObject({ id: 1, appliedIndex: manifest.appliedIndex, defect: expect.any(String) })
     expect(Math.abs(survey.lastEntryTimeMs - manifest.savedAtMs)).toBeLessThan(60_000)
-    await expect(exportStep(config, [], async () => {})).rejects.toThrow('none of these failovers superseded')
+    await expect(exportStep(config, { version: 1, failovers: [] }, async () => {})).rejects.toThrow(
+      'does not supersede cluster new',
+    )
   })
 })

@@ -208,12 +208,18 @@ describe('on a deployment', () => {
       path,
       readFileSync(path, 'utf8').replace(
         '{name: g}]}',
-        '{name: g}]}, {sites: {north: [o], south: [p]}, groups: [{name: h}]}',
+        '{name: g}]}, {sites: {east: [o], west: [p]}, groups: [{name: h}]}',
       ),
     )
     const targets: unknown[] = []
+    const plain = ports.openCluster()
+    await expect(failover({ brokerGroup: 'g' })).rejects.toThrow('until it reaches a leader of h')
+    expect(sites.moved).toEqual([])
+    // Group h loses its leader during the failover.
+    const led = { group: 'h', members: [{ endpoint: 'o:8081', status: { role: 'leader' } }], findings: [] }
     const cluster = {
-      ...ports.openCluster(),
+      ...plain,
+      check: async () => (sites.moved.length === 0 ? [led] : plain.check()),
       rejoin: async (groups) => (targets.push(...groups), { changes: ['a change'], warnings: [] }),
     }
     Object.assign(ports, { openCluster: () => cluster })
