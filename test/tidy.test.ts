@@ -165,7 +165,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'ops/import/',
     'ops/member/init-member.ts',
     'ops/restart/restart-ports.ts',
-    'ops/topic-restore/resend.ts',
   ].map((path) => [path, 'test/integration runs their commands'] as const),
   ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
     (path) =>

@@ -295,6 +295,13 @@ test('while the other site is absent, a new consumer starts at the end that it h
   expect([await pullAtEnd('a'), await pullAtEnd('b')]).toEqual([END, COMMON])
 })
 
+test('while the other site is absent, an end that was asked for minutes ago is not trusted', async () => {
+  const site = await siteAfter('a long stay at the other site', ['broadcast'])
+  const end = await site.sim.finish(site.sim.broker.queueReads.queryOffset(QUEUE, 'end', 'a'))
+  await site.sim.run(120_000, 20_000)
+  expect(await new Consumer(site, 'broadcast', 'a', end, end).pullAt(end)).toBe(COMMON)
+})
+
 test('the fence outlasts the return of the other site by its usual time, and stays ended', async () => {
   const site = await siteAfter('a long stay at the other site', ['g'])
   site.standbyMatchIndex = 1

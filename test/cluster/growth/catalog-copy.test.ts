@@ -1,9 +1,10 @@
-/** Users are copied between broker groups with their policies. */
+/** Users and consumer groups are copied between broker groups. */
 import { expect, test } from 'vitest'
 import { copyCatalog } from '../../../src/cluster/growth/catalog-copy.ts'
 import type { ClusterAccess } from '../../../src/cluster/growth/survey.ts'
 import { MQTT_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { entryOf } from '../../auth/support/world.ts'
+import { groupRequest } from '../../support/sim-broker.ts'
 import { World } from './world.ts'
 
 test('a policy with an Mqtt resource is copied only to a group that supports it', async () => {
@@ -22,4 +23,24 @@ test('a policy with an Mqtt resource is copied only to a group that supports it'
   expect(world.at('b').sim.broker.users.user('fleet')).toBeUndefined()
   await copy(MQTT_LEVEL)
   expect(world.at('b').sim.broker.users.user('fleet')?.entries).toEqual(entries)
+})
+
+test.each([true, false])('a consumer group that reads a topic keeps its FIFO setting (%s)', async (fifo) => {
+  const world = await World.start('a', 'b')
+  const group = groupRequest('g', 'earliest', 0, 9)
+  await world.finish(world.at('a').sim.admin.createGroup({ ...group, fifo: !fifo }))
+  const { sim } = world.at('b')
+  await world.finish(sim.admin.createGroup({ ...group, fifo }))
+  await world.finish(sim.admin.createTopic('t', 0, 1))
+  await sim.send('t', ['read'])
+  await world.finish(sim.receive({ group: 'g' }))
+  const [source, target] = [await world.inventory('a'), await world.inventory('b')]
+  const access = { at: (name: string) => world.at(name).steps } as unknown as ClusterAccess
+  expect(
+    await world.finish(copyCatalog(access, source, target, { onlyMissing: false, dryRun: false })),
+  ).toEqual({
+    changes: ['copy user root from a to b'],
+    warnings: [expect.stringContaining('b keeps consumer group g')],
+  })
+  expect((await world.inventory('b')).consumerGroups).toEqual(target.consumerGroups)
 })

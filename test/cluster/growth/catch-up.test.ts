@@ -303,3 +303,15 @@ test('a group rejoins although the members at its lost site are unreachable', as
   await world.restore(await world.backUp('b'))
   expect((await world.join(['a', 'b'])).rejoined).toEqual(['b'])
 })
+
+test('a sync leaves the kept copy of a former topic without the placement of its successor', async () => {
+  const world = await start()
+  const backup = await world.backUp('b')
+  await world.finish(world.at('a').sim.admin.deleteTopic('t'))
+  await create(world, 't', MESSAGE_TYPE_FIFO)
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  const { changes } = await world.finish(world.at('a').admin.sync({ importFrom: [], dryRun: false }, NEVER))
+  expect(changes).toEqual([])
+  expect(machine(world, 'b').topic('t')?.placement).toBeUndefined()
+})

@@ -74,3 +74,20 @@ test('a copy withholds a retention that would delete messages', async () => {
   expect(settingsOf(world, 'b')).toEqual([CHECKS])
   expect(warnings).toEqual([expect.stringContaining('b keeps its setting retention.bytes')])
 })
+
+test('a rejoin warns that it keeps a retention whose removal would delete messages', async () => {
+  const world = await World.withSegments(1 << 17, 'a', 'b')
+  const longer = { ...HOURS, value: 10_000 }
+  await set(world, 'a', longer)
+  await world.join(['a', 'b'])
+  const { sim } = world.at('b')
+  await world.finish(sim.admin.createTopic('t', 0, 1))
+  for (let at = 0; at < 4; at++) await sim.send('t', [String(at).padEnd(50_000, '.')])
+  const backup = await world.backUp('b')
+  await set(world, 'a', { ...HOURS, value: undefined })
+  await world.restore(backup)
+  for (const name of ['a', 'b']) world.at(name).sim.clock.wallOffsetMs = 1_000 * 3_600_000
+  const { warnings } = await world.join(['a', 'b'])
+  expect(settingsOf(world, 'b')).toEqual([longer])
+  expect(warnings).toContainEqual(expect.stringContaining('"config unset retention.hours --broker-groups b"'))
+})

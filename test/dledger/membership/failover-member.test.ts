@@ -507,6 +507,17 @@ test('after a fail-back before the return, the other branch returns from the com
   ])
 })
 
+test('a member stores each failover of its history once', async () => {
+  const { group, east, west } = await twoSites()
+  await stop(group.members)
+  await follow(east, await failOver(west))
+  const failovers = await failOver(west, true)
+  await follow(east, failovers)
+  expect(failovers).toHaveLength(2)
+  const stored: unknown = JSON.parse(Buffer.from(east[0].disk.bytesOf('failovers.json')).toString())
+  expect(FAILOVER_HISTORY.parse(stored).failovers).toEqual(failovers)
+})
+
 test('a returned member forgets the peers that only its discarded branch had', async () => {
   const { group, east, west } = await twoSites()
   await stop(group.members)

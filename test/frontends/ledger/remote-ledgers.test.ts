@@ -49,3 +49,16 @@ test('a call to a group that stays down fails long before its deadline', async (
   expect(await append()).toMatchObject({ code: 'NO_LEADER', outcome: 'none' })
   expect(clock.mono()).toBeLessThan(DUE_MS / 2)
 })
+
+test('only the first page of a stale read may be stale', async () => {
+  const asked: boolean[] = []
+  const call = async (_group: string, _method: string, request: Buffer): Promise<Buffer> => {
+    const index = asked.push(codecOf('dledger.v1.ReadRequest').decode(request).stale)
+    const page = { ledgerId: 1, lastIndex: 2, entries: [{ index, body: Buffer.from('x') }] }
+    return Buffer.from(codecOf('dledger.v1.ReadPageResponse').encode(page))
+  }
+  const flow = { over: new AbortController().signal, send: async () => true }
+  const remote = new RemoteLedgers(locator as LedgerLocator, call, new ManualClock())
+  await remote.read({ ledger: 'l', follow: false, stale: true }, flow)
+  expect(asked).toEqual([true, false])
+})

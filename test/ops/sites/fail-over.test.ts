@@ -21,6 +21,13 @@ test('a minority fails over only with both --allow-minority and --accept-data-lo
   expect(sites.members[3]?.survey.quorums).toEqual([[4]])
 })
 
+test('a member that answers but cannot be stopped does not fail the failover of a majority', async () => {
+  const sites = new TwoSites([9, 9, 9], [5, 5, 5])
+  sites.fail('stop', [6])
+  expect(await failOver(sites, CONSENT)).toMatchObject({ done: true, groups: [{ absent: [{ host: 'h6' }] }] })
+  expect(sites.moved).toEqual([4, 5])
+})
+
 test('a repeat adds a late member, unless it has entries that the new cluster lacks', async () => {
   const sites = new TwoSites([9, 9, 9], [5, 4, 6])
   sites.fail('all', [5, 6])

@@ -7,6 +7,7 @@ import { exportMessagesAfter } from '../../../src/backup/export-messages.ts'
 import { parseAnyLine, parseExportedLine } from '../../../src/backup/exported-message.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../src/base/limits.ts'
+import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
 import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
 import { LedgerService } from '../../../src/frontends/ledger/service.ts'
 import { LOG_LIMITS } from '../../../src/ops/member/offline-member.ts'
@@ -53,10 +54,10 @@ class Site {
   }
 
   /** A member that has the log up to here, and continues on its own. */
-  async branch(): Promise<Site> {
+  async branch(options: SimBrokerOptions = {}): Promise<Site> {
     const clock = new ManualClock()
     clock.advance(this.sim.clock.mono() + 5_000)
-    return Site.start({ after: { clock, disk: this.sim.disk.copy(), kv: this.sim.kv.copy() } })
+    return Site.start({ ...options, after: { clock, disk: this.sim.disk.copy(), kv: this.sim.kv.copy() } })
   }
 
   async call(name: string, request: object) {
@@ -94,17 +95,21 @@ class Site {
   }
 
   /** As `data export`. */
-  exportAgainst(site: Site): Promise<string[]> {
+  async exportAgainst(site: Site): Promise<string[]> {
+    return (await this.compareWith(site)).lines
+  }
+
+  compareWith(site: Pick<Site, 'call'>) {
     const stores = { disk: this.sim.disk.copy(), kv: this.sim.kv.copy(), spareKv: new SimKv() }
     const source = { ...stores, clock: new ManualClock(), logger: new QuietLogger(), limits: this.#limits }
     return withDirectoryState(source, async (state) => {
       const lines: string[] = []
-      await exportLackingEntries(state, {
+      const counts = await exportLackingEntries(state, {
         group: 'a',
         ledger: (name) => ClusterLedger.find(name, site, new SimKv()),
         write: async (line) => void lines.push(Buffer.from(line).toString()),
       })
-      return lines
+      return { lines, counts }
     })
   }
 
@@ -151,6 +156,54 @@ test.each(['site return', 'data export'])(
   },
 )
 
+test('an export counts the common, the resent, the missing and the damaged entries', async () => {
+  const old = await Site.start({ segmentBytes: 1 << 17 })
+  await old.call('CreateLedger', { name: ledger })
+  await old.append(['first', 'tick'])
+  const active = await old.branch({ segmentBytes: 1 << 17 })
+  for (const text of ['resent', 'damaged', 'lost']) await old.append([text])
+  await active.append(['meanwhile', 'resent'])
+  // Damage in the last segment would end the log.
+  await old.sim.finish(old.sim.admin.createTopic('filler', 0, 1))
+  for (let n = 0; n < 10; n++) await old.sim.send('filler', [`${n}`.padEnd(16_000)])
+  await old.sim.run(12_000, 500)
+  await old.sim.finish(old.sim.broker.close())
+  old.sim.disk.edit(segmentPath(0), (bytes) => bytes.with(Buffer.from(bytes).indexOf('damaged'), 0))
+  const { lines, counts } = await old.compareWith(active)
+  expect(previews(lines)).toEqual(['lost'])
+  expect(counts).toEqual([{ ledger, present: 3, missing: 1, unreadable: 1, needsCreation: false }])
+})
+
+test('an export without entries of its own does not read the later entries of the running ledger', async () => {
+  const { old, active } = await forked()
+  await active.append(['meanwhile'])
+  const read: number[] = []
+  const call = async (name: string, request: object) => {
+    const response = await active.call(name, request)
+    if (name === 'ReadPage') read.push(...response.entries.map(({ index }) => index))
+    return response
+  }
+  expect(await old.compareWith({ call })).toMatchObject({ lines: [], counts: [{ present: 2 }] })
+  expect(Math.max(...read)).toBe(2)
+})
+
+test('an empty entry at the very end of a segment is exported', async () => {
+  const segmentBytes = 1 << 17
+  const old = await Site.start({ segmentBytes })
+  await old.call('CreateLedger', { name: ledger })
+  const appendPadded = async (size: number): Promise<number> => {
+    const { end } = old.sim.log
+    await old.append(['x'.repeat(size), ''])
+    return old.sim.log.end - end - size
+  }
+  let overhead = 0
+  while (segmentBytes - old.sim.log.end > 40_000) overhead = await appendPadded(20_000)
+  const fork = old.sim.log.lastIndex
+  await appendPadded(segmentBytes - old.sim.log.end - overhead)
+  expect(old.sim.log.end).toBe(segmentBytes)
+  expect(previews(await old.exportAfter(fork))).toEqual([expect.stringContaining('x'), ''])
+})
+
 test('a ledger that only the old site had is created with its retention, if that is asked for', async () => {
   const [old, active] = [await Site.start(), await Site.start()]
   const retention = { entriesMax: 2, bytesMax: 4_096, ageMsMax: 86_400_000, whenFull: 1 }
@@ -173,7 +226,7 @@ test('an append that commits after the next attempt has read the ledger is store
     if (name === 'Append') await active.resend(lines)
     return active.call(name, request)
   }
-  await active.resend(lines, { client: { call } })
+  expect(await active.resend(lines, { client: { call } })).toEqual({ appended: 0, present: 1 })
   expect(await active.texts()).toEqual(['first', 'tick', 'lost'])
 })
 
