@@ -119,9 +119,13 @@ test('a made-up Read gives consecutive entries within its bounds, or a refusal',
   const property = fc.asyncProperty(requestsOf('Read'), async (request) => {
     const entries = await read(request).catch((error: unknown) => {
       if (!(error instanceof GrpcFailure)) throw error
-      expect([GrpcCode.INVALID_ARGUMENT, GrpcCode.NOT_FOUND, GrpcCode.OUT_OF_RANGE], error.message).toContain(
-        error.code,
-      )
+      const codes: number[] = [GrpcCode.INVALID_ARGUMENT, GrpcCode.NOT_FOUND, GrpcCode.OUT_OF_RANGE]
+      // A made-up time of the previous entry looks like a fork.
+      if (error.message.includes('is not the one that was read')) {
+        expect(reads.decode(request).previousAppendedAtMs).toBeDefined()
+        codes.push(GrpcCode.FAILED_PRECONDITION)
+      }
+      expect(codes, error.message).toContain(error.code)
       return []
     })
     const [first] = entries

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { logIndex, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
-import { successorOf } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { nextEpoch, successorOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { forceSingleVoter } from '../../../src/dledger/membership/forced-recovery.ts'
 import { type Identity, IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { QuietLogger, settle } from '../../support/manual-clock.ts'
@@ -37,7 +37,7 @@ async function identityOf(member: SimMember): Promise<Identity> {
 async function recover({ clock }: SimGroup, member: SimMember): Promise<number> {
   const identity = await identityOf(member)
   const own = { id: member.id, peer: 'a:1', client: 'a:2' }
-  const clusterId = successorOf(identity.clusterId, { generation: 1, random: '00000000' })
+  const clusterId = successorOf(identity.clusterId, nextEpoch([identity.clusterId], 0, '00000000'))
   const parts = { disk: member.disk, clock, logger: new QuietLogger(), shape: SHAPE }
   return forceSingleVoter({ ...parts, identity, clusterId, own, appliedIndex: logIndex(0) })
 }
