@@ -73,8 +73,9 @@ async function checkPrevious(
   request: ReadRequest,
   id: number,
 ): Promise<boolean> {
-  const { ledger: name, fromIndex = 0, previousAppendedAtMs, stale } = request
-  if (previousAppendedAtMs === undefined || fromIndex <= 1) return true
+  const { ledger: name, fromIndex = 0, fromTimeMs, previousAppendedAtMs, stale } = request
+  // A request can carry both starts, and the time then prevails.
+  if (previousAppendedAtMs === undefined || fromIndex <= 1 || fromTimeMs !== undefined) return true
   const index = fromIndex - 1
   if (index < (view.ledgerById(id) ?? ledgerMissing(name)).nextIndex) {
     const timeMs = await reader.timeOf(id, index)

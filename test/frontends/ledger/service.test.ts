@@ -356,6 +356,14 @@ test('a read that continues after an entry of another history is refused', async
   expect(await after(2, appendedAtMs)).toEqual(['3:c'])
 })
 
+test('a read that starts at a time checks no previous entry, even if it also has an index', async () => {
+  const one = await Case.start()
+  await one.unary('CreateLedger', { name: 'l' })
+  await one.append('l', ['a'])
+  const request = { ledger: 'l', fromIndex: 9, fromTimeMs: 0, previousAppendedAtMs: 1, stale: true }
+  expect(await one.readAll(request)).toEqual(['1:a'])
+})
+
 test('a stale read that waits for its previous entry checks it on arrival', async () => {
   const one = await Case.start()
   await one.unary('CreateLedger', { name: 'l' })
