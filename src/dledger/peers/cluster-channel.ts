@@ -225,6 +225,9 @@ export class ClusterChannel {
       return { reason, code: isJoined ? 'group-removed' : 'other' }
     }
     if (isSameOrSuccessor(clusterId, recorded)) return undefined
+    // A removed group drains itself, which would outlast a later failover to this branch.
+    if (supersedes(recorded, clusterId))
+      return { reason: `"${group}" knows broker group "${name}" in the later epoch "${recorded}"` }
     return {
       code: 'group-removed',
       reason: `"${group}" knows broker group "${name}" with cluster id "${recorded}", not "${quoted(clusterId)}": ${GROUP_REMOVED}`,

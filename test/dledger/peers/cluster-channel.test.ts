@@ -138,7 +138,7 @@ test('successors of recorded clusters connect, and a superseded cluster is disco
   await saw(/"up"/)
   recorded.set('g', 'id-g.r2-0123abcd')
   b.transport.cluster.groupsChanged()
-  await saw(/"refused".*id-g\.r2/)
+  await saw(/"refused".*later epoch .*id-g\.r2(?!.*removed)/)
   expect(b.transport.cluster.inbound).toEqual([])
 })
 
