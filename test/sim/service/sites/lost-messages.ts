@@ -136,7 +136,9 @@ export class LostMessages {
       cluster.tally.add(`reached: exported ${undecided ? 'undecided' : (owed.get(id) ?? 'unacknowledged')}`)
       if (undecided) continue
       assert(!exported.has(id), 'a message is exported once', { id })
-      assert(!recalled.has(key) && transactions.get(key) !== false, 'no withdrawn message is exported', {
+      // A branch can continue a deposed leader's copy of a send, whose retry the survivor has stored and recalled.
+      const isRecalled = recalled.has(key) && !repeated.includes(key)
+      assert(!isRecalled && transactions.get(key) !== false, 'no withdrawn message is exported', {
         id,
       })
       exported.add(id)
