@@ -304,6 +304,8 @@ export class DLedgerServer<Reply> {
     this.#references.stop()
     this.#proposals.leadershipLost()
     this.requests.stop()
+    // A new leader may still be applying the entries before its term.
+    this.#serveFrom = null
     this.#setLeading(false)
   }
 

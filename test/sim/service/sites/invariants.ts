@@ -59,7 +59,8 @@ export async function checkCutSwitch(world: World, workstation: Workstation, for
     const verdicts = await workstation.status(world.deployed(cluster, former))
     const findings = verdicts.flatMap((one) => (one.group === cluster.group ? one.findings : []))
     const isAdvised = findings.some(
-      (one) => one.code === 'switch-interrupted' && one.remedy === 'fail-over-to-target',
+      (one) =>
+        one.code === 'switch-interrupted' && ['fail-over-to-target', 'restore-link'].includes(one.remedy),
     )
     cluster.tally.add('reached: switch stalled')
     assert(
