@@ -66,6 +66,7 @@ function samples() {
       part('sim', 3000, `${BACKGROUND_SIM} --seeds 24`),
       part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 40`),
       part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 4`),
+      part('sim-year', 1500, `${BACKGROUND_SIM} --ring year --seeds 3`),
       part('sim-operator', 1500, `nice -n 19 ${SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`),
     ]),
   ]
@@ -81,6 +82,7 @@ function campaigns() {
     part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
     part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
+    part('sim-year', 3600, `${SIM} --ring year --seeds 100`),
     part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
     part('sim-operator-sites', 3600, `${SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
     part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),

@@ -17,6 +17,8 @@ export const INDEX_FOLDER = 'index'
 export interface IndexStore {
   open(path: string): Promise<Kv>
   destroy(path: string): Promise<void>
+  /** As in `MessageIndexOptions`. */
+  readonly runWords?: number
 }
 
 const LEVEL_STORE: IndexStore = {
@@ -85,6 +87,7 @@ export class MemberQueries {
         scheduler,
         applied,
         isDiskScarce,
+        ...(options.store?.runWords !== undefined && { runWords: options.store.runWords }),
         clock,
         logger,
       })

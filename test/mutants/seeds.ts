@@ -18,6 +18,7 @@ describe.each<[Kind, number]>([
   ['directed', 2 * DIRECTED.length],
   ['service', 30],
   ['sites', 100],
+  ['year', 12],
 ])('%s', (kind, count) => {
   test.each(Array.from({ length: count }, (_, at) => at + 1))(
     'seed %i holds',

@@ -9,13 +9,15 @@ import { runSeed, type Verdict } from './run-seed.ts'
 import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
 import { drawDirectedSettings, drawServiceSettings } from './service/settings.ts'
 import { drawSiteSettings } from './service/sites/plan.ts'
+import { drawYearSettings } from './service/year/plan.ts'
 import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 
 /**
  * `log`, `broker`, `ledger`: the core ring with that state machine. `node`: the log service. `service`: brokers.
- * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site.
+ * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site. `year`: its seeds
+ * that keep messages for a year.
  */
-export type Kind = 'log' | 'broker' | 'ledger' | 'node' | 'service' | 'directed' | 'sites'
+export type Kind = 'log' | 'broker' | 'ledger' | 'node' | 'service' | 'directed' | 'sites' | 'year'
 export type AnyVerdict = Verdict | NodeVerdict | ServiceVerdict
 
 export interface Smallest {
@@ -28,7 +30,7 @@ export interface Smallest {
 const TWICE_EVERY = 49
 
 /** The mean length of a long run's fault phase. */
-const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service' | 'directed' | 'sites'>, number>> = {
+const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service' | 'directed' | 'sites' | 'year'>, number>> = {
   log: 68_000,
   broker: 12_000,
   ledger: 12_000,
@@ -52,7 +54,7 @@ export async function runLong(
   without: readonly string[] = [],
   keepLines = 0,
 ): Promise<AnyVerdict> {
-  if (kind === 'service' || kind === 'directed' || kind === 'sites')
+  if (kind === 'service' || kind === 'directed' || kind === 'sites' || kind === 'year')
     return runOne(kind, seed, without, keepLines)
   return run(kind, seed, without, keepLines, (settings) => stretch(settings, LONG_UNITS[kind]))
 }
@@ -67,6 +69,7 @@ async function run(
   if (kind === 'service') return runServiceSeed(drawServiceSettings(seed, without), keepLines)
   if (kind === 'directed') return runServiceSeed(drawDirectedSettings(seed, without), keepLines)
   if (kind === 'sites') return runServiceSeed(drawSiteSettings(seed, without), keepLines)
+  if (kind === 'year') return runServiceSeed(drawYearSettings(seed, without), keepLines)
   if (kind === 'node') {
     return runNodeSeed(change(drawNodeSettings(seed, without.filter(isNodeFault))), keepLines)
   }
@@ -87,12 +90,13 @@ const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
 
 /** The rotation of kinds. With both rings, every third seed is `node`; in long runs every sixth is `broker`. */
 export function kindsOf(ring: string, machine: string, length: Length): readonly Kind[] {
-  if (!['core', 'node', 'service', 'directed', 'sites', 'both'].includes(ring))
+  if (!['core', 'node', 'service', 'directed', 'sites', 'year', 'both'].includes(ring))
     throw new Error(`no such ring: ${ring}`)
   const core = MACHINES[machine]
   if (core === undefined) throw new Error(`no such machine: ${machine}`)
   if (ring === 'core') return core
-  if (ring === 'node' || ring === 'service' || ring === 'directed' || ring === 'sites') return [ring]
+  if (ring === 'node' || ring === 'service' || ring === 'directed' || ring === 'sites' || ring === 'year')
+    return [ring]
   if (length === 'short') return [...core, 'node']
   const [log = 'log', other = log] = core
   return [log, 'node', other, log, 'node', log]

@@ -16,6 +16,8 @@ export class MemberClock implements Clock {
   readonly #rate: number
   #isOver = false
   wallOffsetMs = 0
+  /** Time that has passed for the process without a timer firing. */
+  monoOffsetMs = 0
 
   constructor(scheduler: Scheduler, rate: number) {
     this.#scheduler = scheduler
@@ -24,7 +26,7 @@ export class MemberClock implements Clock {
   }
 
   mono(): number {
-    return ((this.#scheduler.now - this.#start) / 1000) * this.#rate
+    return ((this.#scheduler.now - this.#start) / 1000) * this.#rate + this.monoOffsetMs
   }
 
   wall(): Millis {

@@ -31,6 +31,7 @@ const HELP = `npm run sim -- [options]
                    service: whole brokers with retention, clients and the conservation check,
                    directed: short seeds of whole brokers, each aimed at a condition such as full disks,
                    sites: whole brokers at two sites, with switches, failovers and returns,
+                   year: whole brokers that keep messages through a year of commands, settings and faults,
                    operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core
@@ -148,7 +149,7 @@ async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = ['node', 'service', 'directed', 'sites'].includes(kind)
+  const ring = ['node', 'service', 'directed', 'sites', 'year'].includes(kind)
     ? `--ring ${kind}`
     : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''

@@ -43,7 +43,7 @@ export class Summary implements Sums {
   twice = 0
 
   add(kind: Kind, verdict: AnyVerdict, twice: boolean): void {
-    const ring = kind === 'directed' || kind === 'sites' ? 'service' : kind
+    const ring = kind === 'directed' || kind === 'sites' || kind === 'year' ? 'service' : kind
     this.rings[ring === 'node' || ring === 'service' ? ring : 'core'].add(verdict)
     if (twice) this.twice++
   }

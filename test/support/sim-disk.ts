@@ -47,6 +47,8 @@ export class SimDisk implements FolderDisk {
   hook: ((operation: DiskOperation) => void | Promise<void>) | undefined
   /** Writes beyond this many bytes in all files fail with ENOSPC, after a part. */
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /** The space of what is simulated without files, such as tables. */
+  otherBytes = (): number => 0
   /** Whether the bytes that a write skips take no space. They stay free if they are written later. */
   hasSparseFiles = false
   /** Top-level folders that are other file systems, which no rename enters or leaves. */
@@ -132,8 +134,12 @@ export class SimDisk implements FolderDisk {
     return this.#durableNames.get(path)?.rot(prng) ?? false
   }
 
-  /** How many bytes all files hold. */
   get usedBytes(): number {
+    return this.fileBytes + this.otherBytes()
+  }
+
+  /** How many bytes all files hold. */
+  get fileBytes(): number {
     let used = 0
     for (const inode of this.#names.values()) used += inode.size - inode.holeBytes
     return used

@@ -14,6 +14,16 @@ export class SimKv implements Kv {
   #rows = new Map<string, Uint8Array>()
   #tail: (readonly KvWrite[])[] = []
 
+  #bytes: number | undefined
+
+  /** The size of all keys and values. */
+  get bytes(): number {
+    if (this.#bytes !== undefined) return this.#bytes
+    let bytes = 0
+    for (const [key, value] of this.#rows) bytes += key.length + value.byteLength
+    return (this.#bytes = bytes)
+  }
+
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     await this.hook?.('get')
     return this.#rows.get(textOf(key))?.slice()
@@ -23,6 +33,7 @@ export class SimKv implements Kv {
     await this.hook?.('batch')
     const copy = writes.map(({ key, value }) => ({ key: key.slice(), value: value?.slice() ?? null }))
     apply(this.#rows, copy)
+    this.#bytes = undefined
     this.#tail.push(copy)
   }
 
@@ -71,6 +82,7 @@ export class SimKv implements Kv {
     this.#tail.length = prng.below(this.#tail.length + 1)
     this.settle()
     this.#rows = new Map(this.#durable)
+    this.#bytes = undefined
   }
 
   /** The present rows in tables of their own, which no hook delays. */

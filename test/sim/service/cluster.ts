@@ -6,6 +6,7 @@ import { crc32 } from '../../../src/base/crc32.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/ports.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import type { BackupFrame } from '../../../src/dledger/snapshot/backup-frames.ts'
 import { Links } from '../links.ts'
 import { MemberClock } from '../member-clock.ts'
@@ -50,6 +51,8 @@ export class Cluster implements MemberEnvironment {
   /** The number of successful calls. */
   answered = 0
   lostBelow = 0
+  /** The format level that the members of a site or year ring take their peers to support. */
+  levelMax = NEWEST_LEVEL
   checkTransaction: MemberEnvironment['checkTransaction'] = () => false
   watch: MemberEnvironment['watch'] = (_, broker) => this.accounts.watch(broker)
   openService: MemberEnvironment['openService']

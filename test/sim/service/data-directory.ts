@@ -1,4 +1,5 @@
 /** The simulated data directory of one member, which the production code opens, backs up and restores. */
+import type { IndexStore } from '../../../src/admin/member-queries.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import type { BrokerError } from '../../../src/base/errors.ts'
@@ -26,6 +27,9 @@ import { SimDisk } from '../../support/sim-disk.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { LOG_SHAPE } from './settings.ts'
 
+/** Runs of the index are small, as segments are. */
+const INDEX_RUN_WORDS = 1024
+
 export interface OpenOptions {
   readonly clock: Clock
   readonly logger: Logger
@@ -52,6 +56,10 @@ export interface Backup {
 export class DataDirectory {
   readonly disk: SimDisk
   kv: SimKv
+  /** The message index. Only the year ring stores one. */
+  index = new SimKv()
+  /** Whether the tables and the index take space on the disk. */
+  countsStores = false
   /** Whether a fault has ever damaged or deleted the tables. Otherwise a rebuild indicates a bug. */
   wasDamaged = false
   /** Whether the current tables are corrupt. */
@@ -62,6 +70,15 @@ export class DataDirectory {
     disk.hasSparseFiles = true
     this.disk = disk
     this.kv = kv
+    disk.otherBytes = () => (this.countsStores ? this.kv.bytes + this.index.bytes : 0)
+  }
+
+  get indexStore(): IndexStore {
+    return {
+      open: async () => this.index,
+      destroy: async () => void (this.index = new SimKv()),
+      runWords: INDEX_RUN_WORDS,
+    }
   }
 
   /** Restores a backup, as `dledger snapshot restore` does. */
@@ -127,8 +144,10 @@ export class DataDirectory {
       disk.crash(powerLoss)
       this.kv.crash(powerLoss)
     }
-    const { wasDamaged, isCorrupt } = this
-    return Object.assign(new DataDirectory(disk, this.kv.durable()), { wasDamaged, isCorrupt })
+    if (powerLoss === null) this.index.settle()
+    const { wasDamaged, isCorrupt, countsStores } = this
+    const carried = { wasDamaged, isCorrupt, countsStores, index: this.index.durable() }
+    return Object.assign(new DataDirectory(disk, this.kv.durable()), carried)
   }
 
   /** Deletes the tables of a stopped member. */

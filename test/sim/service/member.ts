@@ -102,6 +102,8 @@ interface Process {
   readonly clock: MemberClock
   readonly rebuilds: Rebuilds
   core?: MemberCore
+  /** The operations of the disk and the tables that are in progress. */
+  pendingCount: number
   serve: Serve | null
   service: Service | null
 }
@@ -144,6 +146,10 @@ export class ServiceMember {
     return this.service !== null
   }
 
+  get isDiskIdle(): boolean {
+    return (this.#process?.pendingCount ?? 0) === 0
+  }
+
   get server(): Broker['log'] {
     assert(this.service !== null, 'the member is running', { id: this.id })
     return this.service.broker.log
@@ -170,6 +176,7 @@ export class ServiceMember {
     const process: Process = {
       clock: new MemberClock(this.#world.scheduler, 1),
       rebuilds,
+      pendingCount: 0,
       serve: null,
       service: null,
     }
@@ -219,8 +226,10 @@ export class ServiceMember {
   /** Resolves after a delay, or never if the process has ended by then. */
   #delay(process: Process, us: number): Promise<void> {
     const { scheduler } = this.#world
+    process.pendingCount++
     return new Promise((resolve) => {
       scheduler.at(scheduler.now + us, () => {
+        process.pendingCount--
         if (this.#process === process) resolve()
       })
     })

@@ -57,6 +57,8 @@ export interface NewMessage {
   /** The value of a user property. */
   readonly text: string
   readonly timeToLiveMs?: number | undefined
+  /** The keys under which the index finds a classic message. */
+  readonly keys?: readonly string[] | undefined
   /** The name under which MQTT subscribers get it. */
   readonly mqttName?: string
 }
@@ -181,5 +183,6 @@ function classicProperties(message: NewMessage): Properties {
     [MESSAGE_TYPE_DELAY]: { TIMER_DELIVER_MS: String(value) },
     [MESSAGE_TYPE_TRANSACTION]: { TRAN_MSG: 'true' },
   }
-  return { UNIQ_KEY: id, TAGS: halfOf(key), ...userProperties(message), ...typed[messageType] }
+  const keys = message.keys && { KEYS: message.keys.join(' ') }
+  return { UNIQ_KEY: id, TAGS: halfOf(key), ...keys, ...userProperties(message), ...typed[messageType] }
 }

@@ -15,6 +15,7 @@ import { initialFrames, initialPosition } from './initial-state.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
 import { isAboutUnreadable, reasonsIn, statusOf } from './status.ts'
+import { runYear } from './year/year.ts'
 
 /** No run lasts this long unless the simulator itself hangs. */
 const RUN_LIMIT_MS = 1_800_000
@@ -44,7 +45,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     }
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
-    if (settings.sites === undefined) {
+    if (settings.sites === undefined && settings.year === undefined) {
       const { verdict, reasons } = statusOf(cluster)
       failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
     }
@@ -72,8 +73,9 @@ async function run(
   progress: { committed: number; terms: number; isDone: boolean },
 ): Promise<void> {
   const { settings, tally } = cluster
-  if (settings.sites !== undefined) {
-    await new Sites(cluster, settings.sites).run()
+  if (settings.sites !== undefined || settings.year !== undefined) {
+    if (settings.sites !== undefined) await new Sites(cluster, settings.sites).run()
+    if (settings.year !== undefined) await runYear(cluster, settings.year)
     const { index, term } = newestOf(cluster)
     return void Object.assign(progress, { committed: index, terms: term, isDone: true })
   }

@@ -4,6 +4,7 @@ import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { TURN_UNITS } from '../../../src/base/scheduler.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
+import type { YearFeature, YearPlan } from './year/plan.ts'
 
 /** The conditions that have their own load, episode and checks, in `conditions`. */
 export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
@@ -44,7 +45,10 @@ export const SERVICE_FAULTS = [
   ...CLIENT_CONDITIONS,
 ] as const
 
-export type ServiceFault = (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number] | SiteFeature
+export type ServiceFault =
+  | (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
+  | SiteFeature
+  | YearFeature
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
 export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, writeBytesMax: 200_000 }
@@ -91,6 +95,8 @@ export interface ServiceSettings {
   readonly isDirected?: boolean
   /** Only in the site ring. */
   readonly sites?: SitePlan
+  /** Only in the year ring. */
+  readonly year?: YearPlan
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 

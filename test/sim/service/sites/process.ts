@@ -27,6 +27,7 @@ import { stub } from '../status.ts'
 import type { Host } from './host.ts'
 
 const FRONT_ENDS = [proxyFrontEnd, mqttFrontEnd, amqpFrontEnd, ledgerFrontEnd, adminFrontEnd]
+const VOLATILE_INDEX = { open: async () => new SimKv(), destroy: async () => undefined }
 const NO_TLS = {
   mode: 'optional',
   certificates: { warnings: [] },
@@ -50,6 +51,11 @@ export async function openProcess(
   const setup = setupOf(host, ports)
   const network = { sockets, seed: prng.uint32() }
   const link = new PeerLink(setup.config, clock, logger, () => undefined, ports.failed, network)
+  const levelOf = link.levelOf.bind(link)
+  link.levelOf = (id) => {
+    const level = levelOf(id)
+    return level && Math.min(level, cluster.levelMax)
+  }
   const storage = await openStorage(host, ports, link)
   if (storage === undefined || ports.isOver()) return undefined
   const parts = await assemble(setup, storage, link, memberFacts)
@@ -99,7 +105,7 @@ function setupOf(host: Host, ports: ProcessPorts): MemberSetup {
       seed: () => prng.uint32(),
       schedule,
       memory: processMemoryOf(host.member),
-      indexStore: { open: async () => new SimKv(), destroy: async () => undefined },
+      indexStore: cluster.settings.year === undefined ? VOLATILE_INDEX : host.member.directory.indexStore,
     },
   }
 }

@@ -1,0 +1,203 @@
+/**
+ * What the broker has promised to keep. It follows from what clients sent, received and acknowledged, and from what the
+ * operator's commands announced. Nothing here reads the broker's state.
+ */
+import { assert } from '../../../../src/base/assert.ts'
+
+export const ENDS_ONLY_AS_ANNOUNCED = 'a command announces the kept messages that it ends'
+
+export interface Sent {
+  readonly key: string
+  readonly sentMs: number
+  /** The end of its time to live, or Infinity. */
+  readonly expiresMs: number
+}
+
+export type Start = 'default' | 'earliest' | 'latest'
+
+export class TopicOracle {
+  readonly name: string
+  readonly queueCount: number
+  readonly accounts = new Set<Account>()
+  readonly #now: () => number
+  /** Kept for the first reader. */
+  #waiting: Sent[] = []
+  /** Kept by the topic's retention time, unless that has ended. */
+  #timed: Sent[] = []
+  #retentionMs = 0
+  #isKeeping = false
+
+  constructor(name: string, queueCount: number, now: () => number) {
+    this.name = name
+    this.queueCount = queueCount
+    this.#now = now
+  }
+
+  get isKeeping(): boolean {
+    return this.#isKeeping
+  }
+
+  get waitsForReader(): boolean {
+    return this.#isKeeping && this.accounts.size === 0
+  }
+
+  /** The number of distinct kept messages. */
+  get keptCount(): number {
+    const owed = [...this.accounts].flatMap((account) => account.owed)
+    return new Set([...this.#alive(this.#waiting), ...this.#withinRetention, ...owed]).size
+  }
+
+  sent(message: Sent): void {
+    if (this.#retentionMs > 0) this.#timed.push(message)
+    if (this.waitsForReader) this.#waiting.push(message)
+    for (const account of this.accounts) account.entered(message, this.#isKeeping)
+  }
+
+  /** Without the setting, the log's retention applies again, and groups count what it takes as lost. */
+  setKeeping(isKeeping: boolean): void {
+    this.#isKeeping = isKeeping
+    if (isKeeping) return
+    this.#waiting = []
+    for (const account of this.accounts) account.release()
+  }
+
+  /** `ms` is longer than any retention of the log. A longer time brings back no message. */
+  setRetention(ms: number): void {
+    this.#timed = this.#withinRetention
+    this.#retentionMs = ms
+  }
+
+  /** `isOrdered`: the group parks messages, so the oracle does not know how far it has read. */
+  join(name: string, start: Start, isOrdered: boolean): Account {
+    const account = new Account(name, this, isOrdered, this.#now)
+    const unread = [...this.accounts].flatMap((other) => other.unread)
+    const kept = { latest: [], default: this.#waiting, earliest: [...this.#waiting, ...unread] }[start]
+    for (const message of kept) account.entered(message, true)
+    // The group may also get messages that are not kept.
+    account.mayLose = start !== 'latest' || !this.#isKeeping
+    account.hasUnknownPast = start !== 'latest'
+    this.#waiting = []
+    this.accounts.add(account)
+    return account
+  }
+
+  /** The messages that the retention time still keeps. */
+  get timed(): readonly Sent[] {
+    return this.#withinRetention
+  }
+
+  purged(announced: number): void {
+    const { name: topic, keptCount: ended } = this
+    assert(announced >= ended, ENDS_ONLY_AS_ANNOUNCED, { command: 'purge', topic, announced, ended })
+    this.#waiting = []
+    this.#timed = []
+    for (const account of this.accounts) account.skip('purge', Infinity, announced)
+  }
+
+  get #withinRetention(): Sent[] {
+    return this.#alive(this.#timed).filter(({ sentMs }) => isAhead(sentMs + this.#retentionMs, this.#now()))
+  }
+
+  #alive(messages: readonly Sent[]): Sent[] {
+    return messages.filter(({ expiresMs }) => isAhead(expiresMs, this.#now()))
+  }
+}
+
+/** One consumer group, which reads one topic. */
+export class Account {
+  readonly name: string
+  readonly topic: TopicOracle
+  /** What the clients did since the group has a balance. `mortal` counts the entries of messages with a time to live. */
+  counts = { entered: 0, acknowledged: 0, deadLettered: 0, mortal: 0, announced: 0 }
+  /** The group has had messages that were not kept, which retention may take. */
+  mayLose = false
+  /** Messages have entered the group that the oracle has not counted. */
+  hasUnknownPast = false
+  readonly #isOrdered: boolean
+  readonly #now: () => number
+  readonly #owed = new Map<string, Sent>()
+  readonly #dead = new Map<string, Sent>()
+  readonly #delivered = new Set<string>()
+
+  constructor(name: string, topic: TopicOracle, isOrdered: boolean, now: () => number) {
+    this.name = name
+    this.topic = topic
+    this.#isOrdered = isOrdered
+    this.#now = now
+  }
+
+  /** The kept messages that the group has yet to consume. */
+  get owed(): Sent[] {
+    return [...this.#owed.values()].filter(({ expiresMs }) => isAhead(expiresMs, this.#now()))
+  }
+
+  /** The kept messages that the group has certainly not reached. */
+  get unread(): Sent[] {
+    return this.#isOrdered ? [] : this.owed.filter(({ key }) => !this.#delivered.has(key))
+  }
+
+  get deadCount(): number {
+    return this.#dead.size
+  }
+
+  entered(message: Sent, isKept: boolean): void {
+    if (this.#owed.has(message.key)) return
+    if (isKept) this.#owed.set(message.key, message)
+    else this.mayLose = true
+    this.counts.entered++
+    if (message.expiresMs < Infinity) this.counts.mortal++
+  }
+
+  delivered(key: string): void {
+    this.#delivered.add(key)
+  }
+
+  acknowledged(key: string): void {
+    this.#owed.delete(key)
+    this.counts.acknowledged++
+  }
+
+  deadLettered(key: string): void {
+    const message = this.#owed.get(key)
+    if (message !== undefined) this.#dead.set(key, { ...message, expiresMs: Infinity })
+    this.#owed.delete(key)
+    this.counts.deadLettered++
+  }
+
+  redriven(): void {
+    for (const message of this.#dead.values()) this.entered(message, true)
+    this.#dead.clear()
+  }
+
+  /** A command ends the messages that were sent before `endMs`. */
+  skip(command: string, endMs: number, announced: number): void {
+    const ended = this.owed.filter(({ sentMs }) => sentMs < endMs)
+    const facts = { command, group: this.name, announced, ended: ended.length }
+    assert(announced >= ended.length, ENDS_ONLY_AS_ANNOUNCED, facts)
+    for (const { key } of ended) this.#owed.delete(key)
+    this.counts.announced += announced
+  }
+
+  /** A reset has moved the group back, to messages that may have been released. */
+  replayed(): void {
+    this.mayLose = this.hasUnknownPast = true
+  }
+
+  release(): void {
+    this.#owed.clear()
+    this.#dead.clear()
+    this.mayLose = true
+  }
+
+  /** The group has reached the format level from which it has a balance. */
+  startCounting(): void {
+    const { mortal } = this.counts
+    this.counts = { entered: this.owed.length, acknowledged: 0, deadLettered: 0, mortal, announced: 0 }
+    this.hasUnknownPast = true
+  }
+}
+
+/** The broker's time is within a few seconds of the oracle's, so a promise that is about to end no longer counts. */
+function isAhead(endMs: number, nowMs: number): boolean {
+  return endMs > nowMs + 600_000
+}
