@@ -19,7 +19,7 @@ const HOURS = [24, 72, 168]
 /** Longer than any value of `retention.hours`. */
 export const LONG_DAYS = 8
 const GROUPS_MAX = 3
-/** Members write their tables and trim their indexes once in this time. */
+/** Members write their tables and update their indexes once in this time. */
 const MAINTENANCE_MS = 1000
 
 export interface Topics {
@@ -111,13 +111,13 @@ export class Weeks {
     const isNewest = group.leader.machine.level === NEWEST_LEVEL
     await this.useTopics()
     if (isNewest) for (let count = 0; count < 2; count++) await this.#operate()
+    await group.cluster.sleep(MAINTENANCE_MS)
     this.#boundariesMs.push(group.wallMs + DAY_MS / 2)
     await group.skip(days * DAY_MS, prng.chance(0.8))
     const fault = prng.pick(['crash', 'powerCut', 'transfer'] as const)
     if (prng.chance(0.1) && group.has(fault))
       await group.disturb(fault, () => Promise.all([group.retain(), this.senders.send(this.topics.orders)]))
     await this.retain()
-    await group.cluster.sleep(MAINTENANCE_MS)
     group.cluster.note(`${days} days later: ${JSON.stringify(this.disk.parts)}`)
     group.cluster.tally.add('reached: day passed', days)
     if (days >= LONG_DAYS && !this.isUnusual) this.disk.sample()
