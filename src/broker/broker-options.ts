@@ -20,7 +20,7 @@ import type { BrokerMachine } from './machine/index.ts'
 import type { LedgersView } from './machine/ledger/view.ts'
 import type { LiteTaken } from './machine/view.ts'
 import type { PeerSpaces } from './retention/group-disk-space.ts'
-import type { IsBarred } from './retention/keepers.ts'
+import type { IsBarred } from './machine/retention/keeping.ts'
 import type { GroupConfig } from './settings/group-settings.ts'
 import type { CheckRelay } from './transaction/transaction-checker.ts'
 

@@ -11,6 +11,7 @@ import type { DraftClaim, QueueDraft } from './queue-draft.ts'
 import type { SelectorPlace } from './selector-place.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import type { Allowance } from './selector-allowance.ts'
+import { BALANCE_LEVEL } from '../machine/levels.ts'
 
 /** A take ends with the message that reaches one of these limits. */
 export const EXAMINED_BYTES_TARGET = 8 * 1024 * 1024
@@ -123,7 +124,7 @@ export class TakePlan {
 
   async #searchNew(visit: Visit): Promise<void> {
     const { draft, place, part } = visit
-    const { link, now } = this.#options
+    const { view, link, now } = this.#options
     for (; draft.cursor < draft.position.nextOffset; part.end = ++draft.cursor) {
       if (this.#reachesLimit()) return
       if (draft.room <= 0) {
@@ -143,6 +144,8 @@ export class TakePlan {
         draft.add(offset, orderHash, link.connection.id)
         draft.noteLink(offset, link.id)
         part.offsets.push(offset)
+      } else if (verdict === 'expired' && link.fields.temporary === 0 && view.level >= BALANCE_LEVEL) {
+        part.expired.push(offset)
       }
     }
   }

@@ -20,6 +20,7 @@ import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
+import { topicStart } from '../machine/catalog/start-reading.ts'
 
 export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
   /** Creates an unknown group at its first contact. */
@@ -126,9 +127,12 @@ export class NameResolver {
 
   async #startOffsets(topic: TopicView | null, start: GroupStart): Promise<QueueOffset[]> {
     const offsets: QueueOffset[] = []
-    for (const number of topic?.queues ?? []) {
-      const queue = this.#options.view.queue(number)
-      if (queue !== undefined) offsets.push(await startOffset(this.#options.reader, queue, start))
+    if (topic === null) return offsets
+    const { view, reader } = this.#options
+    const offered = topicStart(view, topic)
+    for (const number of topic.queues) {
+      const queue = view.queue(number)
+      if (queue !== undefined) offsets.push(await startOffset(reader, queue, start, offered.byDefault(queue)))
     }
     return offsets
   }

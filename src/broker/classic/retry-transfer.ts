@@ -82,7 +82,7 @@ async function* backlog(
     const offset = queueOffset(at)
     const stored = await reader.read(queue, offset)
     if (stored === undefined) {
-      if (at === first) await trimUnreadable(log, queue, offset)
+      if (at === first) await trimUnreadable({ view, log }, queue, offset)
       return
     }
     yield { source: { kind: 'next', queue, offset }, stored }

@@ -186,7 +186,7 @@ export class DeadLetters {
       items.push(item)
     }
     if (items.length === 0) {
-      if (reason === '') await trimUnreadable(log, queue, start)
+      if (reason === '') await trimUnreadable({ view, log }, queue, start)
       return { moved: 0, reason, isDone: false }
     }
     const { reply } = await log.propose(

@@ -14,14 +14,17 @@ export interface GroupStart {
   readonly readFrom: Millis | undefined
 }
 
-/** As in RocketMQ, a group without a start policy reads all of a queue that still has its first message. */
+/** `byDefault` is the queue's `TopicStart.byDefault`, which decides for a group without a start policy. */
 export async function startOffset(
   reader: MessageReader,
   queue: QueueView,
   { policy, readFrom }: GroupStart,
+  byDefault: QueueOffset | undefined,
 ): Promise<QueueOffset> {
   if (policy.from === 'earliest') return queue.minOffset
-  if (policy.from === 'default' && queue.minOffset === 0) return queue.minOffset
+  const latest = (policy.from === 'default' ? byDefault : undefined) ?? queue.nextOffset
   const time = policy.from === 'time' ? policy.time : readFrom
-  return time === undefined ? queue.nextOffset : offsetByTime(reader, queue, time)
+  if (time === undefined || latest === queue.minOffset) return latest
+  const byTime = await offsetByTime(reader, queue, time)
+  return byTime < latest ? byTime : latest
 }

@@ -1,6 +1,6 @@
 /** Resets a group's offsets in a topic, on the leader: resolves the offsets, then sets them all with one command. */
 import { queueCountsOf } from '../../base/attributes/topic.ts'
-import { millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { BrokerContext } from '../context.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
@@ -8,10 +8,13 @@ import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { RecentResets } from '../classic/recent-resets.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import type { GroupView, TopicView } from '../machine/view.ts'
-import { offsetByTime } from '../queue/offset-by-time.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
+import type { ResetEffect } from '../machine/consume/restart-positions.ts'
+import { RESET_KEEPS_HELD_LEVEL } from '../machine/levels.ts'
+import { binarySearch } from '../queue/binary-search.ts'
 
 export interface OffsetResetRequest {
   /** 16 bytes. A retry with the same key has no further effect. */
@@ -26,10 +29,18 @@ export interface OffsetResetRequest {
   readonly queueId: number | undefined
 }
 
+type Target = Pick<OffsetResetRequest, 'to' | 'value' | 'queueId'>
+
 export interface ResetOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
   readonly names: NameResolver
   readonly resets: RecentResets
   readonly arrivals: Pick<Arrivals, 'arrived'>
+}
+
+/** What a reset would do in one queue. `skipped` includes the group's retry topic in the first queue's figure. */
+export interface ResetPreview extends ResetEffect {
+  readonly queueId: number
+  readonly offset: number
 }
 
 export class OffsetReset {
@@ -49,8 +60,8 @@ export class OffsetReset {
     // Checked before the contact, which fixes the group's start, so that a refused request changes nothing.
     const places = await this.#places(request, topic, known)
     const isStored = !keepsOffsetsInFiles(view, known, topic)
-    if (isStored && known.isPulled(topic.id)) requireNoHiddenBacklog(view, topic, places)
-    const queues = isStored ? await this.#store(request, topic, known, places) : places
+    if (isStored && known.isPulled(topic.id)) requireNoHiddenBacklog(view, topic, insideQueues(view, places))
+    const queues = isStored ? await this.#store(request, topic, known, places) : insideQueues(view, places)
     const { isClassic = false, members = [], popped } = view.groupById(known.id)?.classic ?? {}
     // Pops follow the cursors, which have moved already.
     if ((isClassic || members.length > 0) && popped?.has(topic.id) !== true) {
@@ -60,6 +71,28 @@ export class OffsetReset {
     return queues
       .filter(({ queue }) => view.queue(queue)?.topicId === topic.id)
       .map(({ queue, offset }) => ({ queueId: view.queue(queue)?.queueId ?? 0, offset }))
+  }
+
+  /** What `reset` would do now. It changes nothing. */
+  async preview(request: Omit<OffsetResetRequest, 'requestKey'>): Promise<readonly ResetPreview[]> {
+    const { names, view } = this.#options
+    const topic = await names.topic(request.topic)
+    const group = await names.group(request.group)
+    const previews: ResetPreview[] = []
+    let skippedRetries = 0
+    for (const { queue: number, offset } of await this.#places(request, topic, group)) {
+      const queue = view.queue(number)
+      if (queue === undefined) continue
+      const inside = queueOffset(Math.max(offset, queue.minOffset))
+      const effect = view.previewReset(
+        group.id,
+        number,
+        view.level < RESET_KEEPS_HELD_LEVEL ? inside : offset,
+      )
+      if (queue.topicId === topic.id) previews.push({ queueId: queue.queueId, offset: inside, ...effect })
+      else skippedRetries += effect.skipped
+    }
+    return previews.map((one, at) => (at === 0 ? { ...one, skipped: one.skipped + skippedRetries } : one))
   }
 
   /** Moves a classic group in one queue. The log resets a FIFO group only in all queues, so the others get their own offsets. */
@@ -106,7 +139,8 @@ export class OffsetReset {
     return expectReply(reply, 'reset').queues
   }
 
-  async #places(request: OffsetResetRequest, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
+  /** An offset below a queue's minimum names the held messages that the reset keeps. */
+  async #places(request: Target, topic: TopicView, group: GroupView): Promise<QueuePlace[]> {
     const places: QueuePlace[] = []
     for (const queue of queuesOf(this.#options.view, request, topic, group)) {
       places.push({ queue, offset: await this.#offset(request, group, queue) })
@@ -119,11 +153,7 @@ export class OffsetReset {
     return places
   }
 
-  async #offset(
-    { to, value }: OffsetResetRequest,
-    group: GroupView,
-    number: QueueNumber,
-  ): Promise<QueueOffset> {
+  async #offset({ to, value }: Target, group: GroupView, number: QueueNumber): Promise<QueueOffset> {
     const queue = this.#options.view.queue(number)
     if (queue === undefined) throw new BrokerError('TOPIC_NOT_FOUND', 'the topic was deleted meanwhile')
     if (!Number.isSafeInteger(value) || value < 0) {
@@ -131,21 +161,21 @@ export class OffsetReset {
     }
     switch (to) {
       case 'earliest':
-        return queue.minOffset
+        return queueOffset(0)
       case 'latest':
         return queue.nextOffset
       case 'time':
-        return offsetByTime(this.#options.reader, queue, millis(value))
+        return this.#offsetByTime(group, queue, millis(value))
       case 'rewind': {
-        const { view, reader } = this.#options
-        const byTime = await offsetByTime(reader, queue, millis(value))
+        const { view } = this.#options
+        const byTime = await this.#offsetByTime(group, queue, millis(value))
         // A group can have both positions, and the one that it does not use stays behind.
         const [pulled, received] = [view.pullOffset(group.id, number), view.consumer(group.id, number)]
         if (pulled === undefined && received === undefined) return byTime
         return queueOffset(Math.min(byTime, Math.max(pulled?.offset ?? 0, received?.committed ?? 0)))
       }
       case 'offset':
-        return queueOffset(Math.max(queue.minOffset, Math.min(value, queue.nextOffset)))
+        return queueOffset(Math.min(value, queue.nextOffset))
       default:
         throw new BrokerError(
           'BAD_REQUEST',
@@ -153,6 +183,25 @@ export class OffsetReset {
         )
     }
   }
+
+  /** Searches the queue, and then the older messages that the group holds. */
+  async #offsetByTime(group: GroupView, queue: QueueView, time: Millis): Promise<QueueOffset> {
+    const { view, reader } = this.#options
+    const inQueue = await offsetByTime(reader, queue, time)
+    if (inQueue > queue.minOffset) return inQueue
+    const held = [...view.strandedIn(group.id, queue.queue)].sort((one, other) => one - other)
+    // A message that cannot be read now counts as recent, which skips nothing.
+    const isRecent = async (at: number): Promise<boolean> =>
+      ((await entryTimeOf(reader, queue.queue, held[at] ?? inQueue)) ?? time) >= time
+    return held[await binarySearch(queueOffset(0), queueOffset(held.length), isRecent)] ?? inQueue
+  }
+}
+
+function insideQueues(view: MachineView, places: readonly QueuePlace[]): QueuePlace[] {
+  return places.map(({ queue, offset }) => ({
+    queue,
+    offset: queueOffset(Math.max(offset, view.queue(queue)?.minOffset ?? 0)),
+  }))
 }
 
 /**
@@ -185,7 +234,7 @@ function requireNoHiddenBacklog(view: MachineView, topic: TopicView, places: rea
 
 function queuesOf(
   view: MachineView,
-  { queueId }: OffsetResetRequest,
+  { queueId }: Target,
   topic: TopicView,
   group: GroupView,
 ): readonly QueueNumber[] {

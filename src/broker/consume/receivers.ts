@@ -37,7 +37,7 @@ import type {
   TopicId,
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import { UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { BALANCE_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
@@ -498,6 +498,8 @@ export class Receivers {
         rethrowInvariant(error)
         return acknowledge()
       })
+    } else if (reason === 'filtered' && view.level >= BALANCE_LEVEL) {
+      await log.propose(encodeCommand({ type: 'expire', receipts, reason }))
     } else if (reason === 'filtered' || view.level < UNREADABLE_MESSAGES_LEVEL) await acknowledge()
     else await dropUnreadableClaims(this.#options, receipts)
     traffic.dropped(reason, receipts.length)

@@ -13,6 +13,7 @@ import { readBarrier } from '../replicated-log.ts'
 import { clientHash } from './client-liveness.ts'
 import { queueBacklog } from './group-lags.ts'
 import { NO_POINTER } from './skip-unreadable.ts'
+import { BALANCE_LEVEL } from '../machine/levels.ts'
 
 /** A step fails if a consumer receives or returns the message at the same time. */
 const STEPS_MAX = 8
@@ -118,7 +119,9 @@ async function end(
         receipt,
         pointer: (await broker.reader.readablePointer(queue, offset)) ?? NO_POINTER,
       }
-    : { type: 'ack', request, receipts: [receipt] }
+    : broker.machine.level >= BALANCE_LEVEL
+      ? { type: 'expire', receipts: [receipt], reason: 'skipped' }
+      : { type: 'ack', request, receipts: [receipt] }
   return expectReply(await propose(broker, command), 'acked').valid[0] === true
 }
 

@@ -3,7 +3,7 @@ import { logPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { Delivery, Pointer, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { RELEASE_MARK_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
@@ -32,9 +32,19 @@ export async function dropUnreadableClaims(
  * Rule: the group has taken every message before it.
  */
 export async function trimUnreadable(
-  log: ReplicatedLog,
+  { view, log }: { readonly view: MachineView; readonly log: ReplicatedLog },
   queue: QueueNumber,
   offset: QueueOffset,
 ): Promise<void> {
-  await proposeUntilFinished(log, { type: 'trim', queues: [{ queue, minOffset: queueOffset(offset + 1) }] })
+  const minOffset = queueOffset(offset + 1)
+  if (view.level < RELEASE_MARK_LEVEL)
+    return proposeUntilFinished(log, { type: 'trim', queues: [{ queue, minOffset }] })
+  const { retentionMs } = view.topicById(view.queue(queue)?.topicId ?? 0) ?? {}
+  // The group has taken the earlier messages, so no other reader holds this trim back.
+  const ended = { from: queueOffset(0), reason: 'lost' } as const
+  await proposeUntilFinished(log, {
+    type: 'trim',
+    queues: [{ queue, minOffset, retentionMs, ended }],
+    barred: [],
+  })
 }

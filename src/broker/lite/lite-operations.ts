@@ -22,6 +22,7 @@ import { LITE_START_POSITIONS_LEVEL } from '../machine/levels.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
+import { topicStart } from '../machine/catalog/start-reading.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
 const TRIES_MAX = 4
@@ -143,7 +144,8 @@ export class LiteOperations {
     const { view, names, reader } = this.#options
     if (view.level < LITE_START_POSITIONS_LEVEL) return {}
     // As in RocketMQ, a lite topic that still has its first message is no reason to start there.
-    const policy: StartPolicy = group.start.from === 'default' ? { from: 'latest' } : group.start
+    const isLatest = group.start.from === 'default' && !topicStart(view, topic).isKept
+    const policy: StartPolicy = isLatest ? { from: 'latest' } : group.start
     const newPositions: QueuePlace[] = []
     let start: GroupStart | undefined
     for (const number of queues) {
@@ -154,7 +156,7 @@ export class LiteOperations {
       let offset = queue.minOffset
       if (!isYounger && offset < queue.nextOffset) {
         start ??= { ...(await names.startOf(group.name, topic)), policy }
-        offset = await startOffset(reader, queue, start)
+        offset = await startOffset(reader, queue, start, queue.released)
       }
       newPositions.push({ queue: number, offset })
     }

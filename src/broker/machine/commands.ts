@@ -27,6 +27,7 @@ import type { ClusterCommand } from './cluster/cluster-commands.ts'
 import type { ConsumeCommand, QueuePlace } from './consume/consume-commands.ts'
 import type { ForwardCommand } from './forward/forward-commands.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
+import type { BarredReader, EndStranded, ReleaseKept, TrimmedQueue } from './retention/release-commands.ts'
 import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
 import type { SetForks } from './consume/fork-table.ts'
@@ -240,18 +241,21 @@ export interface Floor {
   readonly rising: LogPosition
   /** Rule: at most `rising`; a larger value is clamped. */
   readonly position: LogPosition
+  readonly barred?: readonly BarredReader[]
 }
 
 /** Raises the minimum offsets of queues, and cursors with them. In-flight messages below the minimum stay in flight. */
 export interface Trim {
   readonly type: 'trim'
-  readonly queues: readonly { readonly queue: QueueNumber; readonly minOffset: QueueOffset }[]
+  readonly queues: readonly TrimmedQueue[]
+  /** Present exactly if the queues have more than their offsets. */
+  readonly barred?: readonly BarredReader[]
 }
 
 /** As `Trim`, but also drops the in-flight and parked messages below the minimum, and counts no loss. */
 export interface Purge {
   readonly type: 'purge'
-  readonly queues: Trim['queues']
+  readonly queues: readonly Pick<TrimmedQueue, 'queue' | 'minOffset'>[]
 }
 
 /** Deletes pending delayed messages. */
@@ -360,6 +364,8 @@ export type Command =
   | Compact
   | PassFloor
   | Trim
+  | ReleaseKept
+  | EndStranded
   | Purge
   | PurgeTimers
   | MoveUp

@@ -26,6 +26,7 @@ import {
 import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 import { SETTING_CHANGE } from './settings/settings-codec.ts'
+import { releaseUnadmitted } from './retention/release-mark.ts'
 
 export const GENERAL_COMMANDS = {
   activate: {
@@ -36,6 +37,7 @@ export const GENERAL_COMMANDS = {
     })),
     versionOf: ({ level }) => level,
     apply: (state, command) => {
+      releaseUnadmitted(state, command.level)
       state.raiseLevel(command.level)
       state.mayDangle = true
       return { type: 'done' }

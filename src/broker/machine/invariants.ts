@@ -103,6 +103,8 @@ function topicFaults(state: MachineState, topic: Topic, faults: string[]): void 
 }
 
 function queueFaults(queue: Queue, faults: string[]): void {
+  const isMarkInside = queue.minOffset <= queue.released && queue.released <= queue.nextOffset
+  rule(faults, isMarkInside, 'the release mark is in its queue')
   const { page, minOffset, nextOffset } = queue
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count
@@ -178,6 +180,7 @@ function retryFaults(state: MachineState, group: Group, faults: string[]): void 
 }
 
 function consumerFaults(state: MachineState, consumer: Consumer, faults: string[]): void {
+  rule(faults, consumer.isBalanced, 'a cursor has passed the settled and the held messages')
   const { queue, cursor, inFlight } = consumer
   rule(faults, state.topics.queues.get(queue.queue) === queue, 'a consumer reads a queue that exists')
   rule(faults, cursor <= queue.nextOffset, 'a cursor is not past the end')

@@ -82,6 +82,12 @@ import type {
   TransactionView,
 } from './view.ts'
 import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
+import { type Balance, balanceOf } from './consume/balance.ts'
+import { previewRestart, type ResetEffect } from './consume/restart-positions.ts'
+import { BALANCE_LEVEL } from './levels.ts'
+import { claimsBefore } from './retention/floor.ts'
+import type { IsBarred } from './retention/keeping.ts'
+import { ReleaseCheck } from './retention/release-mark.ts'
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
@@ -695,6 +701,38 @@ export class MachineView {
    */
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
     return neededMessages(this.state, this.#withLeader(since), groupId)
+  }
+
+  /** The number of distinct unconsumed messages that groups hold below the minimum of a queue. Visits every group. */
+  heldBelowMinimum(number: QueueNumber): number {
+    const offsets = new Set<QueueOffset>()
+    for (const { id } of this.state.groups.byId.values())
+      for (const offset of this.strandedIn(id, number)) offsets.add(offset)
+    return offsets.size
+  }
+
+  /** The unconsumed messages that a group holds below the minimum of a queue, in no particular order. */
+  *strandedIn(groupId: GroupId, queue: QueueNumber): Generator<QueueOffset> {
+    const consumer = this.state.groups.consumer(groupId, queue)
+    if (consumer === undefined) return
+    for (const { offset, acked } of claimsBefore(consumer, consumer.queue.minOffset)) if (!acked) yield offset
+    yield* consumer.stranded
+  }
+
+  /** `undefined` for an unknown group, and below the level at which the counts begin. */
+  balance(groupId: GroupId): Balance | undefined {
+    const group = this.state.groups.byId.get(groupId)
+    return group === undefined || this.level < BALANCE_LEVEL ? undefined : balanceOf(this.state, group)
+  }
+
+  /** What a reset to `target` would do to the unconsumed messages of a group in a queue. */
+  previewReset(groupId: GroupId, queue: QueueNumber, target: QueueOffset): ResetEffect {
+    return previewRestart(this.state, groupId, queue, target)
+  }
+
+  /** Evaluates the rules of release marks as `apply` does. Valid until the next entry. */
+  releaseCheck(isBarred: IsBarred): ReleaseCheck {
+    return new ReleaseCheck(this.state, isBarred)
   }
 
   /** The new location of a message that has a moved row. */

@@ -32,6 +32,7 @@ import { MachineState, refused, type WindowSizes } from './state.ts'
 import type { Effects } from './view.ts'
 import { MachineView } from './machine-view.ts'
 import { noteGroupUse } from './catalog/automatic-groups.ts'
+import { assertBalances } from './consume/balance.ts'
 
 /** Rebuilds a machine from its table rows. */
 export interface MachineLoader {
@@ -204,6 +205,7 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
       at = end
     }
     removeDangling(state)
+    assertBalances(state)
     return replies
   }
 

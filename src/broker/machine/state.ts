@@ -18,7 +18,7 @@ import { Directory } from './cluster/directory.ts'
 import { ClaimHeap } from './consume/claim-heap.ts'
 import type { GroupId, Refused, Reply, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
-import type { Claim, ClaimBatch, ClientClaims } from './consume/consumer.ts'
+import type { Claim, ClaimBatch, ClientClaims, Consumer } from './consume/consumer.ts'
 import { CompactionRow } from './retention/compaction.ts'
 import { Deadlines } from './consume/deadlines.ts'
 import { RedrivenOffsets } from './consume/redriven-offsets.ts'
@@ -114,6 +114,9 @@ export class MachineState {
 
   /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
   mayDangle = false
+
+  /** The positions whose balance is to be asserted at the end of the current entry. */
+  readonly changedPositions: Consumer[] = []
 
   /** Set while applying an entry whose changes must be reported. */
   observer: MachineObserver | undefined

@@ -99,6 +99,8 @@ export interface QueueView {
   readonly minOffset: QueueOffset
   /** The offset that the next message gets. */
   readonly nextOffset: QueueOffset
+  /** The release mark: a topic keeps no message before it, except for a group that holds the message. */
+  readonly released: QueueOffset
   /** The number of the oldest page kept; `undefined` before the first message. */
   readonly firstPage: number | undefined
 }

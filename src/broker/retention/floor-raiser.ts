@@ -26,6 +26,7 @@ import { MessageMover } from './message-mover.ts'
 import type { Budget } from './move-budget.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import type { PinMover } from './pin-movers.ts'
+import { endExpiredStranded, floorAt } from './releaser.ts'
 
 const POLL_MS = 100
 /** How long a step waits for space, because the other members delete a segment and report it a little later. */
@@ -184,6 +185,8 @@ export class FloorRaiser {
     if (!(await this.#movePins('floor', end))) return
     if (expiry !== undefined && dropsStranded) await this.#finishWithinBudget(end, mover, expiry)
     else await this.#finishWithAll(end, mover, dropsStranded)
+    // A message became kept during the step. The next round moves it.
+    if (view.floors.position < end) return
     const phrase = expiry === undefined ? 'segment compacted' : 'retention floor moved'
     logger.info({ floor: end, movedBytes: view.movedBytes }, phrase)
     passed()
@@ -232,10 +235,12 @@ export class FloorRaiser {
     // Whatever the trims have spared is moved, even if the reason for keeping it has ended since.
     if (view.level >= KEPT_MESSAGES_LEVEL) while ((await mover.moveAll(this.live.queued(() => end))) > 0);
     await mover.moveAll(kept.stranded())
+    await endExpiredStranded(this.#options)
     this.#logLeft(end, since)
     const missed = view.missedInAll
     const left = await this.#countLeftBelow(end, since)
-    await proposeUntilFinished(log, { type: 'floor', rising: end, position: end })
+    await proposeUntilFinished(log, floorAt(this.#options, end))
+    if (view.floors.position < end) return
     this.#logDropped(left)
     const messages = view.missedInAll - missed
     if (messages > 0)

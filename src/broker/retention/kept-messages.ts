@@ -14,7 +14,10 @@ import { expiryIn } from '../delivery/verdict.ts'
 import type { QueueNumber, QueuePlace, TopicId } from '../machine/commands.ts'
 import type { QueueView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
-import { type IsBarred, type Keepers, keepersByTopic, undeliveredFrom } from './keepers.ts'
+import type { IsBarred } from '../machine/retention/keeping.ts'
+import type { BarredReader, TrimmedQueue, UnconsumedEnd } from '../machine/retention/release-commands.ts'
+import { type Keepers, keepersByTopic, unconsumedFrom } from './keepers.ts'
+import type { ReleaseCheck } from '../machine/retention/release-mark.ts'
 
 /** The size of the messages that a group holds in a queue is extrapolated from this many. */
 const HELD_SAMPLES_MAX = 32
@@ -34,7 +37,10 @@ interface Range {
 export class KeptMessages {
   readonly #options: KeptMessagesOptions
   /** Messages whose time to live has ended, and when that of the next one ends. With `#sizes`, an idle backlog needs no read. */
-  readonly #expired = new WeakMap<QueueView, Range & { readonly nextAt: number }>()
+  readonly #expired = new WeakMap<
+    QueueView,
+    Range & { readonly nextAt: number; readonly reason: UnconsumedEnd }
+  >()
   readonly #sizes = new WeakMap<QueueView, Range & { readonly bytes: number }>()
 
   constructor(options: KeptMessagesOptions) {
@@ -48,21 +54,54 @@ export class KeptMessages {
 
   /** The offset that no trim may pass. */
   async keptFrom(keepers: Keepers, queue: QueueView): Promise<QueueOffset> {
+    return (await this.trimLimit(keepers, queue)).minOffset
+  }
+
+  /** The furthest trim of a queue, with the facts that `apply` needs to accept it. */
+  async trimLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
     const { view, reader, expiryTime } = this.#options
-    const unconsumed = await this.#firstUnexpired(queue, undeliveredFrom(view, keepers, queue))
-    if (keepers.longerMs === 0) return unconsumed
+    const from = queueOffset(unconsumedFrom(view, keepers, queue))
+    const { end, reason } = await this.#endedFrom(queue, from)
     const since = millis(Math.max(0, expiryTime() - keepers.longerMs))
-    return queueOffset(Math.min(unconsumed, await offsetByTime(reader, queue, since)))
+    const byTime = keepers.longerMs === 0 ? end : await offsetByTime(reader, queue, since)
+    const minOffset = queueOffset(Math.max(queue.released, Math.min(end, byTime)))
+    return { queue: queue.queue, minOffset, ended: end > from ? { from, reason } : undefined }
+  }
+
+  releaseCheck(): ReleaseCheck {
+    return this.#options.view.releaseCheck(this.#options.isBarred)
+  }
+
+  /** The users who are barred from these topics, as far as that affects what the topics keep. */
+  barredFrom(topicIds: Iterable<TopicId>): BarredReader[] {
+    const { view, isBarred } = this.#options
+    const found = new Map<string, BarredReader>()
+    const { keeping } = view.releaseCheck((user, topic) => {
+      const result = isBarred(user, topic)
+      if (result) found.set(`${topic} ${user}`, { user, topic })
+      return result
+    })
+    for (const id of topicIds) {
+      const topic = view.topicById(id)
+      if (topic !== undefined) keeping.of(topic)
+    }
+    return [...found.values()]
   }
 
   /** The kept messages below the minimum of their queue, once for each group that holds them. */
   async *stranded(): AsyncGenerator<QueuePlace> {
+    for await (const { place, end } of this.heldByKeepers()) if (end === undefined) yield place
+  }
+
+  /** As `stranded`, and also the messages that need no keeping any more, with the reason. */
+  async *heldByKeepers(): AsyncGenerator<{ place: QueuePlace; end: UnconsumedEnd | undefined }> {
     const { view, expiryTime } = this.#options
     const all = this.keepers()
     for (const group of new Set([...all.values()].flatMap(({ groups }) => groups ?? []))) {
       for (const place of Array.from(view.stranded(millis(0), group.id))) {
         if (all.get(view.queue(place.queue)?.topicId ?? 0)?.groups?.includes(group) !== true) continue
-        if ((await this.#expiryOf(place.queue, place.offset)) > expiryTime()) yield place
+        const expiresAt = await this.#expiryOf(place.queue, place.offset)
+        yield { place, end: expiresAt > expiryTime() ? undefined : expiresAt === 0 ? 'lost' : 'expired' }
       }
     }
   }
@@ -81,17 +120,20 @@ export class KeptMessages {
     return bytes
   }
 
-  async #firstUnexpired(queue: QueueView, start: number): Promise<QueueOffset> {
+  /** The end of the messages from `start` on that have expired or cannot be read. */
+  async #endedFrom(queue: QueueView, start: number): Promise<{ end: number; reason: UnconsumedEnd }> {
     const now = this.#options.expiryTime()
     const known = this.#expired.get(queue)
     const isKnown = known !== undefined && known.start <= start && start <= known.end
     let { end, nextAt } = isKnown ? known : { end: start, nextAt: 0 }
+    let reason = isKnown && start < end ? known.reason : 'expired'
     for (const { nextOffset } = queue; nextAt <= now && end < nextOffset; ) {
       nextAt = await this.#expiryOf(queue.queue, queueOffset(end))
+      if (nextAt === 0) reason = 'lost'
       if (nextAt <= now) end++
     }
-    this.#expired.set(queue, { start, end, nextAt })
-    return queueOffset(end)
+    this.#expired.set(queue, { start, end, nextAt, reason })
+    return { end, reason }
   }
 
   /** 0 for a message that was deleted. */

@@ -6,7 +6,7 @@ import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueueEntry, QueueNumber, Trim } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
-import { ownerGroupOf } from '../machine/retention/needed-messages.ts'
+import { ownerGroupOf } from '../machine/retention/owner-group.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -15,6 +15,7 @@ import { binarySearch } from '../queue/binary-search.ts'
 import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { KeptMessages } from './kept-messages.ts'
+import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
 
 /** Applying a trim visits every group for each queue. */
 export const QUEUES_PER_COMMAND = 32
@@ -97,13 +98,18 @@ export class QueueTrimmer {
   async #sparingKept(trims: Trim['queues']): Promise<Trim['queues']> {
     if (trims.length === 0) return trims
     const all = this.#kept.keepers()
+    const retentionTimes = new Map(
+      Array.from(this.#view.topics(), ({ id, retentionMs }) => [id, retentionMs]),
+    )
     const spared: Trim['queues'][number][] = []
     for (const trim of trims) {
       const queue = this.#view.queue(trim.queue)
       if (queue === undefined) continue
       const keepers = all.get(queue.topicId)
-      const end = keepers === undefined ? trim.minOffset : await this.#kept.keptFrom(keepers, queue)
-      if (end > queue.minOffset) spared.push(end < trim.minOffset ? { ...trim, minOffset: end } : trim)
+      const limit = keepers === undefined ? trim : await this.#kept.trimLimit(keepers, queue)
+      const minOffset = queueOffset(Math.min(limit.minOffset, trim.minOffset))
+      if (minOffset > queue.minOffset)
+        spared.push({ ...limit, minOffset, retentionMs: retentionTimes.get(queue.topicId) })
     }
     return spared
   }
@@ -197,7 +203,9 @@ export class QueueTrimmer {
   /** Proposes a trim, and logs the groups that miss messages because of it. */
   async #propose(queues: Trim['queues']): Promise<void> {
     const before = this.#missed(queues)
-    await proposeUntilFinished(this.#log, { type: 'trim', queues })
+    const topicIds = new Set(queues.map(({ queue }) => this.#view.queue(queue)?.topicId ?? 0))
+    const terms = this.#view.level < RELEASE_MARK_LEVEL ? {} : { barred: this.#kept.barredFrom(topicIds) }
+    await proposeUntilFinished(this.#log, { type: 'trim', queues, ...terms })
     for (const [place, missed] of this.#missed(queues)) {
       const messages = missed - (before.get(place) ?? 0)
       if (messages > 0)
@@ -250,8 +258,8 @@ export class QueueTrimmer {
     const found: [Owner, QueueView][] = []
     const add = (owner: Owner, view: QueueView | undefined): void => {
       if (view === undefined) return
-      const { queue, topicId, queueId, minOffset, nextOffset, firstPage } = view
-      found.push([owner, { queue, topicId, queueId, minOffset, nextOffset, firstPage }])
+      const { queue, topicId, queueId, minOffset, released, nextOffset, firstPage } = view
+      found.push([owner, { queue, topicId, queueId, minOffset, released, nextOffset, firstPage }])
     }
     for (const topic of this.#view.topics())
       for (const number of allQueuesOf(this.#view, topic)) add(topic, this.#view.queue(number))

@@ -20,7 +20,7 @@ import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
 import { floorTarget } from './floor-target.ts'
-import type { IsBarred } from './keepers.ts'
+import type { IsBarred } from '../machine/retention/keeping.ts'
 import { KeptBytes } from './kept-bytes.ts'
 import { KeptMessages } from './kept-messages.ts'
 import { LeaderJob } from '../leader-job.ts'
@@ -33,6 +33,7 @@ import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
+import { releaseConsumed } from './releaser.ts'
 
 /** The rises of the floor in one round. A rise that moved ledger entries is repeated, because their copies lengthen the log. */
 const RISES_MAX = 3
@@ -109,7 +110,8 @@ export class Retention extends LeaderJob {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
-      const [measured] = await Promise.allSettled([this.keptBytes.measure()])
+      const releasing = releaseConsumed({ view, log, reader, kept: this.kept })
+      const [measured] = await Promise.allSettled([releasing.finally(() => this.keptBytes.measure())])
       await this.#round()
       if (measured.status === 'rejected') throw measured.reason
     } finally {

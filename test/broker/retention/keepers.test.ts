@@ -4,10 +4,10 @@ import { DESTINATION_KINDS } from '../../../src/base/attributes/topic.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../src/base/limits.ts'
 import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
 import { KEPT_MESSAGES_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { keepersByTopic, undeliveredFrom } from '../../../src/broker/retention/keepers.ts'
+import { keepersByTopic, unconsumedFrom } from '../../../src/broker/retention/keepers.ts'
 import { KeptMessages } from '../../../src/broker/retention/kept-messages.ts'
 
-const QUEUE = { queue: 1, topicId: 1, minOffset: 2, nextOffset: 10 }
+const QUEUE = { queue: 1, topicId: 1, minOffset: 2, released: 2, nextOffset: 10 }
 const topicOf = (id: number, name: string, changes = {}) => ({
   id,
   name,
@@ -34,6 +34,8 @@ function viewOf(topics: object[], groups: object[], changes = {}) {
     amqp: { byGroup: new Map(), subscriptions: new Map(), byFeed: new Map() },
     topics: () => topics,
     groups: () => groups,
+    group: (name) => groups.find((one) => one.name === name),
+    forwards: () => [],
     topicById: (id) => topics.find((one) => one.id === id),
     queue: (queue) => ({ ...QUEUE, queue, topicId: queue }),
     liteTopicOf: () => undefined,
@@ -77,6 +79,7 @@ test.each([
   ['the slowest group', KEEPING, [{ cursor: 7 }, { cursor: 4 }], 4],
   ['a group that has not started', KEEPING, [{ cursor: 7 }, {}], 2],
   ['the stored offset of a pulling group', KEEPING, [{ cursor: 9, stored: 5, isPulled: () => true }], 5],
+  ['the offset of a pull consumer whose cursor never moves', KEEPING, [{ cursor: 2, stored: 5 }], 5],
   ['the end of the queue', KEEPING, [{ stored: 99 }], 10],
   ['the fastest reader of dead letters', topicOf(1, '%DLQ%g'), [{ cursor: 7 }, { cursor: 4 }], 7],
   [
@@ -87,13 +90,13 @@ test.each([
   ],
 ])('messages are kept from %s', (_, topic, positions, offset) => {
   const groups = positions.map((position, at) => groupOf(at + 1, [1], position))
-  expect(undeliveredFrom(viewOf([topic], groups), { topic, groups }, QUEUE)).toBe(offset)
+  expect(unconsumedFrom(viewOf([topic], groups), { topic, groups, forwards: [] }, QUEUE)).toBe(offset)
 })
 
 test('a lite topic waits only for the groups that have a position in it', () => {
   const groups = [groupOf(1, [1], { cursor: 7 }), groupOf(2, [1])]
   const view = viewOf([KEEPING], groups, { liteTopicOf: () => ({}) })
-  expect(undeliveredFrom(view, { topic: KEEPING, groups }, QUEUE)).toBe(7)
+  expect(unconsumedFrom(view, { topic: KEEPING, groups, forwards: [] }, QUEUE)).toBe(7)
 })
 
 test.each([
@@ -118,7 +121,9 @@ test.each([
     pointer: async (_, offset) => ({ size: 100 * offset }),
   }
   const kept = new KeptMessages({ view, reader, expiryTime: () => -1 })
-  expect(await kept.bytesOf({ topic: KEEPING, longerMs: 0, groups })).toBe(600 + 700 + 1_700 + heldBytes)
+  expect(await kept.bytesOf({ topic: KEEPING, longerMs: 0, groups, forwards: [] })).toBe(
+    600 + 700 + 1_700 + heldBytes,
+  )
   const samples =
     groups.filter(({ held }) => held.inFlight ?? held.parked).length * Math.max(1, claims.length)
   expect(units).toBe(QUEUE_PAGE_POINTERS + (1 + samples) * ITEM_UNITS)

@@ -17,7 +17,7 @@ test('a queue is trimmed to its first message after the floor, in whichever page
   for (const minOffset of [1, 127, 128, 129, 256, 513, 599]) {
     const { position } = (await sim.broker.reader.pointer(1, queueOffset(minOffset))) ?? expect.unreachable()
     const { queues } = await sim.finish(trimmer.plan({ position, stampMs: millis(0) }, millis(0)))
-    expect(queues).toEqual([{ queue: 1, minOffset }])
+    expect(queues).toEqual([{ queue: 1, minOffset, retentionMs: 0 }])
   }
 })
 

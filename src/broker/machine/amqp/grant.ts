@@ -11,6 +11,10 @@ import { batchOf, claimsOf } from './held-claims.ts'
 import { type Grant, type GrantPart, type Receipt, refusedAs, type Result } from './operations.ts'
 import { consumerOf, isVisible, temporaryRoom } from './positions.ts'
 import { trimTemporary } from './temporaries.ts'
+import { advanceCursor, endMessages } from '../consume/balance.ts'
+import { BALANCE_LEVEL } from '../levels.ts'
+
+const NO_OFFSETS: ReadonlySet<number> = new Set()
 
 /** Claims the granted messages. The receipts follow the order of the parts; within a part, redeliveries come first. */
 export function grant(state: MachineState, connection: Connection, operation: Grant): Result {
@@ -43,14 +47,16 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
     return undefined
   if (claimsOf(state, link.connection).size + deliveryCount(part) > CLAIMS_PER_CONNECTION_MAX)
     return undefined
-  const returned = returnedOf(part, inFlight, (claim) => isVisible(state, claim))
+  const expiredNew = expiredNewOf(state, part)
+  const expired = expiredNew.size === 0 ? part.expired : part.expired.filter((one) => !expiredNew.has(one))
+  const returned = returnedOf({ again: part.again, expired }, inFlight, (claim) => isVisible(state, claim))
   if (returned === undefined) return undefined
-  for (const claim of returned.expired) endClaim(state, claim)
+  for (const claim of returned.expired) endClaim(state, claim, 'expired')
   // The expired messages may have blocked later messages of their message groups for another link.
   if (returned.expired.length > 0) state.amqp.markReady(link.feed)
   for (const claim of returned.again) claim.attempt++
   let batch: ClaimBatch | undefined
-  return [...returned.again, ...claimNew(state, consumer, part)].map((claim) => {
+  return [...returned.again, ...claimNew(state, consumer, part, expiredNew.size)].map((claim) => {
     batch ??= batchOf(state, link.connection)
     claim.firstClaimedAt = state.timeWithLeader
     hold(state, claim, batch, false, HELD_INDEFINITELY)
@@ -58,13 +64,22 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
   })
 }
 
+/** The new messages that a part passes because they have expired. */
+function expiredNewOf({ level }: MachineState, part: GrantPart): ReadonlySet<number> {
+  if (level < BALANCE_LEVEL || part.expired.length === 0) return NO_OFFSETS
+  const found = new Set(part.expired.filter((offset) => offset >= part.start && offset < part.end))
+  for (const offset of newOffsets(part)) found.delete(offset)
+  return found
+}
+
 /** Moves the cursor, and returns the claims to deliver. */
-function claimNew(state: MachineState, consumer: Consumer, part: GrantPart): Claim[] {
+function claimNew(state: MachineState, consumer: Consumer, part: GrantPart, expiredCount: number): Claim[] {
   if (part.end === part.start) return []
   assert(part.start === consumer.cursor, 'a grant continues at the cursor')
   assert(part.end <= consumer.queue.nextOffset, 'a cursor stays in its queue')
-  consumer.cursor = queueOffset(part.end)
-  state.rows.touch(consumer)
+  const taken = part.offsets.length + part.passed.length
+  advanceCursor(state, consumer, queueOffset(part.end), taken + expiredCount)
+  endMessages(state, consumer, 'expired', expiredCount)
   const delivered: Claim[] = []
   for (const offset of newOffsets(part)) {
     const claim = addClaim(state, consumer, offset)
@@ -117,7 +132,7 @@ function isInRange(part: GrantPart, cursor: number, nextOffset: number, room: nu
 
 /** The claims that a part names; `undefined` unless they are distinct and all are visible. */
 function returnedOf<Stored>(
-  { again, expired }: GrantPart,
+  { again, expired }: Pick<GrantPart, 'again' | 'expired'>,
   claims: ReadonlyMap<number, Stored>,
   isReturned: (claim: Stored) => boolean,
 ): { readonly again: Stored[]; readonly expired: Stored[] } | undefined {

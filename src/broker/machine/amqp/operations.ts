@@ -206,7 +206,7 @@ export interface GrantPart {
   readonly offsets: readonly number[]
   /** New messages that stay for other links, as visible claims of attempt 0. The rest of the range is consumed. */
   readonly passed: readonly number[]
-  /** Visible claims whose messages have expired. */
+  /** Visible claims whose messages have expired. For a group, from `BALANCE_LEVEL` also the new messages that have. */
   readonly expired: readonly number[]
 }
 

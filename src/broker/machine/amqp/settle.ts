@@ -85,7 +85,7 @@ function settleOfGroup(state: MachineState, connection: Connection, settlement: 
   if (outcome !== 'accept') return releaseClaim(state, claim)
   const { groupId, waiting, queue } = claim.consumer
   state.groups.byId.get(groupId)?.consumed.add(state.now, 1, 0)
-  endClaim(state, claim)
+  endClaim(state, claim, 'acknowledged')
   // The accepted message may have blocked a later message of the same message group.
   if (waiting.peek() !== undefined) state.arrived.add(queue.topicId)
 }

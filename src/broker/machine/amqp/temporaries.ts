@@ -68,6 +68,6 @@ export function trimTemporary(state: MachineState, { fields, queue, links }: Tem
   const end = fields.kind === 'topic' && links.size === 0 ? queue.nextOffset : firstOpen
   if (end <= queue.minOffset) return
   assert(end <= queue.nextOffset, 'a temporary is trimmed within its queue')
-  trimQueue(state, queue, queueOffset(end), true)
+  trimQueue(state, queue, queueOffset(end))
   queue.dropPages(state.rows, pageOf(end))
 }

@@ -8,30 +8,36 @@
 import { unreachable } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { uint32At, Writer } from '../../../base/bytes.ts'
-import { appendTo } from '../../../base/collections.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../base/limits.ts'
 import type { BulkItem } from './bulk-commands.ts'
 import type { BulkCommand } from './bulk-row.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import type { Group } from '../catalog/groups.ts'
-import { endClaim } from '../consume/claim-ownership.ts'
-import { laneKeyOf } from '../fifo/lane.ts'
-import { noteWork, unpark } from '../fifo/lane-updates.ts'
 import { endLitePosition, endLiteTopic, endSubscription, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
-import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetDeletedTopic, forgetTopic, removeTopic } from '../catalog/topic-lifecycle.ts'
-import { forgetMoved, removeMovedRow } from '../retention/move-up.ts'
+import { removeMovedRow } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
-import { consumersToReset } from '../consume/reset-offsets.ts'
+import { pendingTargets } from '../consume/reset-offsets.ts'
+import {
+  isRestarted,
+  removableCount,
+  removeParked,
+  restartClaim,
+  type Targets,
+} from '../consume/restart-positions.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, type Topic } from '../catalog/topics.ts'
 import type { TransactionNumber } from '../transaction/transaction-commands.ts'
+import { lanesOf } from '../consume/held-messages.ts'
 
 /** Parked messages that one item removes. */
 const PARKED_PER_ITEM_MAX = 4_096
 /** Visiting this many entries of a map or list costs as much as deleting one row. */
 const VISITS_PER_COST = 16
+
+/** A deletion skips every held message. */
+const NO_TARGETS: Targets = new Map()
 
 interface CostedItem extends BulkItem {
   readonly cost: number
@@ -81,9 +87,13 @@ function* itemsOf(state: MachineState, command: BulkCommand): Items {
       yield* consumptionItems(state, group, topic)
       return
     }
-    case 'resetOffsets':
-      yield* deliveryItems(state, consumersToReset(state, command))
+    case 'resetOffsets': {
+      const group = state.groups.byId.get(command.groupId)
+      const targets = pendingTargets(state, command)
+      const consumers = [...targets.keys()].flatMap((queue) => group?.consumers.get(queue) ?? [])
+      if (group !== undefined) yield* deliveryItems(state, group, consumers, targets)
       return
+    }
     default:
       unreachable(command)
   }
@@ -143,6 +153,7 @@ function* subscriptionItems(state: MachineState, group: Group, topic: Topic): It
 function* consumptionItems(state: MachineState, group: Group, topic: Topic): Items {
   yield* deliveryItems(
     state,
+    group,
     topic.queues.flatMap((queue) => group.consumers.get(queue) ?? []),
   )
   if (topic.messageType !== MESSAGE_TYPE_LITE || !group.consumers.has(topic.queues[0] ?? 0)) return
@@ -151,28 +162,27 @@ function* consumptionItems(state: MachineState, group: Group, topic: Topic): Ite
   }
   for (const { queue, positions: places } of liteTopicsOfGroup(state, group, topic)) {
     const consumer = places.get(group.id)
-    if (consumer !== undefined) yield* deliveryItems(state, [consumer])
+    if (consumer !== undefined) yield* deliveryItems(state, group, [consumer])
     yield item('litePlace', group.id, queue)
   }
 }
 
-/** Parked messages and claims. */
-function* deliveryItems(state: MachineState, consumers: readonly Consumer[]): Items {
-  const laneSetsSeen = new Set<Consumer['laneSet']>()
-  for (const { laneSet, queue, groupId, parked } of consumers) {
-    if (laneSet === undefined || parked === 0 || laneSetsSeen.has(laneSet)) continue
-    // The queues of a topic share their lanes, but a lite topic has one lane of its own.
-    const isLite = isLiteQueue(queue)
-    if (!isLite) laneSetsSeen.add(laneSet)
-    for (const lane of isLite ? [laneSet.lanes.get(laneKeyOf(0, queue.queue))] : laneSet.lanes.values()) {
-      for (let left = lane?.parked.count ?? 0; left > 0; left -= PARKED_PER_ITEM_MAX) {
-        const cost = costOfVisits(Math.min(left, PARKED_PER_ITEM_MAX))
-        yield item('parked', groupId, queue.topicId, lane?.key, cost)
-      }
+/** Parked messages and claims, except those that a restart at `targets` leaves as they are. */
+function* deliveryItems(
+  state: MachineState,
+  group: Group,
+  consumers: readonly Consumer[],
+  targets: Targets = NO_TARGETS,
+): Items {
+  for (const lane of lanesOf(consumers)) {
+    for (let left = removableCount(group, lane, targets); left > 0; left -= PARKED_PER_ITEM_MAX) {
+      const cost = costOfVisits(Math.min(left, PARKED_PER_ITEM_MAX))
+      yield item('parked', group.id, lane.topicId, lane.key, cost)
     }
   }
   for (const { queue, groupId, inFlight } of consumers) {
-    for (const offset of inFlight.keys()) {
+    for (const [offset, claim] of inFlight) {
+      if (isRestarted(claim, targets)) continue
       // Deleting the row of a moved message first checks that no other group needs it.
       const cost = queue.moved.has(offset) ? 1 + costOfVisits(state.groups.byId.size) : 1
       yield item('claim', groupId, queue.queue, offset, cost)
@@ -192,20 +202,29 @@ function costOfVisits(count: number): number {
   return 1 + Math.floor(count / VISITS_PER_COST)
 }
 
-/** Removes an item of `command`. An item that is already gone is skipped. */
-export function removeItem(
+/** Removes items of `command`. An item that is already gone is skipped. */
+export function removeItems(state: MachineState, command: BulkCommand, items: readonly BulkItem[]): void {
+  const targets = command.type === 'resetOffsets' ? pendingTargets(state, command) : NO_TARGETS
+  for (const one of items) removeItem(state, command, targets, one)
+}
+
+function removeItem(
   state: MachineState,
   command: BulkCommand,
+  targets: Targets,
   { kind, groupId, id, detail }: BulkItem,
 ): void {
   const group = state.groups.byId.get(groupId)
   switch (kind) {
-    case 'parked':
-      if (group !== undefined) removeParked(state, group, id, detail)
+    case 'parked': {
+      const lane = group?.laneSet(id)?.lanes.get(detail)
+      if (group !== undefined && lane !== undefined)
+        removeParked(state, group, lane, targets, PARKED_PER_ITEM_MAX)
       return
+    }
     case 'claim': {
       const claim = group?.consumers.get(id)?.inFlight.get(detail as QueueOffset)
-      if (claim !== undefined) endClaim(state, claim)
+      if (claim !== undefined) restartClaim(state, claim, targets)
       return
     }
     case 'liteSubscription': {
@@ -250,24 +269,6 @@ export function removeItem(
     }
     default:
       unreachable(kind)
-  }
-}
-
-function removeParked(state: MachineState, group: Group, topicId: number, laneKey: number): void {
-  const laneSet = group.laneSet(topicId)
-  const lane = laneSet?.lanes.get(laneKey)
-  if (laneSet === undefined || lane === undefined) return
-  const removed = new Map<Consumer, QueueOffset[]>()
-  for (const { queue, offset } of lane.parked.first(PARKED_PER_ITEM_MAX)) {
-    const consumer = group.consumers.get(queue)
-    if (consumer === undefined) break
-    unpark(state, consumer, lane)
-    appendTo(removed, consumer, offset)
-  }
-  laneSet.relist(lane)
-  for (const [consumer, offsets] of removed) {
-    noteWork(consumer)
-    forgetMoved(state, consumer.queue, offsets)
   }
 }
 

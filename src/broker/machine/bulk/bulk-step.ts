@@ -4,14 +4,14 @@ import type { Reply } from '../commands.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
 import { DONE, type MachineState } from '../state.ts'
 import type { BulkStep, InProgress } from './bulk-commands.ts'
-import { exceedsOneStep, removeItem } from './bulk-items.ts'
+import { exceedsOneStep, removeItems } from './bulk-items.ts'
 import type { BulkCommand, BulkOperation } from './bulk-row.ts'
 
 /** Replies `done` once the operation is complete. `apply` applies the stored command. */
 export function bulkStep(state: MachineState, step: BulkStep, apply: (command: BulkCommand) => Reply): Reply {
   const operation = state.bulk
   if (operation?.index !== step.operation) return DONE
-  for (const item of step.items) removeItem(state, operation.command, item)
+  removeItems(state, operation.command, step.items)
   state.rows.requestDrain()
   if (exceedsOneStep(state, operation.command)) return inProgress(operation, true)
   state.bulk = undefined

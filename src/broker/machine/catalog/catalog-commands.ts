@@ -46,6 +46,7 @@ import {
   RETRY_PREFIX,
   type Topic,
 } from './topics.ts'
+import { startReading } from './start-reading.ts'
 
 const NUMBERS_END = 2 ** 32 - QUEUES_PER_SMALL_TOPIC_MAX
 
@@ -172,7 +173,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
     const topic = state.topics.byId.get(id)
     if (topic?.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
   }
-  for (const consumer of group.consumers.values()) endConsumer(state, consumer)
+  for (const consumer of group.consumers.values()) endConsumer(state, group, consumer)
   for (const queue of group.pullOffsets.keys()) forgetPullOffset(state, group, queue)
   endRetryTopics(state, group)
   endClassicGroup(state, group)
@@ -180,6 +181,7 @@ export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   state.deletedTopics.forgetGroup(group.id)
   state.groups.remove(group)
   state.rows.remove(group)
+  state.rows.remove(group.ended)
   state.mayDangle = true
   state.markCatalogChanged()
   return DONE
@@ -245,44 +247,4 @@ export function boundTopic(state: MachineState, group: Group): Topic | undefined
 function readTopic({ level, topics }: MachineState, group: Group): Topic | undefined {
   if (level < LITE_RETURN_LEVEL) return topics.byId.get(group.topics[0] ?? 0)
   return firstTopicOf(group.topics, (id) => topics.byId.get(id))
-}
-
-function startReading(state: MachineState, group: Group, topic: Topic, command: Contact): void {
-  group.topics = [...group.topics, topic.id]
-  const { startedAt } = command
-  if (startedAt !== undefined && startedAt > 0) group.startTimes.set(topic.id, startedAt)
-  // Lite topics are always read in order, regardless of the group's policy.
-  if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
-  state.rows.touch(group)
-  const isRecreated = state.deletedTopics.startsAtFirst(group, topic.name)
-  state.deletedTopics.forget(group.id, topic.name)
-  for (const queue of topic.queueList) {
-    const atTime = command.timeOffsets[queue.queueId]
-    const byPolicy = startOffset(group.start, queue, atTime)
-    const latest = startedAt === undefined ? byPolicy : Math.max(atTime ?? byPolicy, queue.minOffset)
-    const consumer = isRecreated
-      ? new Consumer(group, queue, queue.minOffset, { resets: 0, missed: queue.minOffset })
-      : new Consumer(group, queue, Math.min(byPolicy, latest) as QueueOffset)
-    // A group that classic consumers have used continues where they stopped.
-    const stored = group.classic && group.pullOffsets.get(queue.queue)
-    if (stored !== undefined) consumer.moveCursor(Math.max(stored.offset, queue.minOffset) as QueueOffset)
-    group.consumers.set(queue.queue, consumer)
-    state.rows.touch(consumer)
-  }
-  state.markCatalogChanged()
-}
-
-function startOffset(policy: StartPolicy, queue: Queue, atTime: QueueOffset | undefined): QueueOffset {
-  switch (policy.from) {
-    case 'default':
-      return queue.minOffset === 0 ? queue.minOffset : queue.nextOffset
-    case 'earliest':
-      return queue.minOffset
-    case 'latest':
-      return queue.nextOffset
-    case 'time':
-      return Math.min(Math.max(atTime ?? 0, queue.minOffset), queue.nextOffset) as QueueOffset
-    default:
-      return unreachable(policy)
-  }
 }

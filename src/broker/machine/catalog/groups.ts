@@ -32,6 +32,7 @@ import {
 } from '../rows/tables.ts'
 import type { GroupView } from '../view.ts'
 import type { ClassicGroup } from '../classic/classic-group.ts'
+import { EndedCounts } from '../consume/ended-counts.ts'
 
 export class Group extends Row implements GroupView {
   readonly id: GroupId
@@ -45,6 +46,7 @@ export class Group extends Row implements GroupView {
   /** Messages in flight in all queues. Derived. */
   inFlight = 0
   readonly consumed = new RecentRate()
+  readonly ended: EndedCounts
   /** The group's position in each queue of its topics. */
   readonly consumers = new Map<QueueNumber, Consumer>()
   /** Maps a source topic to the group's retry topic for it. Derived from topic names on loading. */
@@ -62,6 +64,7 @@ export class Group extends Row implements GroupView {
     this.start = start
     this.policy = policy
     this.createdAt = createdAt
+    this.ended = new EndedCounts(id)
   }
 
   get attemptsMax(): number {

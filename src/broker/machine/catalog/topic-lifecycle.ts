@@ -76,17 +76,16 @@ export function forgetDeletedTopic(state: MachineState, group: Group, topic: Top
 
 /** Deletes a group's positions in a topic, including client-managed offsets. */
 export function forgetTopic(state: MachineState, group: Group, topic: Topic): void {
-  for (const queue of topic.queues) forgetPullOffset(state, group, queue)
+  for (const queue of topic.queues) {
+    const consumer = group.consumers.get(queue)
+    if (consumer !== undefined) endConsumer(state, group, consumer)
+    forgetPullOffset(state, group, queue)
+    group.consumers.delete(queue)
+  }
   if (!group.topics.includes(topic.id)) return
   group.topics = group.topics.filter((id) => id !== topic.id)
   group.startTimes.delete(topic.id)
   if (group.classic?.popped.delete(topic.id) === true) state.rows.touch(group.classic)
   state.rows.touch(group)
   if (topic.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
-  for (const queue of topic.queues) {
-    const consumer = group.consumers.get(queue)
-    if (consumer === undefined) continue
-    endConsumer(state, consumer)
-    group.consumers.delete(queue)
-  }
 }

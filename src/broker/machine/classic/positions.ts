@@ -7,10 +7,12 @@ import type { QueueOffset } from '../../../base/brand.ts'
 import { boundTopic } from '../catalog/catalog-commands.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { Reply } from '../commands.ts'
-import { endClaim, endConsumer } from '../consume/claim-ownership.ts'
+import { setCursor } from '../consume/balance.ts'
+import { endClaim } from '../consume/claim-ownership.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { commitPullOffset, forgetPullOffset } from '../consume/pull-offset-commands.ts'
-import { resetPlace } from '../consume/reset-offsets.ts'
+import { resetPullOffset } from '../consume/reset-offsets.ts'
+import { restartPositions } from '../consume/restart-positions.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type { PullOffsetView } from '../view.ts'
@@ -64,14 +66,16 @@ export function handToPulls(
       const text = `consumer group "${group.name}" has unacknowledged messages that are older than their queue; consume them with a gRPC client or reset the group`
       return refused('FORBIDDEN', text)
     }
-    for (const consumer of consumers) endConsumer(state, consumer)
-    for (const { consumer, offset } of starts) resetPlace(state, group, consumer.queue, offset, consumer)
+    restartPositions(
+      state,
+      group,
+      new Map(starts.map(({ consumer, offset }) => [consumer.queue.queue, offset])),
+    )
+    for (const { consumer, offset } of starts) resetPullOffset(state, group, consumer.queue, offset)
   }
   markPulled(changeClassicGroup(state, group))
   // Treat this as a reset, because a client that waited for the group may hold an older offset.
-  for (const { queue, cursor } of consumers) {
-    resetPlace(state, group, queue, group.consumers.get(queue.queue)?.cursor ?? cursor, undefined)
-  }
+  for (const { queue, cursor } of consumers) resetPullOffset(state, group, queue, cursor)
   classicRetryTopic(state, group)
   return DONE
 }
@@ -114,7 +118,7 @@ export function commitOffset(state: MachineState, group: Group, command: CommitO
 function follow(state: MachineState, consumer: Consumer, offset: QueueOffset): void {
   const cursor = Math.max(offset, consumer.queue.minOffset) as QueueOffset
   // The client pulls these again.
-  for (const claim of consumer.inFlight.values()) if (claim.offset >= cursor) endClaim(state, claim)
-  consumer.moveCursor(cursor)
-  state.rows.touch(consumer)
+  for (const claim of consumer.inFlight.values())
+    if (claim.offset >= cursor) endClaim(state, claim, 'requeued')
+  setCursor(state, consumer, cursor)
 }

@@ -18,6 +18,7 @@ import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type MachineState, refused } from '../state.ts'
 import { REQUEUE_HEAD_BYTES } from './classic-codec.ts'
 import type { Requeue } from './classic-commands.ts'
+import { endUnread, type Outcome, setCursor } from '../consume/balance.ts'
 
 const TAG_HASH_AT = 16
 
@@ -41,7 +42,7 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
   if (removeSource === undefined) return requeued
   const topic = targetOf(state, group, command)
   if (topic === undefined) return refused('LIMIT_REACHED', 'the retry topic cannot be created')
-  removeSource()
+  removeSource(isDeadLetterTopic(topic.name) ? 'deadLettered' : 'requeued')
   const { stored, dueMs } = command
   const [size, tagHash] = [stored.byteLength, uint32At(stored, TAG_HASH_AT)]
   if (command.source.kind === 'request') state.observer?.sentBack(group.id, stored)
@@ -58,7 +59,11 @@ export function requeue(state: MachineState, group: Group, command: Requeue, bod
 }
 
 /** The change that removes the source; `undefined` if the source is gone. */
-function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): (() => void) | undefined {
+function sourceRemoval(
+  state: MachineState,
+  group: Group,
+  { source }: Requeue,
+): ((outcome: Outcome) => void) | undefined {
   const { requests, timeWithLeader } = state
   if (source.kind === 'request') {
     if (requests.find(source.request, REQUEST_KINDS.requeue, timeWithLeader) >= 0) return undefined
@@ -68,7 +73,7 @@ function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): 
   const consumer = group.consumers.get(source.queue)
   if (source.kind === 'claim') {
     const claim = consumer && group.isPulled(consumer.queue.topicId) && consumer.inFlight.get(source.offset)
-    return claim ? (): void => endClaim(state, claim) : undefined
+    return claim ? (outcome): void => endClaim(state, claim, outcome) : undefined
   }
   const queue = state.topics.queues.get(source.queue)
   if (queue === undefined || source.offset >= queue.nextOffset) return undefined
@@ -76,12 +81,15 @@ function sourceRemoval(state: MachineState, group: Group, { source }: Requeue): 
   if (!isClassic) {
     const stored = group.pullOffsets.get(source.queue)
     if (stored === undefined || Math.max(stored.offset, queue.minOffset) !== source.offset) return undefined
-    return () => storePullOffset(state, group, source.queue, next)
+    return (outcome) => {
+      endUnread(state, group, queue, next, outcome)
+      storePullOffset(state, group, source.queue, next)
+    }
   }
   if (consumer?.cursor !== source.offset || !group.isPulled(queue.topicId)) return undefined
-  return () => {
-    consumer.cursor = next
-    state.rows.touch(consumer)
+  return (outcome) => {
+    endUnread(state, group, queue, next, outcome)
+    setCursor(state, consumer, next)
     if (group.pullOffsets.has(source.queue)) storePullOffset(state, group, source.queue, next)
   }
 }

@@ -13,6 +13,10 @@ import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+import type { Group } from '../catalog/groups.ts'
+import { BALANCE_LEVEL } from '../levels.ts'
+import { endMessages, endUnread, type Outcome } from './balance.ts'
+import type { SettleReason } from './ended-counts.ts'
 
 /** Creates an in-flight claim with attempt 1. The caller then assigns it to a batch with `hold`. */
 export function addClaim(state: MachineState, consumer: Consumer, offset: QueueOffset): Claim {
@@ -97,19 +101,20 @@ export function listClaim(state: MachineState, claim: Claim): void {
   if (claim.autoRenew && claim.batch !== undefined) claim.batch.client.renewals.push(claim)
 }
 
-/** Removes the claim of a consumed message and, in a lane, the acked claims that directly follow it. */
-export function endClaim(state: MachineState, claim: Claim): void {
-  dropClaim(state, claim)
+/** Removes a claim and, in a lane, the acked claims that directly follow it. An acked claim ends for its own reason. */
+export function endClaim(state: MachineState, claim: Claim, outcome: Outcome): void {
+  dropClaim(state, claim, claim.acked ? claim.settledAs : outcome)
   if (claim.lane !== undefined) leaveLane(state, claim, claim.lane)
 }
 
-function dropClaim(state: MachineState, claim: Claim): void {
+function dropClaim(state: MachineState, claim: Claim, outcome: Outcome): void {
   const { consumer } = claim
   assert(consumer.inFlight.get(claim.offset) === claim, 'the claim to end is in flight')
   const wasThrottled = consumer.inFlight.size >= state.inFlightMax(consumer.group.inFlight)
   if (wasThrottled) state.arrived.add(consumer.queue.topicId)
   leaveBatch(state, claim)
   consumer.inFlight.delete(claim.offset)
+  endMessages(state, consumer, outcome, 1)
   state.inFlight--
   consumer.group.inFlight--
   state.rows.remove(claim)
@@ -126,7 +131,7 @@ function leaveLane(state: MachineState, ended: Claim, lane: Lane<Claim>): void {
   lane.open.splice(lane.open.indexOf(ended), 1)
   for (let first = lane.open[0]; first?.acked === true; first = lane.open[0]) {
     lane.open.shift()
-    dropClaim(state, first)
+    dropClaim(state, first, first.settledAs)
   }
   const first = lane.open[0]
   if (first === undefined) lane.freeSince = state.timeWithLeader
@@ -143,22 +148,29 @@ function isNextInLite({ cursor, queue }: Consumer, lane: Lane<Claim>): boolean {
 }
 
 /** Acks a message while an earlier one in its lane is unacked. It may be redelivered after that one. */
-export function ackOutOfOrder(state: MachineState, claim: Claim): void {
+export function ackOutOfOrder(state: MachineState, claim: Claim, reason: SettleReason): void {
   claim.acked = true
+  if (state.level >= BALANCE_LEVEL) claim.settledAs = reason
   claim.autoRenew = false
   leaveBatch(state, claim)
   moveTo(state, claim, state.timeWithLeader)
   if (claim.lane?.isReady(state.timeWithLeader) === true) state.arrived.add(claim.consumer.queue.topicId)
 }
 
-/** Deletes a group's position in a queue and its claims. Call it for all queues of a topic, unless they are lite. */
-export function endConsumer(state: MachineState, consumer: Consumer): void {
+/**
+ * Deletes a group's position in a queue, and skips what it has not consumed there. Call it for all queues of a topic, unless
+ * they are lite.
+ */
+export function endConsumer(state: MachineState, group: Group, consumer: Consumer): void {
+  endUnread(state, group, consumer.queue, consumer.queue.nextOffset, 'skipped')
+  endMessages(state, consumer, 'skipped', consumer.parked)
   const parent = state.topics.byId.get(consumer.queue.topicId)
   if (parent?.messageType === MESSAGE_TYPE_LITE) endLane(state, consumer)
   else if (consumer.laneSet !== undefined) endLaneSet(state, consumer.laneSet)
   const { queue, inFlight, stranded } = consumer
   const offsets = [...inFlight.keys(), ...stranded]
   for (const claim of inFlight.values()) {
+    endMessages(state, consumer, claim.acked ? claim.settledAs : 'skipped', 1)
     leaveBatch(state, claim)
     state.rows.remove(claim)
   }

@@ -30,8 +30,8 @@ export interface QueuePlace {
 }
 
 /**
- * Sets a group's positions in queues. In-flight messages there are dropped and earlier receipts become invalid. An
- * offset outside its queue is clamped.
+ * Sets a group's positions in queues (`restart-positions.ts`). An offset outside its queue is clamped, but one below the
+ * minimum also names the held messages to keep.
  */
 export interface ResetOffsets {
   readonly type: 'resetOffsets'
@@ -70,10 +70,12 @@ export interface ClaimRepeat {
   readonly invisibleMs: Millis
 }
 
-/** Marks messages as consumed whose time to live expired before they were sent to a client. */
+/** Ends deliveries that no client acknowledges. */
 export interface Expire {
   readonly type: 'expire'
   readonly receipts: readonly Receipt[]
+  /** Absent if the time to live has ended. */
+  readonly reason?: 'filtered' | 'skipped'
 }
 
 export type ConsumeCommand =

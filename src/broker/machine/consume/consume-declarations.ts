@@ -1,11 +1,12 @@
 /** Declares the commands that deliver messages and record the progress of consumers. */
-import { implied, list32, nullable, struct, U32 } from '../../../base/encoding/layout.ts'
+import { choice, implied, list32, nullable, struct, U32 } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { CLIENT, MILLIS, OFFSET, POINTER_FIELDS, QUEUE_PLACES, REQUEST } from '../codec/fields.ts'
 import type { Claim, ClaimInOrder, Reply } from '../commands.ts'
 import { traceClaimInOrder } from '../fifo/fifo-trace.ts'
 import { claimInOrder } from '../fifo/ordered-claim.ts'
 import {
+  BALANCE_LEVEL,
   COUNTED_RELEASE_LEVEL,
   EXPIRE_LEVEL,
   FIRST_LEVEL,
@@ -129,7 +130,14 @@ export const CONSUME_COMMANDS = {
   },
   expire: {
     kind: 45,
-    versions: [{ level: EXPIRE_LEVEL, layout: struct({ receipts: RECEIPTS }) }],
+    versions: [
+      { level: EXPIRE_LEVEL, layout: struct({ receipts: RECEIPTS }) },
+      {
+        level: BALANCE_LEVEL,
+        layout: struct({ receipts: RECEIPTS, reason: choice(['filtered', 'skipped']) }),
+      },
+    ],
+    versionOf: ({ reason }) => (reason === undefined ? 1 : 2),
     apply: expire,
     diskSpace: 'uses',
     isBulk: false,

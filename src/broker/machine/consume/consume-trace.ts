@@ -20,8 +20,9 @@ export function traceAck({ receipts }: Ack, tracer: Tracer): void {
   for (const receipt of receipts) if (tracer.isAt(receipt)) tracer.add({ type: 'acked', ...receipt })
 }
 
-export function traceExpire({ receipts }: Expire, tracer: Tracer): void {
-  for (const receipt of receipts) if (tracer.isAt(receipt)) tracer.add({ type: 'expired', ...receipt })
+export function traceExpire({ receipts, reason }: Expire, tracer: Tracer): void {
+  const type = reason === undefined ? 'expired' : 'acked'
+  for (const receipt of receipts) if (tracer.isAt(receipt)) tracer.add({ type, ...receipt })
 }
 
 export function traceChangeInvisible({ receipt, invisibleMs }: ChangeInvisible, tracer: Tracer): void {

@@ -4,7 +4,7 @@
  * Consumer row: u8 version, u64 cursor; in version 2 then u32 resets, u64 missed.
  * Claim row: u8 version, u8 flags (1 held, 2 auto renew, 16 suspended, 32 rejected), u16 uncounted, u32 attempt, u64 visible at,
  * u64 first claimed at, 16 request, 8 client. Request and client are 0 when the claim has no holder. Version 2, for
- * a FIFO group, has two more flags (4 acked, 8 repeat) and then u64 lane, u64 place in the lane.
+ * a FIFO group, has more flags (4 acked, 8 repeat, and in the two highest bits the index in `SETTLE_REASONS`) and then u64 lane, u64 place in the lane.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
@@ -13,6 +13,7 @@ import { ClaimHeap } from './claim-heap.ts'
 import type { GroupId, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { deliveryNumber } from './delivery-number.ts'
+import { type EndedCounts, SETTLE_REASONS, type SettleReason } from './ended-counts.ts'
 import { type Lane, type Opened, type LaneSet } from '../fifo/lane.ts'
 import { Row } from '../rows/rows.ts'
 import {
@@ -31,6 +32,7 @@ export const CLAIM_ACKED = 4
 export const CLAIM_REPEAT = 8
 export const CLAIM_SUSPENDED = 16
 export const CLAIM_REJECTED = 32
+export const CLAIM_REASON_SHIFT = 6
 
 /** The `visibleAt` of a claim that is held until its AMQP connection settles it or ends. No log time reaches it. */
 export const HELD_INDEFINITELY = (2 ** 52) as Millis
@@ -52,6 +54,7 @@ export interface ConsumerGroup {
   readonly fifo: boolean
   /** Messages in flight in all queues. */
   inFlight: number
+  readonly ended: EndedCounts
   /** The ordering state for a topic; `undefined` unless the group is FIFO. */
   laneSet(topicId: TopicId): LaneSet<Claim> | undefined
 }
@@ -87,7 +90,9 @@ export class Consumer extends Row {
   /** Claims with attempts left and a deadline, by the time they become visible. Empty if the group is FIFO. */
   readonly waiting = new ClaimHeap<Claim>()
   /** The number of offset resets (`delivery-number.ts`). */
-  readonly resets: number
+  resets: number
+  /** The number of offsets before the cursor that are neither in flight nor parked (`balance.ts`). Derived. */
+  settled: number
   /** The number of messages that retention removed before they were delivered to the group. */
   missed: number
   /** Rule: nothing before it is in flight. */
@@ -104,6 +109,7 @@ export class Consumer extends Row {
     this.group = group
     this.queue = queue
     this.cursor = cursor
+    this.settled = cursor
     this.#committed = cursor
     this.laneSet = group.laneSet(queue.topicId)
     this.resets = history.resets
@@ -134,7 +140,11 @@ export class Consumer extends Row {
     return first
   }
 
-  /** Moves the cursor in either direction. No message at or after the new cursor may be in flight. */
+  get isBalanced(): boolean {
+    return this.cursor === this.settled + this.inFlight.size + this.parked
+  }
+
+  /** Only for `setCursor`, which keeps the balance. */
   moveCursor(cursor: QueueOffset): void {
     this.cursor = cursor
     if (cursor < this.#committed) this.#committed = cursor
@@ -143,6 +153,7 @@ export class Consumer extends Row {
   /** Adds a claim that was loaded from a table. */
   restore(claim: Claim): void {
     this.inFlight.set(claim.offset, claim)
+    this.settled--
     if (claim.offset < this.#committed) this.#committed = claim.offset
   }
 
@@ -198,6 +209,8 @@ export class Claim extends Row implements Opened {
   place = 0
   /** It is acked, but an earlier message in the lane is not. */
   acked = false
+  /** The reason for which an acked claim will end. */
+  settledAs: SettleReason = 'acknowledged'
   /** It was acked in an earlier delivery and must be redelivered regardless of its attempts. */
   repeat = false
   turn = 0
@@ -250,7 +263,7 @@ export class Claim extends Row implements Opened {
     const held = (this.batch === undefined ? 0 : CLAIM_HELD) | (this.autoRenew ? CLAIM_AUTO_RENEW : 0)
     const flags =
       held |
-      (this.acked ? CLAIM_ACKED : 0) |
+      (this.acked ? CLAIM_ACKED | (SETTLE_REASONS.indexOf(this.settledAs) << CLAIM_REASON_SHIFT) : 0) |
       (this.repeat ? CLAIM_REPEAT : 0) |
       (this.suspended ? CLAIM_SUSPENDED : 0) |
       (this.rejected ? CLAIM_REJECTED : 0)

@@ -71,7 +71,7 @@ function endIfUnreadable(state: MachineState, held: Claim, position: number): bo
   if (state.level >= MERGE_MOVED_LEVEL && position > 0 && !held.consumer.queue.moved.has(held.offset))
     return false
   if (!held.acked) countLoss(state, held.consumer.groupId, 'unacknowledged', 1)
-  endClaim(state, held)
+  endClaim(state, held, 'lost')
   return true
 }
 
@@ -81,7 +81,7 @@ function moveToDeadLetters(
   held: Claim,
   { position, size, tagHash }: Pointer,
 ): void {
-  endClaim(state, held)
+  endClaim(state, held, 'deadLettered')
   const topic = deadLetterTopic(state, group)
   collect(state, topic)
   const { amqp } = state

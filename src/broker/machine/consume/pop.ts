@@ -2,7 +2,7 @@
  * Applies the commands for receiving (RocketMQ: pop): claims, acks, invisible time changes and releases. Each checks
  * that the leader's decision is still valid.
  */
-import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import type { Millis } from '../../../base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, RENEW_TOTAL_MS_MAX } from '../../../base/limits.ts'
 import type {
   Ack,
@@ -32,6 +32,8 @@ import {
 } from './claim-ownership.ts'
 import { endSubscription } from '../lite/lite-cursors.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
+import { advanceCursor } from './balance.ts'
+import type { SettleReason } from './ended-counts.ts'
 
 const NO_DEADLINE = 0 as Millis
 
@@ -51,12 +53,12 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
   for (const part of command.parts) {
     const consumer = group.consumers.get(part.queue)
     if (consumer === undefined || !partHolds(state, consumer, part)) continue
+    advanceCursor(state, consumer, part.end, part.offsets.length)
     if (part.offsets.length + part.again.length > 0) {
       batch ??= openBatch(state, command.request, command.client)
       claimAgain(state, consumer, part, batch, command, messages)
       claimNew(state, consumer, part, batch, command, messages)
     }
-    moveCursor(state, consumer, part.end)
   }
   state.requests.rememberClaim(command.request, state.timeWithLeader)
   return { type: 'claimed', messages }
@@ -152,8 +154,6 @@ function claimNew(
   command: ClaimCommand,
   messages: ClaimedMessage[],
 ): void {
-  if (part.offsets.length === 0) return
-  moveCursor(state, consumer, part.end)
   for (const offset of part.offsets) {
     const held = addClaim(state, consumer, offset)
     hold(state, held, batch, command.autoRenew, (state.timeWithLeader + command.invisibleMs) as Millis)
@@ -161,28 +161,22 @@ function claimNew(
   }
 }
 
-function moveCursor(state: MachineState, consumer: Consumer, end: QueueOffset): void {
-  if (consumer.cursor === end) return
-  consumer.cursor = end
-  state.rows.touch(consumer)
-}
-
 /** Acknowledges deliveries. Each receipt has its own result. */
 export function ack(state: MachineState, command: Ack): Reply {
   const repeat = state.requests.find(command.request, REQUEST_KINDS.ack, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
   const valid: boolean[] = []
-  for (const receipt of command.receipts) valid.push(ackOne(state, receipt, true))
+  for (const receipt of command.receipts) valid.push(ackOne(state, receipt, 'acknowledged'))
   state.requests.rememberAck(command.request, valid, state.timeWithLeader)
   return { type: 'acked', valid }
 }
 
 /** Like `ack`, but without request deduplication, because it is never retried. */
-export function expire(state: MachineState, { receipts }: Expire): Reply {
-  return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt, false)) }
+export function expire(state: MachineState, { receipts, reason }: Expire): Reply {
+  return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt, reason ?? 'expired')) }
 }
 
-function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boolean {
+function ackOne(state: MachineState, receipt: Receipt, reason: SettleReason): boolean {
   const consumer = state.groups.consumer(receipt.groupId, receipt.queue)
   if (consumer === undefined) return false
   const held = consumer.inFlight.get(receipt.offset)
@@ -196,9 +190,9 @@ function ackOne(state: MachineState, receipt: Receipt, isConsumed: boolean): boo
   }
   if (held.acked && held.delivery === receipt.attempt) return receipt.deadline > state.timeWithLeader
   if (!isHeldBy(state, held, receipt)) return false
-  if (isConsumed) state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, 1, 0)
-  if (held.lane === undefined || held.lane.open[0] === held) endClaim(state, held)
-  else ackOutOfOrder(state, held)
+  if (reason === 'acknowledged') state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, 1, 0)
+  if (held.lane === undefined || held.lane.open[0] === held) endClaim(state, held, reason)
+  else ackOutOfOrder(state, held, reason)
   return true
 }
 

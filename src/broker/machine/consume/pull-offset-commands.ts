@@ -7,6 +7,7 @@ import type { Group } from '../catalog/groups.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { PullOffset } from './pull-offset.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
+import { endUnread } from './balance.ts'
 
 /** A retried request does not overwrite the offset of a later request. */
 export function updateOffset(state: MachineState, command: UpdateOffset): Reply {
@@ -31,6 +32,7 @@ export function updateOffset(state: MachineState, command: UpdateOffset): Reply 
 export function commitPullOffset(state: MachineState, group: Group, queue: Queue, offset: QueueOffset): void {
   const before = Math.max(group.pullOffsets.get(queue.queue)?.offset ?? offset, queue.minOffset)
   if (offset > before) group.consumed.add(state.now, offset - before, 0)
+  endUnread(state, group, queue, offset, 'acknowledged')
   storePullOffset(state, group, queue.queue, offset)
 }
 
@@ -53,10 +55,12 @@ export function storePullOffset(
   state.rows.touch(stored)
 }
 
-/** Deletes a group's stored offset for a queue, if there is one. */
+/** Deletes a group's stored offset for a queue, if there is one. Without a cursor there, the group skips what it has not read. */
 export function forgetPullOffset(state: MachineState, group: Group, queue: QueueNumber): void {
   const stored = group.pullOffsets.get(queue)
   if (stored === undefined) return
+  const source = group.consumers.has(queue) ? undefined : state.topics.queues.get(queue)
+  if (source !== undefined) endUnread(state, group, source, source.nextOffset, 'skipped')
   group.pullOffsets.delete(queue)
   state.rows.remove(stored)
 }

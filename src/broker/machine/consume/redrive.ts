@@ -27,7 +27,7 @@ export function redrive(state: MachineState, command: Redrive): Reply {
     if (state.redriven.of(queue.queue).has(next) || !enqueueAgain(state, group, queue, next, item)) break
     next = (next + 1) as QueueOffset
   }
-  if (next > command.start) trimQueue(state, queue, next, false)
+  if (next > command.start) trimQueue(state, queue, next, { keepsParked: false })
   return { type: 'redriven', count: next - command.start, next: queue.minOffset }
 }
 
@@ -48,7 +48,7 @@ export function redriveSelected(state: MachineState, command: RedriveSelected): 
     const isHead = offset === queue.minOffset
     if (!isHead && redriven.size >= REDRIVEN_AHEAD_MAX) break
     if (!enqueueAgain(state, group, queue, offset, item)) break
-    if (isHead) trimQueue(state, queue, (offset + 1) as QueueOffset, false)
+    if (isHead) trimQueue(state, queue, (offset + 1) as QueueOffset, { keepsParked: false })
     else state.redriven.add(queue.queue, offset)
     count++
   }

@@ -1,20 +1,17 @@
-/**
- * Resets a group's offsets. Each named position starts afresh: nothing is in flight, and earlier receipts are invalid
- * because they carry the reset count (`delivery-number.ts`).
- */
+/** Resets a group's offsets: its cursors (`restart-positions.ts`), and the offsets that its clients manage. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { QueuePlace, ResetOffsets } from './consume-commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
-import { Consumer } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
-import { endConsumer } from './claim-ownership.ts'
-import { listLitePosition } from '../lite/lite-cursors.ts'
 import { isLiteQueue } from '../lite/lite-topics.ts'
 import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
+import { RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
+import { endUnread } from './balance.ts'
+import { restartPositions, type Targets } from './restart-positions.ts'
 
 /** Skips queues that are deleted or that the group does not read. A retry returns the current positions. */
 export function resetOffsets(state: MachineState, command: ResetOffsets): Reply {
@@ -27,22 +24,27 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
   }
   const isRepeat = state.requests.find(command.request, kind, state.timeWithLeader) >= 0
   if (!isRepeat) {
-    // Consumer and claim rows will be written again under keys that have just been deleted.
-    state.rows.expectKeysAgain()
-    const before = places.map(({ queue }) => group.consumers.get(queue.queue))
-    for (const consumer of before) if (consumer !== undefined) endConsumer(state, consumer)
-    for (const [i, { queue, offset }] of places.entries()) resetPlace(state, group, queue, offset, before[i])
+    restartPositions(state, group, targetsOf(state, group, command))
+    for (const { queue, offset } of places) resetPullOffset(state, group, queue, offset)
     state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   }
   return { type: 'reset', queues: places.map(({ queue }) => placeNow(group, queue)) }
 }
 
-/** The positions that the command would replace: none if it would be refused or is a repeat. */
-export function consumersToReset(state: MachineState, command: ResetOffsets): Consumer[] {
+/** The targets of the command: none if it would be refused or is a repeat. */
+export function pendingTargets(state: MachineState, command: ResetOffsets): Targets {
   const group = state.groups.byId.get(command.groupId)
-  if (group === undefined || (group.fifo && !areWhole(state, command))) return []
-  if (state.requests.find(command.request, REQUEST_KINDS.resetOffsets, state.timeWithLeader) >= 0) return []
-  return placesOf(state, group, command).flatMap(({ queue }) => group.consumers.get(queue.queue) ?? [])
+  if (group === undefined || (group.fifo && !areWhole(state, command))) return new Map()
+  const isRepeat = state.requests.find(command.request, REQUEST_KINDS.resetOffsets, state.timeWithLeader) >= 0
+  return isRepeat ? new Map() : targetsOf(state, group, command)
+}
+
+function targetsOf(state: MachineState, group: Group, command: ResetOffsets): Targets {
+  const keepsHeld = state.level >= RESET_KEEPS_HELD_LEVEL
+  const places = placesOf(state, group, command)
+  return new Map(
+    places.map(({ queue, offset, asked }) => [queue.queue, keepsHeld && asked < offset ? asked : offset]),
+  )
 }
 
 /** A topic's order spans all its queues, so all must be named. Each lite topic has its own order. */
@@ -61,15 +63,15 @@ function placesOf(
   state: MachineState,
   group: Group,
   command: ResetOffsets,
-): { readonly queue: Queue; readonly offset: QueueOffset }[] {
+): { readonly queue: Queue; readonly offset: QueueOffset; readonly asked: QueueOffset }[] {
   const places = new Map<Queue, QueueOffset>()
   for (const { queue: number, offset } of command.queues) {
     const queue = state.topics.queueOfTopic(number)
     const isRead = group.consumers.has(number) || group.pullOffsets.has(number)
     const isClassic = group.classic?.isClassic === true
-    if (queue !== undefined && (isRead || isClassic)) places.set(queue, nearestInside(queue, offset))
+    if (queue !== undefined && (isRead || isClassic)) places.set(queue, offset)
   }
-  return [...places].map(([queue, offset]) => ({ queue, offset }))
+  return [...places].map(([queue, asked]) => ({ queue, offset: nearestInside(queue, asked), asked }))
 }
 
 function nearestInside(queue: Queue, offset: QueueOffset): QueueOffset {
@@ -77,26 +79,14 @@ function nearestInside(queue: Queue, offset: QueueOffset): QueueOffset {
   return offset > queue.nextOffset ? queue.nextOffset : offset
 }
 
-/** Restarts a group's position at `offset`. `before` is the position that was just deleted. */
-export function resetPlace(
-  state: MachineState,
-  group: Group,
-  queue: Queue,
-  offset: QueueOffset,
-  before: Consumer | undefined,
-): void {
-  if (before !== undefined) {
-    const consumer = new Consumer(group, queue, offset, { resets: before.resets + 1, missed: before.missed })
-    group.consumers.set(queue.queue, consumer)
-    state.rows.touch(consumer)
-    listLitePosition(state, consumer)
-    state.arrived.add(queue.topicId)
-  }
+/** Sets the offset that the group's clients manage in a queue, if they do. Call it after the cursor has moved. */
+export function resetPullOffset(state: MachineState, group: Group, queue: Queue, offset: QueueOffset): void {
   const { isClassic = false, hasClusteringMembers = false } = group.classic ?? {}
   // Classic consumers do not read the retry topics of gRPC consumers.
   const isPulled =
     group.isPulled(queue.topicId) && !isRetryTopic(state.topics.byId.get(queue.topicId)?.name ?? '')
   if (!isPulled && !group.pullOffsets.has(queue.queue)) return
+  endUnread(state, group, queue, offset, 'skipped')
   storePullOffset(
     state,
     group,

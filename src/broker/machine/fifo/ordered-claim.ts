@@ -16,6 +16,7 @@ import { FIFO_LIMITS_LEVEL } from '../levels.ts'
 import type { QueuePlace } from './parked.ts'
 import { claimed, heldUnder } from '../consume/pop.ts'
 import { type MachineState, refused } from '../state.ts'
+import { advanceCursor } from '../consume/balance.ts'
 
 /** The context of the command that is being applied. */
 interface Turn {
@@ -134,11 +135,12 @@ function cursorsHold({ group, command }: Turn): boolean {
 /** Advances the cursors and delivers or parks the messages that they pass, in send order. */
 function takeNew(turn: Turn): void {
   const { state, group, laneSet, command } = turn
+  const taken = new Map<number, number>()
+  for (const { queue } of command.messages) taken.set(queue, (taken.get(queue) ?? 0) + 1)
   for (const { queue, end } of command.cursors) {
     const consumer = group.consumers.get(queue)
     if (consumer === undefined || consumer.cursor === end) continue
-    consumer.cursor = end
-    state.rows.touch(consumer)
+    advanceCursor(state, consumer, end, taken.get(queue) ?? 0)
     noteWork(consumer)
   }
   for (const message of command.messages) {

@@ -178,6 +178,28 @@ export class ParkedList {
     return before - this.#count
   }
 
+  /** Removes the first `countMax` messages that `isRemoved` accepts. */
+  remove(rows: RowTracker, countMax: number, isRemoved: (place: QueuePlace) => boolean): void {
+    let left = countMax
+    const remaining: ParkedPage[] = []
+    for (const page of this.#pages) {
+      const offsets = new Set<QueueOffset>()
+      for (let at = 0; at < page.count && offsets.size < left; at++)
+        if (isRemoved({ queue: page.queue, offset: page.offset(at) })) offsets.add(page.offset(at))
+      left -= offsets.size
+      if (offsets.size > 0) this.#count -= page.drop(offsets)
+      if (page.count === 0) rows.remove(page)
+      else if (offsets.size > 0) rows.touch(page)
+      if (page.count > 0) remaining.push(page)
+    }
+    this.#pages = remaining
+  }
+
+  /** The queues that have messages here. */
+  queues(): ReadonlySet<QueueNumber> {
+    return new Set(this.#pages.map(({ queue }) => queue))
+  }
+
   /** The pages of a queue that begin before `end`. A queue's parked offsets are ascending. */
   *#pagesBefore(queue: QueueNumber, end: QueueOffset): Generator<ParkedPage> {
     for (const page of this.#pages) {

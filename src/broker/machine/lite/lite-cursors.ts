@@ -26,7 +26,7 @@ export function addLitePosition(
   listLitePosition(state, consumer)
 }
 
-/** Registers a new, reset or loaded position with its lite topic. Ignores other queues. */
+/** Registers a new or loaded position with its lite topic. Ignores other queues. */
 export function listLitePosition(state: MachineState, consumer: Consumer): void {
   const { queue, groupId } = consumer
   const lite = isLiteQueue(queue) ? state.lite.byQueue.get(queue.queue) : undefined
@@ -40,10 +40,10 @@ export function listLitePosition(state: MachineState, consumer: Consumer): void 
 
 /** Deletes a group's position in a lite topic, with its in-flight messages. */
 export function endLitePosition(state: MachineState, group: Group, lite: LiteTopic): void {
-  forgetPullOffset(state, group, lite.queue)
   const consumer = group.consumers.get(lite.queue)
+  if (consumer !== undefined) endConsumer(state, group, consumer)
+  forgetPullOffset(state, group, lite.queue)
   if (consumer === undefined) return
-  endConsumer(state, consumer)
   group.consumers.delete(lite.queue)
   consumer.laneSet?.work.delete(lite.queue)
   lite.positions.delete(group.id)

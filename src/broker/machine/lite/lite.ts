@@ -22,10 +22,11 @@ import type { DropLite, LiteStart, OpenLite, SyncLite } from './lite-commands.ts
 import { changeQueues, isUnused } from './lite-idle.ts'
 import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.ts'
 import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
-import { endConsumer } from '../consume/claim-ownership.ts'
-import { resetPlace } from '../consume/reset-offsets.ts'
+import { resetPullOffset } from '../consume/reset-offsets.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
+import { restartPositions } from '../consume/restart-positions.ts'
+import { RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
 
 const CHANGED: Reply = { type: 'changedMeanwhile' }
 
@@ -190,10 +191,10 @@ function createPosition(state: MachineState, group: Group, lite: LiteTopic, star
     const otherwise = group.start.from === 'earliest' ? minOffset : nextOffset
     addLitePosition(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
   } else if (start !== null) {
-    // Consumer and claim rows will be written again under keys that have just been deleted.
-    state.rows.expectKeysAgain()
-    endConsumer(state, before)
-    resetPlace(state, group, lite.source, offsetOf(start, lite), before)
+    const offset = offsetOf(start, lite)
+    const keepsHeld = start.from === 'min' && state.level >= RESET_KEEPS_HELD_LEVEL
+    restartPositions(state, group, new Map([[lite.queue, keepsHeld ? (0 as QueueOffset) : offset]]))
+    resetPullOffset(state, group, lite.source, offset)
   }
 }
 

@@ -49,7 +49,7 @@ export function relayed(state: MachineState, end: number): void {
   if (queue === undefined || end <= relayCursor(state.mqtt)) return
   const { progress } = state.mqtt.cluster.fields
   if (progress !== undefined && !isHomeGroup(state)) resumeRelay(state, { ...progress, cursor: end })
-  else trimQueue(state, queue, queueOffset(Math.min(end, queue.nextOffset)), true)
+  else trimQueue(state, queue, queueOffset(Math.min(end, queue.nextOffset)))
 }
 
 export function resumeRelay({ mqtt, rows }: MachineState, progress: RelayProgress): void {

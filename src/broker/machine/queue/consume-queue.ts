@@ -20,7 +20,7 @@
  * A page with a moved message has version 3: the order hashes are followed by a u64 for each pointer, the position of the
  * message's copy or 0. The pointer keeps the original position, which orders messages across queues and decides expiry.
  *
- * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset.
+ * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset; in version 2 then u64 release mark.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
@@ -39,6 +39,7 @@ import {
   PAGE_ORDER_VERSION,
   pageRowKey,
   pageRowKeys,
+  QUEUE_RELEASED_VERSION,
   ROW_VERSION,
   startKey,
   TABLE_PAGE,
@@ -176,6 +177,8 @@ export class Queue extends Row {
   /** Rule: minOffset <= nextOffset. */
   minOffset = 0 as QueueOffset
   nextOffset = 0 as QueueOffset
+  /** The release mark (`retention/release-mark.ts`). */
+  released = 0 as QueueOffset
   /** The newest page; none before the first message. */
   page: Page | undefined
   /** Pages before the newest that have not been drained yet, by page number. */
@@ -315,7 +318,7 @@ export class Queue extends Row {
   }
 
   override sizeHint(): number {
-    return 31
+    return 39
   }
 
   override writeKey(into: Writer): void {
@@ -323,8 +326,10 @@ export class Queue extends Row {
   }
 
   override writeValue(into: Writer): void {
-    into.uint8(ROW_VERSION).uint32(this.topicId).uint32(this.queueId)
-    into.uint64(this.minOffset).uint64(this.nextOffset)
+    const hasMark = this.released > this.minOffset
+    into.uint8(hasMark ? QUEUE_RELEASED_VERSION : ROW_VERSION)
+    into.uint32(this.topicId).uint32(this.queueId).uint64(this.minOffset).uint64(this.nextOffset)
+    if (hasMark) into.uint64(this.released)
   }
 }
 

@@ -10,7 +10,12 @@ import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { BULK_LEVEL, RECREATED_TOPIC_LOSSES_LEVEL, TRIM_KEEPS_PARKED_LEVEL } from '../levels.ts'
+import {
+  BALANCE_LEVEL,
+  BULK_LEVEL,
+  RECREATED_TOPIC_LOSSES_LEVEL,
+  TRIM_KEEPS_PARKED_LEVEL,
+} from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -18,17 +23,21 @@ import type { Compact, PassFloor } from './compaction.ts'
 import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
 import { consumersOf, forgetMoved } from './move-up.ts'
 import { DONE, type MachineState } from '../state.ts'
-import { dropLeftBehind, dropStranded, strand } from '../fifo/stranded.ts'
+import { dropStranded, loseStranded, strand } from '../fifo/stranded.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
 import type { Group } from '../catalog/groups.ts'
 import { pinnedFrom } from './pins.ts'
+import { endMessages, firstUnread, setCursor } from '../consume/balance.ts'
+import type { EndReason } from '../consume/ended-counts.ts'
+import type { EndStranded, UnconsumedEnd } from './release-commands.ts'
+import { barredBy, ReleaseCheck } from './release-mark.ts'
 
 /** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
 const PARKED_PER_COST = 16
 
 /**
  * Neither floor decreases or passes a pin that holds it. In-flight and parked messages below their queue's minimum are
- * dropped if their bytes remain below the floor.
+ * dropped if their bytes remain below the floor. If one of them is kept, the floor stays instead.
  */
 export function floor(state: MachineState, command: Floor): Reply {
   const rising = Math.min(command.rising, pinnedFrom(state, 'rising')) as LogPosition
@@ -37,8 +46,9 @@ export function floor(state: MachineState, command: Floor): Reply {
   const passed = Math.min(command.position, state.rising, pinnedFrom(state, 'floor')) as LogPosition
   if (passed <= state.floor) return DONE
   pruneLosses(state)
-  if (!dropMessagesBelow(state, passed)) return unfinished(state)
-  state.floor = passed
+  const result = dropMessagesBelow(state, passed, new ReleaseCheck(state, barredBy(command)))
+  if (result === 'unfinished') return unfinished(state)
+  if (result === 'dropped') state.floor = passed
   return DONE
 }
 
@@ -58,22 +68,49 @@ export function compact(state: MachineState, { position }: Compact): Reply {
   return DONE
 }
 
-/** Drops the messages left below `position`, one whole consumer at a time. False if the step's budget ran out. */
-function dropMessagesBelow(state: MachineState, position: LogPosition): boolean {
+/** Drops the messages left below `position`, one whole consumer at a time, until one is kept or the step's budget ends. */
+function dropMessagesBelow(
+  state: MachineState,
+  position: LogPosition,
+  check: ReleaseCheck,
+): 'dropped' | 'kept' | 'unfinished' {
   const stopBelow = state.inFlight + state.parked - stepCostMax(state)
   for (const consumer of holdingConsumers(state)) {
-    if (state.inFlight + state.parked <= stopBelow) return false
-    for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) {
-      const moved = consumer.queue.moved.get(claim.offset)
-      if (moved !== undefined && moved.position >= position) continue
-      if (!claim.acked) countLoss(state, consumer.groupId, 'unacknowledged', 1)
-      endClaim(state, claim)
-      // A message that an AMQP link passed may have waited for this one.
-      state.amqp.markReady(-consumer.queue.topicId)
-    }
-    dropLeftBehind(state, consumer, position)
+    if (state.inFlight + state.parked <= stopBelow) return 'unfinished'
+    const { moved, minOffset } = consumer.queue
+    const isLeft = (offset: QueueOffset): boolean => (moved.get(offset)?.position ?? -1) < position
+    const claims = [...claimsBefore(consumer, minOffset)].filter(({ offset }) => isLeft(offset))
+    const parked = new Set([...consumer.stranded].filter(isLeft))
+    if (claims.length + parked.size > 0 && check.keepsHeld(consumer)) return 'kept'
+    for (const claim of claims) endHeld(state, claim, 'lost')
+    loseStranded(state, consumer, parked)
   }
-  return true
+  return 'dropped'
+}
+
+/** Ignores offsets that are still in their queue. */
+export function endStranded(state: MachineState, { queue: number, offsets, reason }: EndStranded): Reply {
+  const queue = state.topics.queueOfTopic(number)
+  if (queue === undefined) return DONE
+  const ended = offsets.filter((offset) => offset < queue.minOffset)
+  for (const consumer of consumersOf(state, queue)) {
+    for (const claim of ended.flatMap((offset) => consumer.inFlight.get(offset) ?? []))
+      endHeld(state, claim, reason)
+    const parked = new Set(ended.filter((offset) => consumer.stranded.has(offset)))
+    if (reason === 'lost') loseStranded(state, consumer, parked)
+    else dropStranded(state, consumer, parked, reason)
+  }
+  state.arrived.add(queue.topicId)
+  return DONE
+}
+
+function endHeld(state: MachineState, claim: Claim, reason: UnconsumedEnd): void {
+  // An acked claim ends with the one before it in its lane.
+  if (claim.gone) return
+  if (reason === 'lost' && !claim.acked) countLoss(state, claim.consumer.groupId, 'unacknowledged', 1)
+  endClaim(state, claim, reason)
+  // A message that an AMQP link passed may have waited for this one.
+  state.amqp.markReady(-claim.consumer.queue.topicId)
 }
 
 /** Consumers with claims or stranded messages, in an order that is the same on every member. */
@@ -96,31 +133,39 @@ export function unfinished(state: MachineState): Reply {
 }
 
 /**
- * A queue's minimum never decreases and never passes its end. Trimmed messages that were never delivered to a group
+ * A queue's minimum never decreases, and passes neither its end nor a kept message. Trimmed messages that were never delivered to a group
  * count as missed. Below `TRIM_KEEPS_PARKED_LEVEL` the group also loses its parked messages.
  */
 export function trim(state: MachineState, command: Trim): Reply {
   pruneLosses(state)
   let costLeft = stepCostMax(state)
-  for (const { queue: number, minOffset } of command.queues) {
+  const check = new ReleaseCheck(state, barredBy(command))
+  for (const item of command.queues) {
+    const { queue: number, ended } = item
     const queue = state.topics.queues.get(number)
-    if (queue === undefined) continue
-    const wanted = minOffset < queue.nextOffset ? minOffset : queue.nextOffset
+    if (queue === undefined || item.minOffset <= queue.minOffset) continue
+    const wanted = Math.min(item.minOffset, check.trimEnd(queue, item)) as QueueOffset
     if (wanted <= queue.minOffset) continue
     if (costLeft <= 0) return unfinished(state)
     const { min, cost } = trimStep(state, queue, wanted, costLeft)
     costLeft -= cost + (state.mqtt.byQueue.get(number)?.subscriptions.size ?? 0)
-    for (const consumer of consumersOf(state, queue)) {
-      if (consumer.cursor < min) consumer.missed += min - consumer.cursor
-    }
-    if (isLightQueue(queue)) beforeTrim(state, queue, min)
-    countTrimmed(state, queue, min)
-    trimQueue(state, queue, min, state.level >= TRIM_KEEPS_PARKED_LEVEL)
+    const lostEnd = ended?.reason === 'expired' && ended.from < min ? ended.from : min
+    if (lostEnd > queue.minOffset) loseUntil(state, queue, lostEnd)
+    if (min > queue.minOffset) trimQueue(state, queue, min, { reason: 'expired' })
     const lite = state.lite.byQueue.get(number)
     if (lite !== undefined) noteIdle(state, lite)
     if (min < wanted) return unfinished(state)
   }
   return DONE
+}
+
+function loseUntil(state: MachineState, queue: Queue, min: QueueOffset): void {
+  for (const consumer of consumersOf(state, queue)) {
+    if (consumer.cursor < min) consumer.missed += min - consumer.cursor
+  }
+  if (isLightQueue(queue)) beforeTrim(state, queue, min)
+  countTrimmed(state, queue, min)
+  trimQueue(state, queue, min, { reason: 'lost', keepsParked: state.level >= TRIM_KEEPS_PARKED_LEVEL })
 }
 
 /** How far a queue can be trimmed towards `wanted` within `costMax`. Only moved and parked messages have a cost. */
@@ -159,7 +204,10 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
 
 /** The first offset that a group has yet to receive, also in a recreated topic to which it has not returned. */
 function owedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
-  const cursor = group.consumers.get(queue.queue)?.cursor ?? group.pullOffsets.get(queue.queue)?.offset
+  const cursor =
+    state.level >= BALANCE_LEVEL
+      ? firstUnread(group, queue)
+      : (group.consumers.get(queue.queue)?.cursor ?? group.pullOffsets.get(queue.queue)?.offset)
   if (cursor !== undefined || state.level < RECREATED_TOPIC_LOSSES_LEVEL) return cursor
   const topic = state.topics.byId.get(queue.topicId)
   // Subscriptions to lite topics and light queues do not outlast their parent topic.
@@ -170,16 +218,30 @@ function owedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset 
 }
 
 /**
- * Raises a queue's minimum offset, and any cursors below it. Parked messages between the old and the new minimum are
+ * Raises a queue's minimum offset, and any cursors below it, whose groups end the messages for `reason`. Parked messages between the old and the new minimum are
  * kept only with `keepsParked`. Those that were already stranded are always kept. The minimum also passes the
  * redriven dead letters that directly follow `to`.
  */
-export function trimQueue(state: MachineState, queue: Queue, to: QueueOffset, keepsParked: boolean): void {
+export function trimQueue(
+  state: MachineState,
+  queue: Queue,
+  to: QueueOffset,
+  {
+    reason = 'skipped',
+    keepsParked = true,
+  }: { readonly reason?: EndReason; readonly keepsParked?: boolean } = {},
+): void {
   let min = to
   while (state.redriven.of(queue.queue).has(min)) min = (min + 1) as QueueOffset
   state.redriven.dropBelow(queue.queue, min)
   const before = queue.minOffset
+  for (const group of isLightQueue(queue) ? [] : state.groups.byId.values()) {
+    const start = firstUnread(group, queue) ?? min
+    if (start < to) endMessages(state, group, reason, to - start)
+    if (start < min) endMessages(state, group, 'skipped', min - Math.max(start, to))
+  }
   queue.minOffset = min
+  if (queue.released < min) queue.released = min
   state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)
@@ -189,12 +251,9 @@ export function trimQueue(state: MachineState, queue: Queue, to: QueueOffset, ke
     strand(consumer, before)
     if (!keepsParked) {
       const passed = [...consumer.stranded].filter((offset) => offset >= before)
-      dropStranded(state, consumer, new Set(passed))
+      dropStranded(state, consumer, new Set(passed), reason)
     }
-    if (consumer.cursor < min) {
-      consumer.cursor = min
-      state.rows.touch(consumer)
-    }
+    if (consumer.cursor < min) setCursor(state, consumer, min)
     noteWork(consumer)
   }
   // Moved rows below the old minimum need no check: they are deleted as soon as no group needs them.

@@ -8,7 +8,6 @@ import type { Consumer } from '../consume/consumer.ts'
 import { claimsBefore } from './floor.ts'
 import type { QueuePlace } from '../fifo/parked.ts'
 import type { MachineState } from '../state.ts'
-import { DEAD_LETTER_PREFIX, isDeadLetterTopic, isRetryTopic, RETRY_PREFIX } from '../catalog/topics.ts'
 
 /**
  * Yields in-flight messages, then parked ones, once for each group that needs them. Messages that have been deliverable
@@ -49,10 +48,4 @@ function leftInLanes({ laneSet, queue }: Consumer, since: Millis): ReadonlySet<Q
 function* consumers({ groups }: MachineState, groupId: GroupId | undefined): Generator<Consumer> {
   if (groupId !== undefined) yield* groups.byId.get(groupId)?.consumers.values() ?? []
   else for (const group of groups.byId.values()) yield* group.consumers.values()
-}
-
-/** The name of the group whose dead letters or redriven messages a topic holds; `undefined` for other topics. */
-export function ownerGroupOf(topic: string): string | undefined {
-  if (isDeadLetterTopic(topic)) return topic.slice(DEAD_LETTER_PREFIX.length)
-  return isRetryTopic(topic) ? topic.slice(RETRY_PREFIX.length).split('+')[0] : undefined
 }

@@ -21,7 +21,7 @@ export function purge(state: MachineState, command: Purge): Reply {
       if (costLeft <= 0) return unfinished(state)
       const { min, cost } = trimStep(state, queue, wanted, costLeft)
       costLeft -= cost
-      trimQueue(state, queue, min, true)
+      trimQueue(state, queue, min)
       if (min < wanted) return unfinished(state)
     }
     // Sorted, so that every member runs out of budget at the same consumer.
@@ -40,8 +40,8 @@ export function purge(state: MachineState, command: Purge): Reply {
 /** Drops what a group holds below its queue's minimum, and returns the number of messages. */
 function dropTrimmed(state: MachineState, consumer: Consumer): number {
   const before = state.inFlight + state.parked
-  for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) endClaim(state, claim)
-  dropStranded(state, consumer, new Set(consumer.stranded))
+  for (const claim of claimsBefore(consumer, consumer.queue.minOffset)) endClaim(state, claim, 'skipped')
+  dropStranded(state, consumer, new Set(consumer.stranded), 'skipped')
   return before - state.inFlight - state.parked
 }
 

@@ -1,5 +1,5 @@
 /** Declares the commands of retention and compaction. */
-import { BYTES32, list32, struct, U32, U64 } from '../../../base/encoding/layout.ts'
+import { BYTES32, choice, list32, optional, struct, TEXT, U32, U64 } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { movedMessages, OFFSET, POSITION } from '../codec/fields.ts'
 import type { MovedItem } from '../commands.ts'
@@ -8,14 +8,29 @@ import {
   FIRST_LEVEL,
   MERGE_MOVED_LEVEL,
   PASS_FLOOR_LEVEL,
+  RELEASE_MARK_LEVEL,
   RETENTION_GRACE_LEVEL,
 } from '../levels.ts'
-import { compact, dropPages, floor, passFloor, trim } from './floor.ts'
+import { compact, dropPages, endStranded, floor, passFloor, trim } from './floor.ts'
 import { mergeMoved } from './merge-moved.ts'
 import { moveUp } from './move-up.ts'
 import { purge } from './purge.ts'
+import { type TrimmedQueue, UNCONSUMED_ENDS } from './release-commands.ts'
+import { releaseKept } from './release-mark.ts'
 
 const MIN_OFFSETS = struct({ queues: list32(struct({ queue: U32, minOffset: OFFSET })) })
+const FLOORS = { rising: POSITION, position: POSITION }
+const BARRED = list32(struct({ user: TEXT, topic: TEXT }))
+const UNCONSUMED_END = choice(UNCONSUMED_ENDS)
+const TRIMMED_QUEUES = list32(
+  struct<TrimmedQueue>({
+    queue: U32,
+    minOffset: OFFSET,
+    retentionMs: optional(U64),
+    ended: optional(struct({ from: OFFSET, reason: UNCONSUMED_END })),
+  }),
+)
+const RELEASED_QUEUES = list32(struct({ queue: U32, end: OFFSET, retentionMs: U64 }))
 const PAGES = list32(struct({ queue: U32, page: U64, row: BYTES32 }))
 const MOVE_UP = movedMessages(
   list32(struct({ queue: U32, offset: OFFSET, position: POSITION, size: U32 })),
@@ -26,7 +41,11 @@ const MOVE_UP = movedMessages(
 export const RETENTION_COMMANDS = {
   floor: {
     kind: 15,
-    versions: [{ level: FIRST_LEVEL, layout: struct({ rising: POSITION, position: POSITION }) }],
+    versions: [
+      { level: FIRST_LEVEL, layout: struct(FLOORS) },
+      { level: RELEASE_MARK_LEVEL, layout: struct({ ...FLOORS, barred: BARRED }) },
+    ],
+    versionOf: ({ barred }) => (barred === undefined ? 1 : 2),
     apply: floor,
     diskSpace: 'frees',
     isBulk: false,
@@ -53,8 +72,35 @@ export const RETENTION_COMMANDS = {
   },
   trim: {
     kind: 16,
-    versions: [{ level: FIRST_LEVEL, layout: MIN_OFFSETS }],
+    versions: [
+      { level: FIRST_LEVEL, layout: MIN_OFFSETS },
+      { level: RELEASE_MARK_LEVEL, layout: struct({ queues: TRIMMED_QUEUES, barred: BARRED }) },
+    ],
+    versionOf: ({ barred }) => (barred === undefined ? 1 : 2),
     apply: trim,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  releaseKept: {
+    kind: 144,
+    versions: [{ level: RELEASE_MARK_LEVEL, layout: struct({ queues: RELEASED_QUEUES, barred: BARRED }) }],
+    apply: releaseKept,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  endStranded: {
+    kind: 145,
+    versions: [
+      {
+        level: RELEASE_MARK_LEVEL,
+        layout: struct({ reason: UNCONSUMED_END, queue: U32, offsets: list32(OFFSET) }),
+      },
+    ],
+    apply: endStranded,
     diskSpace: 'frees',
     isBulk: false,
     isLazy: false,

@@ -15,6 +15,7 @@ import {
   CLAIM_ACKED,
   CLAIM_AUTO_RENEW,
   CLAIM_HELD,
+  CLAIM_REASON_SHIFT,
   CLAIM_REJECTED,
   CLAIM_REPEAT,
   CLAIM_SUSPENDED,
@@ -39,6 +40,7 @@ import {
 } from './tables.ts'
 import { Topic } from '../catalog/topics.ts'
 import { ClassicGroup } from '../classic/classic-group.ts'
+import { SETTLE_REASONS } from '../consume/ended-counts.ts'
 
 const KEY_START = 2
 const VALUE_START = 1
@@ -60,11 +62,14 @@ export interface RowSink {
 /** Reads a queue row. Its topic is loaded later. */
 export function readQueue(sink: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
-  const value = new Reader(row.value, VALUE_START)
+  const value = new Reader(row.value)
+  const version = value.uint8()
   const queue = new Queue(key.uint32(), value.uint32(), value.uint32())
   queue.minOffset = value.uint64() as QueueOffset
   queue.nextOffset = value.uint64() as QueueOffset
-  check(key, value, queue.minOffset <= queue.nextOffset, 'a queue ends before it begins')
+  queue.released = version === ROW_VERSION ? queue.minOffset : (value.uint64() as QueueOffset)
+  const isInOrder = queue.minOffset <= queue.released && queue.released <= queue.nextOffset
+  check(key, value, isInOrder, 'a queue ends before it begins')
   sink.queues.set(queue.queue, queue)
   sink.state.rows.restore(queue, row.key, row.value)
 }
@@ -134,6 +139,15 @@ export function readGroup({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(group, row.key, row.value)
 }
 
+/** Reads a group's counts of ended messages. All groups must be loaded. */
+export function readEndedCounts({ state }: RowSink, row: FoundRow): void {
+  const key = new Reader(row.key, KEY_START)
+  const group = state.groups.byId.get(key.uint32())
+  key.end()
+  if (group === undefined) throw new BytesError('the counts of ended messages refer to a missing group')
+  group.ended.restore(state.rows, row.key, row.value)
+}
+
 /** Reads a consumer row. All groups and queues must be loaded. */
 export function readConsumer({ state }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
@@ -189,6 +203,7 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
     claim.lane = laneSet.lane(laneKey)
     claim.place = place
     claim.acked = (flags & CLAIM_ACKED) !== 0
+    claim.settledAs = SETTLE_REASONS[flags >> CLAIM_REASON_SHIFT] ?? 'acknowledged'
     claim.repeat = (flags & CLAIM_REPEAT) !== 0
     claim.lane.open.push(claim)
   } else {
@@ -219,6 +234,7 @@ export function readParked({ state, isDryRun }: RowSink, row: FoundRow): void {
   const page = new ParkedPage(lane, number, consumer.queue.queue, offsets)
   lane.parked.restore(page)
   for (const counts of [consumer, laneSet, state]) counts.parked += count
+  consumer.settled -= count
   state.rows.restore(page, row.key, row.value)
 }
 

@@ -16,6 +16,7 @@ import {
   readClaim,
   readClassicGroup,
   readConsumer,
+  readEndedCounts,
   readGroup,
   readMoved,
   readParked,
@@ -50,6 +51,7 @@ import {
   TABLE_CONSUMER,
   TABLE_DEDUPE,
   TABLE_DELETED_TOPICS,
+  TABLE_ENDED_COUNTS,
   TABLE_ENDED_ENDS,
   TABLE_ENDED_TRANSACTION,
   TABLE_FORKS,
@@ -89,6 +91,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_NAME_VALUE,
   TABLE_FORKS,
   TABLE_LOSS,
+  TABLE_ENDED_COUNTS,
   TABLE_TOPIC,
   TABLE_GROUP,
   TABLE_QUEUE,
@@ -235,6 +238,7 @@ export class StateLoader {
     yield* this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
     // In-flight messages must be inserted in offset order, whatever order the rows arrived in.
     yield* this.#eachSorted(TABLE_CLAIM, (row) => readClaim(sink, row))
+    yield* this.#each(TABLE_ENDED_COUNTS, (row) => readEndedCounts(sink, row))
     yield* this.#each(TABLE_MOVED, (row) => readMoved(sink, row))
     yield* this.#each(TABLE_COMPACTION, ({ key, value }) => state.compaction.restore(state.rows, key, value))
     yield* this.#each(TABLE_PULL_OFFSET, (row) => readPullOffset(sink, row))

@@ -35,6 +35,7 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_CLASSIC_GROUP: 'catalogBytes',
   TABLE_DELETED_TOPICS: 'catalogBytes',
   TABLE_LOSS: 'catalogBytes',
+  TABLE_ENDED_COUNTS: 'catalogBytes',
   TABLE_REDRIVEN: 'catalogBytes',
   TABLE_CONSUMER: 'catalogBytes',
   TABLE_PULL_OFFSET: 'catalogBytes',

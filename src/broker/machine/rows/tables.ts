@@ -38,6 +38,7 @@
  *    87 redriven           u32 queue number                     dead letters that were redriven ahead of older ones
  *    89 queue mapping      u32 topic id                         the logical queue ids of a static topic
  *    93 forks              nothing                              where the log has forked
+ *    94 ended counts       u32 group id                         the messages that have ended for a group, by reason
  *    95 send page          u64 page number                      128 messages of the deduplication window
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
@@ -92,6 +93,7 @@ export const TABLE_REDRIVEN = 87
 export const TABLE_QUEUE_MAPPING = 89
 export const TABLE_NAME_VALUE = 91
 export const TABLE_FORKS = 93
+export const TABLE_ENDED_COUNTS = 94
 export const TABLE_SEND_PAGE = 95
 export const TABLE_MQTT_COUNTERS = 100
 export const TABLE_MQTT_HOLDER = 101
@@ -146,6 +148,8 @@ export const GROUP_POLICY_VERSION = 2
 export const GROUP_ATTRIBUTES_VERSION = 3
 /** The version of a group row that holds tagged attributes as well. */
 export const GROUP_TAGGED_VERSION = 4
+/** The version of a queue row whose release mark is above its minimum offset. */
+export const QUEUE_RELEASED_VERSION = 2
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
 /** The version of a page that holds the position of a moved message. */
@@ -175,6 +179,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_SET_BACK_VERSION,
   [TABLE_TOPIC]: TOPIC_TAGGED_VERSION,
   [TABLE_GROUP]: GROUP_TAGGED_VERSION,
+  [TABLE_QUEUE]: QUEUE_RELEASED_VERSION,
   [TABLE_PAGE]: PAGE_MOVED_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,

@@ -19,12 +19,12 @@ export function age(harness: Harness, boundary: number): void {
     if (ring.head === 0) ring.head = ring.tail = offset
   }
   for (const queue of state.topics.queues.values()) {
-    queue.minOffset = queue.nextOffset = offset
+    queue.minOffset = queue.released = queue.nextOffset = offset
     state.rows.touch(queue)
   }
   for (const group of state.groups.byId.values()) {
     for (const consumer of group.consumers.values()) {
-      consumer.cursor = offset
+      consumer.cursor = consumer.settled = offset
       state.rows.touch(consumer)
     }
   }

@@ -261,6 +261,25 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     { type: 'moveUp', items: [{ queue, offset, position: 0 as LogPosition, stored: storedMessage(1) }] },
   ],
   ({ queue, offset }) => [{ type: 'trim', queues: [{ queue, minOffset: offset }] }],
+  ({ queue, offset }) => [
+    {
+      type: 'trim',
+      queues: [{ queue, minOffset: offset, ended: { from: 0 as QueueOffset, reason: 'expired' } }],
+      barred: [],
+    },
+    { type: 'endStranded', reason: 'lost', queue, offsets: [0 as QueueOffset, 2 as QueueOffset] },
+  ],
+  ({ queue, offset, topic }) => [
+    {
+      type: 'updateTopic',
+      name: topic,
+      queueCount: null,
+      permission: null,
+      retentionMs: null,
+      keepUnconsumed: true,
+    },
+    { type: 'releaseKept', queues: [{ queue, end: offset, retentionMs: 0 }], barred: [] },
+  ],
   ({ queue, offset }) => [{ type: 'purge', queues: [{ queue, minOffset: offset }] }],
   ({ topic, random }) => (random.chance(0.4) ? [{ type: 'deleteTopic', name: topic }] : []),
 ]

@@ -1,0 +1,108 @@
+/**
+ * The balance of a consumer group. A message that has entered one of its queues is waiting, is in flight, or has ended
+ * for exactly one reason. `endMessages` is the only way to end one, and the functions below are the only ways to move a
+ * cursor. A message that the group reads again after a rewind enters again.
+ *
+ * Rule: after every entry, a cursor has passed exactly the messages that are settled, in flight or parked. That is
+ * asserted once for each entry and position, and all functions take counts, so the cost does not depend on the batch.
+ */
+import { assert } from '../../../base/assert.ts'
+import type { QueueOffset } from '../../../base/brand.ts'
+import type { Group } from '../catalog/groups.ts'
+import { BALANCE_LEVEL } from '../levels.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import type { MachineState } from '../state.ts'
+import { Consumer } from './consumer.ts'
+import type { EndReason } from './ended-counts.ts'
+
+/** `requeued` is no end: the message waits again, in its own queue or in the group's retry topic. */
+export type Outcome = EndReason | 'requeued'
+
+/** Rule: entered = waiting + inFlight + the counts of all reasons. Parked messages are waiting. */
+export type Balance = Readonly<Record<'entered' | 'waiting' | 'inFlight' | EndReason, number>>
+
+/** Ends messages for a group. Pass its position if the cursor has passed them, and otherwise the group. */
+export function endMessages(
+  state: MachineState,
+  owner: Consumer | Group,
+  outcome: Outcome,
+  count: number,
+): void {
+  if (owner instanceof Consumer) {
+    owner.settled += count
+    if (state.changedPositions[state.changedPositions.length - 1] !== owner)
+      state.changedPositions.push(owner)
+  }
+  if (count === 0 || outcome === 'requeued' || state.level < BALANCE_LEVEL) return
+  const { ended } = owner instanceof Consumer ? owner.group : owner
+  ended.counts[outcome] += count
+  if (!ended.changed) state.rows.touch(ended)
+}
+
+/** Advances a cursor for a receive. The caller claims or parks `taken` of the passed messages, or ends them itself. */
+export function advanceCursor(
+  state: MachineState,
+  consumer: Consumer,
+  end: QueueOffset,
+  taken: number,
+): void {
+  if (end === consumer.cursor) return
+  const filtered = end - consumer.cursor - taken
+  assert(filtered >= 0, 'a receive takes only messages that its cursor passes')
+  endMessages(state, consumer, 'filtered', filtered)
+  consumer.cursor = end
+  state.rows.touch(consumer)
+}
+
+/**
+ * Moves a cursor in either direction without ending a message: the group reads them again, or they have ended already. No
+ * message at or after the new cursor may be in flight or parked.
+ */
+export function setCursor(state: MachineState, consumer: Consumer, cursor: QueueOffset): void {
+  endMessages(state, consumer, 'requeued', cursor - consumer.cursor)
+  consumer.moveCursor(cursor)
+  state.rows.touch(consumer)
+}
+
+/** Ends the messages before `end` that the group has not read. The caller then moves the group's position past them. */
+export function endUnread(
+  state: MachineState,
+  group: Group,
+  queue: Queue,
+  end: number,
+  outcome: Outcome,
+): void {
+  const start = firstUnread(group, queue)
+  if (start !== undefined && start < end) endMessages(state, group, outcome, end - start)
+}
+
+/** The group's position in a queue, if it has one. A pull consumer can have a cursor too, which does not follow its offset. */
+export function firstUnread(group: Group, { queue, minOffset }: Queue): QueueOffset | undefined {
+  const cursor = group.consumers.get(queue)?.cursor
+  const stored = group.pullOffsets.get(queue)?.offset
+  if (cursor === undefined && stored === undefined) return undefined
+  return Math.max(cursor ?? 0, stored ?? 0, minOffset) as QueueOffset
+}
+
+/** Call it at the end of each entry. */
+export function assertBalances({ changedPositions }: MachineState): void {
+  for (const consumer of changedPositions)
+    assert(consumer.gone || consumer.isBalanced, 'a cursor has passed the settled and the held messages')
+  changedPositions.length = 0
+}
+
+/** Visits every position of the group. */
+export function balanceOf({ topics }: MachineState, group: Group): Balance {
+  const { counts } = group.ended
+  let entered = Object.values(counts).reduce((sum, count) => sum + count, 0)
+  let waiting = 0
+  for (const number of new Set([...group.consumers.keys(), ...group.pullOffsets.keys()])) {
+    const queue = topics.queues.get(number)
+    if (queue === undefined) continue
+    const unread = queue.nextOffset - (firstUnread(group, queue) ?? queue.nextOffset)
+    const { cursor = 0, settled = 0, parked = 0 } = group.consumers.get(number) ?? {}
+    entered += unread + cursor - settled
+    waiting += unread + parked
+  }
+  return { entered, waiting, inFlight: group.inFlight, ...counts }
+}

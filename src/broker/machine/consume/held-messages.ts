@@ -1,0 +1,27 @@
+/** Lists what a group has in flight or parked. */
+import type { QueueOffset } from '../../../base/brand.ts'
+import { type Lane, laneKeyOf } from '../fifo/lane.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
+import type { Claim, Consumer } from './consumer.ts'
+
+/** The unconsumed messages of a position that are in flight or parked, in no particular order. Visits all its lanes. */
+export function* heldOffsets(consumer: Consumer): Generator<QueueOffset> {
+  const { inFlight, queue, cursor } = consumer
+  for (const { offset, acked } of inFlight.values()) if (!acked) yield offset
+  for (const lane of lanesOf([consumer])) yield* lane.parked.between(queue.queue, 0 as QueueOffset, cursor)
+}
+
+/** The lanes in which these positions have parked messages. The queues of a topic share lanes, but a lite topic has its own. */
+export function* lanesOf(consumers: readonly Consumer[]): Generator<Lane<Claim>> {
+  const seen = new Set<Consumer['laneSet']>()
+  for (const { laneSet, queue, parked } of consumers) {
+    if (laneSet === undefined || parked === 0 || seen.has(laneSet)) continue
+    if (isLiteQueue(queue)) {
+      const lane = laneSet.lanes.get(laneKeyOf(0, queue.queue))
+      if (lane !== undefined) yield lane
+      continue
+    }
+    seen.add(laneSet)
+    yield* laneSet.lanes.values()
+  }
+}

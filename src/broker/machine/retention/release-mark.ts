@@ -1,0 +1,123 @@
+/**
+ * The release mark of a queue. A topic that keeps messages keeps those from the mark on, and those that its keeping groups
+ * hold. The mark only moves forward, so a late reader or a replay cannot turn consumed history into kept data again.
+ *
+ * `apply` cannot read messages or the access policy. The leader therefore states their part of a decision in the command,
+ * and `apply` checks the rest against the state at that moment.
+ *
+ * Rule: minOffset <= released <= nextOffset. Only a purge or a redrive passes a kept message.
+ */
+import type { QueueOffset } from '../../../base/brand.ts'
+import type { Reply } from '../commands.ts'
+import type { Consumer } from '../consume/consumer.ts'
+import { KEPT_MESSAGES_LEVEL, RELEASE_MARK_LEVEL } from '../levels.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import { DONE, type MachineState } from '../state.ts'
+import type { QueueView, TopicView } from '../view.ts'
+import {
+  type IsBarred,
+  Keeping,
+  type KeepingView,
+  keepingViewOf,
+  positionsOf,
+  undeliveredFrom,
+} from './keeping.ts'
+import type { BarredReader, ReleaseKept, TrimmedQueue } from './release-commands.ts'
+import { heldOffsets } from '../consume/held-messages.ts'
+
+/** Checks the decisions of one command. */
+export class ReleaseCheck {
+  readonly #state: MachineState
+  readonly #view: KeepingView
+  readonly keeping: Keeping
+
+  constructor(state: MachineState, isBarred: IsBarred) {
+    this.#state = state
+    this.#view = keepingViewOf(state)
+    this.keeping = new Keeping(this.#view, isBarred)
+  }
+
+  /** The highest minimum offset that a trim may give the queue. */
+  trimEnd(queue: Queue, { retentionMs = 0, ended }: TrimmedQueue): QueueOffset {
+    const topic = this.#topicOf(queue)
+    if (topic === undefined) return queue.nextOffset
+    if (topic.retentionMs > 0 && topic.retentionMs !== retentionMs) return queue.released
+    const readers = this.keeping.of(topic)
+    if (readers === undefined) return queue.nextOffset
+    if (this.#isResetting) return queue.released
+    const end = undeliveredFrom(this.#view, readers, queue)
+    return (ended !== undefined && ended.from <= end ? queue.nextOffset : end) as QueueOffset
+  }
+
+  /** Whether the messages that a group holds in a queue are kept. */
+  keepsHeld({ queue, groupId }: Consumer): boolean {
+    const topic = this.#topicOf(queue)
+    return topic !== undefined && this.keeping.of(topic)?.groups.some(({ id }) => id === groupId) === true
+  }
+
+  /**
+   * The end of the messages that every reader has finished. It waits for held messages, which a reset may return to the
+   * queue, and for groups that keep nothing, whose backlog a later `keepUnconsumed` must cover.
+   */
+  consumedEnd(topic: TopicView, queue: QueueView): QueueOffset {
+    const readers = this.keeping.of(topic)
+    if (readers === undefined || this.#isResetting) return queue.released
+    const groups = this.keeping.groupsOf(topic)
+    let end = undeliveredFrom(this.#view, readers, queue)
+    for (const offset of positionsOf(this.#view, { ...readers, groups }, queue)) end = Math.min(end, offset)
+    for (const { id } of end > queue.released ? groups : []) {
+      const consumer = this.#state.groups.consumer(id, queue.queue)
+      for (const offset of consumer === undefined ? [] : heldOffsets(consumer))
+        if (offset >= queue.released && offset < end) end = offset
+    }
+    return Math.max(end, queue.released) as QueueOffset
+  }
+
+  /** The steps of a reset drop claims before its last one moves the cursors back. */
+  get #isResetting(): boolean {
+    return this.#state.bulk?.command.type === 'resetOffsets'
+  }
+
+  /** `undefined` for a light queue, and below the level. */
+  #topicOf({ queue }: Queue): TopicView | undefined {
+    const { level, topics } = this.#state
+    if (level < RELEASE_MARK_LEVEL) return undefined
+    return topics.byId.get(topics.queueOfTopic(queue)?.topicId ?? 0)
+  }
+}
+
+/** The access policy as a command states it. A topic's name has no space. */
+export function barredBy({ barred = [] }: { readonly barred?: readonly BarredReader[] }): IsBarred {
+  const pairs = new Set(barred.map(({ user, topic }) => `${topic} ${user}`))
+  return (user, topic) => pairs.has(`${topic} ${user}`)
+}
+
+/** Moves each mark to the named offset, as far as the messages before it are consumed. */
+export function releaseKept(state: MachineState, command: ReleaseKept): Reply {
+  const check = new ReleaseCheck(state, barredBy(command))
+  for (const { queue: number, end, retentionMs } of command.queues) {
+    const queue = state.topics.queueOfTopic(number)
+    const topic = state.topics.byId.get(queue?.topicId ?? 0)
+    if (queue === undefined || topic?.retentionMs !== retentionMs) continue
+    raiseMark(state, queue, Math.min(end, check.consumedEnd(topic, queue)) as QueueOffset)
+  }
+  return DONE
+}
+
+/**
+ * Call it before the level rises to `level`. Below `KEPT_MESSAGES_LEVEL` a long retention time kept nothing and needed no
+ * quota, so the messages of that time stay subject to the retention of the log.
+ */
+export function releaseUnadmitted(state: MachineState, level: number): void {
+  if (state.level >= KEPT_MESSAGES_LEVEL || level < RELEASE_MARK_LEVEL) return
+  for (const queue of state.topics.queues.values()) {
+    const topic = state.topics.byId.get(state.topics.queueOfTopic(queue.queue)?.topicId ?? 0)
+    if (topic !== undefined && topic.retentionMs > 0) raiseMark(state, queue, queue.nextOffset)
+  }
+}
+
+function raiseMark({ rows }: MachineState, queue: Queue, end: QueueOffset): void {
+  if (end <= queue.released) return
+  queue.released = end
+  rows.touch(queue)
+}

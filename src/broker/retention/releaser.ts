@@ -1,0 +1,83 @@
+/** Proposes the commands that end the keeping of messages (`release-mark.ts`), on the leader. */
+import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { appendTo, getOrAdd } from '../../base/collections.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import type { BrokerContext } from '../context.ts'
+import type { Floor, QueueNumber } from '../machine/commands.ts'
+import { encodeCommand } from '../machine/index.ts'
+import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
+import type { ReleaseKept, UnconsumedEnd } from '../machine/retention/release-commands.ts'
+import type { KeptMessages } from './kept-messages.ts'
+
+/** Applying a command visits every group once, and the held messages of each queue. */
+const QUEUES_PER_RELEASE = 256
+const OFFSETS_PER_END = 1_024
+
+export interface ReleaserOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
+  readonly kept: KeptMessages
+}
+
+/** Moves the release marks past the messages that have been consumed. An idle queue costs no log entry. */
+export async function releaseConsumed({ view, log, reader, kept }: ReleaserOptions): Promise<void> {
+  if (view.level < RELEASE_MARK_LEVEL) return
+  const queues: ReleaseKept['queues'][number][] = []
+  for (const keepers of kept.keepers().values()) {
+    const { retentionMs } = keepers.topic
+    for (const number of keepers.groups === undefined ? [] : Array.from(allQueuesOf(view, keepers.topic))) {
+      const queue = view.queue(number)
+      if (queue === undefined || queue.released === queue.nextOffset) continue
+      await reader.pace(ITEM_UNITS)
+      const end = await kept.keptFrom(keepers, queue)
+      if (end > queue.released) queues.push({ queue: number, end, retentionMs })
+    }
+  }
+  for (let at = 0; at < queues.length; at += QUEUES_PER_RELEASE) {
+    const check = kept.releaseCheck()
+    const topicIds = new Set<number>()
+    const moving = queues.slice(at, at + QUEUES_PER_RELEASE).flatMap((item) => {
+      const queue = view.queue(item.queue)
+      const topic = view.topicById(queue?.topicId ?? 0)
+      if (queue === undefined || topic === undefined) return []
+      const end = queueOffset(Math.min(item.end, check.consumedEnd(topic, queue)))
+      if (end <= queue.released) return []
+      topicIds.add(topic.id)
+      return [{ ...item, end }]
+    })
+    if (moving.length > 0)
+      await log.propose(
+        encodeCommand({ type: 'releaseKept', queues: moving, barred: kept.barredFrom(topicIds) }),
+      )
+  }
+}
+
+/** Ends the messages that keeping groups hold below the minimum of a queue, if they have expired or cannot be read. */
+export async function endExpiredStranded({ view, log, kept }: ReleaserOptions): Promise<void> {
+  if (view.level < RELEASE_MARK_LEVEL) return
+  const byReason = new Map<UnconsumedEnd, Map<QueueNumber, QueueOffset[]>>()
+  for await (const { place, end } of kept.heldByKeepers()) {
+    if (end !== undefined)
+      appendTo(
+        getOrAdd(byReason, end, () => new Map()),
+        place.queue,
+        place.offset,
+      )
+  }
+  for (const [reason, byQueue] of byReason) {
+    for (const [queue, all] of byQueue) {
+      for (let at = 0; at < all.length; at += OFFSETS_PER_END) {
+        const offsets = all.slice(at, at + OFFSETS_PER_END)
+        await log.propose(encodeCommand({ type: 'endStranded', reason, queue, offsets }))
+      }
+    }
+  }
+}
+
+/** The command that raises the floor to `end`, and drops the stranded messages below it that are not kept. */
+export function floorAt({ view, kept }: ReleaserOptions, end: LogPosition): Floor {
+  const command: Floor = { type: 'floor', rising: end, position: end }
+  if (view.level < RELEASE_MARK_LEVEL) return command
+  const queues = new Set(Array.from(view.stranded(), ({ queue }) => queue))
+  const barred = kept.barredFrom(new Set(Array.from(queues, (queue) => view.queue(queue)?.topicId ?? 0)))
+  return barred.length === 0 ? command : { ...command, barred }
+}

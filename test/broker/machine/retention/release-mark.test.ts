@@ -1,0 +1,161 @@
+import { expect, test } from 'vitest'
+import { KeepingScene } from '../support/keeping-scene.ts'
+import { receiptsOf } from '../support/scene.ts'
+
+/** Ten messages, of which the group has consumed the first four. */
+function consumed(options = {}) {
+  const scene = new KeepingScene(options)
+  scene.send(10)
+  scene.ack(receiptsOf(scene.claim({ parts: [{ end: 4 }] })))
+  return scene
+}
+
+const floorTo = (position: number) => ({ type: 'floor', rising: position, position })
+
+test('no trim passes an undelivered message, whatever the leader asks', () => {
+  const scene = consumed()
+  scene.one({ type: 'trim', queues: [{ queue: 1, minOffset: 9 }] })
+  expect(scene.machine.queue(1)).toMatchObject({ minOffset: 4, released: 4 })
+  expect(scene.machine.losses().size).toBe(0)
+})
+
+test.each([{ level: 15 }, { keeps: false }])('with %o a trim is not checked', (options) => {
+  expect(consumed(options).trim(9)).toBe(9)
+})
+
+test('the mark stops at the first undelivered message, never goes back, and survives a restart', () => {
+  const scene = consumed()
+  expect([scene.release(2), scene.release(9), scene.release(1)]).toEqual([2, 4, 4])
+  scene.restart()
+  expect(scene.machine.queue(1)).toMatchObject({ minOffset: 0, released: 4 })
+})
+
+test.each(['a late reader', 'a replay', 'the deletion of the last group'])(
+  'what was released stays released after %s',
+  (event) => {
+    const scene = consumed()
+    scene.release(4)
+    if (event === 'a late reader') scene.join('debug')
+    else if (event === 'a replay') scene.reset(0)
+    else scene.one({ type: 'deleteGroup', name: 'shop' })
+    expect([scene.release(10), scene.trim(10)]).toEqual([4, 4])
+  },
+)
+
+test.each([false, true])('the mark waits for a held message until a trim strands it (FIFO: %s)', (fifo) => {
+  const scene = new KeepingScene({ fifo })
+  scene.send(10)
+  const held = fifo ? scene.claimInOrder(2, 6) : scene.claim({ parts: [{ end: 6 }] })
+  scene.ack(receiptsOf(held.slice(0, 2)))
+  expect([scene.release(10), scene.trim(3), scene.release(10)]).toEqual([2, 3, 3])
+  expect([scene.trim(10), scene.machine.heldBelowMinimum(1)]).toEqual([6, 4])
+})
+
+test('a stranded message does not hold the mark back', () => {
+  const scene = new KeepingScene()
+  scene.send(10)
+  scene.ack(receiptsOf(scene.claim({ parts: [{ end: 6 }] }).slice(1)))
+  expect([scene.trim(1), scene.release(10)]).toEqual([1, 6])
+})
+
+test('a decision made under another retention time releases nothing', () => {
+  const scene = consumed()
+  scene.release(1)
+  scene.update({ retentionMs: 90_000 })
+  expect([scene.release(4), scene.trim(4), scene.trim(4, { retentionMs: 80_000 })]).toEqual([1, 1, 1])
+  expect([scene.release(2, 90_000), scene.trim(4, { retentionMs: 90_000 })]).toEqual([2, 4])
+})
+
+test('expired messages are passed only if everything before them is delivered, and are no loss', () => {
+  const scene = consumed()
+  expect(scene.trim(8, { ended: { from: 5, reason: 'expired' } })).toBe(4)
+  expect(scene.trim(8, { ended: { from: 4, reason: 'expired' } })).toBe(8)
+  expect(scene.machine.losses().size).toBe(0)
+  expect(scene.trim(9, { ended: { from: 8, reason: 'lost' } })).toBe(9)
+  expect(scene.balance()).toEqual({ entered: 10, waiting: 1, acknowledged: 4, expired: 4, lost: 1 })
+  expect(scene.machine.losses().get(1)).toMatchObject({ undelivered: 1 })
+})
+
+test('a late reader loses the released messages before the expired ones', () => {
+  const scene = consumed()
+  scene.release(4)
+  const late = scene.join('late')
+  scene.trim(6, { ended: { from: 4, reason: 'expired' } })
+  expect(scene.balance(late)).toEqual({ entered: 10, waiting: 4, lost: 4, expired: 2 })
+})
+
+test.each([
+  [false, 'expired', undefined],
+  [true, 'expired', undefined],
+  [false, 'lost', { undelivered: 0, unacknowledged: 3 }],
+  [true, 'lost', { undelivered: 2, unacknowledged: 1 }],
+])('the floor stays below kept stranded messages (FIFO: %s) until they end as %s', (fifo, reason, losses) => {
+  const scene = new KeepingScene({ fifo })
+  scene.send(4)
+  if (fifo) scene.claimInOrder(1, 4)
+  else scene.claim()
+  scene.trim(3)
+  for (const offsets of [[0], [1, 2, 3]]) {
+    scene.one(floorTo(500))
+    expect(scene.machine.floor).toBe(0)
+    scene.one({ type: 'endStranded', reason, queue: 1, offsets })
+  }
+  scene.one(floorTo(500))
+  expect([scene.machine.floor, scene.machine.balance(1)[reason]]).toEqual([500, 3])
+  expect(scene.machine.losses().get(1)).toEqual(losses && expect.objectContaining(losses))
+  expect(scene.machine.faults()).toEqual([])
+})
+
+test('nothing is released between the steps of a reset', () => {
+  const scene = new KeepingScene({ bulkStepCostMax: 2 })
+  scene.send(10)
+  scene.claim()
+  scene.startReset(0)
+  scene.bulkStep()
+  expect([scene.release(10), scene.trim(10)]).toEqual([0, 0])
+  scene.finishBulk()
+  expect(scene.balance()).toEqual({ entered: 10, waiting: 10 })
+})
+
+test('a forward is a reader, with or without groups', () => {
+  const scene = consumed()
+  scene.one({ type: 'createTopic', name: 'copy', messageType: 1, queueCount: 1 })
+  scene.one({ type: 'startForward', from: 1, to: 2, start: 'earliest' })
+  const forwardTo = (start, end) =>
+    scene.one({ type: 'forward', from: 1, to: 2, parts: [{ queue: 1, start, end }], messages: [] })
+  forwardTo(0, 2)
+  expect([scene.release(10), scene.trim(10)]).toEqual([2, 2])
+  scene.one({ type: 'deleteGroup', name: 'shop' })
+  forwardTo(2, 7)
+  expect(scene.trim(10)).toBe(7)
+})
+
+test('the mark waits for every reader of dead letters, although one is enough for a trim', () => {
+  const scene = new KeepingScene()
+  scene.send(2)
+  for (const [n, receipt] of receiptsOf(scene.claim()).entries()) {
+    const pointer = scene.pointer(1, receipt.offset)
+    scene.one({ type: 'forwardDead', request: new Uint8Array(16).fill(n + 1), receipt, pointer })
+  }
+  for (const group of ['fast', 'slow']) scene.one({ type: 'contact', group, topicId: 2, timeOffsets: [] })
+  scene.ack(receiptsOf(scene.claim({ groupId: 2, parts: [{ queue: 2, end: 1 }] }), 2))
+  scene.one({ type: 'releaseKept', queues: [{ queue: 2, end: 2, retentionMs: 0 }], barred: [] })
+  expect(scene.machine.queue(2).released).toBe(0)
+  scene.one({ type: 'trim', queues: [{ queue: 2, minOffset: 2 }] })
+  expect(scene.machine.queue(2).minOffset).toBe(1)
+})
+
+test.each([
+  [14, 16, 90_000, 10],
+  [14, 16, 0, 0],
+  [14, 15, 90_000, 0],
+  [15, 16, 90_000, 0],
+])(
+  'the rise from level %i to %i, with a retention of %i ms, releases %i messages',
+  (level, next, retentionMs, mark) => {
+    const scene = consumed({ level, keeps: false })
+    scene.update({ retentionMs })
+    scene.one({ type: 'activate', level: next })
+    expect(scene.machine.queue(1).released).toBe(mark)
+  },
+)
