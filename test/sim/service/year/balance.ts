@@ -6,7 +6,6 @@ import type { Reader } from './reader.ts'
 
 export async function checkBalances(group: Group, readers: Iterable<Reader>): Promise<void> {
   await group.converge()
-  if (group.leader.machine.balance === undefined) return
   for (const reader of readers) checkBalance(group, reader)
 }
 

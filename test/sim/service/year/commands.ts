@@ -81,7 +81,8 @@ export class Commands {
     const name = `${topic.name}-${++this.#groupCount}`
     await this.#admin('CreateGroup', { name, start, fifo, attemptsMax: 1000 })
     await group.call('contact', ({ broker }) => broker.operations.contact(name, [topic.name], name))
-    if (start === 'default' && !topic.waitsForReader) await this.#checkUniformStart(name, topic)
+    // In a topic that keeps messages, the drain proves that the group got those of every queue.
+    if (start === 'default' && !topic.isKeeping) await this.#checkUniformStart(name, topic)
     const reader = new GrpcReader(group, topic.join(name, start, fifo))
     this.readers.add(reader)
     return reader
@@ -112,7 +113,7 @@ export class Commands {
     const queues = await group.call(
       'reset --dry-run',
       async ({ broker }) =>
-        (await broker.offsetReset.preview?.({
+        (await broker.offsetReset.preview({
           ...request,
           requestKey: group.cluster.newRequestKey(),
           queueId: undefined,

@@ -27,7 +27,7 @@ export const STORIES: Readonly<Record<Episode, (weeks: Weeks, prng: Prng) => Pro
   fullDisk: unusual(fullDisk),
 }
 
-/** A replay of a backlog that lives only as messages in flight and parked. */
+/** A replay of a backlog that is in flight or parked. Its older part has left its queue. */
 async function heldReset(weeks: Weeks): Promise<void> {
   const { commands, senders, group } = weeks
   const topic = await commands.createKeepingTopic('held', 2, TOPIC_TYPES.FIFO)
@@ -35,8 +35,11 @@ async function heldReset(weeks: Weeks): Promise<void> {
   await senders.send(topic, { count: 8, messageType: TOPIC_TYPES.FIFO, lane: 'a' })
   for (const reader of readers) await reader.hold(8)
   await weeks.pass(LONG_DAYS)
+  await senders.send(topic, { count: 4, messageType: TOPIC_TYPES.FIFO, lane: 'b' })
+  for (const reader of readers) await reader.hold(12)
+  await weeks.retain()
   for (const { account } of readers) await commands.reset(account, 'earliest')
-  await weeks.pass()
+  await weeks.pass(LONG_DAYS)
   for (const reader of readers) await drain(group, reader)
   await commands.deleteTopic(topic)
 }
@@ -114,7 +117,13 @@ async function lateReader(weeks: Weeks, prng: Prng): Promise<void> {
   const { commands, senders, group } = weeks
   const topic = await commands.createKeepingTopic('busy')
   const reader = await commands.addGroup(topic, 'latest')
-  await flood(weeks, topic, 0.6 * LIMIT_BYTES, () => drain(group, reader))
+  if (group.has('heldHistory')) {
+    await senders.send(topic)
+    await reader.hold(1)
+  }
+  await flood(weeks, topic, 0.6 * LIMIT_BYTES, async () => {
+    while ((await reader.consume(SENDS_PER_ROUND * BULK.count, 0)) > 0);
+  })
   if (prng.chance(0.5)) await commands.reset(reader.account, 'earliest')
   else await (await commands.addGroup(topic, 'earliest')).consume(1, 0)
   await weeks.retain()

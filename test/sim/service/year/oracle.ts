@@ -25,6 +25,7 @@ export class TopicOracle {
   /** Kept by the topic's retention time, unless that has ended. */
   #timed: Sent[] = []
   #retentionMs = 0
+  #sentCount = 0
   #isKeeping = false
 
   constructor(name: string, queueCount: number, now: () => number) {
@@ -48,6 +49,7 @@ export class TopicOracle {
   }
 
   sent(message: Sent): void {
+    this.#sentCount++
     if (this.#retentionMs > 0) this.#timed.push(message)
     if (this.waitsForReader) this.#waiting.push(message)
     for (const account of this.accounts) account.entered(message, this.#isKeeping)
@@ -71,11 +73,13 @@ export class TopicOracle {
   join(name: string, start: Start, isOrdered: boolean): Account {
     const account = new Account(name, this, isOrdered, this.#now)
     const unread = [...this.accounts].flatMap((other) => other.unread)
-    const kept = { latest: [], default: this.#waiting, earliest: [...this.#waiting, ...unread] }[start]
-    for (const message of kept) account.entered(message, true)
+    const kept = start === 'latest' ? [] : [...this.#waiting, ...unread]
+    for (const message of this.#alive(kept)) account.entered(message, true)
     // The group may also get messages that are not kept.
     account.mayLose = start !== 'latest' || !this.#isKeeping
-    account.hasUnknownPast = start !== 'latest'
+    account.hasUnknownPast = start !== 'latest' || this.waitsForReader
+    // A first group that asks to start at the end skips what was kept for it.
+    if (start === 'latest' && this.waitsForReader) account.counts.announced = this.#sentCount
     this.#waiting = []
     this.accounts.add(account)
     return account

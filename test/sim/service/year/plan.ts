@@ -21,6 +21,7 @@ const WEEKLY = [
   'classic',
   'fifo',
   'keys',
+  'heldHistory',
   'crash',
   'powerCut',
   'transfer',
