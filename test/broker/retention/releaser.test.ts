@@ -1,6 +1,7 @@
 /** Kept messages under resets, late readers and new groups, on a whole broker. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
+import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
 import { bodyText, groupRequest, message, requestKey, type SimBroker } from '../../support/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
 import { GROUP, numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
@@ -112,14 +113,14 @@ test.each(['a late reader', 'a replay'])('%s of consumed history stops no sender
   await sim.send('t', [large()])
 })
 
-test('an idle keeping topic adds nothing to the log', async () => {
+test('a mark that waits for a held message costs no log entries', async () => {
   const world = await keeping({ retention: { ...OPTIONS.retention, hours: 72 } })
   await world.sim.send('t', ['held', 'consumed'])
   await world.ack((await world.sim.finish(world.sim.receive({ invisibleMs: HOUR_MS }))).slice(1))
+  const propose = vi.spyOn(world.sim.broker.log, 'propose')
   await world.retain()
-  const { end } = world.sim.broker.log.retained.span
-  await world.retain()
-  expect([world.sim.broker.log.retained.span.end, world.machine.queue(QUEUE).released]).toEqual([end, 0])
+  expect(propose.mock.calls.map(([{ chunks }]) => chunks[0][0])).not.toContain(COMMAND_KINDS.releaseKept)
+  expect(world.machine.queue(QUEUE).released).toBe(0)
 })
 
 test.each(['receives', 'pulls'])(

@@ -149,7 +149,8 @@ export function trim(state: MachineState, command: Trim): Reply {
     if (costLeft <= 0) return unfinished(state)
     const { min, cost } = trimStep(state, queue, wanted, costLeft)
     costLeft -= cost + (state.mqtt.byQueue.get(number)?.subscriptions.size ?? 0)
-    const lostEnd = ended?.reason === 'expired' && ended.from < min ? ended.from : min
+    const isExpired = ended?.reason === 'expired' && ended.from < min && !isLightQueue(queue)
+    const lostEnd = isExpired ? ended.from : min
     if (lostEnd > queue.minOffset) loseUntil(state, queue, lostEnd)
     if (min > queue.minOffset) trimQueue(state, queue, min, { reason: 'expired' })
     const lite = state.lite.byQueue.get(number)

@@ -10,6 +10,7 @@ import type { Command } from '../../../../src/broker/machine/commands.ts'
 import {
   CLASSIC_LEVEL,
   DANGLING_ROWS_LEVEL,
+  NEWEST_LEVEL,
   STRICT_TEXT_LEVEL,
 } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_DEDUPE, TABLE_PULL_OFFSET } from '../../../../src/broker/machine/rows/tables.ts'
@@ -37,7 +38,7 @@ test('after any commands the rows load, and a member that restarts agrees with o
       for (const harness of [running, restarting]) harness.skipTo(4_096)
       const upgradeAt = 1 + random.below(ENTRIES)
       for (let at = 0; at < ENTRIES; at++) {
-        const level = at === 0 ? CLASSIC_LEVEL : 9
+        const level = at === 0 ? CLASSIC_LEVEL : random.pick([9, NEWEST_LEVEL])
         const commands: Command[] =
           at === 0 || at === upgradeAt ? [{ type: 'activate', level }] : source.next(running.machine)
         const laterMs = random.chance(0.02) ? 700_000 : random.pick([0, 0, 3000])
