@@ -235,3 +235,5 @@ export const BALANCE_LEVEL = 16
 export const RESET_KEEPS_HELD_LEVEL = 16
 /** A group with the default start begins at the release mark of a keeping topic, and alike in all queues of any other. */
 export const TOPIC_START_LEVEL = 16
+/** A JMS group cannot bind to a lite topic, which would make it FIFO. */
+export const JMS_GROUP_NOT_LITE_LEVEL = 16

@@ -110,10 +110,11 @@ export class Retention extends LeaderJob {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
-      const releasing = releaseConsumed({ view, log, reader, kept: this.kept })
-      const [measured] = await Promise.allSettled([releasing.finally(() => this.keptBytes.measure())])
+      const [released] = await Promise.allSettled([releaseConsumed({ view, log, reader, kept: this.kept })])
+      const [measured] = await Promise.allSettled([this.keptBytes.measure()])
       await this.#round()
       if (measured.status === 'rejected') throw measured.reason
+      if (released.status === 'rejected') throw released.reason
     } finally {
       this.#logLosses(before)
       const messages = view.mqtt.counters.fields.lost - mqttLostBefore

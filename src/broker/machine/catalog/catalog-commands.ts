@@ -2,7 +2,7 @@
 import { changes, faultOf } from '../../../base/attributes/attribute.ts'
 import { GROUP_DELIVERY, GROUP_OPTIONS } from '../../../base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../base/attributes/topic.ts'
-import { millis, type QueueOffset } from '../../../base/brand.ts'
+import { millis } from '../../../base/brand.ts'
 import {
   DELIVERY_ATTEMPTS_DEFAULT,
   GROUP_NAME_LENGTH_MAX,
@@ -13,7 +13,6 @@ import {
   TOPIC_NAME_LENGTH_MAX,
   TOPICS_MAX,
 } from '../../../base/limits.ts'
-import { unreachable } from '../../../base/assert.ts'
 import { GROUP_NAME, isName, TOPIC_NAME } from '../../../base/text/request-rules.ts'
 import type {
   Contact,
@@ -25,13 +24,16 @@ import type {
   Reply,
   StartPolicy,
 } from '../commands.ts'
-import type { Queue } from '../queue/consume-queue.ts'
-import { Consumer } from '../consume/consumer.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
-import { COUNTER_LIMITS_LEVEL, LITE_REFUSAL_TEXT_LEVEL, LITE_RETURN_LEVEL } from '../levels.ts'
+import {
+  COUNTER_LIMITS_LEVEL,
+  JMS_GROUP_NOT_LITE_LEVEL,
+  LITE_REFUSAL_TEXT_LEVEL,
+  LITE_RETURN_LEVEL,
+} from '../levels.ts'
 import { endLitePositions } from '../lite/lite-cursors.ts'
 import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
@@ -224,6 +226,10 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
       `group ${group.name} has classic consumers, so it cannot read lite topics`,
     )
   }
+  const isJms =
+    group !== undefined && state.level >= JMS_GROUP_NOT_LITE_LEVEL && state.amqp.reserves(group.name)
+  if (isJms && topic.messageType === MESSAGE_TYPE_LITE)
+    return refused('ILLEGAL_GROUP', `group ${group.name} belongs to JMS, so it cannot read lite topics`)
   if (group === undefined || group.topics.includes(topic.id) || group.topics.length === 0) return undefined
   const first = readTopic(state, group)
   if (first?.messageType === MESSAGE_TYPE_LITE) {
