@@ -117,7 +117,8 @@ async function lateReader(weeks: Weeks, prng: Prng): Promise<void> {
   const { commands, senders, group } = weeks
   const topic = await commands.createKeepingTopic('busy')
   const reader = await commands.addGroup(topic, 'latest')
-  if (group.has('heldHistory')) {
+  const holdsFirst = prng.chance(0.3)
+  if (holdsFirst) {
     await senders.send(topic)
     await reader.hold(1)
   }
@@ -127,7 +128,9 @@ async function lateReader(weeks: Weeks, prng: Prng): Promise<void> {
   if (prng.chance(0.5)) await commands.reset(reader.account, 'earliest')
   else await (await commands.addGroup(topic, 'earliest')).consume(1, 0)
   await weeks.retain()
-  await senders.send(topic)
+  // The release mark waits for a held message, so a late reader makes the history behind it kept again.
+  if (holdsFirst) await checkNamedIfRefused(weeks, topic)
+  else await senders.send(topic)
   await weeks.sendAsBystanders()
   await weeks.pass()
   for (const one of commands.readersOf(topic)) await drain(group, one)
@@ -145,7 +148,7 @@ async function lowerHours(weeks: Weeks): Promise<void> {
   await operator.set('retention.hours', 72)
   await weeks.retain()
   await weeks.sendAsBystanders()
-  if ((await senders.trySend(topic, {})) !== 'accepted') await checkNamed(weeks, topic)
+  await checkNamedIfRefused(weeks, topic)
   await weeks.pass(LONG_DAYS)
   await senders.send(topic)
   await commands.deleteTopic(topic)
@@ -183,14 +186,16 @@ async function fullDisk(weeks: Weeks): Promise<void> {
   })
   await weeks.retain()
   await weeks.sendAsBystanders()
-  if ((await senders.trySend(topic, {})) !== 'accepted') await checkNamed(weeks, topic)
+  await checkNamedIfRefused(weeks, topic)
   await drain(group, reader)
   await commands.deleteTopic(topic)
 }
 
-async function checkNamed({ group }: Weeks, { name }: TopicOracle): Promise<void> {
+async function checkNamedIfRefused({ group, senders }: Weeks, topic: TopicOracle): Promise<void> {
+  if ((await senders.trySend(topic, {})) === 'accepted') return
+  const { name } = topic
   const { verdict, findings } = await group.status()
-  const isNamed = findings.some((one) => one.severity === 'fault' && JSON.stringify(one).includes(name))
+  const isNamed = findings.some((one) => one.code === 'kept-quota-exceeded' && one.topic === name)
   assert(verdict !== 'healthy' && isNamed, 'status names the topic of an overrun', {
     name,
     verdict,

@@ -21,7 +21,6 @@ const WEEKLY = [
   'classic',
   'fifo',
   'keys',
-  'heldHistory',
   'crash',
   'powerCut',
   'transfer',

@@ -19,7 +19,7 @@ const HOURS = [24, 72, 168]
 /** Longer than any value of `retention.hours`. */
 export const LONG_DAYS = 8
 const GROUPS_MAX = 3
-/** Members write their tables and update their indexes once in this time. */
+/** Members write their tables and indexes once in this time. It is also the precision of the start of a group. */
 const MAINTENANCE_MS = 1000
 
 export interface Topics {
@@ -110,8 +110,8 @@ export class Weeks {
     // Earlier format levels have none of the guarantees for the operator's commands.
     const isNewest = group.leader.machine.level === NEWEST_LEVEL
     await this.useTopics()
-    if (isNewest) for (let count = 0; count < 2; count++) await this.#operate()
     await group.cluster.sleep(MAINTENANCE_MS)
+    if (isNewest) for (let count = 0; count < 2; count++) await this.#operate()
     this.#boundariesMs.push(group.wallMs + DAY_MS / 2)
     await group.skip(days * DAY_MS, prng.chance(0.8))
     const fault = prng.pick(['crash', 'powerCut', 'transfer'] as const)
@@ -259,7 +259,6 @@ export class Weeks {
       await commands.setRetention(topics.audit, prng.pick([30.5, 90.5, 120.5]) * DAY_MS)
     else if (key === 'keep') {
       await commands.setKeeping(topic, false)
-      await this.senders.send(topics.orders)
       await this.retain()
       await commands.setKeeping(topic, true)
     } else if (this.isUnusual) return
