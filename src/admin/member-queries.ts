@@ -85,6 +85,7 @@ export class MemberQueries {
         scheduler,
         applied,
         isDiskScarce,
+        freeBytes: () => broker.diskGuard.space.freeBytes,
         clock,
         logger,
       })

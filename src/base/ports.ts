@@ -89,6 +89,8 @@ export interface Kv {
   scan(start: Uint8Array, end: Uint8Array): KvRows
   /** A LevelDB snapshot, which contains exactly the batches written before this call. */
   snapshot(): KvSnapshot
+  /** Frees the disk space of the deleted and overwritten rows in a range. Absent if a batch frees it at once. */
+  compact?(start: Uint8Array, end: Uint8Array): Promise<void>
   close(): Promise<void>
 }
 

@@ -6,6 +6,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { Level } from 'level'
+import { assert } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Kv, KvRows, KvSnapshot, KvWrite } from '../base/ports.ts'
 import { hasCode } from './has-code.ts'
@@ -162,6 +163,14 @@ export class LevelKv implements Kv {
     }
   }
 
+  async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
+    // LevelDB may abort the process if it compacts a damaged file.
+    if (this.#verifier.hasDeferred) await this.#cover(start, end)
+    const level: object = this.#level
+    assert(canCompact(level), 'on Node, `level` is LevelDB')
+    await this.#call('compacted', () => level.compactRange(start, end))
+  }
+
   async close(): Promise<void> {
     await this.#level.close()
     await this.#verifier.close()
@@ -188,6 +197,13 @@ export class LevelKv implements Kv {
       cause: error,
     })
   }
+}
+
+/** The types of `level` omit the methods that its browser version lacks. */
+function canCompact(
+  level: object,
+): level is { compactRange(start: Uint8Array, end: Uint8Array): Promise<void> } {
+  return 'compactRange' in level
 }
 
 /** LevelDB reports a file that is missing, or shorter than its manifest states, as an I/O error. */

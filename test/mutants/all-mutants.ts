@@ -4,6 +4,7 @@ import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
 import { FENCE_MUTANTS } from './fence-mutants.ts'
+import { INDEX_MUTANTS } from './index-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,
+  ...INDEX_MUTANTS,
   ...CONSERVATION_MUTANTS,
   ...SITE_MUTANTS,
   ...OPERATOR_MUTANTS,

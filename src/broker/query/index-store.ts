@@ -2,36 +2,50 @@
  * The rows of the message index (index-rows.ts) in a `Kv`, verified on every read. Each value ends with the CRC-32 of its
  * key and content. That finds a changed row; a missing or stale one is found as follows.
  *
- * - The summary row is written with every batch. It holds the sum of the checksums of all progress and run rows, which
+ * - The summary row is written with every change of the runs. It holds the sum of the checksums of all progress and run rows, which
  *   `open` reads.
- * - Every run has all its word rows, which never change, and run numbers are not reused. So a scan knows its rows.
+ * - Every run has all its word rows, and run numbers are not reused. A rewrite replaces all rows of a run, and marks
+ *   them with the generation that its profile states. So a scan knows its rows.
  */
-import { queueOffset } from '../../base/brand.ts'
+import { assert } from '../../base/assert.ts'
 import { BytesError, uint32At, Writer } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Kv, KvWrite } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { laneA, rowCrc } from '../machine/rows/digest.ts'
 import {
+  decodeGarbage,
+  decodeProfile,
   decodeRun,
   decodeSummary,
+  encodeGarbage,
+  encodeProfile,
+  encodeRun,
   encodeSummary,
+  GARBAGE_KEY,
+  generationOf,
   type IndexSummary,
+  PROFILE_RANGE,
+  profileKey,
   PROGRESS_RANGE,
+  type QueueEnds,
+  rowsRange,
   RUN_RANGE,
+  runBytes,
+  type RunContent,
   runKey,
   runOf,
+  type RunProfile,
   SUMMARY_KEY,
+  withGeneration,
   WORD_ROWS,
   wordsKey,
   wordsRange,
 } from './index-rows.ts'
-import type { MessageLocation } from './message-location.ts'
+import { profileOf } from './run-profile.ts'
 import type { WordRun } from './word-run.ts'
 
 const CRC_BYTES = 4
-/** Runs that one trim examines. New runs wait for it. */
-const TRIM_RUNS_MAX = 16
 
 /** The index is damaged or of another version, and must be deleted and rebuilt. */
 export class IndexDamaged extends BrokerError {
@@ -43,17 +57,20 @@ export class IndexDamaged extends BrokerError {
 interface Run {
   /** Its row's term in the summary's sum. */
   readonly sum: number
-  /** One of its messages that was retained at the last trim. The row is not read again while it still is. */
-  witness: MessageLocation | undefined
+  /** `undefined` if a version before 0.4 wrote the run. */
+  readonly profile: RunProfile | undefined
 }
 
-/** Every method rejects with `IndexDamaged` when it finds damage. Writes must not overlap. */
+/** Every method rejects with `IndexDamaged` when it finds damage. Calls of `append` and `replace` must not overlap. */
 export class IndexStore {
   readonly #kv: Kv
   // Rule: in ascending order.
   #runs = new Map<number, Run>()
-  /** The run that is being deleted: scans no longer expect it. */
-  #deleting: number | undefined
+  /** Set while a batch replaces runs: a scan that started then could see the rows before or after it. Never rejects. */
+  #replacing: Promise<unknown> | undefined
+  /** The profiles of runs that an earlier version has deleted. */
+  #orphans: number[] = []
+  #garbageBytes = 0
   #summary: IndexSummary = { reach: 0, lastRun: 0, sum: 0 }
 
   private constructor(kv: Kv) {
@@ -73,101 +90,186 @@ export class IndexStore {
     return this.#summary.reach
   }
 
+  /** By number, the oldest first. */
+  get runs(): ReadonlyMap<number, Pick<Run, 'profile'>> {
+    return this.#runs
+  }
+
+  /** The size of the rows that were deleted or replaced since `forgetGarbage`. */
+  get garbageBytes(): number {
+    return this.#garbageBytes
+  }
+
   /** The rows that may hold words with this hash, the newest run first. Verifies that each run has one. */
   async *words(hash: number): AsyncGenerator<Uint8Array> {
-    const expected = [...this.#runs.keys()]
-    const passRunsAbove = (run: number): void => {
-      while ((expected.at(-1) ?? 0) > run) {
-        const skipped = expected.pop() ?? 0
-        const isKept = this.#runs.has(skipped) && skipped !== this.#deleting
-        if (isKept) throw new IndexDamaged(`a row of run ${skipped} is missing`)
-      }
+    while (this.#replacing !== undefined) await this.#replacing
+    // The scan sees the rows as of this moment, whatever replaces them later.
+    const expected = [...this.#runs]
+    const requireNoneAbove = (run: number): void => {
+      const next = expected.at(-1)?.[0] ?? 0
+      if (next > run) throw new IndexDamaged(`a row of run ${next} is missing`)
     }
     try {
       for await (const rows of this.#kv.scan(...wordsRange(hash))) {
         for (const [key, stored] of rows) {
           const value = unsealed(key, stored)
           const run = runOf(key)
-          passRunsAbove(run)
-          if (expected.at(-1) !== run) continue
-          expected.pop()
-          yield value
+          requireNoneAbove(run)
+          if (expected.at(-1)?.[0] === run) yield current(value, expected.pop()?.[1])
         }
       }
     } catch (error) {
       rethrow(error)
     }
-    passRunsAbove(0)
+    requireNoneAbove(0)
+  }
+
+  /** Must not overlap with `replace`. */
+  async wordsRow(run: number, row: number): Promise<Uint8Array> {
+    return current(await this.#read(wordsKey(row, run), run), this.#runs.get(run))
+  }
+
+  async ends(run: number): Promise<QueueEnds> {
+    return known(decodeRun(await this.#read(runKey(run), run)))
   }
 
   /** Stores words as a new run. */
   async append(words: WordRun, applied: number): Promise<void> {
     const lastRun = this.#summary.lastRun + 1
-    const writes = words.writes(lastRun)
-    const sum = sumOf(runKey(lastRun), writes[0]?.value ?? null)
+    const { run, writes } = encoded(lastRun, words.content(), 0)
     const reach = Math.max(this.#summary.reach, applied)
-    await this.#write(writes, { reach, lastRun, sum: (this.#summary.sum + sum) >>> 0 })
-    this.#runs.set(lastRun, { sum, witness: undefined })
+    await this.#write(writes, { reach, lastRun, sum: (this.#summary.sum + run.sum) >>> 0 })
+    this.#runs.set(lastRun, run)
   }
 
-  /** Deletes runs without a retained message. It reads a limited number of runs, and the next call continues. */
-  async trim(isRetained: (location: MessageLocation) => boolean): Promise<void> {
-    let reads = 0
-    for (const [number, run] of this.#runs) {
-      if (run.witness !== undefined && isRetained(run.witness)) continue
-      if (reads++ === TRIM_RUNS_MAX) return
-      run.witness = (await this.#lastMessages(number).catch(rethrow)).find(isRetained)
-      if (run.witness === undefined) await this.#delete(number, run)
+  async addProfile(number: number, profile: RunProfile): Promise<void> {
+    const run = this.#runs.get(number)
+    assert(run !== undefined, 'a profile belongs to a run')
+    await this.#batch([{ key: profileKey(number), value: encodeProfile(profile) }])
+    this.#runs.set(number, { sum: run.sum, profile })
+  }
+
+  /**
+   * Replaces consecutive runs, given in ascending order, in one batch. The new run has the number of the last one. There is
+   * no new run if `content` covers no queue.
+   */
+  async replace(numbers: readonly number[], content: RunContent): Promise<void> {
+    const replaced = this.#replace(numbers, content)
+    this.#replacing = Promise.allSettled([replaced]).then(() => (this.#replacing = undefined))
+    await this.#replacing
+    return replaced
+  }
+
+  /** Removes the garbage among these words rows from the disk. */
+  async compact(startRow: number, endRow: number): Promise<void> {
+    await this.#kv.compact?.(...rowsRange(startRow, endRow)).catch(rethrow)
+  }
+
+  /** Records that all rows were compacted. Must not overlap with `replace`. */
+  async forgetGarbage(): Promise<void> {
+    await this.#batch([{ key: GARBAGE_KEY, value: null }])
+    this.#garbageBytes = 0
+  }
+
+  async #replace(numbers: readonly number[], content: RunContent): Promise<void> {
+    let { sum } = this.#summary
+    let garbageBytes = this.#garbageBytes
+    let generation = 0
+    for (const number of numbers) {
+      const run = this.#runs.get(number)
+      assert(run?.profile !== undefined, 'a replaced run has a profile')
+      sum -= run.sum
+      garbageBytes += runBytes(run.profile.entries)
+      generation = run.profile.generation + 1
     }
+    const last = numbers.at(-1) ?? 0
+    const successor = content.ends.size > 0 ? encoded(last, content, generation) : undefined
+    const deleted = successor === undefined ? numbers : numbers.slice(0, -1)
+    const keys = [...deleted.flatMap(keysOf), ...this.#orphans.map(profileKey)]
+    const writes = [
+      ...keys.map((key) => ({ key, value: null })),
+      ...(successor?.writes ?? []),
+      { key: GARBAGE_KEY, value: encodeGarbage(garbageBytes) },
+    ]
+    await this.#write(writes, { ...this.#summary, sum: (sum + (successor?.run.sum ?? 0)) >>> 0 })
+    for (const number of deleted) this.#runs.delete(number)
+    if (successor !== undefined) this.#runs.set(last, successor.run)
+    this.#garbageBytes = garbageBytes
+    this.#orphans = []
   }
 
-  /** The last message of each queue that a run covers. */
-  async #lastMessages(run: number): Promise<MessageLocation[]> {
-    const stored = await this.#kv.get(runKey(run))
-    if (stored === undefined) throw new IndexDamaged(`the row of run ${run} is missing`)
-    const ends = known(decodeRun(unsealed(runKey(run), stored)))
-    return Array.from(ends, ([queue, end]) => ({ queue, offset: queueOffset(end - 1) }))
-  }
-
-  async #delete(run: number, { sum }: Run): Promise<void> {
-    const writes: KvWrite[] = [{ key: runKey(run), value: null }]
-    for (let row = 0; row < WORD_ROWS; row++) writes.push({ key: wordsKey(row, run), value: null })
-    this.#deleting = run
-    await this.#write(writes, { ...this.#summary, sum: (this.#summary.sum - sum) >>> 0 })
-    this.#runs.delete(run)
+  async #read(key: Uint8Array, run: number): Promise<Uint8Array> {
+    const stored = await this.#kv.get(key).catch(rethrow)
+    if (stored === undefined) throw new IndexDamaged(`a row of run ${run} is missing`)
+    return unsealed(key, stored)
   }
 
   async #write(writes: readonly KvWrite[], summary: IndexSummary): Promise<void> {
-    const all = [...writes, { key: SUMMARY_KEY, value: encodeSummary(summary) }]
-    await this.#kv
-      .batch(all.map(({ key, value }) => ({ key, value: value && sealed(key, value) })))
-      .catch(rethrow)
+    await this.#batch([...writes, { key: SUMMARY_KEY, value: encodeSummary(summary) }])
     this.#summary = summary
   }
 
-  /** Returns the end of each queue's newest run. A queue whose runs were all deleted has no retained indexed message. */
+  async #batch(writes: readonly KvWrite[]): Promise<void> {
+    await this.#kv
+      .batch(writes.map(({ key, value }) => ({ key, value: value && sealed(key, value) })))
+      .catch(rethrow)
+  }
+
+  /** Returns the end of each queue's newest run. A queue that no run covers has no retained indexed message. */
   async #load(): Promise<Map<QueueNumber, number>> {
     let sum = 0
     for await (const rows of this.#kv.scan(...PROGRESS_RANGE)) {
       for (const [key, stored] of rows) sum = (sum + sumOf(key, unsealed(key, stored))) >>> 0
+    }
+    const profiles = new Map<number, RunProfile>()
+    for await (const rows of this.#kv.scan(...PROFILE_RANGE)) {
+      for (const [key, stored] of rows) profiles.set(runOf(key), known(decodeProfile(unsealed(key, stored))))
     }
     const progress = new Map<QueueNumber, number>()
     const runs: [number, Run][] = []
     for await (const rows of this.#kv.scan(...RUN_RANGE)) {
       for (const [key, stored] of rows) {
         const value = unsealed(key, stored)
-        const run = { sum: sumOf(key, value), witness: undefined }
+        const run = { sum: sumOf(key, value), profile: profiles.get(runOf(key)) }
         for (const [queue, end] of known(decodeRun(value))) if (!progress.has(queue)) progress.set(queue, end)
         runs.push([runOf(key), run])
         sum = (sum + run.sum) >>> 0
       }
     }
     this.#runs = new Map(runs.reverse())
+    this.#orphans = [...profiles.keys()].filter((run) => !this.#runs.has(run))
+    const garbage = await this.#kv.get(GARBAGE_KEY)
+    if (garbage !== undefined) this.#garbageBytes = known(decodeGarbage(unsealed(GARBAGE_KEY, garbage)))
     const summary = await this.#kv.get(SUMMARY_KEY)
     if (summary !== undefined) this.#summary = known(decodeSummary(unsealed(SUMMARY_KEY, summary)))
     if (sum !== this.#summary.sum) throw new IndexDamaged('rows are missing or stale')
     return progress
   }
+}
+
+function encoded(number: number, content: RunContent, generation: number): { run: Run; writes: KvWrite[] } {
+  assert(content.rows.length === WORD_ROWS, 'a run has all its words rows')
+  const ends = encodeRun(content.ends)
+  const profile = profileOf(content, generation)
+  const writes = [
+    { key: runKey(number), value: ends },
+    { key: profileKey(number), value: encodeProfile(profile) },
+    ...content.rows.map((words, row) => ({
+      key: wordsKey(row, number),
+      value: generation === 0 ? words : withGeneration(words, generation),
+    })),
+  ]
+  return { run: { sum: sumOf(runKey(number), ends), profile }, writes }
+}
+
+function keysOf(run: number): Uint8Array[] {
+  return [runKey(run), profileKey(run), ...Array.from({ length: WORD_ROWS }, (_, row) => wordsKey(row, run))]
+}
+
+/** Returns a words row after checking its generation. An older row would lack the words of the runs merged since. */
+function current(row: Uint8Array, run: Run | undefined): Uint8Array {
+  if (known(generationOf(row)) === (run?.profile?.generation ?? 0)) return row
+  throw new IndexDamaged('a row is stale')
 }
 
 function sealed(key: Uint8Array, value: Uint8Array): Uint8Array {
@@ -181,8 +283,8 @@ function unsealed(key: Uint8Array, stored: Uint8Array): Uint8Array {
   throw new IndexDamaged('a row does not match its checksum')
 }
 
-function sumOf(key: Uint8Array, value: Uint8Array | null): number {
-  return value === null ? 0 : laneA(rowCrc(key, value))
+function sumOf(key: Uint8Array, value: Uint8Array): number {
+  return laneA(rowCrc(key, value))
 }
 
 /** Unwraps a decoded row. Throws `IndexDamaged` for a row of an unknown version. */

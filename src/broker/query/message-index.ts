@@ -6,7 +6,8 @@
  * the send rate and the index cannot fall behind. A queue with a message that is no longer in memory *lags* until the
  * backfill has caught up with it (backfill.ts).
  *
- * Messages that retention deleted are not returned. Hashes can collide, so the caller must compare the message itself.
+ * Messages that retention deleted are not returned, and their words are removed later (index-reclaimer.ts).
+ * Hashes can collide, so the caller must compare the message itself.
  * A crash loses the buffered words, whose messages are then indexed again. Damaged rows are never used: they cause a
  * rebuild.
  */
@@ -23,6 +24,7 @@ import { isLightQueue } from '../machine/queue/light-queues.ts'
 import type { QueueView } from '../machine/view.ts'
 import { AppliedMessages, NUMBERS_PER_MESSAGE } from './applied-messages.ts'
 import { backfillRound } from './backfill.ts'
+import { IndexReclaimer } from './index-reclaimer.ts'
 import { placesIn } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import type { MessageLocation } from './message-location.ts'
@@ -57,6 +59,8 @@ export interface MessageIndexOptions
   readonly applied: () => LogIndex
   /** The backfill waits while this is true. */
   readonly isDiskScarce?: () => boolean
+  /** The free space of the disk, including its reserve. Unlimited by default. */
+  readonly freeBytes?: () => number
   /** Overrides `RUN_WORDS`. Must be at least the maximum number of words of one message. */
   readonly runWords?: number
 }
@@ -87,6 +91,8 @@ export class MessageIndex {
   #maintainedMono = Number.NEGATIVE_INFINITY
   /** `health.failuresTotal` at that time. */
   #failuresSeen = 0
+  /** The pass of the reclaimer that is in progress. Never rejects. */
+  #reclaiming: Promise<void> | undefined
   #waiting = 0
   #wake: () => void = () => undefined
 
@@ -129,11 +135,12 @@ export class MessageIndex {
       if (this.#damage !== undefined) await this.#rebuild(this.#damage)
       this.#indexApplied()
       const isWorking = this.#damage === undefined && (await this.#backfill())
-      await this.#maintain()
+      await this.#maintain(signal)
       const busyMs = this.#waiting > 0 ? 0 : ROUND_INTERVAL_MS
       await this.#pause(isWorking && this.#isBackfillDue ? busyMs : IDLE_MS, signal)
     }
     unwatch()
+    await this.#reclaiming
     this.#indexApplied()
     await this.#storeClosed()
     this.#closeRun()
@@ -223,10 +230,14 @@ export class MessageIndex {
       await this.#writes.run(change)
       return true
     } catch (error) {
-      if (error instanceof IndexDamaged) this.#damage = error
-      this.health.failed(error, { what: 'runs' })
+      this.#failed(error)
       return false
     }
+  }
+
+  #failed(error: unknown): void {
+    if (error instanceof IndexDamaged) this.#damage = error
+    this.health.failed(error, { what: 'runs' })
   }
 
   #findLagging(queues: Iterable<QueueView>): void {
@@ -277,7 +288,7 @@ export class MessageIndex {
   }
 
   /** Stores a run that is old or whose write failed, and forgets what retention has deleted. */
-  async #maintain(): Promise<void> {
+  async #maintain(signal: AbortSignal): Promise<void> {
     const { view, clock, applied, runWords = RUN_WORDS } = this.#options
     if (this.#damage !== undefined || clock.mono() - this.#maintainedMono < IDLE_MS) return
     this.#maintainedMono = clock.mono()
@@ -289,7 +300,38 @@ export class MessageIndex {
     if (applied() < this.#rows.reach) return
     for (const queue of this.#progress.keys())
       if (view.queue(queue) === undefined) this.#progress.delete(queue)
-    await this.#write(() => this.#rows.trim((location) => this.#isRetained(location)))
+    this.#reclaiming ??= this.#reclaim(signal).finally(() => (this.#reclaiming = undefined))
+  }
+
+  /** Runs beside the indexing, which a long pass must not delay. */
+  async #reclaim(signal: AbortSignal): Promise<void> {
+    const {
+      view,
+      applied,
+      scheduler,
+      clock,
+      runWords = RUN_WORDS,
+      freeBytes = () => Infinity,
+    } = this.#options
+    const store = this.#rows
+    const minOffsetOf = (queue: QueueNumber): number =>
+      view.queue(queue)?.minOffset ?? (applied() < store.reach ? 0 : Infinity)
+    const exclusively = (change: () => Promise<void>): Promise<void> => this.#writes.run(change)
+    try {
+      await new IndexReclaimer({
+        store,
+        minOffsetOf,
+        exclusively,
+        freeBytes,
+        runWords,
+        scheduler,
+        clock,
+      }).pass(signal)
+    } catch (error) {
+      // A rebuild closes the store under the pass.
+      if (signal.aborted || store !== this.#rows || this.#damage !== undefined) return
+      this.#failed(error)
+    }
   }
 
   /** Starts again from an empty store, unless the last rebuild is too recent. */

@@ -3,9 +3,8 @@
  * a message. Pure.
  */
 import { queueOffset } from '../../base/brand.ts'
-import type { KvWrite } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import { encodeRun, rowOf, runKey, WORD_ROWS, wordsKey, WordsWriter } from './index-rows.ts'
+import { rowOf, type RunContent, WORD_ROWS, WordsWriter } from './index-rows.ts'
 import type { MessageLocation } from './message-location.ts'
 
 export class WordRun {
@@ -55,8 +54,8 @@ export class WordRun {
     return locations
   }
 
-  /** The writes that store the words as this run: the run row, then every words row, including empty ones. */
-  writes(run: number): KvWrite[] {
+  /** The run as it is stored, with every words row, including empty ones. */
+  content(): RunContent {
     const counts = new Uint32Array(WORD_ROWS)
     for (let i = 0; i < this.#size; i++) {
       const row = rowOf(this.#hashes[i] ?? 0)
@@ -67,9 +66,7 @@ export class WordRun {
       const hash = this.#hashes[i] ?? 0
       rows[rowOf(hash)]?.add(hash, this.#queues[i] ?? 0, this.#offsets[i] ?? 0)
     }
-    const writes: KvWrite[] = [{ key: runKey(run), value: encodeRun(this.#ends) }]
-    for (const [row, words] of rows.entries()) writes.push({ key: wordsKey(row, run), value: words.bytes })
-    return writes
+    return { ends: this.#ends, rows: rows.map(({ bytes }) => bytes) }
   }
 
   clear(): void {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { decodeRun, placesIn, rowOf, runOf, wordsKey } from '../../../src/broker/query/index-rows.ts'
+import { decodeRun, encodeRun, placesIn, rowOf } from '../../../src/broker/query/index-rows.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
 
 const word = fc.record({
@@ -14,20 +14,17 @@ describe('a run of words', () => {
       fc.property(fc.array(word, { maxLength: 50 }), fc.nat({ max: 2 ** 40 }), (words, first) => {
         const run = new WordRun(50)
         words.forEach(({ hash, queue }, i) => run.add([hash], queue, first + i))
-        const writes = run.writes(7)
-        const [descriptor, ...rows] = writes
+        const content = run.content()
         for (const hash of new Set(words.map((each) => each.hash))) {
-          const key = wordsKey(rowOf(hash), 7)
-          const row = rows.find((write) => Buffer.compare(write.key, key) === 0)
+          const row = content.rows[rowOf(hash)]
           const wanted = words.flatMap((each, i) =>
             each.hash === hash ? [{ queue: each.queue, offset: first + i }] : [],
           )
           expect(run.find(hash)).toEqual(wanted.reverse())
-          expect(row?.value && placesIn(row.value, hash)).toEqual(wanted)
+          expect(row && placesIn(row, hash)).toEqual(wanted)
         }
         const ends = new Map(words.map(({ queue }, i) => [queue, first + i + 1]))
-        expect(descriptor && runOf(descriptor.key)).toBe(7)
-        expect(descriptor?.value && decodeRun(descriptor.value)).toEqual(ends)
+        expect(decodeRun(encodeRun(content.ends))).toEqual(ends)
       }),
     )
   })

@@ -1,0 +1,158 @@
+/**
+ * Keeps the size of the message index proportional to the retained messages: rewrites sparse runs without the words of
+ * deleted messages, merges small runs, and compacts the store so that its files shrink.
+ *
+ * The reclaimer reads beside lookups and appends, which wait only for the one batch that replaces a group of runs.
+ */
+import type { Clock } from '../../base/ports.ts'
+import { ITEM_UNITS, jobOwner, type Scheduler } from '../../base/scheduler.ts'
+import { MIB, SECOND_MS } from '../../base/units.ts'
+import type { QueueNumber } from '../machine/commands.ts'
+import { retainedWords, runBytes, WORD_ROWS, wordCount } from './index-rows.ts'
+import type { IndexStore } from './index-store.ts'
+import { estimateOf, groupsToRewrite, type MinOffsetOf, profileOf, type RunEstimate } from './run-profile.ts'
+
+const OWNER = jobOwner('index')
+/** The runs without a profile that one pass reads. Only versions before 0.4 write such runs. */
+const SURVEYS_MAX = 16
+/** A pass estimates every run, so it ends with a rest of one second for each this many runs. */
+const RUNS_PER_SECOND = 4_096
+/** After each rewrite and each slice of a compaction, the reclaimer rests for this multiple of the time that it took. */
+const REST_FACTOR = 1
+/**
+ * Every run has rows all over the key space, so a compaction rewrites the whole store. It is due when the replaced rows
+ * reach this share of the current ones, and the minimum.
+ */
+const GARBAGE_SHARE = 1 / 4
+const GARBAGE_BYTES_MIN = MIB
+const SLICE_BYTES = 32 * MIB
+/** About the output of one step of a LevelDB compaction, which exists beside its input. A failed write stops the store. */
+const STEP_BYTES = 16 * MIB
+/** The share of the free space that rewritten runs may take before a compaction removes their predecessors. */
+const REWRITTEN_FREE_SHARE = 1 / 4
+
+export interface IndexReclaimerOptions {
+  readonly store: IndexStore
+  readonly minOffsetOf: MinOffsetOf
+  /** Runs a change of the store while no other is in progress. */
+  readonly exclusively: (change: () => Promise<void>) => Promise<void>
+  /** The free space of the disk, including its reserve. */
+  readonly freeBytes: () => number
+  /** The most words of an appended run. */
+  readonly runWords: number
+  readonly scheduler: Scheduler
+  readonly clock: Clock
+}
+
+export class IndexReclaimer {
+  readonly #options: IndexReclaimerOptions
+
+  constructor(options: IndexReclaimerOptions) {
+    this.#options = options
+  }
+
+  /** Does the work that is due. Rejects if the store fails or the signal aborts. Passes must not overlap. */
+  async pass(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#options
+    await this.#survey(signal)
+    await this.#reclaim(await this.#estimates(signal), signal)
+    const restMs = Math.floor(store.runs.size / RUNS_PER_SECOND) * SECOND_MS
+    if (restMs > 0) await clock.sleep(restMs, signal)
+  }
+
+  async #reclaim(estimates: readonly (RunEstimate | undefined)[], signal: AbortSignal): Promise<void> {
+    const { store, freeBytes, runWords } = this.#options
+    const retainedBytes = estimates.reduce((sum, one) => sum + runBytes(one?.retainedEntries ?? runWords), 0)
+    const retainedEntries = estimates.reduce((sum, one) => sum + (one?.retainedEntries ?? runWords), 0)
+    const hasRoom = (): boolean => freeBytes() >= Math.min(STEP_BYTES, runBytes(retainedEntries))
+    let rewrittenBytes = 0
+    // A run is appended with a quarter of `runWords` or more, so the runs of a steady flow are not merged.
+    for (const group of groupsToRewrite(estimates, runWords / 2)) {
+      if (!hasRoom()) return
+      rewrittenBytes += await this.#paced(() => this.#rewrite(group, signal), signal)
+      if (rewrittenBytes <= REWRITTEN_FREE_SHARE * freeBytes()) continue
+      await this.#compact(retainedBytes, hasRoom, signal)
+      rewrittenBytes = 0
+    }
+    if (store.garbageBytes >= Math.max(GARBAGE_BYTES_MIN, GARBAGE_SHARE * retainedBytes))
+      await this.#compact(retainedBytes, hasRoom, signal)
+  }
+
+  async #survey(signal: AbortSignal): Promise<void> {
+    const { store } = this.#options
+    let surveys = 0
+    for (const [run, { profile }] of store.runs) {
+      if (profile !== undefined) continue
+      if (surveys++ === SURVEYS_MAX) return
+      const rows: Uint8Array[] = []
+      for (let row = 0; row < WORD_ROWS; row++) {
+        rows.push(await store.wordsRow(run, row))
+        await this.#charge(ITEM_UNITS, signal)
+      }
+      await store.addProfile(run, profileOf({ ends: await store.ends(run), rows }, 0))
+    }
+  }
+
+  async #estimates(signal: AbortSignal): Promise<(RunEstimate | undefined)[]> {
+    const { store, minOffsetOf, scheduler } = this.#options
+    const estimates: (RunEstimate | undefined)[] = []
+    for (const [run, { profile }] of store.runs) {
+      estimates.push(profile && estimateOf(run, profile, minOffsetOf))
+      scheduler.charge(profile?.samples.length ?? 1)
+      if (scheduler.mustWait(OWNER)) await this.#charge(0, signal)
+    }
+    return estimates
+  }
+
+  /** Returns the size of the run that replaces the group. */
+  async #rewrite(group: readonly RunEstimate[], signal: AbortSignal): Promise<number> {
+    const { store, minOffsetOf, exclusively } = this.#options
+    const runs = group.map(({ run }) => run)
+    const ends = new Map<QueueNumber, number>()
+    const newestFirst: number[] = []
+    for (const run of runs) {
+      const retained = [...(await store.ends(run))].filter(([queue, end]) => end > minOffsetOf(queue))
+      for (const [queue, end] of retained) ends.set(queue, end)
+      if (retained.length > 0) newestFirst.unshift(run)
+    }
+    const rows: Uint8Array[] = []
+    for (let row = 0; row < WORD_ROWS && ends.size > 0; row++) {
+      const parts = await Promise.all(newestFirst.map((run) => store.wordsRow(run, row)))
+      rows.push(retainedWords(parts, minOffsetOf))
+      await this.#charge(
+        parts.reduce((units, part) => units + ITEM_UNITS + wordCount(part), 0),
+        signal,
+      )
+    }
+    await exclusively(() => store.replace(runs, { ends, rows }))
+    return runBytes(rows.reduce((sum, row) => sum + wordCount(row), ends.size))
+  }
+
+  /** Works in slices, because the tables share LevelDB's one background thread, and a shutdown waits for a slice. */
+  async #compact(retainedBytes: number, hasRoom: () => boolean, signal: AbortSignal): Promise<void> {
+    const { store } = this.#options
+    const sliceRows = Math.ceil(WORD_ROWS / Math.ceil((retainedBytes + store.garbageBytes) / SLICE_BYTES))
+    for (let row = 0; row < WORD_ROWS; row += sliceRows) {
+      if (!hasRoom()) return
+      await this.#paced(() => store.compact(row, Math.min(WORD_ROWS, row + sliceRows)), signal)
+    }
+    await store.forgetGarbage()
+  }
+
+  async #paced<Result>(work: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    const { clock } = this.#options
+    signal.throwIfAborted()
+    const startedMono = clock.mono()
+    const result = await work()
+    const restMs = Math.floor(REST_FACTOR * (clock.mono() - startedMono))
+    if (restMs > 0) await clock.sleep(restMs, signal)
+    return result
+  }
+
+  async #charge(units: number, signal: AbortSignal): Promise<void> {
+    const { scheduler } = this.#options
+    scheduler.charge(units)
+    if (scheduler.mustWait(OWNER)) await scheduler.wait(OWNER)
+    signal.throwIfAborted()
+  }
+}
