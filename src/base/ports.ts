@@ -81,6 +81,8 @@ export interface KvSnapshot {
 /** The table store: ordered keys, atomic batches. */
 export interface Kv {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
+  /** As `get` for each key, in one call. Absent if that saves nothing. */
+  getMany?(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /** Applies all writes or none. Not durable by itself: the log is the source of truth and is replayed. */
   batch(writes: readonly KvWrite[]): Promise<void>
   /** Resolves when every batch before this call is on the disk. */

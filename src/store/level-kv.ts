@@ -95,6 +95,11 @@ export class LevelKv implements Kv {
     return this.#call('read', () => this.#level.get(key, BINARY))
   }
 
+  async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    for (const key of keys) if (this.#verifier.hasDeferred) await this.#cover(key, key)
+    return this.#call('read', () => this.#level.getMany([...keys], BINARY))
+  }
+
   /**
    * The library retains a chained batch's native memory until the next full GC, and V8 does not account for it. So only
    * large batches are chained: they take three times as long to pass as an array, and trigger full GCs themselves.

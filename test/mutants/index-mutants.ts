@@ -3,11 +3,15 @@ import { type Mutant, mutantsOf } from './mutant.ts'
 
 export const INDEX_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/query/run-profile.ts', null, [
-    ['keeps a whole index run for a few kept messages', 'isSparse: share <= SPARSE_SHARE', 'isSparse: false'],
     ['never merges small index runs', 'isSparse === true || group.length > 1', 'isSparse === true'],
   ]),
   ...mutantsOf('broker/query/index-reclaimer.ts', null, [
-    ['merges index runs in the wrong order', 'newestFirst.unshift(run)', 'newestFirst.push(run)'],
+    [
+      'keeps a whole index run for a few kept messages',
+      '    await exclusively(() => store.replace',
+      '    if (ends.size === 0) await exclusively(() => store.replace',
+    ],
+    ['merges index runs in the wrong order', 'newestFirst.unshift(', 'newestFirst.push('],
   ]),
   ...mutantsOf('broker/query/index-store.ts', null, [
     [

@@ -2,7 +2,8 @@
  * Keeps the size of the message index proportional to the retained messages: rewrites sparse runs without the words of
  * deleted messages, merges small runs, and compacts the store so that its files shrink.
  *
- * The reclaimer reads beside lookups and appends, which wait only for the one batch that replaces a group of runs.
+ * The scheduler limits the reclaimer's share of the thread. Lookups and appends wait only for the one batch that replaces
+ * a group of runs.
  */
 import type { Clock } from '../../base/ports.ts'
 import { ITEM_UNITS, jobOwner, type Scheduler } from '../../base/scheduler.ts'
@@ -17,8 +18,8 @@ const OWNER = jobOwner('index')
 const SURVEYS_MAX = 16
 /** A pass estimates every run, so it ends with a rest of one second for each this many runs. */
 const RUNS_PER_SECOND = 4_096
-/** After each rewrite and each slice of a compaction, the reclaimer rests for this multiple of the time that it took. */
-const REST_FACTOR = 1
+/** Before a further slice of a compaction, the reclaimer rests for this multiple of the time that the last one took. */
+const REST_FACTOR = 1 / 4
 /**
  * Every run has rows all over the key space, so a compaction rewrites the whole store. It is due when the replaced rows
  * reach this share of the current ones, and the minimum.
@@ -69,7 +70,8 @@ export class IndexReclaimer {
     // A run is appended with a quarter of `runWords` or more, so the runs of a steady flow are not merged.
     for (const group of groupsToRewrite(estimates, runWords / 2)) {
       if (!hasRoom()) return
-      rewrittenBytes += await this.#paced(() => this.#rewrite(group, signal), signal)
+      signal.throwIfAborted()
+      rewrittenBytes += await this.#rewrite(group, signal)
       if (rewrittenBytes <= REWRITTEN_FREE_SHARE * freeBytes()) continue
       await this.#compact(retainedBytes, hasRoom, signal)
       rewrittenBytes = 0
@@ -85,11 +87,10 @@ export class IndexReclaimer {
       if (profile !== undefined) continue
       if (surveys++ === SURVEYS_MAX) return
       const rows: Uint8Array[] = []
-      for (let row = 0; row < WORD_ROWS; row++) {
-        rows.push(await store.wordsRow(run, row))
-        await this.#charge(ITEM_UNITS, signal)
-      }
-      await store.addProfile(run, profileOf({ ends: await store.ends(run), rows }, 0))
+      for await (const values of store.wordsRows([run])) rows.push(...values)
+      const [ends = new Map<QueueNumber, number>()] = await store.ends([run])
+      await store.addProfile(run, profileOf({ ends, rows }, 0))
+      await this.#charge(WORD_ROWS * ITEM_UNITS, signal)
     }
   }
 
@@ -110,14 +111,13 @@ export class IndexReclaimer {
     const runs = group.map(({ run }) => run)
     const ends = new Map<QueueNumber, number>()
     const newestFirst: number[] = []
-    for (const run of runs) {
-      const retained = [...(await store.ends(run))].filter(([queue, end]) => end > minOffsetOf(queue))
+    for (const [at, runEnds] of (await store.ends(runs)).entries()) {
+      const retained = [...runEnds].filter(([queue, end]) => end > minOffsetOf(queue))
       for (const [queue, end] of retained) ends.set(queue, end)
-      if (retained.length > 0) newestFirst.unshift(run)
+      if (retained.length > 0) newestFirst.unshift(runs[at] ?? 0)
     }
     const rows: Uint8Array[] = []
-    for (let row = 0; row < WORD_ROWS && ends.size > 0; row++) {
-      const parts = await Promise.all(newestFirst.map((run) => store.wordsRow(run, row)))
+    for await (const parts of ends.size > 0 ? store.wordsRows(newestFirst) : []) {
       rows.push(retainedWords(parts, minOffsetOf))
       await this.#charge(
         parts.reduce((units, part) => units + ITEM_UNITS + wordCount(part), 0),
@@ -130,23 +130,18 @@ export class IndexReclaimer {
 
   /** Works in slices, because the tables share LevelDB's one background thread, and a shutdown waits for a slice. */
   async #compact(retainedBytes: number, hasRoom: () => boolean, signal: AbortSignal): Promise<void> {
-    const { store } = this.#options
+    const { store, clock } = this.#options
     const sliceRows = Math.ceil(WORD_ROWS / Math.ceil((retainedBytes + store.garbageBytes) / SLICE_BYTES))
+    let restMs = 0
     for (let row = 0; row < WORD_ROWS; row += sliceRows) {
+      if (restMs > 0) await clock.sleep(restMs, signal)
+      signal.throwIfAborted()
       if (!hasRoom()) return
-      await this.#paced(() => store.compact(row, Math.min(WORD_ROWS, row + sliceRows)), signal)
+      const startedMono = clock.mono()
+      await store.compact(row, Math.min(WORD_ROWS, row + sliceRows))
+      restMs = Math.floor(REST_FACTOR * (clock.mono() - startedMono))
     }
     await store.forgetGarbage()
-  }
-
-  async #paced<Result>(work: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
-    const { clock } = this.#options
-    signal.throwIfAborted()
-    const startedMono = clock.mono()
-    const result = await work()
-    const restMs = Math.floor(REST_FACTOR * (clock.mono() - startedMono))
-    if (restMs > 0) await clock.sleep(restMs, signal)
-    return result
   }
 
   async #charge(units: number, signal: AbortSignal): Promise<void> {

@@ -46,6 +46,8 @@ import { profileOf } from './run-profile.ts'
 import type { WordRun } from './word-run.ts'
 
 const CRC_BYTES = 4
+/** The words rows of one read: about 1 MiB of full runs. */
+const READ_KEYS = 256
 
 /** The index is damaged or of another version, and must be deleted and rebuilt. */
 export class IndexDamaged extends BrokerError {
@@ -124,13 +126,24 @@ export class IndexStore {
     requireNoneAbove(0)
   }
 
-  /** Must not overlap with `replace`. */
-  async wordsRow(run: number, row: number): Promise<Uint8Array> {
-    return current(await this.#read(wordsKey(row, run), run), this.#runs.get(run))
+  /**
+   * Yields each words row in turn, with its value in each of the runs. Must not overlap with `replace`. A busy member
+   * completes few reads in a turn of its event loop, so each read has many rows.
+   */
+  async *wordsRows(runs: readonly number[]): AsyncGenerator<Uint8Array[]> {
+    const rowsPerRead = Math.ceil(READ_KEYS / runs.length)
+    for (let start = 0; start < WORD_ROWS; start += rowsPerRead) {
+      const rows = Array.from({ length: Math.min(rowsPerRead, WORD_ROWS - start) }, (_, n) => start + n)
+      const values = await this.#read(rows.flatMap((row) => runs.map((run) => wordsKey(row, run))))
+      for (let at = 0; at < values.length; at += runs.length)
+        yield values
+          .slice(at, at + runs.length)
+          .map((value, n) => current(value, this.#runs.get(runs[n] ?? 0)))
+    }
   }
 
-  async ends(run: number): Promise<QueueEnds> {
-    return known(decodeRun(await this.#read(runKey(run), run)))
+  async ends(runs: readonly number[]): Promise<QueueEnds[]> {
+    return (await this.#read(runs.map(runKey))).map((value) => known(decodeRun(value)))
   }
 
   /** Stores words as a new run. */
@@ -198,10 +211,14 @@ export class IndexStore {
     this.#orphans = []
   }
 
-  async #read(key: Uint8Array, run: number): Promise<Uint8Array> {
-    const stored = await this.#kv.get(key).catch(rethrow)
-    if (stored === undefined) throw new IndexDamaged(`a row of run ${run} is missing`)
-    return unsealed(key, stored)
+  async #read(keys: readonly Uint8Array[]): Promise<Uint8Array[]> {
+    const kv = this.#kv
+    const values = await (kv.getMany?.(keys) ?? Promise.all(keys.map((key) => kv.get(key)))).catch(rethrow)
+    return keys.map((key, at) => {
+      const stored = values[at]
+      if (stored === undefined) throw new IndexDamaged(`a row of run ${runOf(key)} is missing`)
+      return unsealed(key, stored)
+    })
   }
 
   async #write(writes: readonly KvWrite[], summary: IndexSummary): Promise<void> {

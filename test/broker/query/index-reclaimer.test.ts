@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { MIB } from '../../../src/base/units.ts'
@@ -137,7 +137,10 @@ describe('the files of the index', () => {
     await index.reclaim()
     expect(index.store.garbageBytes).toBe(0)
     index.freeBytes = MIB
+    const reads = [vi.spyOn(kv, 'get'), vi.spyOn(kv, 'getMany')]
     await index.reclaim()
+    // A busy member completes few reads in a turn, and would fall behind with one for each row.
+    expect(reads.flatMap(({ mock }): unknown[] => mock.calls).length).toBeLessThan(16)
     expect(fileBytes()).toBeLessThan(MIB / 8)
     expect(await index.find(7)).toHaveLength(8)
   })
