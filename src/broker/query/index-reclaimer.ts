@@ -39,6 +39,8 @@ export interface IndexReclaimerOptions {
   readonly exclusively: (change: () => Promise<void>) => Promise<void>
   /** The free space of the disk, including its reserve. */
   readonly freeBytes: () => number
+  /** Frees even small shares of the runs and the store, at the cost of rewriting the rest. */
+  readonly isThorough: boolean
   /** The most words of an appended run. */
   readonly runWords: number
   readonly scheduler: Scheduler
@@ -62,7 +64,7 @@ export class IndexReclaimer {
   }
 
   async #reclaim(estimates: readonly (RunEstimate | undefined)[], signal: AbortSignal): Promise<void> {
-    const { store, freeBytes, runWords } = this.#options
+    const { store, freeBytes, runWords, isThorough } = this.#options
     const retainedBytes = estimates.reduce((sum, one) => sum + runBytes(one?.retainedEntries ?? runWords), 0)
     const retainedEntries = estimates.reduce((sum, one) => sum + (one?.retainedEntries ?? runWords), 0)
     const hasRoom = (): boolean => freeBytes() >= Math.min(STEP_BYTES, runBytes(retainedEntries))
@@ -76,7 +78,7 @@ export class IndexReclaimer {
       await this.#compact(retainedBytes, hasRoom, signal)
       rewrittenBytes = 0
     }
-    if (store.garbageBytes >= Math.max(GARBAGE_BYTES_MIN, GARBAGE_SHARE * retainedBytes))
+    if (store.garbageBytes >= Math.max(GARBAGE_BYTES_MIN, isThorough ? 0 : GARBAGE_SHARE * retainedBytes))
       await this.#compact(retainedBytes, hasRoom, signal)
   }
 
@@ -95,10 +97,10 @@ export class IndexReclaimer {
   }
 
   async #estimates(signal: AbortSignal): Promise<(RunEstimate | undefined)[]> {
-    const { store, minOffsetOf, scheduler } = this.#options
+    const { store, minOffsetOf, scheduler, isThorough } = this.#options
     const estimates: (RunEstimate | undefined)[] = []
     for (const [run, { profile }] of store.runs) {
-      estimates.push(profile && estimateOf(run, profile, minOffsetOf))
+      estimates.push(profile && estimateOf(run, profile, minOffsetOf, isThorough))
       scheduler.charge(profile?.samples.length ?? 1)
       if (scheduler.mustWait(OWNER)) await this.#charge(0, signal)
     }

@@ -93,6 +93,8 @@ export class MessageIndex {
   #failuresSeen = 0
   /** The pass of the reclaimer that is in progress. Never rejects. */
   #reclaiming: Promise<void> | undefined
+  /** `view.compactedTo` at the start of the last complete pass. The pass after a compaction of the log is thorough. */
+  #compactedTo: number
   #waiting = 0
   #wake: () => void = () => undefined
 
@@ -105,6 +107,7 @@ export class MessageIndex {
     )
     this.#rows = rows
     this.#progress = progress
+    this.#compactedTo = options.view.compactedTo
     this.#open = new WordRun(options.runWords ?? RUN_WORDS)
     this.#closed = new WordRun(options.runWords ?? RUN_WORDS)
     this.#openedMono = options.clock.mono()
@@ -317,16 +320,12 @@ export class MessageIndex {
     const minOffsetOf = (queue: QueueNumber): number =>
       view.queue(queue)?.minOffset ?? (applied() < store.reach ? 0 : Infinity)
     const exclusively = (change: () => Promise<void>): Promise<void> => this.#writes.run(change)
+    const { compactedTo } = view
+    const isThorough = compactedTo !== this.#compactedTo
+    const options = { store, minOffsetOf, exclusively, freeBytes, isThorough, runWords, scheduler, clock }
     try {
-      await new IndexReclaimer({
-        store,
-        minOffsetOf,
-        exclusively,
-        freeBytes,
-        runWords,
-        scheduler,
-        clock,
-      }).pass(signal)
+      await new IndexReclaimer(options).pass(signal)
+      this.#compactedTo = compactedTo
     } catch (error) {
       // A rebuild closes the store under the pass.
       if (signal.aborted || store !== this.#rows || this.#damage !== undefined) return

@@ -46,16 +46,18 @@ export function profileOf({ ends, rows }: RunContent, generation: number): RunPr
   return { generation, entries, samples }
 }
 
+/** `isThorough`: a run with any deleted sample counts as sparse. */
 export function estimateOf(
   run: number,
   { entries, samples }: RunProfile,
   minOffsetOf: MinOffsetOf,
+  isThorough: boolean,
 ): RunEstimate {
   let retained = 0
   for (let at = 0; at < samples.length; at += 2)
     if ((samples[at + 1] ?? 0) >= minOffsetOf(samples[at] ?? 0)) retained++
   const share = retained === 0 ? 0 : retained / (samples.length / 2)
-  return { run, retainedEntries: entries * share, isSparse: share <= SPARSE_SHARE }
+  return { run, retainedEntries: entries * share, isSparse: isThorough ? share < 1 : share <= SPARSE_SHARE }
 }
 
 /**

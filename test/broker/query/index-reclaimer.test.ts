@@ -145,6 +145,21 @@ describe('the files of the index', () => {
     expect(await index.find(7)).toHaveLength(8)
   })
 
+  test('lose a small share of deleted messages only in a thorough pass', async () => {
+    const index = await sparse()
+    index.minOffsets.set(BUSY, 300)
+    await index.reclaim()
+    expect(index.store.garbageBytes).toBe(0)
+    index.minOffsets.set(BUSY, 2_500)
+    await index.reclaim()
+    const entries = (): number[] => [...index.store.runs.values()].map(({ profile }) => profile?.entries ?? 0)
+    expect(entries()[1]).toBeGreaterThan(60_000)
+    expect(index.store.garbageBytes).toBeGreaterThan(0)
+    await index.reclaim(true)
+    expect(entries()[1]).toBeLessThan(45_000)
+    expect(index.store.garbageBytes).toBe(0)
+  })
+
   test('shrink after a restart between the rewrite and the compaction', async () => {
     const index = await sparse()
     kv.compact = () => Promise.reject(new Error('killed'))

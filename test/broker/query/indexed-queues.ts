@@ -43,13 +43,14 @@ export class IndexedQueues {
     this.minOffsets.set(queue, this.nextOffsets.get(queue) ?? 0)
   }
 
-  reclaim(): Promise<void> {
+  reclaim(isThorough = false): Promise<void> {
     const clock = new ManualClock()
     return new IndexReclaimer({
       store: this.store,
       minOffsetOf: (queue) => this.minOffsets.get(queue) ?? 0,
       exclusively: (change) => change(),
       freeBytes: () => this.freeBytes,
+      isThorough,
       runWords: this.#runWords,
       scheduler: new Scheduler(clock, (run) => void setImmediate(run)),
       clock,
