@@ -14,9 +14,26 @@ const FAILED = 60_000
 /** A push consumer of which only the stream exists. It answers what it is asked. */
 export class Stream {
   readonly commands: Answer[] = []
-  readonly #stream: ClientDuplexStream<object, Answer>
+  readonly #open: () => void
+  #stream!: ClientDuplexStream<object, Answer>
 
   constructor(calls: Caller, topic: string, group: string, clientType = PUSH) {
+    this.#open = () => this.#connect(calls, topic, group, clientType)
+    this.#open()
+  }
+
+  /**
+   * Replaces the stream, as a client does when it has ended. A member ends all streams when an election takes two
+   * seconds, which a busy machine can cause.
+   */
+  async reopen(): Promise<void> {
+    this.#stream.removeAllListeners('data').cancel()
+    this.commands.length = 0
+    this.#open()
+    await this.next('settings')
+  }
+
+  #connect(calls: Caller, topic: string, group: string, clientType: number): void {
     this.#stream = calls.open(`${MESSAGING}/Telemetry`)
     this.#stream.on('error', () => undefined)
     this.#stream.on('data', (command: Answer) => this.#answer(command))
@@ -83,6 +100,7 @@ const streams: Story = {
     await stream.next('settings')
     const { clientId } = calls
     return async (after) => {
+      await stream.reopen()
       const expression = { type: 1, expression: 'red || blue' }
       const { clients } = await after.ask(`${CLIENTS}/List`, { group })
       expect(clients).toMatchObject([
@@ -144,6 +162,7 @@ const beats: Story = {
     const stream = new Stream(calls, topic, group)
     await stream.next('settings')
     return async (after) => {
+      await stream.reopen()
       const silentMs = async (): Promise<number> =>
         (await after.ask(`${CLIENTS}/List`, { group })).clients[0].silentMs
       await sleep(1_500)

@@ -79,6 +79,7 @@ const takingOver: Story = {
     const stream = new Stream(calls, topic, group, LITE_PUSH_CONSUMER)
     await stream.next('settings')
     return async (after) => {
+      await stream.reopen()
       await after.ask(`${MESSAGING}/SyncLiteSubscription`, { ...request, liteTopicSet: ['a2'] })
       expect(await stream.next('notifyUnsubscribeLiteCommand')).toMatchObject({ liteTopic: 'a2' })
       const { clients } = await after.ask('dledger.v1.Clients/List', { group })
