@@ -6,6 +6,8 @@ import { describeCases } from './judges.ts'
 import type { OwnLog } from './workload.ts'
 
 const JUDGED_MIN = 50
+/** The least share of `retention.bytes` that the log has in a run. The ballast, the tables and the index have the rest. */
+const LOG_SHARE = 3 / 4
 
 /** One consumer group on one topic. Each group of these workloads has one topic. */
 export class Account {
@@ -59,7 +61,7 @@ export class Accounts {
   judge(judge: string, drains: readonly Period[]): Judgement {
     const removals = this.#removals()
     const { retentionBytes, retentionMs } = this.#log
-    const rules = { retentionMs, retentionBytes, clockErrorMs: 0, judgedMin: 0 }
+    const rules = { retentionMs, retentionBytes: LOG_SHARE * retentionBytes, clockErrorMs: 0, judgedMin: 0 }
     const found = this.#accounts.map(({ group, topic, processed, held }) => {
       const deliveries = [...processed].map(([key, deadLetter]): Delivery => ({ key, group, deadLetter }))
       const history = {

@@ -60,6 +60,15 @@ export interface FolderDisk extends Disk {
   listFolders(folder: string): Promise<readonly string[]>
   /** Removes an empty directory. */
   removeFolder(folder: string): Promise<void>
+  /** The files of a directory; empty if it does not exist. A file that is removed meanwhile is left out. */
+  fileSizes(folder: string): Promise<readonly FileSize[]>
+}
+
+export interface FileSize {
+  readonly name: string
+  readonly bytes: number
+  /** Equal for the hard links of one file. */
+  readonly identity: string
 }
 
 /** One change of the table store. `value` is `null` for a deletion. */

@@ -1,7 +1,7 @@
 /** What the owner of a broker gives it, and what the broker asks and tells its owner. */
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerError } from '../base/errors.ts'
-import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
+import type { Clock, FolderDisk, Kv, Logger } from '../base/ports.ts'
 import type { MetaStore } from '../dledger/log/files/meta-store.ts'
 import type { LogStore } from '../dledger/log/log-store.ts'
 import type { LoggedMembers } from '../dledger/membership/known-members.ts'
@@ -36,7 +36,7 @@ export interface BrokerOptions {
   readonly ledgers: LedgersView
   readonly host: BrokerHost
   readonly link: RaftLink
-  readonly disk: Disk
+  readonly disk: FolderDisk
   readonly clock: Clock
   readonly logger: Logger
   readonly tickMs: number
@@ -73,6 +73,8 @@ export interface BrokerHost {
   /** The access decision for AMQP. It is asked only about clients that have a user. */
   readonly mayUseTopic: May
   readonly isBarred: IsBarred
+  /** Whether the message index lacks older messages. Absent if the host has no index. */
+  readonly isIndexRebuilding?: () => boolean
   readonly exitedMembers: ExitedHoldersOptions['exitedMembers']
   /** The other broker groups; `undefined` if the host has no links to any. */
   readonly groupPeers: () => ConsumerGroupPeers | undefined

@@ -46,11 +46,13 @@ import type { Operations } from './operations.ts'
 import type { MessageReader } from './queue/message-reader.ts'
 import type { UnreadableMessages } from './queue/unreadable-messages.ts'
 import { readBarrier } from './replicated-log.ts'
+import type { DirectoryUsage } from './retention/directory-usage.ts'
 import type { DiskGuard } from './retention/disk-guard.ts'
 import type { DiskSpace, GroupDiskSpace } from './retention/group-disk-space.ts'
 import type { RetainedBudget } from './retention/retained-budget.ts'
 import type { RetentionGrace } from './retention/retention-grace.ts'
 import type { Retention } from './retention/retention.ts'
+import type { SendPacer } from './retention/send-pacer.ts'
 import { GroupSettings } from './settings/group-settings.ts'
 import type { MessageRecall } from './timer/recall.ts'
 import type { TimerDriver } from './timer/timer-driver.ts'
@@ -97,6 +99,8 @@ export class Broker {
   readonly writePermission: WritePermission
   readonly placementProgress: PlacementProgress
   readonly retention: Retention
+  readonly directory: DirectoryUsage
+  readonly pacer: SendPacer
   readonly grace: RetentionGrace
   readonly lite: LiteOperations
   readonly delays: MessageRecall
@@ -172,6 +176,8 @@ export class Broker {
     const retention = { ...delivery, ...wireRetention(delivery) }
     this.grace = retention.grace
     this.retention = retention.retention
+    this.directory = retention.directory
+    this.pacer = retention.pacer
     this.room = retention.room
 
     const shared = { ...retention, ...wireOperations(retention) }

@@ -8,7 +8,7 @@ export interface LeaderJobOptions {
   /** The name of the job in `status` and in the metrics. */
   readonly name: string
   /** From the end of one round to the next. */
-  readonly everyMs: number
+  readonly everyMs: number | (() => number)
   readonly round: () => Promise<void>
   /** The log message for a failed round. */
   readonly phrase: string

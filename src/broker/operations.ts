@@ -38,6 +38,7 @@ import type { Receivers } from './consume/receivers.ts'
 import { isGroupClosed } from './machine/cluster/route-grace.ts'
 import { requireReadable, requireTypes, requireWritable } from './catalog/topic-rules.ts'
 import { isOtherMessage } from './queue/other-message.ts'
+import type { SendPacer } from './retention/send-pacer.ts'
 import type { TransactionMover } from './transaction/transaction-mover.ts'
 import type { GroupProtocols } from './classic/group-protocols.ts'
 
@@ -54,6 +55,7 @@ export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 
   readonly space: Pick<GroupDiskSpace, 'requireSpace'>
   readonly delays: MessageRecall
   readonly room: RetainedBudget
+  readonly pacer: Pick<SendPacer, 'pace'>
   readonly protocols: GroupProtocols
 }
 
@@ -69,7 +71,11 @@ export class Operations implements LeaderOperations {
     this.#names = options.names
   }
 
-  async send(request: SendRequest): Promise<readonly SendResult[]> {
+  send(request: SendRequest): Promise<readonly SendResult[]> {
+    return this.#options.pacer.pace(this.#send(request))
+  }
+
+  async #send(request: SendRequest): Promise<readonly SendResult[]> {
     this.#requireLeading()
     this.#options.space.requireSpace()
     const topic = this.#options.view.topic(request.topic) ?? (await this.#names.topic(request.topic))

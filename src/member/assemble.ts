@@ -182,6 +182,7 @@ export async function assemble(
     mayUseTopic: ({ user, peerAddress }, action, topic) =>
       memberAccess.mayUseTopic(user, peerAddress, action, topic),
     isBarred: (user, topic) => memberAccess.control.isBarred(user, topic),
+    isIndexRebuilding: () => queries.index.isBackfilling,
     exitedMembers: () => groups.exitedMembers(),
     groupPeers: () => groups.consumerGroups,
   }

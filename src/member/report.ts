@@ -5,6 +5,7 @@ import { writePermissionWarnings } from '../broker/api/cluster.ts'
 import { budgetWarnings } from '../broker/api/lifecycle.ts'
 import { MetricsPage } from '../health/metrics/metrics-page.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
+import { sizeLimitWarnings } from '../health/status/directory-size.ts'
 import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
@@ -49,6 +50,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...problemsWith('messages-unreadable', broker.unreadable.warnings),
       ...problemsWith('memory-budget', budgetWarnings(broker.machine)),
       ...problemsWith('disk-forecast', parts.forecaster.warnings()),
+      ...problemsWith('size-limit', sizeLimitWarnings(broker)),
       ...problemsWith('defect', parts.monitoring.defects.warnings()),
       ...problemsWith('quota', quotaWarnings(parts.quotas, access.mode !== 'off')),
       // The counts and the time of the last backup are replicated, so one member reports them.

@@ -14,7 +14,7 @@ import type { BrokerConfig } from '../config/config.ts'
 import { BrokerError } from '../base/errors.ts'
 import { bufferPool } from '../base/memory/buffer-pool.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
-import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
+import type { Clock, FolderDisk, Kv, Logger } from '../base/ports.ts'
 import type { LedgerMachine } from '../broker/api/ledger.ts'
 import {
   type BrokerMachine,
@@ -44,7 +44,7 @@ import { ScrubFile } from '../dledger/repair/scrub-file.ts'
 
 /** The open stores. The member closes them. */
 export interface MemberStorage {
-  readonly disk: Disk
+  readonly disk: FolderDisk
   readonly lock: FolderLock
   readonly identity: IdentityStore
   readonly meta: MetaStore

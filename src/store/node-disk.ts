@@ -5,14 +5,14 @@
  * free one. This holds as long as UV_THREADPOOL_SIZE exceeds the sum of all readers' limits.
  */
 import { constants, type Dirent, fdatasync, writev } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../base/assert.ts'
-import type { DiskFile, FolderDisk, OpenOptions } from '../base/ports.ts'
+import type { DiskFile, FileSize, FolderDisk, OpenOptions } from '../base/ports.ts'
 import { diskSpace } from './disk-space.ts'
 import { DirectWriter } from './direct-writer.ts'
-import { hasCode } from './has-code.ts'
+import { hasCode, ignoreMissing } from './has-code.ts'
 import { Semaphore } from './semaphore.ts'
 import { writeFully } from './write-fully.ts'
 
@@ -66,6 +66,16 @@ export class NodeDisk implements FolderDisk {
 
   listFolders(folder: string): Promise<readonly string[]> {
     return this.#names(folder, (entry) => entry.isDirectory())
+  }
+
+  /** Examines one file at a time, so that it occupies one libuv thread. */
+  async fileSizes(folder: string): Promise<readonly FileSize[]> {
+    const files: FileSize[] = []
+    for (const name of await this.list(folder)) {
+      const stats = await stat(join(this.#path(folder), name), { bigint: true }).catch(ignoreMissing)
+      if (stats) files.push({ name, bytes: Number(stats.size), identity: `${stats.dev}:${stats.ino}` })
+    }
+    return files
   }
 
   async #names(folder: string, isWanted: (entry: Dirent) => boolean): Promise<readonly string[]> {

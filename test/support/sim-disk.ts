@@ -3,7 +3,7 @@
  * and any part of the unsynced creations, renames and removals, in an order of its own. Everything random is
  * drawn from the caller's generator.
  */
-import type { DiskFile, FolderDisk, OpenOptions } from '../../src/base/ports.ts'
+import type { DiskFile, FileSize, FolderDisk, OpenOptions } from '../../src/base/ports.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import { SimInode } from './sim-inode.ts'
 
@@ -236,6 +236,18 @@ export class SimDisk implements FolderDisk {
   async space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
     await Promise.resolve()
     return { freeBytes: this.capacityBytes - this.usedBytes, totalBytes: this.capacityBytes }
+  }
+
+  /** Like `space`, it is no operation for the hook. */
+  async fileSizes(folder: string): Promise<readonly FileSize[]> {
+    await Promise.resolve()
+    return [...this.#names]
+      .filter(([path]) => folderOf(path) === folder)
+      .map(([path, { size }]) => ({
+        name: path.slice(path.lastIndexOf('/') + 1),
+        bytes: size,
+        identity: path,
+      }))
   }
 
   #file(path: string, inode: SimInode, isDurable: boolean): DiskFile {

@@ -62,8 +62,8 @@ export const GROUP_SETTINGS = {
     max: UNBOUNDED,
     label: { en: 'Retention size', zh: '保留大小' },
     help: {
-      en: 'The oldest segments are deleted while the log is larger.',
-      zh: '日志超过此大小时，最旧的日志段会被删除。',
+      en: 'The oldest segments are deleted while the data directory is larger.',
+      zh: '数据目录超过此大小时，最旧的日志段会被删除。',
     },
   },
   'retention.awayBytes': {

@@ -14,6 +14,7 @@ import { encodeCommand } from '../machine/index.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
 import type { RetainedBudget } from '../retention/retained-budget.ts'
+import type { SendPacer } from '../retention/send-pacer.ts'
 import type { MessageRecall } from '../timer/recall.ts'
 import type { GroupProtocols } from './group-protocols.ts'
 import type { OffsetFences } from './offset-fences.ts'
@@ -30,6 +31,7 @@ export interface ClassicContext extends BrokerContext {
   readonly resets: RecentResets
   readonly delays: MessageRecall
   readonly room: RetainedBudget
+  readonly pacer: Pick<SendPacer, 'pace'>
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
   /** The current log time, counting only periods with a leader. */
   readonly timeWithLeader: () => number

@@ -120,6 +120,10 @@ export class MessageIndex {
     return messages
   }
 
+  get isBackfilling(): boolean {
+    return this.#lagging.size > 0 || this.#damage !== undefined
+  }
+
   /** Indexes committed messages until the signal aborts, then stores the buffered words. Failures are retried. */
   async run(signal: AbortSignal): Promise<void> {
     const { view } = this.#options

@@ -19,7 +19,6 @@ import { timesOf } from '../machine/codec/entry-codec.ts'
 import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
-import { floorTarget } from './floor-target.ts'
 import type { IsBarred } from './keepers.ts'
 import { KeptBytes } from './kept-bytes.ts'
 import { KeptMessages } from './kept-messages.ts'
@@ -28,6 +27,7 @@ import type { GroupId, QueueNumber, Trim } from '../machine/commands.ts'
 import { ALL_GROUPS, type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { positionByTime } from '../query/position-by-time.ts'
+import { LogLimit, type LogLimitOptions } from './log-limit.ts'
 import { PageMerger } from './page-merger.ts'
 import { type FloorMark, QueueTrimmer } from './queue-trimmer.ts'
 import { TopicPurge } from './topic-purge.ts'
@@ -36,12 +36,15 @@ import { type PinMover, pinMovers } from './pin-movers.ts'
 
 /** The rises of the floor in one round. A rise that moved ledger entries is repeated, because their copies lengthen the log. */
 const RISES_MAX = 3
+/** The pause after a round whose copies have kept the log above its size limit. */
+const CATCH_UP_PAUSE_MS = 1_000
 /** How late a message in a retained segment may expire: this share of the retention time, up to the maximum. Each trim visits all queues. */
 const AGED_SLACK_SHARE = 1 / 100
 const AGED_SLACK_MS_MAX = 600_000
 
 export interface RetentionOptions
-  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'logger'> {
+  extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'logger'>,
+    Pick<LogLimitOptions, 'directory' | 'copies'> {
   readonly config: RetentionConfig
   readonly retained: RetainedLog
   readonly ledgers: PinMover
@@ -67,11 +70,13 @@ export class Retention extends LeaderJob {
   readonly compaction: Compaction
   readonly kept: KeptMessages
   readonly keptBytes: KeptBytes
+  readonly limit: LogLimit
   readonly #options: RetentionOptions
   readonly #raiser: FloorRaiser
   /** Held by each step of a round, a purge or a compaction. */
   readonly #steps = new Mutex()
   #isHeldByLedgers = false
+  #isCatchingUp = false
   /** The start of the retention time when `#trimAged` last ran. */
   #agedSince = 0
   /** The format level at which this leader last searched for unreadable messages; 0 before it has. */
@@ -82,7 +87,7 @@ export class Retention extends LeaderJob {
       ...options,
       name: 'retention',
       phrase: 'retention failed',
-      everyMs: RETENTION_CHECK_MS,
+      everyMs: () => (this.#isCatchingUp ? CATCH_UP_PAUSE_MS : RETENTION_CHECK_MS),
       round: () => this.deleteExpired(),
     })
     this.#options = options
@@ -91,6 +96,7 @@ export class Retention extends LeaderJob {
     const kept = new KeptMessages(options)
     this.kept = kept
     this.keptBytes = new KeptBytes({ ...options, kept, failed: (error) => this.health.failed(error) })
+    this.limit = new LogLimit(options, this.keptBytes)
     this.#raiser = new FloorRaiser({
       ...options,
       kept,
@@ -104,6 +110,8 @@ export class Retention extends LeaderJob {
   async deleteExpired(): Promise<void> {
     const { view, log, reader, logger, hasSpace } = this.#options
     const before = view.losses()
+    const floorBefore = view.floors.position
+    this.#isCatchingUp = false
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
@@ -111,6 +119,8 @@ export class Retention extends LeaderJob {
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
       const [measured] = await Promise.allSettled([this.keptBytes.measure()])
       await this.#round()
+      const { floor, dueFloor } = this.limit.progress
+      this.#isCatchingUp = view.floors.position > floorBefore && dueFloor > floor && this.limit.copiesSegments
       if (measured.status === 'rejected') throw measured.reason
     } finally {
       this.#logLosses(before)
@@ -208,7 +218,7 @@ export class Retention extends LeaderJob {
         if (view.isCompacting && position > rising) await trimmer.trim(await this.#markAt(position), since)
         if (view.isCompacting) return { target: rising }
         if (position <= floor) return { target: floor }
-        const budget = { bytes: this.#budgetBytes, count: STRANDED_MAX }
+        const budget = { bytes: this.limit.budgetBytes, count: STRANDED_MAX }
         return { target: position, expiry: { mark: await this.#markAt(position), since, budget } }
       },
     )
@@ -272,47 +282,22 @@ export class Retention extends LeaderJob {
     return this.#options.config.hours * HOUR_MS
   }
 
-  /**
-   * The move budget for expired messages that groups still need: what pinned and kept data leave of half the retention size,
-   * and at least an eighth of that size. Without a size it is half of the log, and never less than is in use.
-   */
-  get #budgetBytes(): number {
-    const { config, retained: kept, view } = this.#options
-    const { bytes } = config
-    if (bytes === undefined)
-      return Math.max(view.movedBytes, Math.floor((kept.span.end - kept.span.start) / 2))
-    return Math.max(Math.floor(bytes / 8), Math.floor(bytes / 2) - view.pinnedBytes - this.keptBytes.total)
-  }
-
-  /**
-   * The start of the first retained segment. The newest segment is always retained, as is up to `awayBytes` more for
-   * lagging members unless the disks are full. A member that lags further gets a snapshot transfer (dledger/snapshot).
-   */
+  /** The start of the first retained segment. The newest segment is always retained. */
   async #target(floor: LogPosition): Promise<LogPosition> {
-    const { config, retained: kept } = this.#options
-    const { start, segmentBytes } = kept.span
-    const target = await this.#ownTarget(floor)
-    const least = Math.max(floor, start)
-    const { sharedEnd } = kept
-    const awayBytes = this.#options.hasSpace() ? config.awayBytes : 0
-    return floorTarget({ target, least, sharedEnd, segmentBytes, awayBytes }) as LogPosition
+    return this.limit.sparingLagging(await this.#ownTarget(floor), floor) as LogPosition
   }
 
   /** As `#target`, ignoring lagging members. */
   async #ownTarget(floor: LogPosition): Promise<number> {
-    const { config, retained: kept, expiryTime, view } = this.#options
+    const { retained: kept, expiryTime, view } = this.#options
     const { start, end, segmentBytes } = kept.span
     const canMove = view.level >= PART_MOVES_LEVEL
     const needed = canMove ? end : Math.min(end, view.lowestPinned('ledgers'))
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
-    const configured = config.bytes ?? Number.POSITIVE_INFINITY
-    // Copies do not count, because they would push other messages out of the log early. They do if those of compactions
-    // alone exceed the size and the disks are full: otherwise no lower size could free them.
-    const exemptsCopies = view.copiedBytesFrom(floor) <= configured || this.#options.hasSpace()
-    const bytesMax = this.#bytesMax(configured, exemptsCopies)
+    const bySize = this.limit.target(floor)
     const exceedsRetention = async (position: number): Promise<boolean> => {
-      if (end - position - (exemptsCopies ? view.copiedBytesFrom(position) : 0) > bytesMax) return true
+      if (position < bySize) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
       return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
     }
@@ -320,20 +305,6 @@ export class Retention extends LeaderJob {
     while (target < limit && (await exceedsRetention(target))) target += segmentBytes
     this.#isHeldByLedgers = target >= limit && target < newest && (await exceedsRetention(target))
     return target
-  }
-
-  /**
-   * The size limit of the log. It is at least twice the data that is retained regardless of age, so that at most half
-   * of what is deleted must be re-appended; after a configuration change, that data can exceed its admission limit.
-   * Copies beyond the move budget are added on top, so that they do not push other messages out of the log. This
-   * includes those of a compaction, although the size leaves them out too: the state does not say which of them are live.
-   */
-  #bytesMax(configured: number, exemptsCopies: boolean): number {
-    const { view } = this.#options
-    const pinnedBytes = view.pinnedBytes + this.keptBytes.total
-    const movedBytes = Math.max(0, view.movedBytes - this.keptBytes.total)
-    const budgeted = Math.min(movedBytes, this.#budgetBytes)
-    return Math.max(configured, 2 * (pinnedBytes + budgeted)) + (exemptsCopies ? movedBytes - budgeted : 0)
   }
 
   /** The log time of the first timestamped entry at or after a position. All earlier entries are at least as old. */

@@ -10,17 +10,21 @@ import type { Deduplicator } from '../dedupe/deduplicator.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import type { Reply } from '../machine/commands.ts'
 import { isAddressedSend, sentTopicId } from '../machine/dedupe/send-command.ts'
-import { isMessageTraffic, isOfPart, sentCount } from '../machine/index.ts'
+import { isCopy, isMessageTraffic, isOfPart, sentCount } from '../machine/index.ts'
 import { COPY_ROOM_CHECK_LEVEL } from '../machine/levels.ts'
 import { catalogRefusal } from '../memory-budgets.ts'
 import { checkpointSpareBytes, type DiskGuard } from '../retention/disk-guard.ts'
 import type { GroupDiskSpace } from '../retention/group-disk-space.ts'
+import type { Retention } from '../retention/retention.ts'
+import type { SendPacer } from '../retention/send-pacer.ts'
 
 /** The parts that the log consults. They are built on the log, so it reads them only once it runs. */
 export interface LogParts {
   readonly time: LeaderClock
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
+  readonly retention: Retention
+  readonly pacer: SendPacer
   readonly activation: Activation
   readonly brokerGroups: DirectoryWatch
   readonly deduplicator: Deduplicator
@@ -39,6 +43,10 @@ export function openLog(
       // Entries with messages are not padded, so they stay in the page cache for the index and for consumers.
       const body = commands.every(isOfPart) ? paddedToBlock(entry, position) : entry
       parts.groupSpace.appended(body.size)
+      let copiedBytes = 0
+      for (const command of commands) if (isCopy(command)) copiedBytes += command.size
+      if (copiedBytes > 0) parts.retention.limit.copied(position, copiedBytes)
+      parts.pacer.appended(copiedBytes, body.size - copiedBytes)
       return body
     },
     refusalOf: (command) =>

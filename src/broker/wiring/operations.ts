@@ -62,6 +62,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     space: parts.groupSpace,
     delays,
     room: parts.room,
+    pacer: parts.pacer,
     protocols,
   })
   return {

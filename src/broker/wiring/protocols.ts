@@ -86,7 +86,13 @@ function wireMqtt(parts: Shared): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
   })
   return {
     mqttChanges: journal,
-    mqtt: { submit: (batch) => leader.submit(batch), ...mqttReads({ ...context, journal }) },
+    mqtt: {
+      submit: (batch) => {
+        const answer = leader.submit(batch)
+        return batch.operations.some(({ type }) => type === 'publish') ? parts.pacer.pace(answer) : answer
+      },
+      ...mqttReads({ ...context, journal }),
+    },
   }
 }
 
@@ -115,7 +121,13 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
     amqpLeader: leader,
     amqpChanges: journal,
     amqp: {
-      submit: (batch, signal) => leader.submit(batch, signal),
+      submit: (batch, signal) => {
+        const answer = leader.submit(batch, signal)
+        const hasMessages = batch.operations.some(
+          (one) => one.type === 'send' || (one.type === 'commit' && one.messages.length > 0),
+        )
+        return hasMessages ? parts.pacer.pace(answer) : answer
+      },
       ...amqpReads({ ...context, matcher, may, traffic, journal }),
     },
   }
@@ -142,6 +154,7 @@ function wireClassic(parts: Shared): Pick<Protocols, 'classic' | 'writePermissio
     reads: parts.queueReads,
     delays: parts.delays,
     room: parts.room,
+    pacer: parts.pacer,
     space: parts.groupSpace,
   })
   return { writePermission, classic: jobs.add('leader', classic) }

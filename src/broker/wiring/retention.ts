@@ -1,16 +1,21 @@
 /** Builds the parts of a broker that decide how long messages stay, and how much may outlive retention. */
 import { EntryMover } from '../ledger/entry-mover.ts'
+import { CopyAccount } from '../retention/copy-account.ts'
+import { DirectoryUsage } from '../retention/directory-usage.ts'
 import { RetainedBudget } from '../retention/retained-budget.ts'
 import { RetentionGrace } from '../retention/retention-grace.ts'
 import { Retention } from '../retention/retention.ts'
+import { SendPacer } from '../retention/send-pacer.ts'
 import type { Delivery } from './delivery.ts'
 import type { Foundation } from './foundation.ts'
 
 export interface RetentionParts {
   readonly grace: RetentionGrace
   readonly retention: Retention
+  readonly directory: DirectoryUsage
+  readonly pacer: SendPacer
   readonly room: RetainedBudget
-  /** The size limit of the log, or the size of the disk without one. */
+  /** The size limit of the data directory, or the size of the disk without one. */
   readonly retentionBytes: () => number
 }
 
@@ -26,12 +31,19 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       setBackMs: () => time.setBackMs,
     }),
   )
+  const isIndexRebuilding = (): boolean => options.host.isIndexRebuilding?.() ?? false
+  const directory = jobs.add(
+    'member',
+    new DirectoryUsage({ ...context, disk: options.disk, retained: log.retained, isIndexRebuilding }),
+  )
   const retention = jobs.add(
     'leader',
     new Retention({
       ...context,
       config,
       retained: log.retained,
+      directory,
+      copies: new CopyAccount(),
       ledgers: new EntryMover({ view: options.ledgers, log, clock: context.clock }),
       expiryTime: () => grace.expiryTime(),
       passed: () => parts.deadlines.poke(),
@@ -40,7 +52,8 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       hasSpace: () => groupSpace.hasSpace,
     }),
   )
+  const pacer = jobs.add('leader', new SendPacer({ ...context, progress: () => retention.limit.progress }))
   const retentionBytes = (): number => settings.retention.bytes ?? parts.diskGuard.totalBytes
   const room = new RetainedBudget(context.view, () => retentionBytes() / 2, retention.keptBytes)
-  return { grace, retention, room, retentionBytes }
+  return { grace, retention, directory, pacer, room, retentionBytes }
 }

@@ -21,7 +21,7 @@ import { type Column, tableText } from '../output/text-table.ts'
 
 const EXAMPLES = `Examples:
   dledger-cli config get                                   list the keys with their values and sources
-  dledger-cli config set retention.bytes 200GiB --dry-run  show what a smaller log would delete
+  dledger-cli config set retention.bytes 200GiB --dry-run  show what a lower limit would delete
   dledger-cli config set retention.hours=7d topics.autoCreate=true
   dledger-cli config unset retention.hours                 return to the configuration file
 `

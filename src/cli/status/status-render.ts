@@ -91,6 +91,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
     ),
     ...notesOf(group),
+    ...directoryLines(group.members),
     ...forecastLines(group.members),
     ...setAsideLines(group.members),
     ...securityLines(group.members),
@@ -111,6 +112,24 @@ function notesOf({ members, leaderId }: GroupVerdict): string[] {
     ...retentionLines(state.retention),
     ...backupLines(state),
   ]
+}
+
+function directoryLines(members: readonly MemberFacts[]): string[] {
+  return members.flatMap(({ id, status }) => {
+    if (!status?.directorySize) return []
+    const { logBytes, tableBytes, indexBytes, checkpointBytes, otherBytes, limitBytes } = status.directorySize
+    const total = bytesText(logBytes + tableBytes + indexBytes + checkpointBytes + otherBytes)
+    const limit = limitBytes === undefined ? '' : ` of ${bytesText(limitBytes)}`
+    const parts = {
+      log: logBytes,
+      tables: tableBytes,
+      index: indexBytes,
+      checkpoint: checkpointBytes,
+      other: otherBytes,
+    }
+    const texts = Object.entries(parts).map(([name, bytes]) => `${name} ${bytesText(bytes)}`)
+    return `Data of member ${id}: ${total}${limit} (${texts.join(', ')}).`
+  })
 }
 
 /** The disk that fills first, among the members that have a forecast. */

@@ -25,6 +25,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
       if (refusal !== null) throw refusal
     },
     room: broker.room,
+    pacer: broker.pacer,
     repeats: broker.repeats,
   })
   const quotas = new AppendQuotas(core.quotas, access)

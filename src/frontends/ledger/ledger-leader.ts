@@ -11,7 +11,7 @@ import {
   type LedgerReply,
   type LedgersView,
 } from '../../broker/api/ledger.ts'
-import type { ReplicatedLog, RetainedBudget } from '../../broker/api/lifecycle.ts'
+import type { ReplicatedLog, RetainedBudget, SendPacer } from '../../broker/api/lifecycle.ts'
 import type { DroppedRepeats } from '../../broker/api/messages.ts'
 import type { EncodedCommand } from '../../broker/api/state.ts'
 import type { Applied } from '../../dledger/replication/proposals.ts'
@@ -26,6 +26,7 @@ export interface LedgerLeaderOptions {
   readonly requireSpace: () => void
   /** Throws LIMIT_REACHED when the limit on retained data is reached. */
   readonly room: Pick<RetainedBudget, 'admitEntries'>
+  readonly pacer?: Pick<SendPacer, 'pace'>
   readonly repeats: Pick<DroppedRepeats, 'counts'>
 }
 
@@ -48,14 +49,15 @@ export class LedgerLeader {
     switch (request.type) {
       case 'append': {
         this.#options.requireSpace()
-        const { view, room } = this.#options
+        const { view, room, pacer } = this.#options
+        const paced = (stored: Promise<LedgerAnswer>): Promise<LedgerAnswer> => pacer?.pace(stored) ?? stored
         const { body } = request
         const { id, bytes, entries } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
         const append = (): Promise<LedgerAnswer> => this.#propose(encodeAppend(id, body))
         const [head] = body.chunks
         // A repeat stores nothing, so it bypasses the limit. A client that lost the answer gets it again.
-        if (head !== undefined && view.isRepeat(id, head)) return append()
-        return room.admitEntries(bytes + entries * LEDGER_POINTER_BYTES, body.size, append)
+        if (head !== undefined && view.isRepeat(id, head)) return paced(append())
+        return paced(room.admitEntries(bytes + entries * LEDGER_POINTER_BYTES, body.size, append))
       }
       case 'command':
         return this.#command(request.command)

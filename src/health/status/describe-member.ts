@@ -27,6 +27,7 @@ import { type MembershipFacts, peerStates } from '../../admin/peer-states.ts'
 import { lastBackupMs } from '../../admin/last-backup.ts'
 import { runbook } from '../findings/declaration.ts'
 import { catalogSummary, type LinkState, recordedGroups } from './describe-cluster.ts'
+import { directorySize } from './directory-size.ts'
 import { siteSwitchState } from './interrupted-switch.ts'
 import { sentenceFields } from './member-problems.ts'
 import { fallbackNotes } from './peer-notes.ts'
@@ -133,6 +134,7 @@ export function describeMember(
     diskFreeBytes: freeBytes,
     diskTotalBytes: totalBytes,
     ...(facts.diskForecast && { diskForecast: facts.diskForecast }),
+    directorySize: directorySize(broker),
     setAside: facts.setAside ?? [],
     logBytes: storage.log.end,
     version: PROGRAM_VERSION,

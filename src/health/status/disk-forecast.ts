@@ -4,7 +4,7 @@ import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../../broker/api/lifecycle.ts'
-import { timesOf } from '../../broker/api/state.ts'
+import { LOG_SHARE_MIN, timesOf } from '../../broker/api/state.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Family } from '../../observe/prometheus.ts'
 import type { DiskForecast } from '../../rpc/generated/admin-types.ts'
@@ -24,7 +24,7 @@ export interface DiskForecasterOptions {
 
 /** The inputs of a forecast: the log, its write rate, its retention and the free space. */
 export interface LogOutlook {
-  /** The free space above the reserve. */
+  /** The log's share of the free space above the reserve. */
   readonly roomBytes: number
   readonly logBytes: number
   readonly segmentBytes: number
@@ -32,6 +32,7 @@ export interface LogOutlook {
   /** The age of the oldest retained entry. */
   readonly ageMs: number
   readonly retentionMs: number
+  /** The log's share of `retention.bytes`. */
   readonly retentionBytes: number | undefined
   /** How long deletion by age is still suspended. */
   readonly graceMs: number
@@ -78,14 +79,21 @@ export class DiskForecaster {
     const { start, end, segmentBytes } = broker.log.retained.span
     const { freeBytes, reserveBytes } = broker.diskGuard.space
     const { hours, bytes } = retention()
+    const { tableBytes, indexBytes, checkpointBytes } = broker.directory.parts
+    // The tables, the index and the checkpoint are assumed to grow with the log, so the log gets only its share of the room.
+    const logBytes = Math.max(end - start, segmentBytes)
+    const share = logBytes / (logBytes + tableBytes + indexBytes + checkpointBytes)
     const fullInMs = timeUntilFull({
-      roomBytes: freeBytes - reserveBytes,
+      roomBytes: share * (freeBytes - reserveBytes),
       logBytes: end - start,
       segmentBytes,
       bytesPerMs,
       ageMs: Math.max(1, clock.wall() - (this.#oldest?.stampMs ?? clock.wall())),
       retentionMs: hours * HOUR_MS,
-      retentionBytes: bytes === undefined ? undefined : bytes + broker.machine.copiedBytesFrom(start),
+      retentionBytes:
+        bytes === undefined
+          ? undefined
+          : Math.max(LOG_SHARE_MIN, share) * bytes + broker.machine.copiedBytesFrom(start),
       graceMs: broker.grace.remainingMs,
     })
     const isFilling = fullInMs <= Number.MAX_SAFE_INTEGER

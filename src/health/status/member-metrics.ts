@@ -7,6 +7,7 @@ import { backupWarnings, lastBackupMs } from '../../admin/last-backup.ts'
 import { clusterFamilies } from './describe-cluster.ts'
 import { peerStates } from '../../admin/peer-states.ts'
 import { type MemberFacts, memberAddresses } from './describe-member.ts'
+import { directoryMetrics } from './directory-size.ts'
 import { standbySites } from './standby-verdict.ts'
 
 const ROLES: Readonly<Record<string, number>> = { preCandidate: 1, candidate: 1, follower: 2, leader: 3 }
@@ -28,6 +29,7 @@ export function memberMetrics(facts: MemberFacts): readonly Family[] {
     backupAge(facts),
     backupOverdue(facts),
     setAsideBytes(facts),
+    ...directoryMetrics(facts.broker),
     ...facts.overload.metrics(),
     ...processGauges(facts),
   ]

@@ -249,6 +249,20 @@ export interface MemberStatus {
   readonly diskForecast?: DiskForecast
   /** The copies in the data directory, oldest first (docs/operating/set-aside-data.md). They do not affect the verdict. */
   readonly setAside: readonly SetAsideData[]
+  /** Absent from a member of 0.3.0 or earlier. */
+  readonly directorySize?: DirectorySize
+}
+
+/** The parts of a data directory, without set-aside data. All but the log are measured periodically. */
+export interface DirectorySize {
+  readonly logBytes: number
+  readonly tableBytes: number
+  readonly indexBytes: number
+  readonly checkpointBytes: number
+  /** The indexes of the segments, the ballast, a snapshot that is being received, and small files. */
+  readonly otherBytes: number
+  /** retention.bytes, which limits their sum. Absent if it is not set. */
+  readonly limitBytes?: number
 }
 
 export interface SetAsideData {

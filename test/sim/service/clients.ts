@@ -9,6 +9,7 @@ import {
 } from '../../../jepsen-like/checkers/conservation.ts'
 import { assert } from '../../../src/base/assert.ts'
 import { Prng } from '../../../src/base/prng.ts'
+import { LOG_SHARE_MIN } from '../../../src/broker/retention/size-limit.ts'
 import { AmqpClients } from './amqp-clients.ts'
 import { GROUPS, LITE_TOPIC, POISON_TOPIC, RECREATED_TOPIC } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
@@ -112,7 +113,9 @@ export class Clients {
     const subscribers = this.#consumers.filter(({ plan }) => plan.deadLettersOf === undefined)
     const subscriptions = subscribers.map((consumer) => this.#subscriptionOf(consumer))
     const deliveries = this.#consumers.flatMap((consumer) => consumer.deliveries)
-    const limits = { retentionMs: hours * HOUR_MS, ...(bytes !== undefined && { retentionBytes: bytes }) }
+    // The other files of the data directory can take the rest of the limit.
+    const size = bytes !== undefined && { retentionBytes: LOG_SHARE_MIN * bytes }
+    const limits = { retentionMs: hours * HOUR_MS, ...size }
     const rules = { ...limits, clockErrorMs: CLOCK_ERROR_MS, judgedMin: 100 }
     const history = { messages, subscriptions, deliveries, removals, gracePeriods: this.gracePeriods }
     const expiredByGroup = new Map(

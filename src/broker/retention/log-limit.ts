@@ -1,0 +1,103 @@
+/** Applies the rules of `size-limit.ts` to the leader's log under one configuration. */
+import type { RetentionConfig } from '../../config/config.ts'
+import type { RetainedLog } from '../../dledger/log/retained-log.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { CopyAccount } from './copy-account.ts'
+import type { DirectoryUsage } from './directory-usage.ts'
+import { floorTarget } from './floor-target.ts'
+import { logBytesMax, moveBudgetBytes } from './size-limit.ts'
+
+/** Senders are not slowed for an excess of up to one segment and this share of the limit. */
+const EXCESS_SHARE = 1 / 16
+
+export interface LogLimitOptions {
+  readonly view: MachineView
+  readonly config: RetentionConfig
+  readonly retained: RetainedLog
+  readonly directory: Pick<DirectoryUsage, 'logShare'>
+  readonly copies: CopyAccount
+  /** False while sends are refused for lack of disk space. */
+  readonly hasSpace: () => boolean
+}
+
+export class LogLimit {
+  readonly #options: LogLimitOptions
+  readonly #kept: { readonly total: number }
+
+  constructor(options: LogLimitOptions, kept: { readonly total: number }) {
+    this.#options = options
+    this.#kept = kept
+  }
+
+  /** The move budget for expired messages that groups still need. Without a limit: half of the log, or what is in use. */
+  get budgetBytes(): number {
+    const { config, retained, view } = this.#options
+    if (config.bytes !== undefined) return moveBudgetBytes(config.bytes, view.pinnedBytes + this.#kept.total)
+    return Math.max(view.movedBytes, Math.floor((retained.span.end - retained.span.start) / 2))
+  }
+
+  /** Whether there is enough live data for a rise to copy whole segments and free nothing. */
+  get copiesSegments(): boolean {
+    return this.#liveBytes >= this.#options.retained.span.segmentBytes
+  }
+
+  /** How far the floor is from where the limit asks it to be. */
+  get progress(): { readonly floor: number; readonly dueFloor: number; readonly toleranceBytes: number } {
+    const { config, retained, view } = this.#options
+    const { start, segmentBytes } = retained.span
+    const floor = Math.max(view.floors.position, start)
+    const dueFloor = config.bytes === undefined ? floor : this.sparingLagging(this.target(floor), floor)
+    return { floor, dueFloor, toleranceBytes: segmentBytes + EXCESS_SHARE * (config.bytes ?? 0) }
+  }
+
+  /** The first segment from `floor` on with which the log is within its limit, or the newest one. */
+  target(floor: number): number {
+    const { config, retained, view, directory, copies, hasSpace } = this.#options
+    const { start, end, segmentBytes } = retained.span
+    let target = Math.max(floor, start)
+    if (config.bytes === undefined) return target
+    // The copies of compactions do not count, because they would push other messages out of the log early. They do if they
+    // alone exceed the limit and the disks are full: otherwise no lower limit could free them.
+    const exemptsCopies = view.copiedBytesFrom(floor) <= config.bytes || hasSpace()
+    copies.dropBelow(view.floors.position)
+    const bytesMax = logBytesMax({
+      limitBytes: config.bytes,
+      logShare: directory.logShare,
+      segmentBytes,
+      exemptsCopies,
+      retainedBytes: view.pinnedBytes + this.#kept.total,
+      movedBytes: Math.max(0, view.movedBytes - this.#kept.total),
+      writtenBytes: copies.neededBytes(this.#liveBytes),
+    })
+    const newest = retained.appliedEnd - segmentBytes
+    while (target < newest && end - target - (exemptsCopies ? view.copiedBytesFrom(target) : 0) > bytesMax)
+      target += segmentBytes
+    return target
+  }
+
+  /**
+   * Lowers a target by up to `awayBytes` for lagging members, unless the disks are full. A member that lags further gets a
+   * snapshot transfer (dledger/snapshot).
+   */
+  sparingLagging(target: number, floor: number): number {
+    const { config, retained, hasSpace } = this.#options
+    const { start, segmentBytes } = retained.span
+    const least = Math.max(floor, start)
+    if (target <= least) return least
+    const awayBytes = hasSpace() ? config.awayBytes : 0
+    return floorTarget({ target, least, sharedEnd: retained.sharedEnd, segmentBytes, awayBytes })
+  }
+
+  /** Records copies that are appended at `position`. The state has its own account of those of a compaction. */
+  copied(position: number, bytes: number): void {
+    const { view, retained, copies } = this.#options
+    if (view.isCompacting) return
+    copies.dropBelow(view.floors.position)
+    copies.add(position - (position % retained.span.segmentBytes), bytes, this.#liveBytes)
+  }
+
+  get #liveBytes(): number {
+    const { view } = this.#options
+    return view.pinnedBytes + Math.max(this.#kept.total, view.movedBytes)
+  }
+}

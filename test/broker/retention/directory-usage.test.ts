@@ -1,0 +1,43 @@
+import { link, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { logPosition } from '../../../src/base/brand.ts'
+import { DirectoryUsage } from '../../../src/broker/retention/directory-usage.ts'
+import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
+import { NodeDisk } from '../../../src/store/node-disk.ts'
+import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+
+test('each file counts once toward its part, and set-aside data does not count', async () => {
+  const root = await mkdtemp(join(tmpdir(), 'directory-usage-'))
+  onTestFinished(() => rm(root, { recursive: true }))
+  const sizes = {
+    [segmentPath(0)]: 900,
+    'log/checkpoint': 10,
+    'log/checkpoint.new': 5,
+    'tables/1.ldb': 20,
+    'index/1.ldb': 40,
+    ballast: 7,
+    'before-restore-0123abcd/meta': 1_000,
+  }
+  for (const [path, bytes] of Object.entries(sizes)) {
+    await mkdir(dirname(join(root, path)), { recursive: true })
+    await writeFile(join(root, path), Buffer.alloc(bytes))
+  }
+  await link(join(root, 'tables/1.ldb'), join(root, 'tables/2.ldb'))
+  const usage = new DirectoryUsage({
+    disk: new NodeDisk(root),
+    retained: { span: { start: logPosition(0), end: logPosition(900), segmentBytes: 1_000 } },
+    isIndexRebuilding: () => false,
+    clock: new ManualClock(),
+    logger: new QuietLogger(),
+  })
+  await usage.measure()
+  expect(usage.parts).toEqual({
+    logBytes: 900,
+    tableBytes: 20,
+    indexBytes: 40,
+    checkpointBytes: 15,
+    otherBytes: 7,
+  })
+})
