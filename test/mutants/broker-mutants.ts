@@ -14,6 +14,25 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'isRecorded(state, other)',
     ],
   ]),
+  ...mutantsOf('broker/retention/size-limit.ts', null, [
+    [
+      'keeps twice the live data, so that no limit frees a full disk',
+      'const LIVE_SLACK_SHARE = 1 / 8',
+      'const LIVE_SLACK_SHARE = 1',
+    ],
+    ['gives the log the whole size limit', 'request.logShare * limitBytes', 'limitBytes'],
+    [
+      'never slows senders for a late floor',
+      'return isLate && earnedBytes > 0',
+      'return isLate && earnedBytes < 0',
+    ],
+    [
+      'copies small messages forever',
+      'Math.max(retainedBytes + movedBytes, writtenBytes)',
+      'retainedBytes + movedBytes',
+    ],
+    ['deletes more log while the index has yet to shrink', 'shareOf(now), shareOf(peak))', 'shareOf(now))'],
+  ]),
   ...mutantsOf('frontends/mqtt/groups/relay-job.ts', null, [
     [
       'relays reused offsets under the former cluster id',

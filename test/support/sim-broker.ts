@@ -72,6 +72,8 @@ export interface SimBrokerOptions {
   /** Goes on with what this one has on its disk and in its tables. */
   readonly after?: Pick<SimBroker, 'clock' | 'disk' | 'kv'>
   readonly clusterId?: string
+  /** The files beside the segments appear empty, so that the log has all of `retention.bytes`. */
+  readonly countsOnlyLog?: boolean
 }
 
 export class SimBroker {
@@ -112,10 +114,12 @@ export class SimBroker {
     },
     after,
     clusterId,
+    countsOnlyLog = false,
     examine = examineRows,
   }: SimBrokerOptions = {}): Promise<SimBroker> {
     const clock = after?.clock ?? new ManualClock()
     const disk = after?.disk ?? new SimDisk()
+    if (countsOnlyLog) disk.fileSizes = () => Promise.resolve([])
     const kv = after?.kv ?? new SimKv()
     const create = after === undefined
     const logger = new QuietLogger()

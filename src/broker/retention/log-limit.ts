@@ -93,7 +93,12 @@ export class LogLimit {
     const { view, retained, copies } = this.#options
     if (view.isCompacting) return
     copies.dropBelow(view.floors.position)
-    copies.add(position - (position % retained.span.segmentBytes), bytes, this.#liveBytes)
+    const { segmentBytes } = retained.span
+    const start = position - (position % segmentBytes)
+    // A record that does not fit leaves the rest of the segment unused, and starts the next one.
+    const restBytes = start + segmentBytes - position
+    copies.add(start, Math.min(bytes, restBytes), this.#liveBytes)
+    if (bytes > restBytes) copies.add(start + segmentBytes, bytes, this.#liveBytes)
   }
 
   get #liveBytes(): number {

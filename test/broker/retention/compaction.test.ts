@@ -49,7 +49,7 @@ const OPTIONS = {
   diskReserveBytes: RESERVE_BYTES,
   retention: { hours: 3, bytes: undefined, awayBytes: 0, graceHours: 0 },
 }
-const TEN_SEGMENTS = { retention: { ...OPTIONS.retention, bytes: 10 * SEGMENT_BYTES } }
+const TEN_SEGMENTS = { retention: { ...OPTIONS.retention, bytes: 10 * SEGMENT_BYTES }, countsOnlyLog: true }
 const REQUEST = { ignoreLagging: false }
 
 let serial = 0

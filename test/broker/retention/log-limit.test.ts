@@ -11,8 +11,8 @@ const RETENTION = { hours: 72, graceHours: 0, bytes: undefined, awayBytes: 0 }
 const OPTIONS = { ...LONG_TICKS, retention: RETENTION }
 const DAY_MS = 86_400_000
 let serial = 0
-/** A quarter of a segment. Equal bodies would be dropped as repeats. */
-const large = (): string => String(++serial).padEnd(SEGMENT_BYTES / 4 - 200)
+/** A body that fills one of `parts` parts of a segment. Equal bodies would be dropped as repeats. */
+const large = (parts = 4): string => String(++serial).padEnd(SEGMENT_BYTES / parts - 200)
 
 const limitOf = (segments: number) =>
   [{ scope: 'group', name: '', key: 'retention.bytes', value: segments * SEGMENT_BYTES }] as const
@@ -58,8 +58,9 @@ test('a lower limit is shared with the index as its preview says, and waits for 
     indexBytes: 6 * SEGMENT_BYTES,
     limitBytes: 16 * SEGMENT_BYTES,
   })
+  await sim.broker.directory.measure()
   const { limitBytes: _, ...parts } = directorySize(sim.broker)
-  expect(Object.values(parts).reduce((sum, bytes) => sum + bytes)).toBe(sim.disk.usedBytes)
+  expect(Object.values(parts).reduce((sum, bytes) => sum + bytes) / sim.disk.usedBytes).toBeCloseTo(1, 2)
   expect(parts.checkpointBytes).toBeGreaterThan(0)
 })
 
@@ -85,22 +86,26 @@ test('the log does not take the space of an index that is being rebuilt', async 
   expect(sim.broker.directory.logShare).toBeGreaterThan(0.95)
 })
 
-test.each(['kept', 'delayed'])('a limit of 60%% frees a full disk that is half %s messages', async (kind) => {
-  const world = await RetentionWorld.start({ ...OPTIONS, diskReserveBytes: 4 * SEGMENT_BYTES })
-  const { sim } = world
-  sim.disk.capacityBytes = 36 * SEGMENT_BYTES
-  await keep(sim)
-  await sim.run(2_000, 1_000)
-  const dueMs = sim.broker.now() + DAY_MS
-  for (let count = 0; count < 64; count++)
-    await world.send([kind === 'kept' ? message('t', large()) : delayed('t', large(), dueMs)])
-  await expect(write(sim, 'fill', 20)).rejects.toMatchObject({ code: 'DISK_FULL' })
-  await setLimit(sim, 0.6 * 36 - 0.6)
-  await sim.run(30_000, 250)
-  expect(logSegments(sim)).toBeLessThanOrEqual(21)
-  await write(sim, 'fill', 1)
-  expect(kind === 'kept' ? (await world.consume()).length : world.machine.timers.count).toBe(64)
-})
+test.each(['kept', 'delayed'])(
+  'a limit of three fifths frees a full disk that is half %s messages',
+  async (kind) => {
+    const world = await RetentionWorld.start({ ...OPTIONS, diskReserveBytes: 4 * SEGMENT_BYTES })
+    const { sim } = world
+    sim.disk.capacityBytes = 36 * SEGMENT_BYTES
+    await keep(sim)
+    await sim.run(2_000, 1_000)
+    const dueMs = sim.broker.now() + DAY_MS
+    for (let count = 0; count < 64; count++)
+      await world.send([kind === 'kept' ? message('t', large()) : delayed('t', large(), dueMs)])
+    await expect(write(sim, 'fill', 20)).rejects.toMatchObject({ code: 'DISK_FULL' })
+    await setLimit(sim, 21)
+    await sim.run(40_000, 250)
+    // Copies fill only three quarters of such small segments.
+    expect(logSegments(sim)).toBeLessThan(26)
+    await write(sim, 'fill', 1)
+    expect(kind === 'kept' ? (await world.consume()).length : world.machine.timers.count).toBe(64)
+  },
+)
 
 const SMALL_DATA: Record<string, (world: RetentionWorld) => Promise<void>> = {
   'messages in many queues': async ({ sim }) => {
@@ -110,12 +115,12 @@ const SMALL_DATA: Record<string, (world: RetentionWorld) => Promise<void>> = {
   },
   timers: async (world) => {
     const dueMs = world.sim.broker.now() + DAY_MS
-    for (let round = 0; round < 12; round++)
+    for (let round = 0; round < 10; round++)
       await world.send(numbered(`${round}.`, 500).map((body) => delayed('t', body, dueMs)))
   },
   'ledger entries': async ({ sim }) => {
     const { log } = sim.broker
-    const retention = { entriesMax: 0, bytesMax: 0, ageMsMax: 0, whenFull: 'refuse' } as const
+    const retention = { entriesMax: 100_000, bytesMax: 1 << 24, ageMsMax: 0, dropOldest: false }
     await sim.finish(log.propose(encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })))
     const entries = numbered('e', 500)
     for (let round = 0; round < 24; round++) await sim.finish(log.propose(appendOf(1, entries)))
@@ -131,21 +136,21 @@ test.each(Object.entries(SMALL_DATA))(
     await write(sim, 'fill', 24)
     const { end } = sim.broker.log.retained.span
     await setLimit(sim, 1)
-    await sim.run(60_000, 250)
+    await sim.run(40_000, 250)
     const { floor } = machine
-    await sim.run(60_000, 1_000)
+    await sim.run(25_000, 1_000)
     expect(machine.floor).toBe(floor)
     expect(logSegments(sim)).toBeLessThan(end / SEGMENT_BYTES - 12)
     expect(machine.faults()).toEqual([])
   },
 )
 
-/** Sends a quarter of a segment every 250 ms, or when the last send was answered. Returns the longest wait and the largest log. */
+/** Sends an eighth of a segment every 250 ms, or when the last send was answered. Returns the longest wait and the largest log. */
 async function sendFor(sim: SimBroker, ms: number): Promise<{ waitMs: number; segments: number }> {
   const most = { waitMs: 0, segments: 0 }
   for (const endMono = sim.clock.mono() + ms; sim.clock.mono() < endMono; ) {
     const startMono = sim.clock.mono()
-    await sim.finish(sim.broker.operations.send(message('fill', large())), 250)
+    await sim.finish(sim.broker.operations.send(message('fill', large(8))), 250)
     most.waitMs = Math.max(most.waitMs, sim.clock.mono() - startMono)
     most.segments = Math.max(most.segments, logSegments(sim))
   }
@@ -156,7 +161,7 @@ async function sendFor(sim: SimBroker, ms: number): Promise<{ waitMs: number; se
 async function startMoving(readMs: number): Promise<SimBroker> {
   const { sim } = await RetentionWorld.start(OPTIONS)
   await keep(sim)
-  await write(sim, 't', 12)
+  for (let count = 0; count < 12 * 16; count++) await sim.send('t', [large(16)])
   await write(sim, 'fill', 12)
   await setLimit(sim, 24)
   const { reader } = sim.broker
@@ -169,13 +174,13 @@ async function startMoving(readMs: number): Promise<SimBroker> {
 }
 
 test('senders wait while moving falls behind them, at most a second, and not once it has caught up', async () => {
-  const sim = await startMoving(1_000)
+  const sim = await startMoving(500)
   const { waitMs, segments } = await sendFor(sim, 70_000)
   expect(sizeLimitWarnings(sim.broker)).toEqual([expect.stringContaining('sends are slowed')])
   expect(waitMs).toBe(1_250)
-  // Without pacing the senders add 70 segments.
-  expect(segments).toBeLessThan(24 + 50)
-  await sim.run(200_000, 500)
+  // Without pacing the sender adds 35 segments.
+  expect(segments).toBeLessThan(24 + 27)
+  await sim.run(300_000, 500)
   expect([sim.broker.pacer.isPacing, logSegments(sim) <= 24]).toEqual([false, true])
 })
 

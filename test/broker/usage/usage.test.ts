@@ -117,7 +117,7 @@ function bytesOf(world: RetentionWorld, topic: string): number {
 
 test('delayed and transactional messages count once: while pending, after a move, and in the queue', async () => {
   const retention = { hours: 72, bytes: 2 * SEGMENT_BYTES, awayBytes: 0 }
-  const world = await RetentionWorld.start({ retention })
+  const world = await RetentionWorld.start({ retention, countsOnlyLog: true })
   const late = [delayed('t', 'later', world.sim.broker.now() + 60_000), half('t', 'open', 3_600_000)]
   const plain = message('t', 'now')
   await world.send([...late, plain])
@@ -129,7 +129,7 @@ test('delayed and transactional messages count once: while pending, after a move
   expect(bytesOf(world, 't')).toBe(lateBytes)
   const filled = bytesOf(world, 'fill')
   expect(filled).toBeLessThanOrEqual(retention.bytes)
-  await world.restart({ retention })
+  await world.restart({ retention, countsOnlyLog: true })
   await world.sim.run(70_000, 1_000)
   expect(world.machine.queue(QUEUE)?.nextOffset).toBe(2)
   expect([bytesOf(world, 't'), bytesOf(world, 'fill')]).toEqual([lateBytes, filled])
