@@ -56,6 +56,15 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     }
     return SimBroker.start({ peerLevels: { peers: () => [nodeId(2)], levelOf } })
   },
+  async directory_size(fault) {
+    const sim = await SimBroker.start()
+    const fileSizes = sim.disk.fileSizes.bind(sim.disk)
+    sim.disk.fileSizes = (folder) => {
+      fault()
+      return fileSizes(folder)
+    }
+    return sim
+  },
   async disk_space(fault) {
     const sim = await SimBroker.start()
     const space = sim.disk.space.bind(sim.disk)

@@ -126,3 +126,13 @@ test.each([
   const members = [up(1, { logCondition: { scrubbedBytes: 200_000, retainedBytes } })]
   expect(statusText([judgeGroup({ group: 'broker-0', members })], plain)).toContain(cell)
 })
+
+test('the parts of each data directory are shown beside the size limit', () => {
+  const parts = { logBytes: 900, tableBytes: 10, indexBytes: 50, checkpointBytes: 5, otherBytes: 1 }
+  const members = [up(1, { directorySize: { ...parts, limitBytes: 999 } })]
+  const group = judgeGroup({ group: 'broker-0', members })
+  expect(statusText([group], plain)).toContain(
+    'Data of member 1: 966 B of 999 B (log 900 B, tables 10 B, index 50 B, checkpoint 5 B, other 1 B).',
+  )
+  expect(statusJson([group])).toMatchObject({ groups: [{ members: [{ directorySize: parts }] }] })
+})

@@ -61,6 +61,11 @@ test('a member warns once it knows that its disk fills soon, until retention pre
   expect(fullInMs / 1000).toBeCloseTo(roomBytes / writtenBytesPerSecond, 0)
   expect(forecaster.warnings()).toEqual([expect.stringContaining('full within 6 hours')])
   expect(logged).toEqual(['the disk will be full soon'])
+  // An index of the log's size halves the time.
+  sim.disk.fileSizes = async (folder) =>
+    folder === 'index' ? [{ name: 'run', bytes: broker.directory.parts.logBytes, identity: 'run' }] : []
+  await broker.directory.measure()
+  expect((forecaster.forecast?.fullInMs ?? 0) / fullInMs).toBeCloseTo(0.5, 2)
   retention = { ...retention, bytes: 500_000 }
   expect(forecaster.warnings()).toEqual([])
   expect(await exposition(forecaster.metrics(), {})).toMatch(/until_full_seconds\S* \+Inf$/m)

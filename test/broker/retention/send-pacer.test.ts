@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest'
+import { SendPacer } from '../../../src/broker/retention/send-pacer.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+
+test('answers wait in order for what clients wrote, and not at all before the floor is late', async () => {
+  const clock = new ManualClock()
+  const progress = () => ({ floor: 0, dueFloor: 1_000, toleranceBytes: 10 })
+  const pacer = new SendPacer({ progress, clock, logger: new QuietLogger() })
+  pacer.start()
+  const answer = Promise.resolve('early')
+  // Copies of 8 bytes a millisecond allow clients 1.
+  for (let second = 0; second < 21; second++) {
+    expect(pacer.pace(answer)).toBe(answer)
+    pacer.appended(8_000, 1_000_000)
+    clock.advance(1_000)
+  }
+  const answered: string[] = []
+  const send = async (name: string, bytes: number): Promise<void> => {
+    pacer.appended(0, bytes)
+    void pacer.pace(Promise.resolve(name)).then((value) => answered.push(value))
+    await settle()
+  }
+  const answeredAfter = async (ms: number): Promise<string> => {
+    clock.advance(ms)
+    await settle()
+    return answered.join()
+  }
+  await send('small', 100)
+  await send('huge', 1_000_000)
+  pacer.stop()
+  await send('last', 1)
+  const seen = [
+    await answeredAfter(99),
+    await answeredAfter(1),
+    await answeredAfter(899),
+    await answeredAfter(1),
+  ]
+  expect(seen).toEqual(['', 'small', 'small', 'small,huge,last'])
+  expect(pacer.pace(answer)).toBe(answer)
+})
