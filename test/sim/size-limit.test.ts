@@ -1,11 +1,11 @@
 /** `retention.bytes` on a running broker: the whole directory, the live data, and the pace of senders. */
 import { expect, test } from 'vitest'
-import { encodeLedgerCommand } from '../../../src/broker/api/ledger.ts'
-import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { directorySize, sizeLimitWarnings } from '../../../src/health/status/directory-size.ts'
-import { appendOf } from '../../support/ledger-append.ts'
-import { delayed, LONG_TICKS, message, requestKey, type SimBroker } from '../../support/sim-broker.ts'
-import { numbered, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
+import { encodeLedgerCommand } from '../../src/broker/api/ledger.ts'
+import { SettingsOperations } from '../../src/broker/settings/settings-operations.ts'
+import { directorySize, sizeLimitWarnings } from '../../src/health/status/directory-size.ts'
+import { appendOf } from '../support/ledger-append.ts'
+import { delayed, LONG_TICKS, message, requestKey, type SimBroker } from '../support/sim-broker.ts'
+import { numbered, RetentionWorld, SEGMENT_BYTES } from '../broker/support/retention-world.ts'
 
 const RETENTION = { hours: 72, graceHours: 0, bytes: undefined, awayBytes: 0 }
 const OPTIONS = { ...LONG_TICKS, retention: RETENTION }
