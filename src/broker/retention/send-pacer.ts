@@ -71,9 +71,10 @@ export class SendPacer {
     const { clock } = this.#options
     const waitMs = this.#paidMono - clock.mono()
     const paid = waitMs > 0 ? new Promise<void>((resolve) => clock.timer(waitMs, resolve)) : undefined
-    const delay = Promise.all([this.#lastDelay, paid]).then(() => {
+    const end = (): void => {
       if (this.#lastDelay === delay) this.#lastDelay = undefined
-    })
+    }
+    const delay = Promise.all([this.#lastDelay, paid]).then(end)
     this.#lastDelay = delay
     return delay
   }
