@@ -72,6 +72,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'held.exhausted ||',
     ],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
+  ]),
+  ...mutantsOf('broker/machine/consume/balance.ts', 'broker', [
     [
       'forgets the row of a cursor',
       'consumer.cursor = end\n  state.rows.touch(consumer)',

@@ -5,8 +5,8 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/consume/reset-offsets.ts', 'directed', [
     [
       'unaccountably puts a group that is reset at the end of its queue',
-      'nearestInside(queue, offset))',
-      'nearestInside(queue, offset < 0 ? offset : queue.nextOffset))',
+      'places.set(queue, offset)',
+      'places.set(queue, offset < 0 ? offset : queue.nextOffset)',
     ],
   ]),
   ...mutantsOf('broker/machine/forward/forward.ts', 'directed', [
