@@ -11,6 +11,7 @@ import type { Calls } from '../../routing/calls/calls.ts'
 import { json } from '../../routing/calls/codecs.ts'
 import type {
   ChangeSettingsRequest,
+  KeepingEffect,
   ListSettingsRequest,
   PreviewSettingsRequest,
   SettingList,
@@ -22,6 +23,14 @@ import { INDEX_JSON, leaderCall, leaderRead } from '../admin-call.ts'
 import type { ServingMembers } from '../broker-admin.ts'
 
 const UNREAD_ROWS_MAX = 1_000
+const KEEPING_ROWS_MAX = 1_000
+const NO_DELETION = {
+  deletedBytes: 0,
+  deletedMessages: 0,
+  unread: [],
+  rolledBackTransactions: 0,
+  warnings: [],
+}
 
 const LIST = onLink(80, leaderRead('settings/list', json<ListSettingsRequest>(), json<SettingList>()))
 const PREVIEW = onLink(
@@ -50,9 +59,11 @@ export class SettingsAdmin {
         .map(({ value, ...entry }) => ({ ...entry, ...(value !== undefined && { value }) }))
       return { settings }
     })
-    calls.serve(PREVIEW, async ({ changes }) => {
-      const preview = await operations.preview(checkChanges(changes))
-      return { ...preview, unread: largestUnread(preview.unread) }
+    calls.serve(PREVIEW, async (request) => {
+      const changes = checkPreview(request)
+      const preview = changes.length === 0 ? NO_DELETION : await operations.preview(changes)
+      const keeping = largestEffects(await operations.previewKeeping(changes, request.topic))
+      return { ...preview, unread: largestUnread(preview.unread), keeping }
     })
     calls.serve(CHANGE, ({ requestId, changes: updates, acceptDataLoss }) => {
       const changes = checkChanges(updates)
@@ -69,8 +80,10 @@ export class SettingsAdmin {
   }
 
   async preview(request: PreviewSettingsRequest): Promise<SettingsPreview> {
-    checkChanges(request.changes)
-    return this.#options.calls.toLeader(PREVIEW, request)
+    checkPreview(request)
+    // A leader of 0.3.0 omits `keeping`.
+    const { keeping = [], ...preview } = await this.#options.calls.toLeader(PREVIEW, request)
+    return { ...preview, keeping }
   }
 
   /** Applies a change once, even if it is proposed again after a change of leader. */
@@ -88,6 +101,18 @@ export function checkChanges(updates: readonly SettingUpdate[]): SettingChange[]
   const fault = settingChangesFault(changes)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   return changes
+}
+
+function checkPreview({ changes, topic }: PreviewSettingsRequest): SettingChange[] {
+  return changes.length === 0 && topic !== undefined ? [] : checkChanges(changes)
+}
+
+/** As `SettingsPreview.keeping`. */
+export function largestEffects(effects: readonly KeepingEffect[]): KeepingEffect[] {
+  const messagesOf = (one: KeepingEffect): number => one.releasedMessages + one.uncoveredMessages
+  return effects
+    .toSorted((a, b) => b.overrunBytes - a.overrunBytes || messagesOf(b) - messagesOf(a))
+    .slice(0, KEEPING_ROWS_MAX)
 }
 
 /** As `SettingsPreview.unread`. */

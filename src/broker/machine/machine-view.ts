@@ -310,6 +310,10 @@ export class MachineView {
     return pinnedBytes(this.state)
   }
 
+  pinnedBytesOf(pin: PinName): number {
+    return PINS[pin].bytes(this.state)
+  }
+
   /** The pinned bytes by owner, such as a topic, under the name that `status` shows. Visits every topic. */
   pinnedBytesByOwner(): ReadonlyMap<string, number> {
     return pinnedBytesByOwner(this.state)

@@ -252,7 +252,7 @@ export class MqttLeader {
     if (!isWill && room.tryKeep(topic, message.stored.length) !== undefined) return 'retentionLimit'
     if (!holdsMessage(operation)) return message
     const growth = message.stored.length - (this.#replacedBy(operation)?.fields.size ?? 0)
-    const demand = room.demandOf(growth)
+    const demand = room.demandOf('mqtt', growth)
     const over = this.#heldBytes.take(
       conversion,
       demand,

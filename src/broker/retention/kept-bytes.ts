@@ -21,6 +21,12 @@ export interface KeptBytesOptions
   readonly failed: (error: unknown) => void
 }
 
+export interface KeptBytesWatcher {
+  /** `admitted`: the account that the measurement has replaced; `undefined` for the first one of a leadership. */
+  measured(admitted: ReadonlyMap<TopicId, number> | undefined): void
+  cleared(): void
+}
+
 export class KeptBytes {
   readonly #options: KeptBytesOptions
   #byPayer = new Map<TopicId, number>()
@@ -31,9 +37,15 @@ export class KeptBytes {
   #next: Map<TopicId, number> | undefined
   #measuring: Promise<void> | undefined
   #measuredMono = Number.NEGATIVE_INFINITY
+  #isMeasured = false
+  #watcher: KeptBytesWatcher | undefined
 
   constructor(options: KeptBytesOptions) {
     this.#options = options
+  }
+
+  watch(watcher: KeptBytesWatcher): void {
+    this.#watcher = watcher
   }
 
   get total(): number {
@@ -98,6 +110,8 @@ export class KeptBytes {
     this.#total = 0
     this.#next = undefined
     this.#measuredMono = Number.NEGATIVE_INFINITY
+    this.#isMeasured = false
+    this.#watcher?.cleared()
   }
 
   async #measure(): Promise<void> {
@@ -108,8 +122,11 @@ export class KeptBytes {
     for (const keepers of this.#keepers.values()) addTo(next, keepers.payer, await kept.bytesOf(keepers))
     if (this.#next !== next) return
     this.#next = undefined
+    const admitted = this.#isMeasured ? this.#byPayer : undefined
+    this.#isMeasured = true
     this.#byPayer = next
     this.#total = [...next.values()].reduce((sum, bytes) => sum + bytes, 0)
+    this.#watcher?.measured(admitted)
     const now = Math.max(view.now, clock.wall())
     const topics = this.#total === 0 ? [] : [...view.topics()]
     this.#sentBytesPerSecond = topics.reduce((sum, { sent }) => sum + sent.at(now).bytesPerSecond, 0)

@@ -1,7 +1,7 @@
 /**
  * Admission of data that retention always keeps: kept messages, pending delayed messages, open transactions, ledger entries,
- * and the wills and retained messages of MQTT. They can use half of the retention size, less what moved messages use of the
- * guaranteed move budget. Their rows name no user, so each topic and ledger has a share (`fair-share.ts`).
+ * and the wills and retained messages of MQTT. Their quota is half of the retention size. Their rows name no user, so each
+ * topic and ledger has a share (`fair-share.ts`). An owner with an overrun (`overruns.ts`) is refused.
  */
 import { type Demand, fitsShare } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -13,26 +13,43 @@ import type { MachineView } from '../machine/machine-view.ts'
 import { requirePendingMemory } from '../memory-budgets.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { KeptBytes } from './kept-bytes.ts'
+import { QuotaAccount, type QuotaOwner } from './quota-account.ts'
 
 type LiveSend = Pick<SendRequest, 'messageTypes' | 'count' | 'bytes'>
 
 /** What a send or an append adds. */
 type Growth = Readonly<Record<'timers' | 'halves' | 'bytes', number>>
 
+/** An owner whose sends the quota refuses. */
+export interface RefusedOwner {
+  readonly owner: QuotaOwner
+  readonly bytes: number
+  /** 0 if the owner has only used up its share. */
+  readonly overrunBytes: number
+}
+
 export class RetainedBudget {
   readonly kept: KeptBytes
+  readonly account: QuotaAccount
   readonly #view: MachineView
   readonly #bytesMax: () => number
   /** The totals of the sends in progress. They count towards every share. */
   #timers = 0
   #halves = 0
   #bytes = 0
+  /** The size of the last send of each topic, if the quota refused it. A share rarely ends at exactly 0 bytes. */
+  readonly #refusedBytes = new Map<QuotaOwner, number>()
 
   /** `bytesMax`: half of the retention size. */
   constructor(view: MachineView, bytesMax: () => number, kept: KeptBytes) {
     this.kept = kept
     this.#view = view
     this.#bytesMax = bytesMax
+    this.account = new QuotaAccount(view, kept, bytesMax)
+  }
+
+  get quotaBytes(): number {
+    return this.#bytesMax()
   }
 
   /** Runs a send. Throws LIMIT_REACHED for delayed and half messages beyond the share of the topic. */
@@ -42,18 +59,19 @@ export class RetainedBudget {
     if (timers + halves === 0) return send()
     const growth = { timers, halves, bytes }
     this.require(topicId, growth)
-    return this.#run(growth, send)
+    return this.#run(growth, async () => {
+      const result = await send()
+      // The messages can enter their queue, and so stop being pending, before a measurement has seen them.
+      if (this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)
+      return result
+    })
   }
 
   /** Charges a send to a topic that keeps its messages. Beyond the share of the topic, returns LIMIT_REACHED instead. */
   tryKeep(topic: TopicView, bytes: number): BrokerError | undefined {
     const { kept } = this
     if (!kept.isCharged(topic)) return undefined
-    const demand = this.demandOf(bytes)
-    const pendingBytes = this.#view.timerBytesByTopic.get(topic.id) ?? 0
-    const fits = fitsShare(demand, (kept.byTopic.get(topic.id) ?? 0) + pendingBytes)
-    if (demand.total + bytes > demand.capacity / 2) kept.refresh()
-    if (fits) {
+    if (this.#admits(topic.id, this.account.bytesOf(topic.id), bytes)) {
       kept.add(topic.id, bytes)
       return undefined
     }
@@ -73,18 +91,41 @@ export class RetainedBudget {
   /** Runs an append to a ledger that holds `heldBytes`. Throws LIMIT_REACHED beyond the share of the ledger. */
   async admitEntries<T>(heldBytes: number, bytes: number, append: () => Promise<T>): Promise<T> {
     requirePendingMemory(this.#view, { ledgerBytes: heldBytes })
-    this.#requireBytes('ledger', heldBytes, bytes)
+    this.#requireBytes('ledgers', heldBytes, bytes)
     return this.#run({ timers: 0, halves: 0, bytes }, append)
   }
 
-  /** A request for this many more bytes of the budget. */
-  demandOf(growth: number): Required<Demand> {
-    const pinnedBytes = this.#view.pinnedBytes + this.kept.total
-    const movedBytes = Math.max(0, this.#view.movedBytes - this.kept.total)
-    const bytesMax = this.#bytesMax()
-    // Only the guaranteed move budget, an eighth of the retention size, counts: a stuck group must not block all senders.
-    const reservedBytes = Math.min(movedBytes, bytesMax / 4)
-    return { capacity: bytesMax, total: pinnedBytes + reservedBytes + this.#bytes, growth }
+  /** An owner's request for this many more bytes of the quota. An owner with an overrun finds no capacity. */
+  demandOf(owner: QuotaOwner, growth: number): Required<Demand> {
+    const { account } = this
+    const capacity = account.overruns.has(owner) ? 0 : this.#bytesMax()
+    return { capacity, total: account.chargedBytes + this.#bytes, growth }
+  }
+
+  /** On the leader: the owners with an overrun, and the topics that have used up their share. The largest is first. */
+  refused(): RefusedOwner[] {
+    const { account } = this
+    for (const owner of this.#refusedBytes.keys())
+      if (typeof owner === 'number' && this.#view.topicById(owner) === undefined)
+        this.#refusedBytes.delete(owner)
+    const demand = { capacity: this.#bytesMax(), total: account.chargedBytes }
+    return account
+      .owners()
+      .map((owner) => ({
+        owner,
+        bytes: account.bytesOf(owner),
+        overrunBytes: account.overruns.get(owner) ?? 0,
+      }))
+      .filter(({ owner, bytes, overrunBytes }) => {
+        if (typeof owner === 'string') return overrunBytes > 0
+        const topic = this.#view.topicById(owner)
+        if (topic === undefined || !(this.kept.isCharged(topic) || account.pendingBytesOf(owner) > 0))
+          return false
+        return (
+          overrunBytes > 0 || !fitsShare({ ...demand, growth: this.#refusedBytes.get(owner) ?? 1 }, bytes)
+        )
+      })
+      .sort((one, other) => other.bytes - one.bytes)
   }
 
   /** Throws LIMIT_REACHED unless the growth fits the shares of the topic. */
@@ -104,14 +145,23 @@ export class RetainedBudget {
         refuse(`at most ${count.capacity} transactions with ${size.capacity} bytes can be open`, 'topic')
     }
     requirePendingMemory(view, { topicId })
-    const keptBytes = this.kept.byTopic.get(topicId) ?? 0
-    this.#requireBytes('topic', keptBytes + halfBytes + (view.timerBytesByTopic.get(topicId) ?? 0), bytes)
+    this.#requireBytes(topicId, this.account.bytesOf(topicId), bytes)
   }
 
-  #requireBytes(owner: 'topic' | 'ledger', heldBytes: number, bytes: number): void {
-    if (fitsShare(this.demandOf(bytes), heldBytes + this.#bytes)) return
+  #requireBytes(owner: QuotaOwner, heldBytes: number, bytes: number): void {
+    if (this.#admits(owner, heldBytes + this.#bytes, bytes)) return
     const text = `delayed messages, open transactions, ledger entries and other retained data may not take more than half of the retention size, ${this.#bytesMax()} bytes`
-    refuse(text, owner)
+    refuse(text, owner === 'ledgers' ? 'ledger' : 'topic')
+  }
+
+  /** Beyond half of the quota the account is measured more often, so that consuming makes room soon. */
+  #admits(owner: QuotaOwner, heldBytes: number, bytes: number): boolean {
+    const demand = this.demandOf(owner, bytes)
+    if (demand.total + bytes > demand.capacity / 2) this.kept.refresh()
+    const fits = fitsShare(demand, heldBytes)
+    if (fits) this.#refusedBytes.delete(owner)
+    else this.#refusedBytes.set(owner, bytes)
+    return fits
   }
 
   async #run<T>(growth: Growth, send: () => Promise<T>): Promise<T> {

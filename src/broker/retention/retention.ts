@@ -141,10 +141,15 @@ export class Retention extends LeaderJob {
     super.stop()
   }
 
+  /** An instance for a preview, with other settings or another state. It is never started. */
+  under(changes: Partial<Pick<RetentionOptions, 'config' | 'expiryTime' | 'view'>>): Retention {
+    return new Retention({ ...this.#options, ...changes })
+  }
+
   /** What rounds would delete under `config` at log time `now`. It changes nothing. */
   async forecast(config: RetentionConfig, now: Millis): Promise<Forecast> {
     const { view, log, retained, reader, logger } = this.#options
-    const other = new Retention({ ...this.#options, config, expiryTime: () => now })
+    const other = this.under({ config, expiryTime: () => now })
     await other.keptBytes.measure()
     const floor = view.floors.position
     const position = (await other.#ownTarget(floor)) as LogPosition

@@ -13,6 +13,7 @@ import { missingOwner } from '../machine/settings/change-settings.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type Deletion, previewDeletion } from './deletion-preview.ts'
 import type { GroupSettings } from './group-settings.ts'
+import { type KeepingEffect, previewKeeping, type TopicKeeping } from './keeping-preview.ts'
 
 const TOPICS_SHOWN_MAX = 5
 
@@ -74,6 +75,14 @@ export class SettingsOperations {
     }
     const next = broker.settings.after(changes)
     return { ...(await previewDeletion(broker, next)), warnings: this.#warnings(next) }
+  }
+
+  /** How the changes, and a change to a topic, affect kept messages. Throws TOPIC_NOT_FOUND. */
+  async previewKeeping(changes: readonly SettingChange[], topic?: TopicKeeping): Promise<KeepingEffect[]> {
+    const broker = await this.#read()
+    if (topic !== undefined && broker.machine.topic(topic.name) === undefined)
+      throw new BrokerError('TOPIC_NOT_FOUND', `topic ${topic.name} does not exist`)
+    return previewKeeping(broker, broker.settings.after(changes).retention, topic)
   }
 
   /** Returns the index of the entry. Throws ILLEGAL_OPERATION if it would delete data and that is not accepted. */

@@ -9,11 +9,12 @@ import {
 } from '../../base/attributes/setting-values.ts'
 import { type SettingChange, SETTINGS } from '../../base/attributes/settings.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { keepingWarnings } from '../../base/text/keeping-text.ts'
 import type { SettingEntry, SettingsPreview, UnreadMessages } from '../../rpc/generated/settings-types.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 import { callSettings, changeSettings, listSettings } from '../clients/settings-client.ts'
 import { asUsage, UsageError } from '../../ops/exit-codes.ts'
-import { isConfirmed } from '../input/confirmation.ts'
+import { confirmOnTerminal, isConfirmed } from '../input/confirmation.ts'
 import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
 import { binaryText, countText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
@@ -64,8 +65,8 @@ export function parseAssignments(words: readonly string[]): SettingChange[] {
 
 function withChangeOptions(command: Command): Command {
   return withCommonOptions(command)
-    .option('--dry-run', 'only show what the change would delete')
-    .option('--yes', 'skip the confirmation of a change that deletes messages')
+    .option('--dry-run', 'only show what the change would delete, refuse or stop keeping')
+    .option('--yes', 'skip the confirmation')
 }
 
 async function get(keys: readonly string[], options: CommonOptions): Promise<void> {
@@ -81,7 +82,8 @@ async function get(keys: readonly string[], options: CommonOptions): Promise<voi
 
 async function change(changes: readonly SettingChange[], options: ConfirmedOptions): Promise<void> {
   const { coverage, ...preview } = await callSettings(options, 'Preview', { changes: updatesOf(changes) })
-  for (const warning of preview.warnings) note(`warning: ${warning}`)
+  for (const warning of [...preview.warnings, ...keepingWarnings(preview.keeping)])
+    note(`warning: ${warning}`)
   if (options.dryRun) return say(options.json ? JSON.stringify({ preview, coverage }) : previewText(preview))
   // A group that did not answer could delete what the preview does not show.
   if (coverage !== undefined && coverage.missing.length > 0) return note('Nothing was changed.')
@@ -93,6 +95,8 @@ async function change(changes: readonly SettingChange[], options: ConfirmedOptio
     if (!(await isConfirmed('Delete this data?', process.stdin, process.stderr)))
       throw new BrokerError('ILLEGAL_OPERATION', 'nothing was changed')
   }
+  const isUnasked = !deletes && preview.keeping.length > 0
+  if (isUnasked && !(await confirmOnTerminal(options, 'Make this change?', async () => []))) return
   await changeSettings(options, changes, deletes || options.yes === true)
   const settings = await entriesOf(
     changes.map(({ key }) => key),

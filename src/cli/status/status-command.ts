@@ -31,6 +31,7 @@ const EXAMPLES = `Examples:
 Exit codes: 0 healthy, 1 degraded, 2 no leader or refusing sends,
 3 unreachable, 64 usage error.
 With --wait: 0 when the verdict is reached, otherwise the code of the last verdict.
+Sends that the quota for kept data refuses do not prolong the wait.
 `
 
 interface StatusOptions extends CommonOptions {

@@ -2,8 +2,10 @@
 import { addressOfTopic, isJmsGroup } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
+import { keepingWarnings } from '../../base/text/keeping-text.ts'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
+import type { SettingsCalls, TopicKeeping } from '../../rpc/generated/settings-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
@@ -14,6 +16,7 @@ import { HOME_CALL_MS } from '../protocols/home-commands.ts'
 
 const NAMES_SHOWN_MAX = 20
 const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
+const callSettings = callerOf<SettingsCalls>('dledger.v1.Settings', HOME_CALL_MS)
 const callStorage = callerOf<StorageCalls>('dledger.v1.Storage', HOME_CALL_MS)
 
 export async function previewTopicDeletion(name: string, options: CommonOptions): Promise<string[]> {
@@ -57,6 +60,28 @@ export async function previewRetention(
   return [
     `Topic ${name} has ${countText(messageCount, 'message')}. Those from before ${time} will be deleted, ${when}.`,
   ]
+}
+
+/** Warnings about kept messages. A failed preview prevents no change: it needs a super user and a leader of this version. */
+export async function previewKeeping(
+  { name, retentionMs, keepUnconsumed }: TopicKeeping,
+  options: CommonOptions,
+): Promise<string[]> {
+  if (retentionMs === undefined && keepUnconsumed === undefined) return []
+  const topic = {
+    name,
+    ...(retentionMs !== undefined && { retentionMs }),
+    ...(keepUnconsumed !== undefined && { keepUnconsumed }),
+  }
+  try {
+    const { keeping, coverage } = await callSettings(options, 'Preview', { ...scopeOf(options), topic })
+    const isPartial = (coverage?.missing.length ?? 0) > 0
+    return [...keepingWarnings(keeping), ...(isPartial ? ['the preview lacks some broker groups'] : [])]
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    // The change itself reports any other error, and an older leader answers BAD_REQUEST.
+    return error.code === 'FORBIDDEN' ? ['only a super user can preview the effect on kept messages'] : []
+  }
 }
 
 export async function previewGroupDeletion(name: string, options: CommonOptions): Promise<string[]> {

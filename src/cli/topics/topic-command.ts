@@ -6,7 +6,7 @@ import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.t
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
-import { previewRetention, previewTopicDeletion } from './deletion-previews.ts'
+import { previewKeeping, previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
@@ -91,9 +91,13 @@ async function create(name: string, options: CommonOptions): Promise<void> {
 
 async function update(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
   const request = { name, ...attributesIn(TOPIC_ATTRIBUTES, options) }
-  const preview = (): Promise<string[] | undefined> =>
-    previewRetention(name, request.retentionMs ?? 0, options)
-  if (!(await confirmOnTerminal(options, `Shorten the retention of topic ${name}?`, preview))) return
+  const warnings = await previewKeeping(request, options)
+  for (const warning of warnings) note(`warning: ${warning}`)
+  const preview = async (): Promise<string[] | undefined> =>
+    (await previewRetention(name, request.retentionMs ?? 0, options)) ??
+    (warnings.length > 0 ? [] : undefined)
+  const question = `${warnings.length > 0 ? 'Change' : 'Shorten'} the retention of topic ${name}?`
+  if (!(await confirmOnTerminal(options, question, preview))) return
   const made = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('UpdateTopic', request)),
   )

@@ -13,7 +13,7 @@ import type {
   SettingsPreview,
   SettingUpdate,
 } from '../../rpc/generated/settings-types.ts'
-import { checkChanges, largestUnread } from '../../admin/settings/settings-admin.ts'
+import { checkChanges, largestEffects, largestUnread } from '../../admin/settings/settings-admin.ts'
 import { answersOf, changeGroups, coverageOf, gather, namesOf, readGroups, selectGroups } from './fan-out.ts'
 import type { GroupClient, GroupClients, ServiceCaller } from './group-client.ts'
 import { copiesBy, mergeServing, sumOf } from './merge.ts'
@@ -51,11 +51,11 @@ export async function listSettings(
 
 export async function previewSettings(
   cluster: GroupClients,
-  { changes, brokerGroups }: PreviewSettingsRequest,
+  { changes, topic, brokerGroups }: PreviewSettingsRequest,
 ): Promise<SettingsPreview> {
-  checkBatch(changes)
+  if (changes.length > 0 || topic === undefined) checkBatch(changes)
   const preview = (group: string): Promise<SettingsPreview> =>
-    settingsOf(cluster.on(group))('Preview', { changes })
+    settingsOf(cluster.on(group))('Preview', { changes, ...(topic && { topic }) })
   const answers = answersOf(await gather(selectGroups(cluster, brokerGroups), preview, ABSENT))
   const { parts } = answers
   const unread = copiesBy(
@@ -63,12 +63,25 @@ export async function previewSettings(
     (value) => value.unread,
     ({ topic, consumerGroup }) => `${topic} ${consumerGroup}`,
   ).map((copies) => ({ ...copies[0].value, messages: sumOf(copies, ({ messages }) => messages) }))
+  const keeping = copiesBy(
+    parts,
+    (value) => value.keeping,
+    (effect) => `${effect.owner} ${effect.topic}`,
+  ).map((copies) => ({
+    ...copies[0].value,
+    keptBytes: sumOf(copies, (one) => one.keptBytes),
+    overrunBytes: sumOf(copies, (one) => one.overrunBytes),
+    releasedMessages: sumOf(copies, (one) => one.releasedMessages),
+    unconsumedMessages: sumOf(copies, (one) => one.unconsumedMessages),
+    uncoveredMessages: sumOf(copies, (one) => one.uncoveredMessages),
+  }))
   return {
     deletedBytes: sumOf(parts, (value) => value.deletedBytes),
     deletedMessages: sumOf(parts, (value) => value.deletedMessages),
     unread: largestUnread(unread),
     rolledBackTransactions: sumOf(parts, (value) => value.rolledBackTransactions),
     warnings: [...new Set(parts.flatMap(({ value }) => value.warnings))],
+    keeping: largestEffects(keeping),
     coverage: coverageOf(answers),
   }
 }

@@ -1,5 +1,6 @@
 /** The findings about a broker group as a whole, its links and its name servers. Pure. */
 import { unreachable } from '../../base/assert.ts'
+import { binaryText } from '../../base/text/byte-text.ts'
 import {
   declared,
   FLAG,
@@ -156,6 +157,39 @@ export const GROUP_DECLARATIONS = {
     text: ({ memberIds, endpoints, index }) =>
       `the digests of ${whoAll(memberIds, endpoints)} differ at index ${index}, and no majority tells which is right`,
     advice: () => 'bring the other members back: the majority tells which one is damaged',
+  }),
+  'kept-quota-exceeded': declared({
+    meaning:
+      'The [quota for kept data](../operating/retention.md#keeping-messages-longer) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
+    fields: {
+      owner: oneOf('topic', 'ledgers', 'mqtt'),
+      topic: optional(TEXT),
+      slowestGroup: optional(TEXT),
+      keptBytes: NUMBER,
+      overrunBytes: NUMBER,
+      quotaBytes: NUMBER,
+    },
+    text: ({ owner, topic, slowestGroup, keptBytes, overrunBytes, quotaBytes }) => {
+      const refused = {
+        topic: `sends to ${topic === undefined ? 'a topic that you may not list' : `topic "${topic}"`} are refused: it keeps`,
+        ledgers: 'appends to ledgers are refused: they keep',
+        mqtt: 'MQTT wills and retained messages are refused: they keep',
+      }[owner]
+      const excess =
+        overrunBytes > 0 ? `${binaryText(overrunBytes)} more than is admitted under` : 'its whole share of'
+      const cause = slowestGroup === undefined ? '' : `; consumer group "${slowestGroup}" is furthest behind`
+      return `${refused} ${binaryText(keptBytes)}, ${excess} the quota of ${binaryText(quotaBytes)} for kept data${cause}`
+    },
+    advice: ({ owner, topic = 'TOPIC', slowestGroup }, { cli }) => {
+      const consume =
+        slowestGroup === undefined ? '' : `let consumer group "${slowestGroup}" catch up or delete it, `
+      const free = {
+        topic: `${consume}keep less (${cli} topic update ${topic}), purge the topic or its dead letters (${cli} topic purge)`,
+        ledgers: `trim or delete ledgers (${cli} ledger list)`,
+        mqtt: 'delete unused retained messages',
+      }[owner]
+      return `${free}, or raise retention.bytes (docs/operating/retention.md#keeping-messages-longer)`
+    },
   }),
   'registration-failed': declared({
     meaning: 'Members cannot register with a name server.',

@@ -180,7 +180,7 @@ export interface CountLimitsOptions {
   readonly ledgers: { readonly counts: LedgerCounts }
   readonly memory: { readonly homeStateBytesMax: number }
   /** Absent without a disk. */
-  readonly room?: Pick<RetainedBudget, 'demandOf' | 'kept'>
+  readonly room?: Pick<RetainedBudget, 'account' | 'quotaBytes' | 'kept'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -245,8 +245,8 @@ export class CountLimits {
   }
 
   #usages(): Usage[] {
-    const { view, ledgers, memory } = this.#options
-    const { total = 0, capacity = 0 } = this.#options.room?.demandOf(0) ?? {}
+    const { view, ledgers, memory, room } = this.#options
+    const [total, capacity] = [room?.account.totalBytes ?? 0, room?.quotaBytes ?? 0]
     const counts: Counts = {
       ...view.counts,
       ...ledgers.counts,

@@ -34,6 +34,7 @@ import type { Overload } from './overload.ts'
 import type { LogStore } from '../../dledger/log/log-store.ts'
 import type { IdentityStore } from '../../dledger/membership/identity-store.ts'
 import type { Rebuilds } from '../../dledger/tables/rebuilds.ts'
+import { quotaRefusals } from './quota-refusals.ts'
 
 /** How a member serves classic clients. */
 export interface ClassicFacts {
@@ -342,7 +343,8 @@ function ownStanding({ members, config, storage }: MemberFacts): Problem[] {
 const GROUPS_NAMED_MAX = 5
 
 /** Names the consumer groups with the most recent losses, the latest first. */
-export function retentionStatus({ machine, grace }: Pick<Broker, 'machine' | 'grace'>): RetentionStatus {
+export function retentionStatus(broker: Pick<Broker, 'machine' | 'grace' | 'log' | 'room'>): RetentionStatus {
+  const { machine, grace } = broker
   const losses = machine.losses()
   const latestFirst = [...losses].sort(([, one], [, other]) => other.lastAtMs - one.lastAtMs)
   return {
@@ -351,5 +353,6 @@ export function retentionStatus({ machine, grace }: Pick<Broker, 'machine' | 'gr
     groups: latestFirst.flatMap(([id]) => machine.groupById(id)?.name ?? []).slice(0, GROUPS_NAMED_MAX),
     mqttLost: machine.mqtt.counters.fields.lost,
     mqttLostAtMs: machine.mqtt.counters.fields.lostAt,
+    quotaRefusals: broker.log.leading ? quotaRefusals(broker) : [],
   }
 }

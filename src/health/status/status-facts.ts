@@ -93,6 +93,16 @@ export interface GroupVerdict {
   readonly standby?: StandbyStatus
 }
 
+/**
+ * The verdict without the findings about kept data, for whatever waits for health before it stops or changes a member.
+ * No wait ends those findings, and they make no restart less safe.
+ */
+export function operatingVerdict({ verdict, findings }: GroupVerdict): Verdict {
+  if (verdict !== 'degraded') return verdict
+  const faults = findings.filter(({ severity }) => severity === 'fault')
+  return faults.length > 0 && faults.every(({ code }) => code === 'kept-quota-exceeded') ? 'healthy' : verdict
+}
+
 /** The members that are not standbys. */
 export function activeMembers({ members, standby }: GroupVerdict): MemberFacts[] {
   return members.filter(({ id }) => !standby?.sites.some(({ memberIds }) => memberIds.includes(id)))

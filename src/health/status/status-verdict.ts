@@ -1,4 +1,5 @@
 /** Derives a broker group's verdict, reasons and advice from the statuses of its members. Pure. */
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { Commands } from '../findings/declaration.ts'
 import { adviceOf, type Finding, reported, sentencesOf, textsOf } from '../findings/finding.ts'
 import {
@@ -22,6 +23,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
   const quorum = quorumOf(facts.members)
   const { listed, standbys } = quorum
   const active = facts.members.filter((member) => !standbys.includes(member))
+  const leader = answering.find(({ id }) => id === quorum.leaderId)?.status
   const faults =
     answering.length === 0
       ? [...nobody(facts), ...unfencedFindings(facts)]
@@ -29,13 +31,13 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
           ...availabilityFindings({ ...facts, members: active }, quorum),
           ...laggards(active, quorum),
           ...digests(active),
+          ...quotaFindings(leader),
         ]
   const own = [
     ...reported('fault', faults, commands),
     ...reported('warning', warningsOf(facts, quorum), commands),
   ]
   const reasons = textsOf(own, 'fault')
-  const leader = answering.find(({ id }) => id === quorum.leaderId)?.status
   // A finding that appears only when the standbys are included is theirs. The remedy of the same fault may differ.
   const standbyFaults = (): Finding[] => [
     ...recoveryFindings(listed, standbys, leader),
@@ -104,6 +106,14 @@ function laggards(members: readonly MemberFacts[], quorum: Quorum): Finding[] {
     if (lag <= LAG_ENTRIES_MAX) return []
     return [{ code: 'member-lagging', ...subjectOf(member), lag, isReplicating }]
   })
+}
+
+function quotaFindings(leader: MemberStatus | undefined): Finding[] {
+  return (leader?.retention?.quotaRefusals ?? []).map(({ owner, ...fields }) => ({
+    code: 'kept-quota-exceeded',
+    owner: owner === 'ledgers' || owner === 'mqtt' ? owner : 'topic',
+    ...fields,
+  }))
 }
 
 function digests(answering: readonly MemberFacts[]): Finding[] {

@@ -1,7 +1,7 @@
 /** Removes from a member's status the names of topics and consumer groups that a caller may not list. Pure. */
 import { hideNames, type Visibility } from '../../base/access/hidden-names.ts'
 import { differingSubscriptionsText, failingJobText, type Problem } from '../../base/health/problems.ts'
-import type { MemberStatus, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
+import type { MemberStatus, QuotaRefusal, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
 import { problemsIn, sentenceFields, type SentenceList } from './member-problems.ts'
 
 export interface StatusReader extends Visibility {
@@ -23,6 +23,7 @@ export function visibleStatus(status: MemberStatus, caller: StatusReader): Membe
     retention: retention && {
       ...retention,
       groups: retention.groups.filter((name) => caller.seesGroup(name)),
+      quotaRefusals: retention.quotaRefusals.map((one) => visibleRefusal(one, caller)),
     },
     catalog: catalog && {
       ...catalog,
@@ -31,6 +32,14 @@ export function visibleStatus(status: MemberStatus, caller: StatusReader): Membe
         .map((topic) => visibleTopic(topic, caller)),
       consumerGroups: catalog.consumerGroups.filter(({ name }) => caller.seesGroup(name)),
     },
+  }
+}
+
+function visibleRefusal({ topic, slowestGroup, ...rest }: QuotaRefusal, caller: StatusReader): QuotaRefusal {
+  return {
+    ...rest,
+    ...(topic !== undefined && caller.seesTopic(topic) && { topic }),
+    ...(slowestGroup !== undefined && caller.seesGroup(slowestGroup) && { slowestGroup }),
   }
 }
 

@@ -1,6 +1,12 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
 import { recordersOf } from '../../health/status/cluster-findings.ts'
-import { type GroupVerdict, type Verdict, VERDICTS, activeMembers } from '../../health/status/status-facts.ts'
+import {
+  type GroupVerdict,
+  type Verdict,
+  VERDICTS,
+  activeMembers,
+  operatingVerdict,
+} from '../../health/status/status-facts.ts'
 import type { Clock } from '../../base/ports.ts'
 
 const POLL_MS = 250
@@ -15,7 +21,7 @@ export type Goal = Verdict | 'joined'
 export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string | undefined {
   if (goal === 'joined') return obstacleTo('healthy', groups) ?? pendingJoin(groups)
   if (groups.length === 0) return 'no broker group was found'
-  const worse = groups.find(({ verdict }) => VERDICTS.indexOf(verdict) > VERDICTS.indexOf(goal))
+  const worse = groups.find((group) => VERDICTS.indexOf(operatingVerdict(group)) > VERDICTS.indexOf(goal))
   if (worse !== undefined) {
     const { group, verdict, reasons, summary } = worse
     return `${group || 'the cluster'} ${verdict === 'no leader' ? 'has' : 'is'} ${verdict} (${reasons[0] ?? summary})`

@@ -5,6 +5,7 @@ import {
   memberName,
   reportedProblems,
   silenceCause,
+  operatingVerdict,
 } from '../../health/status/status-facts.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
 import { unreachable } from '../../base/assert.ts'
@@ -294,10 +295,11 @@ function silentMember(
 }
 
 /** An interrupted join can leave a group degraded until the join is repeated. */
-function isHalfJoined({ verdict, members, findings }: GroupVerdict): boolean {
+function isHalfJoined(group: GroupVerdict): boolean {
+  const { members, findings } = group
   const isRecordedElsewhere = findings.some(({ code }) => code === 'record-missing')
   return (
-    verdict === 'degraded' &&
+    operatingVerdict(group) === 'degraded' &&
     members.every(
       ({ status }) => status !== undefined && (isRecordedElsewhere || status.brokerGroups.length > 0),
     )
@@ -310,7 +312,7 @@ function unhealthy(group: GroupVerdict, { absentHosts }: Execution): Obstacle {
 
 /** Unlike `unhealthy`, this ignores the setup that a new or upgraded group has yet to finish. */
 function isHealthy(group: GroupVerdict, execution: Execution): boolean {
-  return group.verdict === 'healthy' || unhealthy(group, execution) === undefined
+  return operatingVerdict(group) === 'healthy' || unhealthy(group, execution) === undefined
 }
 
 /** Returns the named groups from one check in which none has an obstacle. Throws TIMEOUT with `failure` otherwise. */

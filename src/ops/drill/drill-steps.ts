@@ -1,5 +1,5 @@
 /** Injects the partitions of a drill one after another, checks how the group behaves in each, and heals it. */
-import type { GroupVerdict } from '../../health/status/status-facts.ts'
+import { type GroupVerdict, operatingVerdict } from '../../health/status/status-facts.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { VerifyReport } from '../verify/report.ts'
@@ -75,7 +75,7 @@ class Step {
   async run(fault: FaultName, holdMs: number): Promise<StepResult> {
     const { clock } = this.#target
     const before = await this.#awaitHealth()
-    if (before.verdict !== 'healthy' || this.#stop.aborted) {
+    if (operatingVerdict(before) !== 'healthy' || this.#stop.aborted) {
       const outcome = this.#problem('inconclusive', `the group was not healthy, but ${stateText(before)}`)
       return { fault, script: '', ...outcome, healed: true, recoveryMs: null }
     }
@@ -102,7 +102,7 @@ class Step {
 
     const healedMs = clock.mono()
     const after = await this.#awaitHealth()
-    if (after.verdict === 'healthy') {
+    if (operatingVerdict(after) === 'healthy') {
       return { ...step, ...PASS, healed: true, recoveryMs: Math.round(clock.mono() - healedMs) }
     }
     const reason = `${RECOVERY_MS_MAX / 1_000} s after the heal, the group was still ${stateText(after)}`
@@ -132,7 +132,7 @@ class Step {
     const deadline = this.#target.clock.mono() + RECOVERY_MS_MAX
     for (;;) {
       const group = await this.#target.status()
-      if (group.verdict === 'healthy' || !(await this.#pause(deadline))) return group
+      if (operatingVerdict(group) === 'healthy' || !(await this.#pause(deadline))) return group
     }
   }
 

@@ -1,7 +1,7 @@
 /** One drill: checks that it can start, then partitions the hosts of a group under checked traffic. */
 import { BrokerError } from '../../base/errors.ts'
 import { newestState } from '../../health/status/cluster-findings.ts'
-import { type GroupVerdict, activeMembers } from '../../health/status/status-facts.ts'
+import { type GroupVerdict, activeMembers, operatingVerdict } from '../../health/status/status-facts.ts'
 import { gather, type Ask } from '../../health/status/status-gather.ts'
 import { judgeGroup } from '../../health/status/status-verdict.ts'
 import type { FaultName } from './drill-faults.ts'
@@ -56,7 +56,7 @@ export async function runDrill(
   status: DrillTarget['status'],
   io: DrillIo,
 ): Promise<DrillReport> {
-  if (group.verdict !== 'healthy')
+  if (operatingVerdict(group) !== 'healthy')
     return notStarted(group.group, `the group is not healthy, but ${stateText(group)}`)
   if (group.members.length < MEMBERS_MIN)
     return notStarted(group.group, `it needs at least ${MEMBERS_MIN} members`)

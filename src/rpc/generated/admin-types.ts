@@ -338,6 +338,21 @@ export interface RetentionStatus {
   /** Of MQTT subscriptions, and the log time of their latest loss; 0 without one. */
   readonly mqttLost: number
   readonly mqttLostAtMs: number
+  /** Only from the leader: the owners whose sends the quota for kept data refuses. The largest 100, in descending order. */
+  readonly quotaRefusals: readonly QuotaRefusal[]
+}
+
+export interface QuotaRefusal {
+  /** `topic`, `ledgers`, or `mqtt` for wills and retained messages. */
+  readonly owner: string
+  /** A name is absent if there is none, or if the caller may not list it. */
+  readonly topic?: string
+  readonly slowestGroup?: string
+  /** For a topic, with its dead letters, retries, delayed messages and open transactions. */
+  readonly keptBytes: number
+  /** The part that is kept beyond what the quota has admitted; 0 if the owner has only used up its share. */
+  readonly overrunBytes: number
+  readonly quotaBytes: number
 }
 
 /** Messages that retention removed before they were consumed. */

@@ -62,9 +62,18 @@ export interface SettingUpdate {
 }
 
 export interface PreviewSettingsRequest {
-  /** 1 to 256. */
+  /** 1 to 256, or none with `topic`. */
   readonly changes: readonly SettingUpdate[]
+  /** Previews this part of an UpdateTopicRequest too, in `keeping` only. */
+  readonly topic?: TopicKeeping
   readonly brokerGroups: readonly string[]
+}
+
+/** As in UpdateTopicRequest. Left out: as it is. */
+export interface TopicKeeping {
+  readonly name: string
+  readonly retentionMs?: number
+  readonly keepUnconsumed?: boolean
 }
 
 /** What retention would delete because of a change, given the present log. */
@@ -78,7 +87,26 @@ export interface SettingsPreview {
   readonly rolledBackTransactions: number
   /** Sentences about settings that would not have the effect that they suggest. */
   readonly warnings: readonly string[]
+  /** At most 1,000: the largest overruns, and then the most messages. None of it needs `accept_data_loss`. */
+  readonly keeping: readonly KeepingEffect[]
   readonly coverage?: Coverage
+}
+
+/** How a change affects the kept data of one owner, summed over the broker groups in which it has an effect. */
+export interface KeepingEffect {
+  /** `topic`, `ledgers`, or `mqtt` for wills and retained messages. */
+  readonly owner: string
+  readonly topic: string
+  /** After the change, as in QuotaRefusal. */
+  readonly keptBytes: number
+  /** 0 unless the change causes or enlarges an overrun, during which the owner's sends are refused. */
+  readonly overrunBytes: number
+  /** The messages that are kept now, but not after the change. */
+  readonly releasedMessages: number
+  /** The part of `released_messages` that some consumer group has not consumed, or that no group reads. */
+  readonly unconsumedMessages: number
+  /** The stored messages that a longer retention would cover by their age, but that were already released. */
+  readonly uncoveredMessages: number
 }
 
 export interface UnreadMessages {

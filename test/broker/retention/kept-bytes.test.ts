@@ -24,7 +24,8 @@ function setUp(config = {}, level = KEPT_MESSAGES_LEVEL) {
     now: 0,
     topics: () => [{ sent }, { sent }],
     pinnedBytes: 0,
-    movedBytes: 0,
+    pinnedBytesOf: () => 0,
+    transactionBytesByTopic: new Map(),
     timerBytesByTopic: new Map(),
   }
   const kept = {
@@ -123,7 +124,7 @@ test('an append to a ledger needs pending memory and a share of the budget, whic
   const { account, view } = setUp()
   Object.assign(view, { hasPendingMemory: ({ ledgerBytes }) => ledgerBytes < 100, memoryShare: () => 1 })
   const budget = new RetainedBudget(view, () => 1_000, account)
-  const totalDuring = async (): Promise<number> => budget.demandOf(0).total
+  const totalDuring = async (): Promise<number> => budget.demandOf('ledgers', 0).total
   expect([await budget.admitEntries(99, 10, totalDuring), await totalDuring()]).toEqual([10, 0])
   await expect(budget.admitEntries(100, 10, totalDuring)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
   await expect(budget.admitEntries(0, 1_000, totalDuring)).rejects.toThrow('this ledger has no share left')

@@ -10,6 +10,7 @@ import {
   updatesOf,
 } from '../../../../base/attributes/setting-values.ts'
 import { SETTINGS } from '../../../../base/attributes/settings.ts'
+import { keepingWarnings } from '../../../../base/text/keeping-text.ts'
 import type { SettingEntry, SettingsPreview } from '../../../../rpc/generated/settings-types.ts'
 import {
   Badge,
@@ -141,7 +142,7 @@ function SettingDialog({
       const found = await rpc('dledger.v1.Settings/Preview', { changes: updatesOf(changes) })
       if ((found.coverage?.missing.length ?? 0) > 0) throw new Error(t.incomplete)
       setPreviewed({ form, preview: found })
-      if (deletesData(found) || found.warnings.length > 0) return false
+      if (deletesData(found) || warningsOf(found).length > 0) return false
     }
     await changeSettings(changes, isLoss)
     return true
@@ -149,7 +150,7 @@ function SettingDialog({
   return (
     <FormDialog
       title={t.editTitle(entry.key)}
-      submitLabel={(preview?.warnings.length ?? 0) > 0 ? t.saveAnyway : common.save}
+      submitLabel={warningsOf(preview).length > 0 ? t.saveAnyway : common.save}
       isDestructive={isLoss}
       canSubmit={isValid && (!isLoss || accepted === form)}
       onSubmit={submit}
@@ -164,7 +165,7 @@ function SettingDialog({
       {entry.source === 'set' && (
         <Checkbox label={t.unset} value={form.unsets} onChange={(unsets) => setForm({ ...form, unsets })} />
       )}
-      {preview?.warnings.map((warning) => (
+      {warningsOf(preview).map((warning) => (
         <Notice key={warning} tone="warn">
           {visible(warning)}
         </Notice>
@@ -181,6 +182,10 @@ function SettingDialog({
       )}
     </FormDialog>
   )
+}
+
+function warningsOf(preview: SettingsPreview | undefined): string[] {
+  return preview === undefined ? [] : [...preview.warnings, ...keepingWarnings(preview.keeping)]
 }
 
 function Loss({ preview }: { readonly preview: SettingsPreview }): JSX.Element {

@@ -1,0 +1,163 @@
+/** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
+import { millis } from '../../base/brand.ts'
+import type { RetentionConfig } from '../../config/config.ts'
+import type { Broker } from '../broker.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
+import type { TopicId } from '../machine/commands.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import { offsetByTime } from '../queue/offset-by-time.ts'
+import type { Keepers } from '../retention/keepers.ts'
+import type { KeptMessages } from '../retention/kept-messages.ts'
+import type { QuotaOwner } from '../retention/quota-account.ts'
+
+/** The attributes of a topic that decide what it keeps. An absent one stays as it is. */
+export interface TopicKeeping {
+  readonly name: string
+  readonly retentionMs?: number | undefined
+  readonly keepUnconsumed?: boolean | undefined
+}
+
+/** As `KeepingEffect` in settings.proto. */
+export interface KeepingEffect extends MessageCounts {
+  readonly owner: 'topic' | 'ledgers' | 'mqtt'
+  readonly topic: string
+  readonly keptBytes: number
+  readonly overrunBytes: number
+}
+
+type MessageCounts = Readonly<Record<'releasedMessages' | 'unconsumedMessages' | 'uncoveredMessages', number>>
+
+type Parts = Pick<Broker, 'machine' | 'reader' | 'retention' | 'room' | 'settings' | 'diskGuard' | 'now'>
+
+/** What one topic keeps under some settings. */
+interface Rule {
+  readonly kept: KeptMessages
+  readonly keepers: Keepers | undefined
+}
+
+const NO_MESSAGES: MessageCounts = { releasedMessages: 0, unconsumedMessages: 0, uncoveredMessages: 0 }
+
+/** One row for each owner that gets an overrun or a larger one, or whose messages are not kept as before or as asked. */
+export async function previewKeeping(
+  broker: Parts,
+  next: RetentionConfig,
+  change?: TopicKeeping,
+): Promise<KeepingEffect[]> {
+  const { machine, retention, room, settings, diskGuard } = broker
+  const { hours, bytes } = settings.retention
+  if (change === undefined && next.hours === hours && next.bytes === bytes) return []
+  const view = change === undefined ? machine : withTopic(machine, change)
+  const counts = await countMessages(broker, view, next)
+  const { keptBytes } = retention.under({ view, config: next })
+  await retention.keptBytes.measure()
+  await keptBytes.measure()
+  const { account } = room
+  const overruns = account.forecast(keptBytes.byTopic, (next.bytes ?? diskGuard.totalBytes) / 2)
+  const worse = new Map([...overruns].filter(([owner, size]) => size > (account.overruns.get(owner) ?? 0)))
+  return Array.from(new Set<QuotaOwner>([...worse.keys(), ...counts.keys()]), (owner) => ({
+    ...(typeof owner === 'string'
+      ? { owner, topic: '', ...NO_MESSAGES }
+      : {
+          owner: 'topic',
+          topic: machine.topicById(owner)?.name ?? '',
+          ...(counts.get(owner) ?? NO_MESSAGES),
+        }),
+    keptBytes: account.bytesOf(owner, keptBytes.byTopic),
+    overrunBytes: worse.get(owner) ?? 0,
+  }))
+}
+
+/** During a grace period, the counts are those that follow when it ends. */
+async function countMessages(
+  broker: Parts,
+  view: MachineView,
+  config: RetentionConfig,
+): Promise<Map<TopicId, MessageCounts>> {
+  const { machine, retention } = broker
+  const now = broker.now()
+  const before = retention.under({ expiryTime: () => now }).kept
+  const after = retention.under({ expiryTime: () => now, view, config }).kept
+  const [keepersBefore, keepersAfter] = [before.keepers(), after.keepers()]
+  const readers = readersByTopic(machine)
+  const counts = new Map<TopicId, MessageCounts>()
+  for (const id of new Set([...keepersBefore.keys(), ...keepersAfter.keys()])) {
+    const topic = machine.topicById(id)
+    const old = { kept: before, keepers: keepersBefore.get(id) }
+    const next = { kept: after, keepers: keepersAfter.get(id) }
+    if (topic === undefined || isSame(old.keepers, next.keepers)) continue
+    const sum = { ...NO_MESSAGES }
+    for (const number of Array.from(allQueuesOf(machine, topic))) {
+      const queue = machine.queue(number)
+      if (queue === undefined) continue
+      const [start, end] = [await keptFrom(old, queue), await keptFrom(next, queue)]
+      const groups = readers.get(id) ?? []
+      const unread = Math.max(start, firstUnread(machine, queue, groups))
+      // Held messages lie before the first undelivered one. The count takes them for the latest that were delivered.
+      const heldFrom = unread - (next.keepers?.groups === undefined ? heldBy(machine, queue, groups) : 0)
+      const from = old.keepers?.groups === undefined ? start : Math.min(start, heldFrom)
+      sum.releasedMessages += Math.max(0, end - from)
+      sum.unconsumedMessages += Math.max(0, end - Math.max(from, heldFrom))
+      const longerMs = next.keepers?.longerMs ?? 0
+      if (longerMs <= (old.keepers?.longerMs ?? 0)) continue
+      const covered = await offsetByTime(broker.reader, queue, millis(Math.max(0, now - longerMs)))
+      sum.uncoveredMessages += Math.max(0, end - covered)
+    }
+    if (sum.releasedMessages + sum.uncoveredMessages > 0) counts.set(id, sum)
+  }
+  return counts
+}
+
+function isSame(one: Keepers | undefined, other: Keepers | undefined): boolean {
+  return one?.longerMs === other?.longerMs && one?.groups?.length === other?.groups?.length
+}
+
+async function keptFrom({ kept, keepers }: Rule, queue: QueueView): Promise<number> {
+  return keepers === undefined ? queue.nextOffset : kept.keptFrom(keepers, queue)
+}
+
+/** The messages in flight or parked, by the group that holds the most. */
+function heldBy(view: MachineView, { queue }: QueueView, groups: readonly GroupView[]): number {
+  return groups.reduce((most, { id }) => Math.max(most, queueBacklog(view, id, queue)?.held ?? 0), 0)
+}
+
+/** The first offset that some group has yet to receive. Without a group, nothing has been received. */
+function firstUnread(view: MachineView, { queue }: QueueView, groups: readonly GroupView[]): number {
+  const offsets = groups.flatMap(({ id }) => queueBacklog(view, id, queue)?.next ?? [])
+  return offsets.length === 0 ? 0 : Math.min(...offsets)
+}
+
+function readersByTopic(view: MachineView): Map<TopicId, GroupView[]> {
+  const readers = new Map<TopicId, GroupView[]>()
+  for (const group of view.groups())
+    for (const { id } of topicsReadBy(view, group))
+      if (readers.get(id)?.push(group) === undefined) readers.set(id, [group])
+  return readers
+}
+
+/** The state as it would be after a change to one topic. */
+function withTopic(view: MachineView, { name, retentionMs, keepUnconsumed }: TopicKeeping): MachineView {
+  const changed = <Found extends TopicView | undefined>(topic: Found): Found =>
+    topic?.name === name
+      ? overlay<Found & TopicView>(topic, {
+          retentionMs: retentionMs ?? topic.retentionMs,
+          keepUnconsumed: keepUnconsumed ?? topic.keepUnconsumed,
+        })
+      : topic
+  return overlay(view, {
+    topic: (one: string) => changed(view.topic(one)),
+    topicById: (id: TopicId) => changed(view.topicById(id)),
+    topics: () => Array.from(view.topics(), changed).values(),
+  })
+}
+
+/** Reads `changes` first. Getters and methods still run on `target`, which may have private fields. */
+function overlay<Target extends object>(target: Target, changes: object): Target {
+  return new Proxy(target, {
+    get: (_, key): unknown => {
+      const value: unknown = Reflect.get(Object.hasOwn(changes, key) ? changes : target, key)
+      return typeof value === 'function' ? value.bind(target) : value
+    },
+  })
+}
