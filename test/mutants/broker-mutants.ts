@@ -40,6 +40,47 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ['resends to a draining group', 'holders.filter(({ isActive }) => isActive)', 'holders'],
     ['resends an ordered message to its former owner', 'return hasKey ?', 'return hasKey && hash < 0n ?'],
   ]),
+  ...mutantsOf('broker/retention/quota-account.ts', null, [
+    [
+      'counts an overrun against every owner',
+      'if (overruns.size === 0) return bytes',
+      'if (overruns.size >= 0) return bytes',
+    ],
+    [
+      'refuses every owner until a lower quota is measured',
+      'quota !== this.#settledQuota',
+      'this.#settledQuota === undefined',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/retained-budget.ts', null, [
+    [
+      'admits an owner that has an overrun',
+      'account.overruns.has(owner) ? 0 : this.#bytesMax()',
+      'this.#bytesMax()',
+    ],
+    [
+      'forgets transactions that commit between measurements',
+      'if (this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)',
+      '',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/overruns.ts', null, [
+    [
+      'lets growth without admission take the room of another owner',
+      'largest !== undefined &&',
+      'largest !== undefined && total < 0 &&',
+    ],
+  ]),
+  ...mutantsOf('health/status/status-verdict.ts', null, [
+    ['is healthy while the quota refuses a topic', '...quotaFindings(leader),', ''],
+  ]),
+  ...mutantsOf('broker/settings/keeping-preview.ts', null, [
+    [
+      'previews the overruns of the present settings',
+      'retention.under({ view, config: next })',
+      'retention.under({})',
+    ],
+  ]),
   ...mutantsOf('broker/retention/compaction.ts', null, [
     ['copies relayed messages in a compaction', '    await trimRelayed(this.#options)\n', ''],
   ]),

@@ -88,6 +88,11 @@ export class AmqpWorld {
     return world
   }
 
+  /** A member's AMQP clients on a broker that exists. */
+  static on(sim: SimBroker, name = 'g/1'): AmqpWorld {
+    return new AmqpWorld(sim, name)
+  }
+
   get store(): AmqpStore {
     return this.sim.broker.amqp
   }

@@ -44,6 +44,13 @@ export class MqttWorld {
     return new MqttWorld(await SimBroker.start(options))
   }
 
+  /** A new incarnation on a broker that exists. `incarnation` must exceed the earlier ones by 2. */
+  static on(sim: SimBroker, incarnation: number): MqttWorld {
+    const world = new MqttWorld(sim)
+    world.#incarnation = incarnation
+    return world
+  }
+
   get mqtt(): MqttView {
     return this.sim.broker.machine.mqtt
   }

@@ -378,6 +378,18 @@ test('each group has its own compaction plan, and a step goes to exactly one gro
   expect(calls.slice(2)).toMatchObject([{ to: 'b Compact', request: { target: 8 } }])
 })
 
+test('the preview of a topic adds up its effects in the broker groups', async () => {
+  const effect = (size: number): object => ({
+    owner: 'topic',
+    topic: 't',
+    overrunBytes: size,
+    releasedMessages: size,
+  })
+  const { cluster } = world({ Preview: { keeping: [effect(1)] } }, { Preview: { keeping: [effect(2)] } })
+  const request = asked('PreviewSettings', { topic: { name: 't', keepUnconsumed: true } })
+  expect((await previewSettings(cluster, request)).keeping).toMatchObject([effect(3)])
+})
+
 test('a change of settings that would delete data in one group is made in none until it is confirmed', async () => {
   const unread = (messages: number): object => ({ unread: [{ topic: 't', consumerGroup: 'g', messages }] })
   const { cluster, calls } = world(
