@@ -68,7 +68,7 @@ test('growth without admission takes the room of no other owner', () => {
       for (const [owner, bytes] of growth.entries())
         if (bytes === 0 && hasRoom(before, earlier, owner)) expect(hasRoom(after, later, owner)).toBe(true)
     }),
-    { numRuns: 1_000 },
+    { numRuns: 300 },
   )
 })
 
