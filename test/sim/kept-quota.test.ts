@@ -105,7 +105,7 @@ test.each([
     expect([effects.length, keptBytes, verdict]).toEqual([1, world.machine.storedBytes(1), 'degraded'])
     expect(findings).toMatchObject([{ code: 'kept-quota-exceeded', topic: 't', keptBytes, overrunBytes }])
     expect(keepingWarnings(effects)).toEqual([
-      expect.stringMatching(/^topic t would keep \d+ KiB, \d+ KiB more/),
+      expect.stringMatching(/^topic t would keep \d+ KiB, which does not fit/),
     ])
 
     await world.restart(OPTIONS)

@@ -23,7 +23,7 @@ export function keepingWarnings(effects: readonly Effect[]): string[] {
     const owner = OWNERS[effect.owner] ?? `topic ${effect.topic}`
     return [
       overrunBytes > 0 &&
-        `${owner} would keep ${binaryText(keptBytes)}, ${binaryText(overrunBytes)} more than the quota for kept data admits, and new messages would be refused there until that fits`,
+        `${owner} would keep ${binaryText(keptBytes)}, which does not fit the quota for kept data: new messages would be refused there until it does`,
       releasedMessages > 0 &&
         `${owner} would stop keeping ${messagesText(releasedMessages)} (${unconsumedMessages} unconsumed), which retention may then delete`,
       uncoveredMessages > 0 &&

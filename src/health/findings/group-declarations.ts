@@ -175,8 +175,7 @@ export const GROUP_DECLARATIONS = {
         ledgers: 'appends to ledgers are refused: they keep',
         mqtt: 'MQTT wills and retained messages are refused: they keep',
       }[owner]
-      const excess =
-        overrunBytes > 0 ? `${binaryText(overrunBytes)} more than is admitted under` : 'its whole share of'
+      const excess = overrunBytes > 0 ? 'which does not fit' : 'its whole share of'
       const cause = slowestGroup === undefined ? '' : `; consumer group "${slowestGroup}" is furthest behind`
       return `${refused} ${binaryText(keptBytes)}, ${excess} the quota of ${binaryText(quotaBytes)} for kept data${cause}`
     },
