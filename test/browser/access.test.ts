@@ -168,12 +168,14 @@ test('a change that deletes messages shows them, and is sent only once the loss 
     unread,
     rolledBackTransactions: 0,
     warnings: [],
+    keeping: [{ owner: 'topic', topic: 'audit', keptBytes: 2_048, overrunBytes: 1_024 }],
   }
   await page.route('**/dledger.v1.Settings/Preview', (route) => route.fulfill({ json: preview }))
   await button(page, 'Edit retention.bytes').click()
   await page.getByLabel('Retention size').fill('1TiB')
   await button(page, 'Save').click()
   await page.getByText('orders, consumer group billing: 7').waitFor()
+  await page.getByText('topic audit would keep 2.0 KiB').waitFor()
   await expect.poll(() => button(page, 'Save').isDisabled(), WAIT).toBe(true)
   await inspect(page, 'settings-loss')
   await page.getByLabel('Delete this data').check()

@@ -40,9 +40,9 @@ function preview(sim: SimBroker, of: SettingChange[] | TopicKeeping) {
   return sim.finish(Array.isArray(of) ? operations.previewKeeping(of) : operations.previewKeeping([], of))
 }
 
-function sendLarge({ sim }: RetentionWorld): Promise<void> {
+async function sendLarge({ sim }: RetentionWorld): Promise<void> {
   const body = String(++serial).padEnd(SEGMENT_BYTES / 4, 'x')
-  return sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.now()))).then(() => {})
+  await sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.now())))
 }
 
 /** Topic `t` has these attributes and `count` large messages. */

@@ -32,10 +32,13 @@ const NO_DELETION = {
   warnings: [],
 }
 
+/** A leader of 0.3.0 omits `keeping`. */
+type LeaderPreview = Omit<SettingsPreview, 'keeping'> & Partial<Pick<SettingsPreview, 'keeping'>>
+
 const LIST = onLink(80, leaderRead('settings/list', json<ListSettingsRequest>(), json<SettingList>()))
 const PREVIEW = onLink(
   81,
-  leaderRead('settings/preview', json<PreviewSettingsRequest>(), json<SettingsPreview>()),
+  leaderRead('settings/preview', json<PreviewSettingsRequest>(), json<LeaderPreview>()),
 )
 const CHANGE = onLink(82, leaderCall('settings/change', json<ChangeSettingsRequest>(), INDEX_JSON))
 
@@ -81,7 +84,6 @@ export class SettingsAdmin {
 
   async preview(request: PreviewSettingsRequest): Promise<SettingsPreview> {
     checkPreview(request)
-    // A leader of 0.3.0 omits `keeping`.
     const { keeping = [], ...preview } = await this.#options.calls.toLeader(PREVIEW, request)
     return { ...preview, keeping }
   }
