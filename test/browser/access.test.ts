@@ -176,11 +176,11 @@ test('a change that deletes messages shows them, and is sent only once the loss 
   await button(page, 'Save').click()
   await page.getByText('orders, consumer group billing: 7').waitFor()
   await page.getByText('topic audit would keep 2.0 KiB').waitFor()
-  await expect.poll(() => button(page, 'Save').isDisabled(), WAIT).toBe(true)
+  await expect.poll(() => button(page, 'Save anyway').isDisabled(), WAIT).toBe(true)
   await inspect(page, 'settings-loss')
   await page.getByLabel('Delete this data').check()
   const sent = page.waitForRequest('**/dledger.v1.Settings/Change')
-  await submit(page, 'Save')
+  await submit(page, 'Save anyway')
   expect((await sent).postDataJSON()).toMatchObject({ acceptDataLoss: true })
 })
 
