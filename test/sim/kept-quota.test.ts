@@ -209,3 +209,12 @@ test("the preview of a --retention counts what it ends of a durable subscription
     'topic q would stop keeping 2 messages (2 unconsumed), which retention may then delete',
   ])
 })
+
+test('the preview of a longer --retention counts the released messages that it does not cover', async () => {
+  const world = await filled({ keepUnconsumed: true }, 5)
+  await world.ack(await world.sim.finish(world.sim.receive({ messagesMax: 3 })))
+  await world.retain()
+  expect(keepingWarnings(await preview(world.sim, { name: 't', retentionMs: 100 * HOUR_MS }))).toEqual([
+    'the retention of topic t would not cover 3 messages that it has already released',
+  ])
+})
