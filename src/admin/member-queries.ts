@@ -88,6 +88,7 @@ export class MemberQueries {
         applied,
         isDiskScarce,
         ...(options.store?.runWords !== undefined && { runWords: options.store.runWords }),
+        freeBytes: () => broker.diskGuard.space.freeBytes,
         clock,
         logger,
       })

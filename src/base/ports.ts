@@ -60,6 +60,15 @@ export interface FolderDisk extends Disk {
   listFolders(folder: string): Promise<readonly string[]>
   /** Removes an empty directory. */
   removeFolder(folder: string): Promise<void>
+  /** The files of a directory; empty if it does not exist. A file that is removed meanwhile is left out. */
+  fileSizes(folder: string): Promise<readonly FileSize[]>
+}
+
+export interface FileSize {
+  readonly name: string
+  readonly bytes: number
+  /** Equal for the hard links of one file. */
+  readonly identity: string
 }
 
 /** One change of the table store. `value` is `null` for a deletion. */
@@ -81,6 +90,8 @@ export interface KvSnapshot {
 /** The table store: ordered keys, atomic batches. */
 export interface Kv {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
+  /** As `get` for each key, in one call. Absent if that saves nothing. */
+  getMany?(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /** Applies all writes or none. Not durable by itself: the log is the source of truth and is replayed. */
   batch(writes: readonly KvWrite[]): Promise<void>
   /** Resolves when every batch before this call is on the disk. */
@@ -89,6 +100,8 @@ export interface Kv {
   scan(start: Uint8Array, end: Uint8Array): KvRows
   /** A LevelDB snapshot, which contains exactly the batches written before this call. */
   snapshot(): KvSnapshot
+  /** Frees the disk space of the deleted and overwritten rows in a range. Absent if a batch frees it at once. */
+  compact?(start: Uint8Array, end: Uint8Array): Promise<void>
   close(): Promise<void>
 }
 
