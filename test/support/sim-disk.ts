@@ -47,8 +47,8 @@ export class SimDisk implements FolderDisk {
   hook: ((operation: DiskOperation) => void | Promise<void>) | undefined
   /** Writes beyond this many bytes in all files fail with ENOSPC, after a part. */
   capacityBytes = Number.MAX_SAFE_INTEGER
-  /** The space of what is simulated without files, such as tables. */
-  otherBytes = (): number => 0
+  /** The sizes of the folders whose content is simulated without files, such as tables. */
+  storeBytes = (): Readonly<Record<string, number>> => ({})
   /** Whether the bytes that a write skips take no space. They stay free if they are written later. */
   hasSparseFiles = false
   /** Top-level folders that are other file systems, which no rename enters or leaves. */
@@ -135,7 +135,7 @@ export class SimDisk implements FolderDisk {
   }
 
   get usedBytes(): number {
-    return this.fileBytes + this.otherBytes()
+    return Object.values(this.storeBytes()).reduce((sum, bytes) => sum + bytes, this.fileBytes)
   }
 
   /** How many bytes all files hold. */
@@ -247,6 +247,8 @@ export class SimDisk implements FolderDisk {
   /** Like `space`, it is no operation for the hook. */
   async fileSizes(folder: string): Promise<readonly FileSize[]> {
     await Promise.resolve()
+    const bytes = this.storeBytes()[folder]
+    if (bytes !== undefined) return [{ name: 'store', bytes, identity: folder }]
     return [...this.#names]
       .filter(([path]) => folderOf(path) === folder)
       .map(([path, { size }]) => ({

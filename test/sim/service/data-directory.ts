@@ -70,7 +70,7 @@ export class DataDirectory {
     disk.hasSparseFiles = true
     this.disk = disk
     this.kv = kv
-    disk.otherBytes = () => (this.countsStores ? this.kv.bytes + this.index.bytes : 0)
+    disk.storeBytes = () => (this.countsStores ? { tables: this.kv.bytes, index: this.index.bytes } : {})
   }
 
   get indexStore(): IndexStore {

@@ -8,8 +8,9 @@ import type { Group } from './group.ts'
 const PARTS = ['files', 'tables', 'index'] as const
 type Parts = Readonly<Record<(typeof PARTS)[number], number>>
 
-/** The log is deleted in whole segments, and a round's copies are written before that. */
-const LIMIT_SLACK_BYTES = 2 * LOG_SHAPE.segmentBytes
+/** The log is deleted in whole segments. */
+const LIMIT_SLACK_BYTES = LOG_SHAPE.segmentBytes
+const CATCH_UP_ROUNDS_MAX = 16
 /** By how much the least use of the last quarter may exceed the most of the first half. `files`: log and checkpoint. */
 const GROWTH_BYTES_MAX: Parts = { files: LOG_SHAPE.segmentBytes, tables: 16 * KIB, index: 32 * KIB }
 
@@ -28,12 +29,16 @@ export class DiskUse {
     return { files: largest('files'), tables: largest('tables'), index: largest('index') }
   }
 
-  /** Call it after a retention round. */
-  checkLimit(limitBytes: number): void {
-    const { parts } = this
-    const usedBytes = parts.files + parts.tables + parts.index
-    const facts = { limitBytes, usedBytes, ...parts }
-    assert(usedBytes <= limitBytes + LIMIT_SLACK_BYTES, 'a data directory stays near retention.bytes', facts)
+  /** Call it after a retention round. A round that only moved kept messages is followed at once by others. */
+  async checkLimit(limitBytes: number): Promise<void> {
+    for (let rounds = 0; ; rounds++) {
+      const { parts } = this
+      const usedBytes = parts.files + parts.tables + parts.index
+      if (usedBytes <= limitBytes + LIMIT_SLACK_BYTES) return
+      const facts = { limitBytes, usedBytes, ...parts }
+      assert(rounds < CATCH_UP_ROUNDS_MAX, 'a data directory stays near retention.bytes', facts)
+      await this.#group.retain()
+    }
   }
 
   /** Call it when only the usual amount of live data is left. */

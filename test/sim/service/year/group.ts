@@ -89,8 +89,9 @@ export class Group {
     })
   }
 
-  /** Starts the leader's next retention round at once, and waits until every member has deleted what it freed. */
+  /** Starts the next measurement of the directories and the next retention round at once, and waits until every member has deleted what it freed. */
   async retain(): Promise<void> {
+    await Promise.all(this.brokers.map(({ directory }) => directory.measure()))
     const started = this.#roundsStarted
     await this.until('a retention round ends', () => {
       if (this.#roundEnded > started) return true
@@ -101,6 +102,9 @@ export class Group {
     await this.until('every member deletes the segments below the floor', () =>
       this.brokers.every(({ log }) => log.retained.span.start >= floor),
     )
+    // The disks are measured once a second, in which a real group writes far less than its reserve.
+    await Promise.all(this.brokers.map(({ diskGuard }) => diskGuard.currentSpace()))
+    await this.call('room', ({ broker }) => broker.groupSpace.room())
   }
 
   /** Runs `work` while a member is killed or the leader changes, and waits for the recovery. */

@@ -127,7 +127,7 @@ export class Weeks {
 
   async retain(): Promise<void> {
     await this.group.retain()
-    if (this.limitBytes !== undefined) this.disk.checkLimit(this.limitBytes)
+    if (this.limitBytes !== undefined) await this.disk.checkLimit(this.limitBytes)
   }
 
   /** What the clients do in a week. */
