@@ -160,7 +160,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'kept-quota-exceeded': declared({
     meaning:
-      'The [quota for kept data](../operating/retention.md#keeping-messages-longer) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
+      'The [quota for kept data](../operating/retention.md#the-size-limit) refuses the sends of one owner. `overrunBytes` is 0 if the owner has only used up its share. A name is absent if the reader may not list it. Commands that wait for health ignore this finding.',
     fields: {
       owner: oneOf('topic', 'ledgers', 'mqtt'),
       topic: optional(TEXT),
