@@ -66,7 +66,7 @@ function samples() {
       part('sim', 3000, `${BACKGROUND_SIM} --seeds 24`),
       part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 40`),
       part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 4`),
-      part('sim-year', 1500, `${BACKGROUND_SIM} --ring year --seeds 3`),
+      part('sim-year', 1500, `${BACKGROUND_SIM} --ring year --first 2 --seeds 3`),
       part('sim-operator', 1500, `nice -n 19 ${SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`),
     ]),
   ]

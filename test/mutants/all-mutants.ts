@@ -11,6 +11,7 @@ import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
 import { SITE_MUTANTS } from './site-mutants.ts'
+import { YEAR_MUTANTS } from './year-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...INDEX_MUTANTS,
   ...CONSERVATION_MUTANTS,
   ...SITE_MUTANTS,
+  ...YEAR_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...REJOIN_MUTANTS,
 ]

@@ -2,7 +2,16 @@
 import { assert } from '../../../../src/base/assert.ts'
 import { destinationTopic } from '../../../../src/base/amqp/destination.ts'
 import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
-import type { GroupDescription, TopicDescription } from '../../../../src/rpc/generated/admin-types.ts'
+import type {
+  GroupDescription,
+  ResetPreview,
+  TopicDescription,
+} from '../../../../src/rpc/generated/admin-types.ts'
+import type {
+  KeepingEffect,
+  SettingsPreview,
+  TopicKeeping,
+} from '../../../../src/rpc/generated/settings-types.ts'
 import type { PurgeTopicResponse } from '../../../../src/rpc/generated/storage-types.ts'
 import { ClassicReader } from './classic-reader.ts'
 import type { Group } from './group.ts'
@@ -55,13 +64,13 @@ export class Commands {
   }
 
   async setKeeping(topic: TopicOracle, keepUnconsumed: boolean): Promise<void> {
-    await this.#admin('UpdateTopic', { name: topic.name, keepUnconsumed })
-    topic.setKeeping(keepUnconsumed)
+    const effect = await this.#update(topic, { keepUnconsumed })
+    topic.setKeeping(keepUnconsumed, effect?.unconsumedMessages)
   }
 
   async setRetention(topic: TopicOracle, retentionMs: number): Promise<void> {
-    await this.#admin('UpdateTopic', { name: topic.name, retentionMs })
-    topic.setRetention(retentionMs)
+    const effect = await this.#update(topic, { retentionMs })
+    topic.setRetention(retentionMs, effect?.releasedMessages)
   }
 
   async describeTopic({ name }: TopicOracle): Promise<TopicDescription> {
@@ -71,9 +80,9 @@ export class Commands {
   async purge(topic: TopicOracle): Promise<void> {
     const purge = (dryRun: boolean): Promise<PurgeTopicResponse> =>
       this.#group.rpc('Storage', 'PurgeTopic', { name: topic.name, dryRun })
-    const { messages } = await purge(true)
+    const { messages, heldMessages = 0, unconsumedMessages = 0 } = await purge(true)
     await purge(false)
-    topic.purged(messages)
+    topic.purged(messages + heldMessages, unconsumedMessages)
   }
 
   async addGroup(topic: TopicOracle, start: Start, fifo = false): Promise<GrpcReader> {
@@ -107,18 +116,9 @@ export class Commands {
   }
 
   async reset(account: Account, target: ResetTarget, isDryRun = false): Promise<void> {
-    const group = this.#group
     const [to, value] = typeof target === 'string' ? [target, 0] : ['time', target.timeMs]
     const request = { group: account.name, topic: account.topic.name, to, value }
-    const queues = await group.call(
-      'reset --dry-run',
-      async ({ broker }) =>
-        (await broker.offsetReset.preview({
-          ...request,
-          requestKey: group.cluster.newRequestKey(),
-          queueId: undefined,
-        })) ?? [],
-    )
+    const { queues } = await this.#admin<ResetPreview>('PreviewReset', request)
     if (isDryRun) return
     await this.#admin('ResetOffsets', request)
     const announced = queues.reduce((sum, { skipped }) => sum + skipped, 0)
@@ -129,6 +129,17 @@ export class Commands {
   async redrive(account: Account): Promise<void> {
     await this.#admin('RedriveDeadLetters', { group: account.name, max: 1000 })
     account.redriven()
+  }
+
+  /** Returns what the preview of the change has announced. */
+  async #update(
+    { name }: TopicOracle,
+    change: Omit<TopicKeeping, 'name'>,
+  ): Promise<KeepingEffect | undefined> {
+    const topic = { name, ...change }
+    const { keeping } = await this.#group.rpc<SettingsPreview>('Settings', 'Preview', { topic })
+    await this.#admin('UpdateTopic', topic)
+    return keeping.find((effect) => effect.topic === name)
   }
 
   async #checkUniformStart(name: string, topic: TopicOracle): Promise<void> {

@@ -4,7 +4,8 @@
  */
 import { assert } from '../../../../src/base/assert.ts'
 
-export const ENDS_ONLY_AS_ANNOUNCED = 'a command announces the kept messages that it ends'
+/** The broker's time for a message differs from the oracle's by less than this. */
+const CLOCK_ERROR_MS = 600_000
 
 export interface Sent {
   readonly key: string
@@ -42,12 +43,6 @@ export class TopicOracle {
     return this.#isKeeping && this.accounts.size === 0
   }
 
-  /** The number of distinct kept messages. */
-  get keptCount(): number {
-    const owed = [...this.accounts].flatMap((account) => account.owed)
-    return new Set([...this.#alive(this.#waiting), ...this.#withinRetention, ...owed]).size
-  }
-
   sent(message: Sent): void {
     this.#sentCount++
     if (this.#retentionMs > 0) this.#timed.push(message)
@@ -56,17 +51,20 @@ export class TopicOracle {
   }
 
   /** Without the setting, the log's retention applies again, and groups count what it takes as lost. */
-  setKeeping(isKeeping: boolean): void {
+  setKeeping(isKeeping: boolean, announced = 0): void {
     this.#isKeeping = isKeeping
     if (isKeeping) return
+    checkAnnounced('topic update --no-keep-unconsumed', this.name, announced, this.#unconsumed.length)
     this.#waiting = []
     for (const account of this.accounts) account.release()
   }
 
   /** `ms` is longer than any retention of the log. A longer time brings back no message. */
-  setRetention(ms: number): void {
-    this.#timed = this.#withinRetention
+  setRetention(ms: number, announced = 0): void {
+    this.#timed = this.timed
     this.#retentionMs = ms
+    const ended = this.#timed.filter(({ sentMs }) => sentMs + ms < this.#now() - CLOCK_ERROR_MS)
+    checkAnnounced('topic update --retention', this.name, announced, ended.length)
   }
 
   /** `isOrdered`: the group parks messages, so the oracle does not know how far it has read. */
@@ -86,20 +84,22 @@ export class TopicOracle {
   }
 
   /** The messages that the retention time still keeps. */
-  get timed(): readonly Sent[] {
-    return this.#withinRetention
+  get timed(): Sent[] {
+    return this.#alive(this.#timed).filter(({ sentMs }) => isAhead(sentMs + this.#retentionMs, this.#now()))
   }
 
-  purged(announced: number): void {
-    const { name: topic, keptCount: ended } = this
-    assert(announced >= ended, ENDS_ONLY_AS_ANNOUNCED, { command: 'purge', topic, announced, ended })
+  purged(announced: number, announcedUnconsumed: number): void {
+    const unconsumed = this.#unconsumed
+    checkAnnounced('purge', this.name, announced, new Set([...unconsumed, ...this.timed]).size)
+    checkAnnounced('purge, as unconsumed', this.name, announcedUnconsumed, unconsumed.length)
     this.#waiting = []
     this.#timed = []
     for (const account of this.accounts) account.skip('purge', Infinity, announced)
   }
 
-  get #withinRetention(): Sent[] {
-    return this.#alive(this.#timed).filter(({ sentMs }) => isAhead(sentMs + this.#retentionMs, this.#now()))
+  /** The distinct messages that are kept for some group, or for the first one. */
+  get #unconsumed(): Sent[] {
+    return [...new Set([...this.#alive(this.#waiting), ...[...this.accounts].flatMap(({ owed }) => owed)])]
   }
 
   #alive(messages: readonly Sent[]): Sent[] {
@@ -176,8 +176,7 @@ export class Account {
   /** A command ends the messages that were sent before `endMs`. */
   skip(command: string, endMs: number, announced: number): void {
     const ended = this.owed.filter(({ sentMs }) => sentMs < endMs)
-    const facts = { command, group: this.name, announced, ended: ended.length }
-    assert(announced >= ended.length, ENDS_ONLY_AS_ANNOUNCED, facts)
+    checkAnnounced(command, this.name, announced, ended.length)
     for (const { key } of ended) this.#owed.delete(key)
     this.counts.announced += announced
   }
@@ -201,7 +200,16 @@ export class Account {
   }
 }
 
-/** The broker's time is within a few seconds of the oracle's, so a promise that is about to end no longer counts. */
+function checkAnnounced(command: string, name: string, announced: number, ended: number): void {
+  assert(announced >= ended, 'a command announces the kept messages that it ends', {
+    command,
+    name,
+    announced,
+    ended,
+  })
+}
+
+/** A promise that is about to end no longer counts. */
 function isAhead(endMs: number, nowMs: number): boolean {
-  return endMs > nowMs + 600_000
+  return endMs > nowMs + CLOCK_ERROR_MS
 }

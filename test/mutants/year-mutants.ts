@@ -1,0 +1,70 @@
+/** Reverted fixes for kept messages that the year ring finds. */
+import type { Mutant } from './mutant.ts'
+
+export const YEAR_MUTANTS: readonly Mutant[] = [
+  reverted(
+    'destroys a held backlog in a reset to the earliest message',
+    'broker/machine/consume/reset-offsets.ts',
+    'const keepsHeld = state.level >= RESET_KEEPS_HELD_LEVEL',
+    'const keepsHeld = state.level < RESET_KEEPS_HELD_LEVEL',
+  ),
+  reverted(
+    'lets a default group skip what a topic kept for it',
+    'broker/machine/catalog/start-reading.ts',
+    'isKept ? released : undefined',
+    'released < 0 ? released : undefined',
+  ),
+  reverted(
+    'starts a default group differently in each queue after a purge',
+    'broker/machine/catalog/start-reading.ts',
+    '(isWhole ? minOffset :',
+    '(isWhole || minOffset === 0 ? minOffset :',
+  ),
+  reverted(
+    'does not count a forward as a reader',
+    'broker/machine/retention/keeping.ts',
+    '.filter(({ from }) => from === topic.id)',
+    '.filter(({ from }) => from < 0)',
+  ),
+  reverted(
+    'lets a late reader make consumed history kept again',
+    'broker/retention/releaser.ts',
+    'if (moving.length > 0)',
+    'if (moving.length < 0)',
+  ),
+  reverted(
+    'lets a lower retention time stop the senders of other topics',
+    'broker/retention/quota-account.ts',
+    'return overrunsOf(holdings, quota)',
+    'return overrunsOf(holdings.slice(0, 0), quota)',
+  ),
+  reverted(
+    'hides the topic of an overrun from the status',
+    'health/status/status-verdict.ts',
+    '...quotaFindings(leader),',
+    '...quotaFindings(leader).slice(0, 0),',
+  ),
+  reverted(
+    'lets a few kept messages pin the index for a year',
+    'broker/query/index-reclaimer.ts',
+    '    await exclusively(() => store.replace',
+    '    if (ends.size === 0) await exclusively(() => store.replace',
+  ),
+  reverted(
+    'lets a kept backlog defeat the size limit',
+    'broker/retention/size-limit.ts',
+    'const LIVE_SLACK_SHARE = 1 / 8',
+    'const LIVE_SLACK_SHARE = 1',
+  ),
+  reverted(
+    'purges held messages without announcing them',
+    'broker/retention/topic-purge.ts',
+    'heldMessages: new HeldMessages(view)',
+    'heldMessages: 0 * new HeldMessages(view)',
+  ),
+]
+
+/** The file is below `src`. */
+function reverted(bug: string, file: string, from: string, to: string): Mutant {
+  return { bug, file, from, to, pitfall: null, simulated: 'year' }
+}
