@@ -509,6 +509,16 @@ export class MachineView {
     }
   }
 
+  /** The offsets below `end` that a group has in flight or parked in a queue. Scans a FIFO group's lanes. */
+  *heldOffsets(groupId: GroupId, queue: QueueNumber, end: QueueOffset): Generator<QueueOffset> {
+    const consumer = this.state.groups.consumer(groupId, queue)
+    if (consumer === undefined) return
+    for (const { offset, acked } of consumer.inFlight.values()) if (offset < end && !acked) yield offset
+    if (consumer.parked === 0) return
+    for (const { parked } of consumer.laneSet?.lanes.values() ?? [])
+      yield* parked.between(queue, 0 as QueueOffset, end)
+  }
+
   /** The state of a message for a group; `undefined` if the group does not read the queue. */
   stateOf(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): MessageState | undefined {
     return messageState(this.state, groupId, { queue, offset })

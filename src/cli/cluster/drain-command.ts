@@ -1,6 +1,6 @@
 /** `cluster drain` and `cluster remove`. */
 import { type Command, Option } from 'commander'
-import { backlogPhrases } from '../../cluster/growth/backlog.ts'
+import { backlogPhrases, keptPhrases, keptRemedy } from '../../cluster/growth/backlog.ts'
 import type { GroupBacklog } from '../../rpc/generated/cluster-types.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -28,7 +28,7 @@ interface RemoveOptions extends ChangeOptions {
 /** Adds both verbs to `cluster`. */
 export function addDrainCommands(cluster: Command): void {
   withCommonOptions(cluster.command('drain <GROUP>'))
-    .description('stop sends to a broker group and wait until its messages are consumed')
+    .description('stop sends to a broker group and wait until it holds no unconsumed or kept messages')
     .option('--no-wait', 'print the backlog once instead of waiting for it')
     .addOption(new Option('--cancel', 'let the group take sends again').conflicts('fence'))
     .addOption(fenceOption())
@@ -72,6 +72,9 @@ function sayBacklog(group: string, backlog: GroupBacklog): void {
       `  ${topic}: ${messages}, ${consumerGroup === '' ? 'which no consumer group reads' : `for ${consumerGroup}`}`,
     )
   }
+  for (const phrase of keptPhrases(backlog)) say(`  ${phrase}`)
+  const remedy = keptRemedy(group, backlog)
+  if (remedy !== undefined) say(`The drain does not end while ${group} keeps messages; ${remedy}.`)
   if (backlog.deadLetters > 0)
     say(`Dead letters stay until they are read, redriven ("dlq redrive") or expired.`)
 }

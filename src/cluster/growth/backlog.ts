@@ -5,7 +5,8 @@ import { drainProgress, groupGraceMs, readersByTopic } from '../../broker/api/cl
 import { relayBacklog } from '../../broker/api/mqtt.ts'
 import type { MachineView } from '../../broker/api/state.ts'
 import type { GroupBacklog, TopicBacklog } from '../../rpc/generated/cluster-types.ts'
-import type { TopicReaders } from './steps.ts'
+import { namesText } from './catalog-copy.ts'
+import type { LeaderBacklog, TopicReaders } from './steps.ts'
 
 /** The consumer groups that receive or pull from each topic of this group, except those of JMS, which read no other group. */
 export function readersIn(view: MachineView): TopicReaders[] {
@@ -25,7 +26,7 @@ export function mergeReaders(readers: readonly TopicReaders[]): Map<string, Set<
 }
 
 /** The group's own backlog, and all messages of a topic for each of its readers that has not reached this group yet. */
-export function backlogOf(view: MachineView, clusterReaders: readonly TopicReaders[]): GroupBacklog {
+export function backlogOf(view: MachineView, clusterReaders: readonly TopicReaders[]): LeaderBacklog {
   const { messages, timers, transactions, deadLetters, forwards, largest } = drainProgress(view)
   const absent = absentReaders(view, clusterReaders)
   const graceMs = groupGraceMs(view)
@@ -45,7 +46,7 @@ export function backlogOf(view: MachineView, clusterReaders: readonly TopicReade
 }
 
 /** The non-zero counts of a backlog, such as `3 unconsumed messages`, and its grace period. Empty if nothing is left. */
-export function backlogPhrases(backlog: GroupBacklog): string[] {
+export function backlogPhrases(backlog: LeaderBacklog & Partial<GroupBacklog>): string[] {
   const counts: readonly (readonly [count: number, what: string])[] = [
     [backlog.messages, 'unconsumed message'],
     [backlog.timers, 'delayed message'],
@@ -53,13 +54,36 @@ export function backlogPhrases(backlog: GroupBacklog): string[] {
     [backlog.deadLetters, 'dead letter'],
     [backlog.forwards, 'unforwarded message'],
     [backlog.mqttMessages ?? 0, 'unrelayed MQTT message'],
+    [backlog.keptMessages ?? 0, 'kept message'],
   ]
   const phrases = counts
     .filter(([count]) => count > 0)
     .map(([count, what]) => `${count} ${what}${count === 1 ? '' : 's'}`)
+  const { uncountedTopics = [] } = backlog
+  if (uncountedTopics.length > 0)
+    phrases.push(`an unknown number of kept messages in ${namesText('topic', uncountedTopics)}`)
   const graceSeconds = Math.ceil((backlog.graceMs ?? 0) / 1000)
   if (graceSeconds > 0) phrases.push(`its queues open to classic producers for another ${graceSeconds} s`)
   return phrases
+}
+
+/** Which topics keep messages, and for how long. */
+export function keptPhrases({ kept }: GroupBacklog): string[] {
+  return kept.map(({ topic, messages, untilMs, untilConsumed }) => {
+    const ends = [
+      ...(untilMs > 0 ? [`until ${new Date(untilMs).toISOString()}`] : []),
+      ...(untilConsumed ? ['until consumed'] : []),
+    ]
+    return `topic ${topic} keeps ${messages} message${messages === 1 ? '' : 's'} ${ends.join(' and ')}`
+  })
+}
+
+/** What an operator can do about kept messages; `undefined` if the group keeps none. */
+export function keptRemedy(group: string, { kept, uncountedTopics }: GroupBacklog): string | undefined {
+  const force = `give them up with "cluster remove ${group} --force --accept-data-loss"`
+  if (uncountedTopics.length > 0) return `upgrade ${group} so that it counts its kept messages, or ${force}`
+  if (kept.length === 0) return undefined
+  return `kept messages do not move: wait, delete them with "topic purge TOPIC --broker-groups ${group}", or ${force}`
 }
 
 /**

@@ -1,6 +1,10 @@
 /** Drains a group: moves its ordered keys to the others, stops sends to it, and reports what it still holds. */
 import type { GroupState } from '../../base/cluster/broker-groups.ts'
-import type { DrainGroupRequest, DrainGroupResponse } from '../../rpc/generated/cluster-types.ts'
+import type {
+  DrainGroupRequest,
+  DrainGroupResponse,
+  GroupBacklog,
+} from '../../rpc/generated/cluster-types.ts'
 import { changePlacement, type PlacementPort } from '../placement/change-placement.ts'
 import { backlogPhrases } from './backlog.ts'
 import { namesText } from './catalog-copy.ts'
@@ -41,9 +45,20 @@ export async function drainGroup(
   const port = placementsIn(access, survey.records.keys())
   const changes = await moveKeys(access, port, survey, placedOn(survey, group), { group, fenceMs, dryRun })
   changes.push(...(await setState(access, survey, group, 'draining', dryRun)))
-  const backlog = await access.at(group).backlog({ readers: await readersOf(access, survey) })
+  const backlog = await backlogIn(access, survey, group)
   const isStopped = !dryRun || changes.length === 0
   return { changes, backlog, drained: isStopped && backlogPhrases(backlog).length === 0 }
+}
+
+/** Asks a group what would be lost with it. The group must have answered the survey. */
+export async function backlogIn(access: ClusterAccess, survey: Survey, group: string): Promise<GroupBacklog> {
+  const readers = await readersOf(access, survey)
+  const { kept, ...backlog } = await access.at(group).backlog({ readers, readsKept: true })
+  if (kept !== undefined) return { ...backlog, kept, uncountedTopics: [] }
+  // A leader of an older version counts unconsumed messages, but not those that are kept by time.
+  const { topics = [], logRetentionMs = survey.own.logRetentionMs ?? 0 } = survey.inventories.get(group) ?? {}
+  const uncounted = topics.filter(({ used, retentionMs }) => used && retentionMs > logRetentionMs)
+  return { ...backlog, kept: [], uncountedTopics: uncounted.map(({ name }) => name) }
 }
 
 /** The reasons why a group cannot be drained, such as data that no other group can take. The group must have answered the survey. */

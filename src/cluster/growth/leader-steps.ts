@@ -6,7 +6,7 @@ import { deletesData, settingName } from '../../base/attributes/setting-values.t
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
 import type { User } from '../../base/access/access.ts'
 import { queueOffset } from '../../base/brand.ts'
-import { isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
+import { BACKLOGS_LISTED_MAX, isOutdatedRecord, type KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import {
@@ -25,6 +25,8 @@ import {
 import {
   type ClusterChanges,
   clusterCommandFault,
+  type KeptSource,
+  keptTopics,
   type PlacementProgress,
   type WritePermission,
 } from '../../broker/api/cluster.ts'
@@ -37,15 +39,18 @@ import {
   REQUEST_KEY_BYTES,
   type TopicView,
 } from '../../broker/api/state.ts'
-import type {
-  ForwardInventory,
-  GroupBacklog,
-  GroupInventory,
-  TopicInventory,
-} from '../../rpc/generated/cluster-types.ts'
+import type { ForwardInventory, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { backlogOf, readersIn } from './backlog.ts'
 import { homeInventoryOf, jmsTopicsOf } from './home-state.ts'
-import type { GroupSteps, NewTopic, StandbyPosition, StandbyProgress, TopicReaders } from './steps.ts'
+import type {
+  BacklogRequest,
+  GroupSteps,
+  LeaderBacklog,
+  NewTopic,
+  StandbyPosition,
+  StandbyProgress,
+  TopicReaders,
+} from './steps.ts'
 import { isOrdered } from './survey.ts'
 import { commandsToCopy, userDigest } from './user-copy.ts'
 
@@ -55,8 +60,7 @@ export interface GroupFacts
   readonly own: Omit<KnownGroup, 'state'>
 }
 
-export interface LeaderStepsOptions {
-  readonly view: MachineView
+export interface LeaderStepsOptions extends KeptSource {
   readonly log: ReplicatedLog
   readonly catalog: CatalogAdmin
   readonly changes: ClusterChanges
@@ -128,8 +132,14 @@ export class LeaderSteps implements GroupSteps {
     return readersIn(await this.#read())
   }
 
-  async backlog({ readers }: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog> {
-    return backlogOf(await this.#read(), readers)
+  async backlog({ readers, readsKept }: BacklogRequest): Promise<LeaderBacklog> {
+    const view = await this.#read()
+    const kept = await keptTopics(this.#options)
+    const keptMessages = kept.reduce((sum, { messages }) => sum + messages, 0)
+    const backlog = backlogOf(view, readers)
+    // A caller of an older version must not take a group that keeps messages for drained.
+    if (readsKept !== true) return { ...backlog, messages: Math.max(backlog.messages, keptMessages) }
+    return { ...backlog, keptMessages, kept: kept.slice(0, BACKLOGS_LISTED_MAX) }
   }
 
   async standbyProgress(): Promise<StandbyProgress> {

@@ -1,10 +1,11 @@
 /** Removes a group from the cluster. */
 import type {
+  GroupBacklog,
   RemoveBrokerGroupRequest,
   RemoveBrokerGroupResponse,
 } from '../../rpc/generated/cluster-types.ts'
-import { backlogPhrases } from './backlog.ts'
-import { moveKeys, obstaclesToDrain, placedOn } from './drain.ts'
+import { backlogPhrases, keptPhrases, keptRemedy } from './backlog.ts'
+import { backlogIn, moveKeys, obstaclesToDrain, placedOn } from './drain.ts'
 import { awaitStandbys } from './standby-wait.ts'
 import {
   type ClusterAccess,
@@ -13,7 +14,6 @@ import {
   ownersOf,
   partialResult,
   placementsIn,
-  readersOf,
   recordOf,
   refusal,
   requireAnswers,
@@ -53,8 +53,9 @@ export async function removeGroup(
   if (!isListed && orphaned.length === 0) recordOf(survey, group)
   if (group === ownGroup)
     throw refusal(what, [others.size === 0 ? 'no other group answers' : 'ask a member of another group'])
-  const losses = await lossesOf(access, survey, group)
-  if (!force) requireDrained(survey, group, losses)
+  const backlog = survey.inventories.has(group) ? await backlogIn(access, survey, group) : undefined
+  const losses = lossesOf(survey, group, backlog)
+  if (!force) requireDrained(survey, group, backlog, losses)
   // The wait follows the reading of the backlog, so that it covers everything that the group has relayed.
   const { lags, failures } = await awaitStandbys(
     access,
@@ -91,9 +92,14 @@ export async function removeGroup(
   return { changes: [`remove ${group} from ${[...others.keys()].join(', ')}`, ...moves], losses }
 }
 
-function requireDrained(survey: Survey, group: string, losses: readonly string[]): void {
+function requireDrained(
+  survey: Survey,
+  group: string,
+  backlog: GroupBacklog | undefined,
+  losses: readonly string[],
+): void {
   const what = `remove ${group}`
-  if (!survey.inventories.has(group)) {
+  if (backlog === undefined) {
     throw refusal(what, [
       'it does not answer, so it may hold messages. Start and drain it, or use --force if it is gone for good',
     ])
@@ -101,7 +107,9 @@ function requireDrained(survey: Survey, group: string, losses: readonly string[]
   if (isActive(survey, group) || placedOn(survey, group).length > 0) {
     throw refusal(what, [`it is not drained (use "cluster drain ${group}")`])
   }
-  if (losses.length > 0) throw refusal(`${what} without loss`, losses)
+  if (losses.length === 0) return
+  const remedy = keptRemedy(group, backlog)
+  throw refusal(`${what} without loss${remedy === undefined ? '' : ` (${remedy})`}`, losses)
 }
 
 function requireStandbys(survey: Survey, group: string, lags: readonly string[]): void {
@@ -115,18 +123,19 @@ function requireStandbys(survey: Survey, group: string, lags: readonly string[])
   )
 }
 
-async function lossesOf(access: ClusterAccess, survey: Survey, group: string): Promise<string[]> {
-  if (!survey.inventories.has(group)) {
+/** `backlog` is `undefined` if the group does not answer. */
+function lossesOf(survey: Survey, group: string, backlog: GroupBacklog | undefined): string[] {
+  if (backlog === undefined) {
     return [
-      `all unconsumed and delayed messages, open transactions and dead letters in ${group}; their number is unknown, because it does not answer`,
+      `all unconsumed, kept and delayed messages, open transactions and dead letters in ${group}; their number is unknown, because it does not answer`,
       `all topics and ledgers that only ${group} has`,
       `all MQTT sessions and retained messages, and all JMS queues and subscriptions, if ${group} is the home group`,
       `the order of the FIFO message groups and lite topics on ${group}: they continue elsewhere without their unconsumed messages`,
     ]
   }
-  const backlog = await access.at(group).backlog({ readers: await readersOf(access, survey) })
   return [
     ...backlogPhrases(backlog).map((phrase) => `${group} holds ${phrase}`),
+    ...keptPhrases(backlog),
     ...obstaclesToDrain(survey, group),
   ]
 }

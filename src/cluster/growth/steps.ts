@@ -15,6 +15,16 @@ import type {
 import { leaderCall } from '../../admin/admin-call.ts'
 
 /** The consumer groups that read one topic. */
+export interface BacklogRequest {
+  readonly readers: readonly TopicReaders[]
+  /** Absent from a member of an older version, which ignores `keptMessages`. */
+  readonly readsKept?: true
+}
+
+/** A leader of an older version reports nothing about kept messages. */
+export type LeaderBacklog = Omit<GroupBacklog, 'kept' | 'uncountedTopics'> &
+  Partial<Pick<GroupBacklog, 'kept'>>
+
 export interface TopicReaders {
   readonly topic: string
   readonly consumerGroups: readonly string[]
@@ -47,7 +57,7 @@ export interface GroupSteps {
    * Counts the group's unconsumed data. `readers` covers the whole cluster: a reader that is unknown here has consumed nothing
    * here.
    */
-  backlog(request: { readonly readers: readonly TopicReaders[] }): Promise<GroupBacklog>
+  backlog(request: BacklogRequest): Promise<LeaderBacklog>
   standbyProgress(): Promise<StandbyProgress>
   /** Adds the missing groups to the directory. */
   record(request: { readonly groups: readonly KnownGroup[] }): Promise<void>

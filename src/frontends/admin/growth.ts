@@ -25,6 +25,8 @@ export function openGrowth(core: Core): MemberGrowth {
   const { ownGroup } = links
   const steps = new LeaderSteps({
     view: broker.machine,
+    reader: broker.reader,
+    kept: broker.retention.kept,
     log: broker.log,
     catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,

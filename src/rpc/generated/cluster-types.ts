@@ -267,12 +267,27 @@ export interface GroupBacklog {
   readonly graceMs?: number
   /** Present while messages for MQTT subscribers wait to be relayed to the home group: their number. */
   readonly mqttMessages?: number
+  /** The messages that retention must not delete yet, consumed or not. Absent from a leader of an older version. */
+  readonly keptMessages?: number
+  /** The largest parts of `kept_messages`, at most 10. */
+  readonly kept: readonly KeptTopic[]
+  /** If the leader is of an older version: the topics that may keep messages by time. */
+  readonly uncountedTopics: readonly string[]
+}
+
+export interface KeptTopic {
+  readonly topic: string
+  readonly messages: number
+  /** When the retention of the newest kept message ends; 0 if the topic keeps nothing by time. */
+  readonly untilMs: number
+  /** The topic keeps messages until its readers have consumed them. */
+  readonly untilConsumed: boolean
 }
 
 export interface DrainGroupResponse {
   readonly changes: readonly string[]
   readonly backlog: GroupBacklog | null
-  /** The group is draining, its grace period has passed and its backlog is empty. */
+  /** The group is draining, its grace period has passed, its backlog is empty and it keeps no message. */
   readonly drained: boolean
 }
 

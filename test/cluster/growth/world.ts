@@ -180,6 +180,8 @@ export class World {
     const own = { name, clusterId, members: [{ id: 1, peer: `${host}:1`, client: `${host}:2` }, ...lost] }
     const steps = new LeaderSteps({
       view: broker.machine,
+      reader: broker.reader,
+      kept: broker.retention.kept,
       log: broker.log,
       catalog: sim.admin,
       changes: broker.clusterChanges,
