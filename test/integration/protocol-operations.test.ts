@@ -99,7 +99,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   )
 
   expect(await declined('topic', 'delete', 'prices')).toMatch(
-    /2 messages, 0 delayed[^]*audit of shop \(durable, backlog 2, 0 in flight\)/,
+    /2 messages \(2 unconsumed\), 0 delayed[^]*audit of shop \(durable, backlog 2, 0 in flight\)/,
   )
   expect(
     await declined('group', 'reset', 'JMS_QUEUE_orders|2Ein', '--topic', 'orders|2Ein', '--latest'),
@@ -111,7 +111,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   expect(undocumented(page, 'amqp')).toEqual([])
 
   await Promise.all([
-    expect(cli('subscription', 'delete', subscriptionId)).rejects.toThrow('add --yes'),
+    expect(cli('subscription', 'delete', subscriptionId)).rejects.toThrow('2 unconsumed messages: add --yes'),
     expect(cli('connection', 'disconnect', subscriptionId)).rejects.toThrow('there is no AMQP connection'),
   ])
   const changes = await Promise.all([
@@ -120,7 +120,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   ])
   expect(changes.map((text) => text.trim())).toEqual([
     `Closed connection ${connectionId}.`,
-    `{"deleted":${subscriptionId}}`,
+    `{"deleted":${subscriptionId},"unconsumedMessages":2}`,
   ])
   await expect
     .poll(() => [billing.is_open(), audit.is_open(), shop.is_open()], WAIT)

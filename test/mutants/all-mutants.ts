@@ -1,4 +1,5 @@
 /** All written mutants. Each proves that a simulator or a checker can fail; `npm run mutate` measures the other tests. */
+import { ANNOUNCEMENT_MUTANTS } from './announcement-mutants.ts'
 import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
@@ -15,6 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...NODE_MUTANTS,
   ...BROKER_MUTANTS,
+  ...ANNOUNCEMENT_MUTANTS,
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,

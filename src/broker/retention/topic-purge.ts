@@ -3,9 +3,11 @@ import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import { requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import type { Purge, Timer } from '../machine/commands.ts'
+import { heldCount, unconsumedIn } from '../consume/unconsumed.ts'
+import { readersByTopic } from '../groups/backlog.ts'
+import type { Purge, Timer, TopicId } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { QueueView, TopicView } from '../machine/view.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
 import { QUEUES_PER_COMMAND } from './queue-trimmer.ts'
@@ -16,6 +18,10 @@ const TIMERS_PER_COMMAND = 512
 export interface PurgeCounts {
   /** In the queues of the topic, of its lite topics and of its retry topics. */
   readonly messages: number
+  /** In flight or parked below the minimum of those queues. */
+  readonly heldMessages: number
+  /** Those of `messages` and `heldMessages` that a reader has not finished, or that have no reader. */
+  readonly unconsumedMessages: number
   readonly delayedMessages: number
   /** These stay, because their producers decide them. */
   readonly openTransactions: number
@@ -61,7 +67,7 @@ export class TopicPurge {
       for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
         await proposeUntilFinished(log, { type: 'purge', queues: queues.slice(at, at + QUEUES_PER_COMMAND) })
       }
-      this.#purgedMessages += counts.messages + counts.delayedMessages
+      this.#purgedMessages += counts.messages + counts.heldMessages + counts.delayedMessages
       logger.warn({ topic: name, ...counts }, 'topic purged')
       return counts
     })
@@ -78,18 +84,33 @@ export class TopicPurge {
     if (timers.length > 0) await propose()
   }
 
+  #withRetryTopics(topic: TopicView): TopicView[] {
+    const { view } = this.#options
+    return [topic, ...[...view.groups()].flatMap(({ id }) => view.retryTopic(id, topic.id) ?? [])]
+  }
+
   #queues(topic: TopicView): QueueView[] {
     const { view } = this.#options
-    const retryTopics = [...view.groups()].flatMap(({ id }) => view.retryTopic(id, topic.id) ?? [])
-    return [topic, ...retryTopics]
+    return this.#withRetryTopics(topic)
       .flatMap((one) => [...allQueuesOf(view, one)])
       .flatMap((queue) => view.queue(queue) ?? [])
   }
 
   #counts(topic: TopicView): PurgeCounts {
     const { view } = this.#options
+    const readers = readersByTopic(view)
+    const queues = this.#queues(topic)
+    const groupsOf = (id: TopicId): GroupView[] => [...(readers.get(id) ?? [])]
     return {
-      messages: this.#queues(topic).reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      messages: queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      heldMessages: queues.reduce(
+        (sum, queue) => sum + heldCount(view, queue.queue, queue.minOffset, groupsOf(queue.topicId)),
+        0,
+      ),
+      unconsumedMessages: this.#withRetryTopics(topic).reduce(
+        (sum, one) => sum + unconsumedIn(view, one, groupsOf(one.id)),
+        0,
+      ),
       delayedMessages: view.timersByTopic.get(topic.id) ?? 0,
       openTransactions: view.transactionsByTopic.get(topic.id) ?? 0,
     }

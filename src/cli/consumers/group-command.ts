@@ -12,7 +12,8 @@ import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc
 import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
-import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
+import { announceAndConfirm } from '../input/announcement.ts'
+import type { ConfirmOptions } from '../input/confirmation.ts'
 import { previewGroupDeletion } from '../topics/deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
@@ -202,13 +203,15 @@ function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatu
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
-  if (!(await confirmOnTerminal(options, `Delete group ${name}?`, () => previewGroupDeletion(name, options))))
-    return
+  const announced = await announceAndConfirm(options, `Delete group ${name}?`, () =>
+    previewGroupDeletion(name, options),
+  )
+  if (announced === undefined) return
   const { warnings } = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DeleteGroup', { name })),
   )
   if (options.json === true) {
-    say(JSON.stringify(warnings.length === 0 ? { deleted: name } : { deleted: name, warnings }))
+    say(JSON.stringify({ deleted: name, ...announced, ...(warnings.length > 0 && { warnings }) }))
     return
   }
   say(`Deleted consumer group ${name}.`)

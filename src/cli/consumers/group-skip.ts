@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
-import { confirmOnTerminal } from '../input/confirmation.ts'
+import { announceAndConfirm, type Preview } from '../input/announcement.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { say } from '../output/terminal.ts'
@@ -32,9 +32,14 @@ async function skip(group: string, options: SkipOptions): Promise<void> {
   const { topic, queue: queueId, offset, deadLetter = false } = options
   const scope = scopeOf(options).brokerGroups.join(',')
   const message = `message ${topic}[${scope === '' ? '' : `${scope}/`}${queueId}]@${offset}`
-  const preview = async (): Promise<string[] | undefined> =>
-    deadLetter ? undefined : [`Group ${group} will not get this message again. --dead-letter would keep it.`]
-  if (!(await confirmOnTerminal(options, `Skip ${message}?`, preview))) return
+  const preview = async (): Promise<Preview | undefined> =>
+    deadLetter
+      ? undefined
+      : {
+          lines: [`Group ${group} will not get this message again. --dead-letter would keep it.`],
+          unconsumed: 1,
+        }
+  if (!(await announceAndConfirm(options, `Skip ${message}?`, preview))) return
   const request = { group, topic, queueId, offset, deadLetter }
   const { skipped } = await withAdmin(options, (client) =>
     withTopicHint(client, topic, () =>

@@ -26,22 +26,27 @@ export interface ConfirmOptions {
  * the lines to show first, or `undefined` if nothing would be lost. A user may delete what they cannot describe.
  */
 export async function confirmOnTerminal(
-  { yes, json }: ConfirmOptions,
+  options: ConfirmOptions,
   question: string,
   preview: () => Promise<readonly string[] | undefined>,
 ): Promise<boolean> {
-  const { stdin, stdout, stderr } = process
-  if (yes === true || json === true || !(stdin.isTTY && stdout.isTTY && stderr.isTTY)) return true
+  if (!isAsked(options)) return true
   const lines = await preview().catch((error: unknown) => {
     if (!(error instanceof BrokerError) || error.code !== 'FORBIDDEN') throw error
     return [`What would be lost cannot be shown: ${error.message}`]
   })
   if (lines === undefined) return true
   for (const line of lines) note(escapeLineBreaks(line))
-  if (await isConfirmed(question, stdin, stderr)) return true
+  if (await isConfirmed(question, process.stdin, process.stderr)) return true
   process.exitCode = EXIT.failed
   note('Nothing was changed.')
   return false
+}
+
+/** Whether `confirmOnTerminal` asks. */
+export function isAsked({ yes, json }: ConfirmOptions): boolean {
+  const { stdin, stdout, stderr } = process
+  return yes !== true && json !== true && stdin.isTTY && stdout.isTTY && stderr.isTTY
 }
 
 /** Only `y` and `yes` confirm. Ctrl-C and the end of the input do not. */

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import type { AmqpCalls, ListAmqpBacklogsRequest } from '../../rpc/generated/amqp-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
-import { confirmDeletion } from '../input/confirmation.ts'
+import { announceDeletion } from '../input/announcement.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import {
@@ -12,6 +12,7 @@ import {
   subscriptionsText,
   summaryText,
 } from '../output/amqp-text.ts'
+import { subscriptionDeletion } from '../topics/deletion-previews.ts'
 import { addDestinationCommands } from './destination-commands.ts'
 import { HOME_CALL_MS, pageOf, type PageOptions, print, printPage, withPageOptions } from './home-commands.ts'
 
@@ -99,9 +100,10 @@ function addSubscriptionCommands(subscription: Command): void {
     .description('delete a subscription with its backlog, and close its consumers')
     .option('--yes', 'skip the confirmation')
     .action(async (id: number, options: CommonOptions & { readonly yes?: true }) => {
-      if (options.yes !== true && !(await confirmDeletion(`subscription ${id} with its backlog`))) return
+      const announced = await announceDeletion(options, () => subscriptionDeletion(id, options))
+      if (announced === undefined) return
       await call(options, 'DeleteSubscription', { id })
-      print(options, { deleted: id }, () => `Deleted subscription ${id}.`)
+      print(options, { deleted: id, ...announced }, () => `Deleted subscription ${id}.`)
     })
 }
 

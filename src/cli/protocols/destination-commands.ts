@@ -10,11 +10,12 @@ import { withDisplayNames } from '../../base/text/display-names.ts'
 import type { AmqpCalls } from '../../rpc/generated/amqp-types.ts'
 import { withAdmin } from '../clients/admin-calls.ts'
 import { callerOf } from '../clients/service-calls.ts'
-import { confirmDeletion } from '../input/confirmation.ts'
+import { announceDeletion, type Deletion } from '../input/announcement.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { queuesText, subscriptionsText } from '../output/amqp-text.ts'
 import { topicText } from '../output/topic-text.ts'
 import { HOME_CALL_MS, print } from './home-commands.ts'
+import { messagesText, purgeCounts, unconsumedOf } from '../topics/deletion-previews.ts'
 import { addPurgeCommand } from '../topics/storage-commands.ts'
 
 const call = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
@@ -116,12 +117,18 @@ async function remove(
 ): Promise<void> {
   const name = await topicOf(kind, address, options)
   const { groups } = await withAdmin(options, (client) => client.call('DescribeTopic', { name }))
-  const what = `destination ${address} with its messages and subscriptions`
-  if (options.yes !== true && !(await confirmDeletion(what))) return
+  const describeLoss = async (): Promise<Deletion> => {
+    const counts = await purgeCounts(name, options)
+    const delayed = counts?.delayedMessages ? `, ${counts.delayedMessages} delayed ones` : ''
+    const what = `destination ${address} with ${counts ? messagesText(counts) : 'its messages'}${delayed} and its subscriptions`
+    return { what, unconsumed: unconsumedOf(counts) }
+  }
+  const announced = await announceDeletion(options, describeLoss)
+  if (announced === undefined) return
   await withAdmin(options, async (client) => {
     await client.call('DeleteTopic', { name })
     if (groups.includes(queueGroupName(name)))
       await client.call('DeleteGroup', { name: queueGroupName(name) })
   })
-  print(options, { deleted: address }, () => `Deleted destination ${address}.`)
+  print(options, { deleted: address, ...announced }, () => `Deleted destination ${address}.`)
 }

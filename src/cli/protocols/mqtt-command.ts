@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { BrokerError } from '../../base/errors.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import { callerOf } from '../clients/service-calls.ts'
+import { announceDeletion, type Deletion } from '../input/announcement.ts'
 import { confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
 import { countText } from '../../ops/format.ts'
@@ -152,14 +153,19 @@ async function disconnect(clientId: string, options: CommonOptions): Promise<voi
 
 async function deleteSession(clientId: string, options: ConfirmedOptions): Promise<void> {
   const id = JSON.stringify(clientId)
-  if (options.yes !== true) {
+  const describe = async (): Promise<Deletion> => {
     const { session, subscriptions } = await call(options, 'GetSession', { clientId })
-    const waiting = countText((session?.backlog ?? 0) + (session?.inFlight ?? 0), 'unacknowledged message')
-    const what = `session ${id} with ${countText(subscriptions.length, 'subscription')} and ${waiting}`
-    if (!(await confirmDeletion(what))) return
+    const unconsumed = (session?.backlog ?? 0) + (session?.inFlight ?? 0)
+    const waiting = countText(unconsumed, 'unacknowledged message')
+    return {
+      what: `session ${id} with ${countText(subscriptions.length, 'subscription')} and ${waiting}`,
+      unconsumed,
+    }
   }
+  const announced = await announceDeletion(options, describe)
+  if (announced === undefined) return
   await call(options, 'DeleteSession', { clientId })
-  print(options, { deleted: clientId }, () => `Deleted session ${id}.`)
+  print(options, { deleted: clientId, ...announced }, () => `Deleted session ${id}.`)
 }
 
 async function showRetained(name: string, options: CommonOptions & { readonly raw?: true }): Promise<void> {

@@ -4,10 +4,11 @@ import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
-import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
+import type { PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
 import { callerOf } from '../clients/service-calls.ts'
+import type { Deletion, Preview } from '../input/announcement.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
 import { countText } from '../../ops/format.ts'
 import { HOME_CALL_MS } from '../protocols/home-commands.ts'
@@ -16,25 +17,47 @@ const NAMES_SHOWN_MAX = 20
 const callAmqp = callerOf<AmqpCalls>('dledger.v1.Amqp', HOME_CALL_MS)
 const callStorage = callerOf<StorageCalls>('dledger.v1.Storage', HOME_CALL_MS)
 
-export async function previewTopicDeletion(name: string, options: CommonOptions): Promise<string[]> {
+export async function previewTopicDeletion(name: string, options: CommonOptions): Promise<Preview> {
   const { summary, groups } = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DescribeTopic', { name })),
   )
-  const counts = await unlessRefused(
-    callStorage(options, 'PurgeTopic', { ...scopeOf(options), name, dryRun: true }),
-  )
+  const counts = await purgeCounts(name, options)
   const subscriptions = await subscriptionsOf(name, groups, options)
   const others = groups.filter((group) => !subscriptions.some((one) => one.group === group))
   const pending = counts
     ? `${countText(counts.delayedMessages, 'delayed message')} and ${countText(counts.openTransactions, 'open transaction')}`
     : 'and any delayed messages and open transactions'
-  return [
+  const lines = [
     `Deleting topic ${name} deletes:`,
-    `  ${countText(counts?.messages ?? summary?.messageCount ?? 0, 'message')}, ${pending}`,
+    `  ${messagesText(counts ?? { messages: summary?.messageCount ?? 0 })}, ${pending}`,
     ...listed(`the positions and retries of ${countText(others.length, 'consumer group')}`, others),
     ...listed(countText(subscriptions.length, 'JMS subscription'), subscriptions.map(subscriptionText)),
     'MQTT subscriptions, their backlogs and retained messages stay.',
   ]
+  return { lines, unconsumed: unconsumedOf(counts) }
+}
+
+/** What a purge or a deletion of the topic would delete; `undefined` if the members do not tell. */
+export function purgeCounts(name: string, options: CommonOptions): Promise<PurgeTopicResponse | undefined> {
+  return unlessRefused(callStorage(options, 'PurgeTopic', { ...scopeOf(options), name, dryRun: true }))
+}
+
+/** Delayed messages are unconsumed too. */
+export function unconsumedOf(counts: PurgeTopicResponse | undefined): number | undefined {
+  return counts?.unconsumedMessages === undefined
+    ? undefined
+    : counts.unconsumedMessages + counts.delayedMessages
+}
+
+/** Such as `5 messages (2 unconsumed)`. */
+export function messagesText({
+  messages,
+  heldMessages = 0,
+  unconsumedMessages,
+}: Pick<PurgeTopicResponse, 'messages' | 'heldMessages' | 'unconsumedMessages'>): string {
+  const unconsumed =
+    unconsumedMessages === undefined ? 'unconsumed ones not counted' : `${unconsumedMessages} unconsumed`
+  return `${countText(messages + heldMessages, 'message')} (${unconsumed})`
 }
 
 /** `undefined` unless the topic has messages, and its retention time may become shorter. */
@@ -59,17 +82,54 @@ export async function previewRetention(
   ]
 }
 
-export async function previewGroupDeletion(name: string, options: CommonOptions): Promise<string[]> {
+export async function previewGroupDeletion(name: string, options: CommonOptions): Promise<Preview> {
   const { summary, queues } = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DescribeGroup', { name })),
   )
+  const { delayedRetries = 0, deadLetters = 0 } =
+    (await unlessRefused(withAdmin(options, (client) => client.call('InspectGroup', { group: name })))) ?? {}
   const topics = [...new Set(queues.map(({ topic }) => topic))]
-  return [
+  const unconsumed = (summary?.lag ?? 0) + delayedRetries
+  const lines = [
     `Deleting consumer group ${name} deletes:`,
-    `  its retries, and its backlog of ${countText(summary?.lag ?? 0, 'message')}`,
+    `  its backlog of ${countText(unconsumed, 'unconsumed message')}, retries and ${summary?.inFlight ?? 0} in flight included`,
     ...listed(`its positions in ${countText(topics.length, 'topic')}`, topics),
     ...(isJmsGroup(name) ? ['  the JMS queue position or subscription that it stands for'] : []),
+    ...(deadLetters > 0
+      ? [`The group no longer keeps its ${countText(deadLetters, 'dead letter')} from retention.`]
+      : []),
   ]
+  return { lines, unconsumed }
+}
+
+/** `undefined` if the forward has copied every message, or does not exist. */
+export async function previewForwardStop(
+  from: string,
+  to: string,
+  options: CommonOptions,
+): Promise<Preview | undefined> {
+  const { forwards } = await withAdmin(options, (client) => client.call('ListForwards', {}))
+  const waiting = forwards.find((one) => one.from === from && one.to === to)?.waiting ?? 0
+  if (waiting === 0) return undefined
+  return {
+    lines: [`${countText(waiting, 'message')} of ${from} will not be copied to ${to}.`],
+    unconsumed: waiting,
+  }
+}
+
+/** The subscription with its number of unconsumed messages, if the user may list it. */
+export async function subscriptionDeletion(id: number, options: CommonOptions): Promise<Deletion> {
+  let cursor = ''
+  do {
+    const page = await unlessRefused(callAmqp(options, 'ListSubscriptions', { limit: HOME_LIST_MAX, cursor }))
+    const found = page?.subscriptions.find((one) => one.id === id)
+    if (found !== undefined) {
+      const unconsumed = found.backlog + found.inFlight
+      return { what: `subscription ${id} with ${countText(unconsumed, 'unconsumed message')}`, unconsumed }
+    }
+    cursor = page?.next ?? ''
+  } while (cursor !== '')
+  return { what: `subscription ${id} with its backlog`, unconsumed: undefined }
 }
 
 /** `undefined` if a reset to `targets` moves the group past no message that it has yet to consume. */

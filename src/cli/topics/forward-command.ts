@@ -6,6 +6,8 @@ import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts
 import { say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import { announceAndConfirm, type Preview } from '../input/announcement.ts'
+import { previewForwardStop } from './deletion-previews.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
@@ -18,6 +20,7 @@ Each message is copied exactly once, also across failovers and restarts. Forward
 `
 
 interface ForwardOptions extends CommonOptions {
+  readonly yes?: true
   readonly start: 'earliest' | 'latest'
   readonly stop?: boolean
 }
@@ -32,6 +35,7 @@ export function addForwardCommands(topic: Command): void {
         .default('earliest'),
     )
     .option('--stop', 'stop forwarding; copied messages are kept')
+    .option('--yes', 'skip the confirmation of --stop on a terminal')
     .addHelpText('before', EXAMPLES)
     .action(forward)
   withCommonOptions(topic.command('forwards'))
@@ -41,6 +45,11 @@ export function addForwardCommands(topic: Command): void {
 
 async function forward(from: string, to: string, options: ForwardOptions): Promise<void> {
   const stops = options.stop === true
+  const preview = (): Promise<Preview | undefined> => previewForwardStop(from, to, options)
+  const announced = stops
+    ? await announceAndConfirm(options, `Stop forwarding ${from} to ${to}?`, preview)
+    : {}
+  if (announced === undefined) return
   const status = await withAdmin(options, async (client) => {
     const missing = (await client.topicNames()).includes(from) ? to : from
     return withTopicHint(client, missing, async () => {
@@ -50,7 +59,8 @@ async function forward(from: string, to: string, options: ForwardOptions): Promi
       return forwards.find((one) => one.from === from && one.to === to)
     })
   })
-  if (options.json === true) say(JSON.stringify(stops ? { stopped: { from, to } } : { from, to, ...status }))
+  if (options.json === true)
+    say(JSON.stringify(stops ? { stopped: { from, to }, ...announced } : { from, to, ...status }))
   else if (stops) say(`Stopped forwarding ${from} to ${to}.`)
   else say(`Forwarding ${from} to ${to}. To see the progress: ${cliCommand()} topic forwards`)
 }

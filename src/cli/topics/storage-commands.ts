@@ -7,7 +7,7 @@ import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { reportCoverage, scopeOf } from '../clients/cluster-scope.ts'
 import { openFailoverClient } from '../../ops/clients/connections.ts'
 import { EXIT } from '../../ops/exit-codes.ts'
-import { confirmDeletion } from '../input/confirmation.ts'
+import { announceDeletion, type Deletion } from '../input/announcement.ts'
 import {
   type CommonOptions,
   type ConfirmedOptions,
@@ -19,6 +19,7 @@ import { note, say } from '../output/terminal.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { type CompactionTarget, compactLog, type MemberResult } from '../../ops/compaction/compact-log.ts'
 import { terminalOperator } from '../terminal-operator.ts'
+import { messagesText, unconsumedOf } from './deletion-previews.ts'
 import { RealClock } from '../../store/real-clock.ts'
 
 const EXAMPLES = `Examples:
@@ -83,10 +84,11 @@ async function purge(name: string, options: ConfirmedOptions): Promise<void> {
       }),
     )
   const dryRun = options.dryRun === true
-  if (!dryRun && options.yes !== true) {
-    const what = `${countsText(await call(true))} of topic ${name}`
-    if (!(await confirmDeletion(what))) return
+  const describe = async (): Promise<Deletion> => {
+    const counts = await call(true)
+    return { what: `${countsText(counts)} of topic ${name}`, unconsumed: unconsumedOf(counts) }
   }
+  if (!dryRun && !(await announceDeletion(options, describe))) return
   const counts = await call(dryRun)
   if (options.json === true) return say(JSON.stringify({ topic: name, dryRun, ...counts }))
   say(`${dryRun ? 'Would purge' : 'Purged'} ${countsText(counts)} of topic ${displayName(name)}.`)
@@ -94,9 +96,9 @@ async function purge(name: string, options: ConfirmedOptions): Promise<void> {
   if (!dryRun) note(`To free their disk space now: ${cliCommand()} log compact`)
 }
 
-function countsText({ messages, delayedMessages }: PurgeTopicResponse): string {
-  const queued = `${messages} message${messages === 1 ? '' : 's'}`
-  return delayedMessages === 0 ? queued : `${queued} and ${delayedMessages} delayed ones`
+function countsText(counts: PurgeTopicResponse): string {
+  const queued = messagesText(counts)
+  return counts.delayedMessages === 0 ? queued : `${queued} and ${counts.delayedMessages} delayed ones`
 }
 
 async function compact(options: CompactOptions): Promise<void> {

@@ -5,6 +5,7 @@ import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
+import { announceAndConfirm } from '../input/announcement.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import { previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
@@ -148,12 +149,14 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
-  if (!(await confirmOnTerminal(options, `Delete topic ${name}?`, () => previewTopicDeletion(name, options))))
-    return
+  const announced = await announceAndConfirm(options, `Delete topic ${name}?`, () =>
+    previewTopicDeletion(name, options),
+  )
+  if (announced === undefined) return
   await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DeleteTopic', { name })),
   )
-  if (options.json === true) return say(JSON.stringify({ deleted: name }))
+  if (options.json === true) return say(JSON.stringify({ deleted: name, ...announced }))
   say(`Deleted topic ${name}.`)
   note(`To free its disk space now: ${cliCommand()} log compact`)
 }

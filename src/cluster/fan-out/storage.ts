@@ -22,6 +22,10 @@ export async function purgeTopic(
   const purge = (on: GroupClient): Promise<PurgeTopicResponse> => storage(on)('PurgeTopic', { name, dryRun })
   const { parts } = await changeGroups(cluster, request, purge, ['TOPIC_NOT_FOUND'])
   return {
+    ...(parts.every(({ value }) => value.unconsumedMessages !== undefined) && {
+      heldMessages: sumOf(parts, (value) => value.heldMessages ?? 0),
+      unconsumedMessages: sumOf(parts, (value) => value.unconsumedMessages ?? 0),
+    }),
     messages: sumOf(parts, (value) => value.messages),
     delayedMessages: sumOf(parts, (value) => value.delayedMessages),
     openTransactions: sumOf(parts, (value) => value.openTransactions),

@@ -42,6 +42,13 @@ export interface PurgeTopicResponse {
   readonly delayedMessages: number
   /** These are not deleted. */
   readonly openTransactions: number
+  /**
+   * Deleted in addition to `messages`: those below the minimum of their queue that groups have in flight or parked.
+   * This field and the next are absent if a broker group of an older version holds the topic.
+   */
+  readonly heldMessages?: number
+  /** Those of `messages` and `held_messages` that a consumer group or a forward has not finished, or that have no reader. */
+  readonly unconsumedMessages?: number
 }
 
 export interface PlanCompactionRequest {

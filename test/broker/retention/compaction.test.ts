@@ -444,7 +444,13 @@ describe('a purge', () => {
     const dead = await deadLetter(sim, 'noisy')
     await sim.finish(sim.receive({ topic: 'noisy', messagesMax: 2 }))
     await sim.finish(deadLetters.redrive({ group: 'g', to: 'noisy', until }))
-    const counts = { messages: 11, delayedMessages: 0, openTransactions: 0 }
+    const counts = {
+      messages: 11,
+      heldMessages: 0,
+      unconsumedMessages: 9,
+      delayedMessages: 0,
+      openTransactions: 0,
+    }
     expect(await sim.finish(retention.purge.preview('noisy'))).toEqual(counts)
     expect(await sim.finish(retention.purge.run('noisy'))).toEqual(counts)
     expect([machine.inFlightInAll, retention.purge.purgedMessages]).toEqual([0, 11])

@@ -361,6 +361,12 @@ test('a purge adds up the groups that have the topic, and fails while one of the
     messages: 4,
     delayedMessages: 2,
   })
+  const counted = { PurgeTopic: { messages: 2, heldMessages: 1, unconsumedMessages: 3 } }
+  expect(await purgeTopic(world(counted, counted).cluster, request)).toMatchObject({
+    heldMessages: 2,
+    unconsumedMessages: 6,
+  })
+  expect(await purgeTopic(world(counted, purged).cluster, request)).not.toHaveProperty('unconsumedMessages')
   const absent = world(purged, { PurgeTopic: 'TOPIC_NOT_FOUND' })
   expect(await purgeTopic(absent.cluster, request)).toMatchObject({ messages: 2 })
   await expect(purgeTopic(world(purged, {}).cluster, request)).rejects.toMatchObject({ code: 'INCOMPLETE' })

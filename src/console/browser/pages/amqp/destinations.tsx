@@ -24,6 +24,7 @@ import {
   visible,
 } from '../../kit/index.ts'
 import { shared } from '../catalog/strings.ts'
+import { withUnconsumedOfTopic } from '../catalog/unconsumed.ts'
 import { t } from './strings.ts'
 
 export function TopicList(): JSX.Element {
@@ -101,8 +102,14 @@ export function DestinationActions({
   const button = (label: string, body: string, action: () => Promise<void>): JSX.Element => (
     <Button
       size="small"
-      onClick={() =>
-        confirm({ title: `${label} ${address}`, body, confirmLabel: label, typeToConfirm: address, action })
+      onClick={async () =>
+        confirm({
+          title: `${label} ${address}`,
+          body: await withUnconsumedOfTopic(body, name),
+          confirmLabel: label,
+          typeToConfirm: address,
+          action,
+        })
       }
     >
       {label}

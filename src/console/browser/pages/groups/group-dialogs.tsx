@@ -19,6 +19,7 @@ import { useAttributes } from '../catalog/attributes.tsx'
 import { durationIn, durationText, timeIn } from '../catalog/input.ts'
 import { BrokerGroupsField, useForm } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
+import { withUnconsumedOfGroup } from '../catalog/unconsumed.ts'
 import { t } from './strings.ts'
 
 interface Form
@@ -110,7 +111,7 @@ export function GroupDialog(props: {
 }
 
 /** Asks for the group's name, deletes the group and returns to the list. */
-export function deleteGroup(name: string): Promise<boolean> {
+export async function deleteGroup(name: string): Promise<boolean> {
   const action = async (): Promise<void> => {
     const { warnings } = await rpc('dledger.v1.Admin/DeleteGroup', { name })
     toast(shared.deleted(name))
@@ -119,7 +120,7 @@ export function deleteGroup(name: string): Promise<boolean> {
   }
   return confirm({
     title: t.deleteTitle(name),
-    body: t.deleteBody,
+    body: await withUnconsumedOfGroup(t.deleteBody, name),
     confirmLabel: t.deleteGroup,
     typeToConfirm: name,
     action,

@@ -11,6 +11,7 @@ import {
   type Column,
   confirm,
   Empty,
+  formatNumber,
   FormDialog,
   Loaded,
   rpc,
@@ -89,10 +90,10 @@ function columns(): Column<ForwardStatus>[] {
   ]
 }
 
-function stop({ from, to }: ForwardStatus): Promise<boolean> {
+function stop({ from, to, waiting }: ForwardStatus): Promise<boolean> {
   return confirm({
     title: t.stopForward,
-    body: t.stopBody(from, to),
+    body: t.stopBody(from, to, formatNumber(waiting)),
     confirmLabel: t.stopForward,
     action: () => rpc('dledger.v1.Admin/StopForward', { from, to }),
   })

@@ -58,7 +58,8 @@ export const t = strings({
     latest: 'New messages only',
     stop: 'Stop',
     stopForward: 'Stop forward',
-    stopBody: (from: string, to: string) => `Messages of ${from} will no longer be copied to ${to}.`,
+    stopBody: (from: string, to: string, count: string) =>
+      `Messages of ${from} will no longer be copied to ${to}. Not copied yet: ${count}.`,
     sendTitle: 'Send a test message',
     send: 'Send',
     body: 'Body',
@@ -137,7 +138,7 @@ export const t = strings({
     latest: '仅新消息',
     stop: '停止',
     stopForward: '停止转发',
-    stopBody: (from, to) => `${from} 的消息将不再复制到 ${to}。`,
+    stopBody: (from, to, count) => `${from} 的消息将不再复制到 ${to}。尚未复制：${count} 条。`,
     sendTitle: '发送测试消息',
     send: '发送',
     body: '消息体',

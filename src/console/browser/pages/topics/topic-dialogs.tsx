@@ -18,6 +18,7 @@ import {
 import { labelOf, useAttributes } from '../catalog/attributes.tsx'
 import { BrokerGroupsField, useForm } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
+import { withUnconsumedOfTopic } from '../catalog/unconsumed.ts'
 import { t } from './strings.ts'
 import { type TopicType, TYPES, typeOf } from './topic-kinds.tsx'
 
@@ -96,7 +97,7 @@ export function EditTopicDialog({
 }
 
 /** Asks for the topic's name, deletes the topic and returns to the list. */
-export function deleteTopic(name: string): Promise<boolean> {
+export async function deleteTopic(name: string): Promise<boolean> {
   const action = async (): Promise<void> => {
     await rpc('dledger.v1.Admin/DeleteTopic', { name })
     toast(shared.deleted(name))
@@ -104,7 +105,7 @@ export function deleteTopic(name: string): Promise<boolean> {
   }
   return confirm({
     title: t.deleteTitle(name),
-    body: t.deleteBody,
+    body: await withUnconsumedOfTopic(t.deleteBody, name),
     confirmLabel: t.deleteTopic,
     typeToConfirm: name,
     action,

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest'
+import { queueOffset } from '../../../src/base/brand.ts'
+import { keptTopics } from '../../../src/broker/groups/kept-topics.ts'
+import { groupRequest } from '../../support/sim-broker.ts'
+import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
+
+async function unconsumed({ sim }: RetentionWorld): Promise<number> {
+  return (await sim.finish(sim.broker.retention.purge.preview('t'))).unconsumedMessages
+}
+
+test('a message is unconsumed, once, until its slowest group and every forward have finished it', async () => {
+  const world = await RetentionWorld.start()
+  const { sim } = world
+  await sim.send('t', numbered('m', 10))
+  expect(await unconsumed(world)).toBe(10)
+  await sim.finish(sim.admin.createGroup(groupRequest('slow', 'earliest', 0, 9)))
+  await world.ack((await sim.finish(sim.receive({ messagesMax: 8 }))).slice(2))
+  await world.ack((await sim.finish(sim.receive({ group: 'slow', messagesMax: 5 }))).slice(1))
+  // Offsets 0 and 1 are in flight, and `slow` has yet to receive 5 to 9.
+  expect(await unconsumed(world)).toBe(7)
+  await sim.finish(sim.admin.updateTopic({ name: 'fill', permission: 2 }))
+  await world.propose({ type: 'startForward', from: 1, to: 2, start: 'earliest' })
+  expect(await unconsumed(world)).toBe(10)
+})
+
+test('messages in flight below the minimum count as unconsumed and as kept', async () => {
+  const world = await RetentionWorld.start()
+  const { sim } = world
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await sim.send('t', numbered('m', 5))
+  await world.ack((await sim.finish(sim.receive({ messagesMax: 4, invisibleMs: 600_000 }))).slice(3))
+  await world.retain()
+  await world.propose({ type: 'trim', queues: [{ queue: QUEUE, minOffset: queueOffset(4) }] })
+  const { machine: view, reader, retention } = sim.broker
+  expect(await sim.finish(retention.purge.preview('t'))).toMatchObject({
+    messages: 1,
+    heldMessages: 3,
+    unconsumedMessages: 4,
+  })
+  expect(await sim.finish(keptTopics({ view, reader, kept: retention.kept }))).toEqual([
+    { topic: 't', messages: 4, untilMs: 0, untilConsumed: true },
+  ])
+})

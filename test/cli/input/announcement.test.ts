@@ -1,0 +1,67 @@
+/** What the commands that end unconsumed messages print in a script, for given responses. */
+import { Command } from 'commander'
+import { afterEach, expect, test, vi } from 'vitest'
+import { BrokerError, type ErrorCode } from '../../../src/base/errors.ts'
+import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
+import { addAmqpCommand } from '../../../src/cli/protocols/amqp-command.ts'
+import { addMqttCommand } from '../../../src/cli/protocols/mqtt-command.ts'
+import { addTopicCommand } from '../../../src/cli/topics/topic-command.ts'
+import { FailoverClient } from '../../../src/client/failover-client.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+const COUNTS = { messages: 2, delayedMessages: 0, openTransactions: 0 }
+const RESPONSES: Readonly<Record<string, object | ErrorCode>> = {
+  DescribeTopic: { summary: { messageCount: 2, destination: 1 }, groups: [] },
+  PurgeTopic: { ...COUNTS, heldMessages: 7, unconsumedMessages: 7 },
+  DescribeGroup: { summary: { lag: 5, inFlight: 1 }, queues: [] },
+  InspectGroup: { delayedRetries: 2, deadLetters: 0 },
+  DeleteGroup: { warnings: [] },
+  ListTopics: { topics: [] },
+  ListForwards: { forwards: [{ from: 't', to: 'u', waiting: 7 }] },
+  ListSubscriptions: { subscriptions: [{ id: 3, backlog: 4, inFlight: 3 }], next: '' },
+  GetSession: { session: { backlog: 4, inFlight: 3 }, subscriptions: [] },
+}
+
+/** Returns the output and, between its lines, the name of each call that is no dry run. */
+async function run(line: string, responses: typeof RESPONSES = {}): Promise<string> {
+  let events = ''
+  const record = (text: string | Uint8Array): boolean => Boolean((events += String(text)))
+  vi.spyOn(FailoverClient.prototype, 'call').mockImplementation(async (name, request) => {
+    const response = { ...RESPONSES, ...responses }[String(name)] ?? {}
+    if (typeof response === 'string') throw new BrokerError(response, response)
+    if ((request as { dryRun?: boolean }).dryRun !== true) record(`<${String(name)}>`)
+    return response
+  })
+  for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockImplementation(record)
+  const program = new Command()
+  for (const add of [addTopicCommand, addGroupCommand, addAmqpCommand, addMqttCommand]) add(program)
+  await program.parseAsync(line.split(' '), { from: 'user' })
+  return events
+}
+
+test.each([
+  ['topic delete t', /9 messages \(7 unconsumed\)[^]*<DeleteTopic>/],
+  ['topic purge t --yes', /9 messages \(7 unconsumed\)[^]*<PurgeTopic>/],
+  ['topic forward t u --stop', /7 messages of t will not be copied to u[^]*<StopForward>/],
+  ['group delete g --yes', /7 unconsumed messages[^]*<DeleteGroup>/],
+  ['amqp queue delete t --yes', /9 messages \(7 unconsumed\)[^]*<DeleteTopic>/],
+  ['amqp subscription delete 3 --yes', /7 unconsumed messages[^]*<DeleteSubscription>/],
+  ['mqtt session delete c --yes', /7 unacknowledged messages[^]*<DeleteSession>/],
+])('%s gives the count before it acts, and with --json prints only JSON', async (line, expected) => {
+  expect(await run(line)).toMatch(expected)
+  const json = (await run(`${line} --json`)).replaceAll(/<\w+>/g, '')
+  expect(JSON.parse(json)).toMatchObject({ unconsumedMessages: 7 })
+})
+
+test('a member that does not count unconsumed messages is not taken to have none', async () => {
+  expect(await run('topic purge t --dry-run', { PurgeTopic: COUNTS })).toContain(
+    'unconsumed ones not counted',
+  )
+})
+
+test('a script that may delete but not describe still deletes', async () => {
+  expect(await run('group delete g', { DescribeGroup: 'FORBIDDEN' })).toMatch(
+    /cannot be shown[^]*<DeleteGroup>/,
+  )
+})
