@@ -37,6 +37,31 @@ export async function resetTargets(source: ResetSource, request: ResetRequest): 
   return offsets
 }
 
+/** An upper bound on the unconsumed messages that a reset to `targets` skips. */
+export function estimateSkipped(
+  described: GroupDescription,
+  request: ResetRequest,
+  targets: readonly QueueOffset[],
+): number {
+  const offsets = new Map(targets.map((one) => [`${one.brokerGroup}/${one.queueId}`, one.offset]))
+  let skipped = skippedRetries(described, request)
+  for (const queue of described.queues.filter((one) => one.topic === request.topic)) {
+    const offset = offsets.get(`${queue.brokerGroup}/${queue.queueId}`) ?? 0
+    skipped += Math.min(queue.lag, Math.max(0, offset - queue.committed))
+  }
+  return skipped
+}
+
+/** A reset of the whole topic to its end also skips the redriven messages in the group's retry topic. */
+export function skippedRetries(
+  { queues }: GroupDescription,
+  { group, topic, to, queueId }: ResetRequest,
+): number {
+  if (to !== 'latest' || queueId !== undefined) return 0
+  const retryTopic = `%RETRY%${group}+${topic}`
+  return queues.reduce((sum, one) => sum + (one.topic === retryTopic ? one.lag : 0), 0)
+}
+
 function queuesOf(
   { topic: { queues, liteTopics }, group: described }: ResetSource,
   { group, topic, queueId, to }: ResetRequest,

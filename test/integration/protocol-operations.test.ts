@@ -103,7 +103,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
   )
   expect(
     await declined('group', 'reset', 'JMS_QUEUE_orders|2Ein', '--topic', 'orders|2Ein', '--latest'),
-  ).toContain('skip up to 3 unconsumed')
+  ).toContain('skips 3 unconsumed')
 
   const page = await scrape()
   expect(page.by('group', 'rocketmq_dledger_amqp_backlog_messages')).toEqual({ 'broker-a': 5 })

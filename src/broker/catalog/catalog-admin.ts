@@ -19,10 +19,12 @@ import { checkGroup, checkMillis, checkNewTopic } from '../../base/text/request-
 import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
+import { HeldMessages } from './held-messages.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
 import { requireTopicLevel } from './level-checks.ts'
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
+import type { Balance } from '../machine/consume/balance.ts'
 import { type Losses, NO_LOSSES } from '../machine/retention/losses.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
@@ -51,6 +53,8 @@ export interface TopicUpdate extends Partial<TopicSettings> {
 export interface TopicSummary extends TopicSettings {
   readonly name: string
   readonly messageCount: number
+  /** Not part of `messageCount`: in flight or parked below the minimum of their queue. */
+  readonly heldMessages?: number
   readonly createdMs: number
   readonly isStatic?: boolean
 }
@@ -61,6 +65,7 @@ export interface TopicDescription {
     readonly queueId: number
     readonly minOffset: number
     readonly nextOffset: number
+    readonly heldMessages?: number
     readonly redriven?: { readonly offsets: readonly number[] }
   }[]
   readonly groups: readonly string[]
@@ -104,6 +109,7 @@ export interface GroupDescription {
   readonly summary: GroupSummary
   readonly queues: readonly GroupQueueStatus[]
   readonly losses: Losses
+  readonly balance?: Balance
 }
 
 /** Creates, describes, updates and deletes topics and groups. Changes run only on the leader. */
@@ -216,7 +222,8 @@ export class CatalogAdmin {
   }
 
   listTopics(names?: NameSelector): readonly TopicSummary[] {
-    return selectByName(this.#view.topics(), names).map((topic) => this.#topicSummary(topic))
+    const held = new HeldMessages(this.#view)
+    return selectByName(this.#view.topics(), names).map((topic) => this.#topicSummary(topic, held))
   }
 
   describeTopic(name: string): TopicDescription {
@@ -224,16 +231,23 @@ export class CatalogAdmin {
     const groups = [...this.#view.groups()].filter((group) =>
       [...topicsReadBy(this.#view, group)].some(({ id }) => id === topic.id),
     )
+    const held = new HeldMessages(this.#view)
     return {
-      summary: this.#topicSummary(topic),
+      summary: this.#topicSummary(topic, held),
       queues: topic.queues.map((number, queueId) => {
         const queue = this.#view.queue(number)
         const offsets = [...this.#view.redriven(number)].sort((one, other) => one - other)
         const redriven = offsets.length > 0 && { redriven: { offsets } }
-        return { queueId, minOffset: queue?.minOffset ?? 0, nextOffset: queue?.nextOffset ?? 0, ...redriven }
+        return {
+          queueId,
+          minOffset: queue?.minOffset ?? 0,
+          nextOffset: queue?.nextOffset ?? 0,
+          ...redriven,
+          ...held.fieldOf([number]),
+        }
       }),
       groups: groups.map((group) => group.name),
-      liteTopics: liteTopicStatuses(this.#view, topic),
+      liteTopics: liteTopicStatuses(this.#view, topic, held),
       liteTopicCount: this.#view.liteCounts(topic.id).mine,
     }
   }
@@ -254,7 +268,13 @@ export class CatalogAdmin {
     const others = all.filter(({ liteTopic }) => liteTopic === undefined)
     const queues = [...others, ...mostFirst(ofLite, ({ lag }) => lag)]
     const losses = this.#view.losses().get(group.id) ?? NO_LOSSES
-    return { summary: this.#groupSummary(group, all), queues, losses }
+    const balance = this.#view.balance(group.id)
+    return {
+      summary: this.#groupSummary(group, all),
+      queues,
+      losses,
+      ...(balance !== undefined && { balance }),
+    }
   }
 
   #create(command: Command, kind: 'topic' | 'group'): Promise<LogIndex> {
@@ -268,11 +288,18 @@ export class CatalogAdmin {
     return index
   }
 
-  #topicSummary(topic: TopicView): TopicSummary {
+  #topicSummary(topic: TopicView, held: HeldMessages): TopicSummary {
     const messageCount = messageCountOf(this.#view, topic)
     const { name, createdAt: createdMs } = topic
     const settings = withDefaults(TOPIC_ATTRIBUTES, topic)
-    return { name, messageCount, createdMs, ...settings, ...(topic.queueMapping && { isStatic: true }) }
+    return {
+      name,
+      messageCount,
+      ...held.fieldOf(allQueuesOf(this.#view, topic)),
+      createdMs,
+      ...settings,
+      ...(topic.queueMapping && { isStatic: true }),
+    }
   }
 
   #groupQueues(group: GroupView): GroupQueueStatus[] {

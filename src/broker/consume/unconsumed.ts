@@ -40,7 +40,7 @@ export function countFrom(
 }
 
 /** The messages below `end` that at least one of `groups` has in flight or parked. */
-export function heldCount(
+function heldCount(
   view: MachineView,
   queue: QueueNumber,
   end: QueueOffset,

@@ -1,4 +1,5 @@
 /** The status of lite topics for operators: a bounded list, largest first. Pure. */
+import type { HeldMessages } from '../catalog/held-messages.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 
@@ -10,17 +11,30 @@ export interface LiteTopicStatus {
   readonly queueId: number
   readonly minOffset: number
   readonly nextOffset: number
+  readonly heldMessages?: number
   /** Clients that subscribe to it. */
   readonly subscribers: number
   readonly createdMs: number
 }
 
 /** The lite topics of a topic with the most messages. */
-export function liteTopicStatuses(view: MachineView, { id }: TopicView): readonly LiteTopicStatus[] {
+export function liteTopicStatuses(
+  view: MachineView,
+  { id }: TopicView,
+  held: HeldMessages,
+): readonly LiteTopicStatus[] {
   const all: LiteTopicStatus[] = []
   for (const { name, queue, subscribers, createdAt } of view.liteTopics(id)) {
     const { queueId = 0, minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-    all.push({ name, queueId, minOffset, nextOffset, subscribers, createdMs: createdAt })
+    all.push({
+      name,
+      queueId,
+      minOffset,
+      nextOffset,
+      subscribers,
+      createdMs: createdAt,
+      ...held.fieldOf([queue]),
+    })
   }
   return mostFirst(all, ({ minOffset, nextOffset }) => nextOffset - minOffset)
 }

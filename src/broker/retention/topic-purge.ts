@@ -1,13 +1,14 @@
 /** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
 import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
+import { HeldMessages } from '../catalog/held-messages.ts'
 import { requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import { heldCount, unconsumedIn } from '../consume/unconsumed.ts'
+import { unconsumedIn } from '../consume/unconsumed.ts'
 import { readersByTopic } from '../groups/backlog.ts'
-import type { Purge, Timer, TopicId } from '../machine/commands.ts'
+import type { Purge, Timer } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import type { QueueView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { pendingTimers } from '../timer/timer-mover.ts'
 import { QUEUES_PER_COMMAND } from './queue-trimmer.ts'
@@ -100,15 +101,11 @@ export class TopicPurge {
     const { view } = this.#options
     const readers = readersByTopic(view)
     const queues = this.#queues(topic)
-    const groupsOf = (id: TopicId): GroupView[] => [...(readers.get(id) ?? [])]
     return {
       messages: queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
-      heldMessages: queues.reduce(
-        (sum, queue) => sum + heldCount(view, queue.queue, queue.minOffset, groupsOf(queue.topicId)),
-        0,
-      ),
+      heldMessages: new HeldMessages(view).countIn(queues.map(({ queue }) => queue)),
       unconsumedMessages: this.#withRetryTopics(topic).reduce(
-        (sum, one) => sum + unconsumedIn(view, one, groupsOf(one.id)),
+        (sum, one) => sum + unconsumedIn(view, one, [...(readers.get(one.id) ?? [])]),
         0,
       ),
       delayedMessages: view.timersByTopic.get(topic.id) ?? 0,

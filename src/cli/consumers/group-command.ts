@@ -22,6 +22,7 @@ import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
+import { balanceLines } from '../output/balance-text.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
@@ -167,14 +168,14 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   say(options.json === true ? JSON.stringify(group) : groupText(name, group))
 }
 
-function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
+function groupText(name: string, { summary, queues, losses, balance }: GroupDescription): string {
   const order = summary?.fifo === true ? 'Delivery is in order. ' : ''
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
   const attempts = `Maximum attempts: ${summary?.attemptsMax ?? 0}.`
   const rules = `${order}${[attempts, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages in the backlog, ${summary?.inFlight ?? 0} in flight. ${rules}`
-  const lost = lossLines(losses)
-  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')
+  const facts = [...balanceLines(balance), ...lossLines(losses)]
+  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...facts].join('\n')
   const rows = tableText(
     [
       {
@@ -194,7 +195,7 @@ function groupText(name: string, { summary, queues, losses }: GroupDescription):
     queues,
     terminalWidth(),
   )
-  return [head, ...lost, '', rows].join('\n')
+  return [head, ...facts, '', rows].join('\n')
 }
 
 function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatus>[] {

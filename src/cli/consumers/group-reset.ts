@@ -2,15 +2,15 @@
 import type { Command } from 'commander'
 import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
-import { confirmOnTerminal } from '../input/confirmation.ts'
-import { previewSkip } from '../topics/deletion-previews.ts'
+import type { AdminClient } from '../../ops/clients/admin-client.ts'
+import { announceAndConfirm, type Preview } from '../input/announcement.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
-import { say, terminalWidth } from '../output/terminal.ts'
+import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
-import { previewReset } from './reset-preview.ts'
+import { effectLines, previewReset, type ResetEffect } from './reset-preview.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
@@ -58,30 +58,40 @@ async function reset(name: string, options: ResetOptions): Promise<void> {
   const place = placeOf(options)
   const request = { group: name, topic, ...place, ...(queue !== undefined && { queueId: queue }) }
   const dryRun = options.dryRun === true
-  const run = (isPreview: boolean): Promise<{ readonly queues: readonly QueueOffset[] }> =>
+  const run = <Result>(use: (client: AdminClient) => Promise<Result>): Promise<Result> =>
     withAdmin(options, (client) =>
-      withTopicHint(client, topic, () =>
-        withGroupHint(client, name, async () =>
-          isPreview
-            ? { queues: await previewReset(client, endpointsOf(options).addresses, request) }
-            : client.call('ResetOffsets', request),
-        ),
-      ),
+      withTopicHint(client, topic, () => withGroupHint(client, name, () => use(client))),
     )
-  const preview = async (): Promise<string[] | undefined> =>
-    previewSkip(name, topic, (await run(true)).queues, options)
-  if (!dryRun && !(await confirmOnTerminal(options, `Reset group ${name}?`, preview))) return
-  const { queues } = await run(dryRun)
+  const effectOf = (): Promise<ResetEffect> =>
+    run((client) => previewReset(client, endpointsOf(options).addresses, request))
+  const preview = async (): Promise<Preview | undefined> => {
+    const effect = await effectOf()
+    const { skipped, redelivered = 0 } = effect
+    // A reset that loses nothing needs no confirmation.
+    if (skipped === 0 && redelivered > 0 && options.json !== true)
+      note(effectLines(request, effect).join('\n'))
+    return skipped === 0 ? undefined : { lines: effectLines(request, effect), unconsumed: skipped }
+  }
+  const effect = dryRun ? await effectOf() : undefined
+  const announced = dryRun ? {} : await announceAndConfirm(options, `Reset group ${name}?`, preview)
+  if (announced === undefined) return
+  const { queues } = effect ?? (await run((client) => client.call('ResetOffsets', request)))
   const time = toTime === undefined ? undefined : new Date(toTime).toISOString()
   if (options.json === true) {
-    say(JSON.stringify({ group: name, topic, queues, time, timeMs: toTime, dryRun: options.dryRun }))
+    const counts = effect
+      ? { unconsumedMessages: effect.skipped, redeliveredMessages: effect.redelivered }
+      : announced
+    say(
+      JSON.stringify({ group: name, topic, queues, time, timeMs: toTime, dryRun: options.dryRun, ...counts }),
+    )
     return
   }
   if (time !== undefined) say(`The time was understood as ${time}.`)
   say(
     `Offsets of group ${name} in topic ${topic} ${dryRun ? 'would be' : 'were'} reset:\n\n${resetTable(queues)}`,
   )
-  if (dryRun) say('\nDry run: nothing was changed.')
+  if (effect !== undefined)
+    say(['', ...effectLines(request, effect), 'Dry run: nothing was changed.'].join('\n'))
 }
 
 function placeOf({ latest, earliest, toTime, toOffset }: ResetOptions): {

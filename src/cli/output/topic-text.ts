@@ -39,9 +39,13 @@ export function readyText(name: string, type: string, queues: number): string {
 export function topicText(name: string, description: TopicDescription): string {
   const { summary, groups } = description
   const type = summary?.messageType ?? 0
-  const head = `Topic ${name} (${messageTypeName(type)}): ${countText(summary?.messageCount ?? 0, 'message')} in`
+  const held = summary?.heldMessages ?? 0
+  const head = `Topic ${name} (${messageTypeName(type)}): ${countText((summary?.messageCount ?? 0) + held, 'message')} in`
   const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
-  const facts = [...attributeSentences(TOPIC_RULES, summary), readers].join(' ') + usageLine(summary?.usage)
+  const facts =
+    [...attributeSentences(TOPIC_RULES, summary), readers].join(' ') +
+    heldLine(held) +
+    usageLine(summary?.usage)
   if (type === MESSAGE_TYPE_LITE) {
     const count = countText(description.liteTopicCount, 'lite topic')
     const expirationMs = summary?.liteExpirationMs ?? 0
@@ -50,6 +54,12 @@ export function topicText(name: string, description: TopicDescription): string {
   }
   const queues = countText(description.queues.length, 'queue')
   return `${head} ${queues}. ${facts}\n\n${queueTable(description.queues, type === MESSAGE_TYPE_PRIORITY)}`
+}
+
+function heldLine(held: number): string {
+  return held === 0
+    ? ''
+    : `\nBelow the first offset, and only for the groups that have them in flight or parked: ${countText(held, 'message')}.`
 }
 
 function usageLine(usage: TopicUsage | undefined): string {
@@ -66,8 +76,8 @@ function queueTable(queues: TopicDescription['queues'], byPriority: boolean): st
   const last = Math.max(...queues.map(({ queueId }) => queueId))
   const priority = ({ queueId }: QueueStatus): string =>
     queueId === last ? `${queueId} and above` : String(queueId)
-  const count = ({ minOffset, nextOffset, redriven }: QueueStatus): string =>
-    String(nextOffset - minOffset - (redriven?.offsets.length ?? 0))
+  const count = ({ minOffset, nextOffset, redriven, heldMessages = 0 }: QueueStatus): string =>
+    String(nextOffset - minOffset - (redriven?.offsets.length ?? 0) + heldMessages)
   const priorityColumn = { head: 'PRIORITY', worth: 9, right: true, cell: priority }
   return tableText(
     [
@@ -89,7 +99,12 @@ function liteText({ liteTopics, liteTopicCount }: TopicDescription): string {
   const rows = tableText(
     [
       { head: 'LITE TOPIC', worth: 9, cell: (lite) => lite.name },
-      { head: 'MESSAGES', worth: 8, right: true, cell: (lite) => String(lite.nextOffset - lite.minOffset) },
+      {
+        head: 'MESSAGES',
+        worth: 8,
+        right: true,
+        cell: (lite) => String(lite.nextOffset - lite.minOffset + (lite.heldMessages ?? 0)),
+      },
       { head: 'SUBSCRIBERS', worth: 7, right: true, cell: (lite) => String(lite.subscribers) },
       { head: 'QUEUE', worth: 5, right: true, cell: (lite) => String(lite.queueId) },
       { head: 'MADE', worth: 1, cell: (lite) => new Date(lite.createdMs).toISOString() },

@@ -2,7 +2,6 @@
 import { addressOfTopic, isJmsGroup } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
-import type { QueueOffset } from '../../rpc/generated/admin-types.ts'
 import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
 import type { PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
@@ -130,25 +129,6 @@ export async function subscriptionDeletion(id: number, options: CommonOptions): 
     cursor = page?.next ?? ''
   } while (cursor !== '')
   return { what: `subscription ${id} with its backlog`, unconsumed: undefined }
-}
-
-/** `undefined` if a reset to `targets` moves the group past no message that it has yet to consume. */
-export async function previewSkip(
-  name: string,
-  topic: string,
-  targets: readonly QueueOffset[],
-  options: CommonOptions,
-): Promise<string[] | undefined> {
-  const { queues } = await withAdmin(options, (client) => client.call('DescribeGroup', { name }))
-  const offsets = new Map(targets.map((one) => [`${one.brokerGroup}/${one.queueId}`, one.offset]))
-  let skipped = 0
-  for (const queue of queues.filter((one) => one.topic === topic)) {
-    const offset = offsets.get(`${queue.brokerGroup}/${queue.queueId}`) ?? 0
-    skipped += Math.min(queue.lag, Math.max(0, offset - queue.committed))
-  }
-  return skipped === 0
-    ? undefined
-    : [`Group ${name} will skip up to ${countText(skipped, 'unconsumed message')} of topic ${topic}.`]
 }
 
 /** A subscription that cannot be listed is shown as its consumer group. */

@@ -115,7 +115,12 @@ function topicTable(topics: readonly TopicSummary[]): string {
       { head: 'TOPIC', worth: 9, cell: (topic) => topic.name },
       { head: 'TYPE', worth: 7, cell: (topic) => messageTypeName(topic.messageType) },
       { head: 'QUEUES', worth: 6, right: true, cell: (topic) => String(topic.queueCount) },
-      { head: 'MESSAGES', worth: 8, right: true, cell: (topic) => String(topic.messageCount) },
+      {
+        head: 'MESSAGES',
+        worth: 8,
+        right: true,
+        cell: (topic) => String(topic.messageCount + (topic.heldMessages ?? 0)),
+      },
       {
         head: 'STORED',
         worth: 8,

@@ -19,6 +19,7 @@ import type {
   RedriveSelectedDeadLettersRequest,
   ResetOffsetsRequest,
   ResetOffsetsResponse,
+  ResetPreview,
   SkipMessageRequest,
   SkipMessageResponse,
   UpdateGroupRequest,
@@ -37,8 +38,18 @@ import {
   type Results,
   selectGroups,
 } from './fan-out.ts'
-import type { GroupClients } from './group-client.ts'
-import { type Copies, copiesBy, differences, maxOf, minOf, sumOf, tagged, totalUsage } from './merge.ts'
+import type { GroupClient, GroupClients } from './group-client.ts'
+import {
+  type Copies,
+  copiesBy,
+  differences,
+  maxOf,
+  minOf,
+  sumFields,
+  sumOf,
+  tagged,
+  totalUsage,
+} from './merge.ts'
 import { findTopic, onlyHolder } from './topics.ts'
 
 const ABSENT = ['GROUP_NOT_FOUND'] as const
@@ -113,7 +124,9 @@ export async function describeGroup(
     ({ summary }) => (summary === null ? [] : [summary]),
     () => name,
   )
+  const balance = sumFields(parts.map(({ value }) => value.balance))
   return {
+    ...(balance !== undefined && { balance }),
     summary: copies === undefined ? null : mergeSummaries(copies),
     queues: tagged(parts, (value) => value.queues),
     losses: {
@@ -161,16 +174,40 @@ export async function resetOffsets(
   cluster: GroupClients,
   request: ResetOffsetsRequest,
 ): Promise<ResetOffsetsResponse> {
+  const answers = completed(
+    await onResetGroups(cluster, request, (on) => on.admin('ResetOffsets', { ...request, brokerGroups: [] })),
+  )
+  return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
+}
+
+/** Throws NOT_IMPLEMENTED if one broker group is of an older version, so that the caller estimates for all. */
+export async function previewReset(
+  cluster: GroupClients,
+  request: ResetOffsetsRequest,
+): Promise<ResetPreview> {
+  const results = await onResetGroups(cluster, request, (on) =>
+    on.admin('PreviewReset', { ...request, brokerGroups: [] }),
+  )
+  const older = results.failed.find(({ error }) => error.code === 'NOT_IMPLEMENTED')
+  if (older !== undefined) throw older.error
+  const answers = answersOf(results)
+  return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
+}
+
+async function onResetGroups<Value>(
+  cluster: GroupClients,
+  request: ResetOffsetsRequest,
+  call: (on: GroupClient) => Promise<Value>,
+): Promise<Results<Value>> {
   const { topic, to, queueId } = request
   const isOfOneGroup = to === 'offset' || queueId !== undefined
   const named = isOfOneGroup ? [await onlyHolder(cluster, topic, request)] : request.brokerGroups
   const holders = answersOf(await findTopic(cluster, topic, selectGroups(cluster, named)))
-  const reset = await gather(
+  const results = await gather(
     holders.parts.map(({ group }) => group),
-    (group) => cluster.on(group).admin('ResetOffsets', { ...request, brokerGroups: [] }),
+    (group) => call(cluster.on(group)),
   )
-  const answers = completed({ ...reset, failed: [...reset.failed, ...holders.failed] })
-  return { queues: tagged(answers.parts, (value) => value.queues), coverage: coverageOf(answers) }
+  return { ...results, failed: [...results.failed, ...holders.failed] }
 }
 
 /** Redrives in one broker group after the other, by name, until `max` messages are moved. A failing group does not stop the others. */

@@ -126,9 +126,17 @@ export function mergePages<Item>(
 export function totalUsage<Key extends string>(
   copies: Copies<{ readonly usage?: Readonly<Record<Key, number>> }>,
 ): { readonly usage?: Readonly<Record<Key, number>> } {
-  const [first, ...rest] = copies.flatMap(({ value }) => value.usage ?? [])
-  if (first === undefined || rest.length < copies.length - 1) return {}
-  const usage: Record<Key, number> = { ...first }
-  for (const other of rest) for (const key in usage) usage[key] += other[key]
-  return { usage }
+  const usage = sumFields(copies.map(({ value }) => value.usage))
+  return usage === undefined ? {} : { usage }
+}
+
+/** The sum of each field; `undefined` if one record is missing. */
+export function sumFields<Key extends string>(
+  records: readonly (Readonly<Record<Key, number>> | undefined)[],
+): Readonly<Record<Key, number>> | undefined {
+  const [first, ...rest] = records.flatMap((record) => record ?? [])
+  if (first === undefined || rest.length < records.length - 1) return undefined
+  const sums: Record<Key, number> = { ...first }
+  for (const other of rest) for (const key in sums) sums[key] += other[key]
+  return sums
 }

@@ -175,9 +175,11 @@ function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription
 
 function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
   const { usage: _, ...first } = copies[0].value
+  const heldMessages = sumOf(copies, (value) => value.heldMessages ?? 0)
   return {
     ...first,
     ...totalUsage(copies),
+    ...(heldMessages > 0 && { heldMessages }),
     queueCount: maxOf(copies, (value) => value.queueCount),
     messageCount: sumOf(copies, (value) => value.messageCount),
     createdMs: minOf(copies, (value) => value.createdMs),

@@ -1,4 +1,5 @@
 /** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
+import { countReset } from '../../admin/reset-counts.ts'
 import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
 import { skipMessage } from '../../broker/api/delivery.ts'
@@ -206,6 +207,14 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
         merge: consumers.resetOffsets,
         run: (request) => admin.broker.resetOffsets(request),
+      },
+      PreviewReset: {
+        ...READ,
+        requires: ({ group, topic }) => [onGroup(group, 'Get'), onTopic(topic, 'Get')],
+        merge: consumers.previewReset,
+        target: 'leader',
+        call: 'previewReset',
+        runOnLeader: (request) => countReset(broker, request),
       },
       RedriveDeadLetters: {
         ...REDRIVE,

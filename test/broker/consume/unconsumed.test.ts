@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { countReset } from '../../../src/admin/reset-counts.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { keptTopics } from '../../../src/broker/groups/kept-topics.ts'
 import { groupRequest } from '../../support/sim-broker.ts'
@@ -40,4 +41,17 @@ test('messages in flight below the minimum count as unconsumed and as kept', asy
   expect(await sim.finish(keptTopics({ view, reader, kept: retention.kept }))).toEqual([
     { topic: 't', messages: 4, untilMs: 0, untilConsumed: true },
   ])
+  const counts = { messageCount: 1, heldMessages: 3 }
+  expect(sim.admin.describeTopic('t')).toMatchObject({ summary: counts, queues: [{ heldMessages: 3 }] })
+  expect(sim.admin.listTopics()[0]).toMatchObject(counts)
+  expect(sim.admin.describeGroup('g').balance).toMatchObject({
+    entered: 5,
+    waiting: 1,
+    inFlight: 3,
+    acknowledged: 1,
+  })
+  const reset = async (to: string): Promise<unknown> =>
+    (await sim.finish(countReset(sim.broker, { group: 'g', topic: 't', to, value: 0 }))).queues
+  expect(await reset('earliest')).toMatchObject([{ skipped: 0, redelivered: 3 }])
+  expect(await reset('latest')).toMatchObject([{ offset: 5, skipped: 4, redelivered: 0 }])
 })

@@ -16,6 +16,8 @@ const RESPONSES: Readonly<Record<string, object | ErrorCode>> = {
   PurgeTopic: { ...COUNTS, heldMessages: 7, unconsumedMessages: 7 },
   DescribeGroup: { summary: { lag: 5, inFlight: 1 }, queues: [] },
   InspectGroup: { delayedRetries: 2, deadLetters: 0 },
+  PreviewReset: { queues: [{ queueId: 0, offset: 9, skipped: 7, redelivered: 3 }] },
+  ResetOffsets: { queues: [] },
   DeleteGroup: { warnings: [] },
   ListTopics: { topics: [] },
   ListForwards: { forwards: [{ from: 't', to: 'u', waiting: 7 }] },
@@ -45,6 +47,7 @@ test.each([
   ['topic purge t --yes', /9 messages \(7 unconsumed\)[^]*<PurgeTopic>/],
   ['topic forward t u --stop', /7 messages of t will not be copied to u[^]*<StopForward>/],
   ['group delete g --yes', /7 unconsumed messages[^]*<DeleteGroup>/],
+  ['group reset g --topic t --latest', /skips 7 unconsumed[^]*again 3 older[^]*<ResetOffsets>/],
   ['amqp queue delete t --yes', /9 messages \(7 unconsumed\)[^]*<DeleteTopic>/],
   ['amqp subscription delete 3 --yes', /7 unconsumed messages[^]*<DeleteSubscription>/],
   ['mqtt session delete c --yes', /7 unacknowledged messages[^]*<DeleteSession>/],
@@ -57,6 +60,29 @@ test.each([
 test('a member that does not count unconsumed messages is not taken to have none', async () => {
   expect(await run('topic purge t --dry-run', { PurgeTopic: COUNTS })).toContain(
     'unconsumed ones not counted',
+  )
+})
+
+test('the dry run of a reset has the counts of the leader, or an estimate if the leader is older', async () => {
+  const line = 'group reset g --topic t --latest --dry-run'
+  expect(await run(line)).toMatch(/^<PreviewReset>[^<]*skips 7 unconsumed[^<]*again 3 older[^<]*$/)
+  const queues = [
+    { topic: 't', queueId: 0, committed: 5, lag: 4 },
+    { topic: '%RETRY%g+t', queueId: 0, committed: 0, lag: 2 },
+  ]
+  const older = {
+    PreviewReset: 'NOT_IMPLEMENTED',
+    DescribeTopic: { queues: [{ queueId: 0, minOffset: 0, nextOffset: 9 }], liteTopics: [] },
+    DescribeGroup: { queues },
+  } as const
+  expect(await run(line, older)).toContain('skips up to 6 unconsumed messages')
+})
+
+test('a group is described with its balance', async () => {
+  const ended = { acknowledged: 4, filtered: 0, deadLettered: 1, expired: 0, skipped: 2, lost: 0 }
+  const balance = { entered: 12, waiting: 3, inFlight: 2, ...ended }
+  expect(await run('group describe g', { DescribeGroup: { queues: [], losses: null, balance } })).toContain(
+    'Balance: 12 messages entered = 3 waiting + 2 in flight + 4 acknowledged + 1 dead-lettered + 2 skipped on request.',
   )
 })
 

@@ -19,6 +19,14 @@ function described(messageType: number, changes: Partial<TopicDescription> = {})
   return { summary: { ...SUMMARY, messageType }, queues, ...none, ...changes }
 }
 
+test('the counts of a topic include the messages that groups hold below the first offset', () => {
+  const summary = { ...SUMMARY, messageType: MessageType.NORMAL, messageCount: 0, heldMessages: 100 }
+  const queues = [{ queueId: 0, minOffset: 200, nextOffset: 200, heldMessages: 100 }]
+  expect(topicText('t', described(MessageType.NORMAL, { summary, queues }))).toMatch(
+    /100 messages in 1 queue[^]*200 +200 +100/,
+  )
+})
+
 test('a topic of type PRIORITY is described with the priority of each queue', () => {
   const text = topicText('alerts', described(MessageType.PRIORITY))
   expect(text).toContain('Topic alerts (PRIORITY): 6 messages in 3 queues.')

@@ -3,7 +3,9 @@ import { expect, test } from 'vitest'
 import { clientStack, listClients } from '../../../src/cluster/fan-out/clients.ts'
 import {
   createGroup,
+  describeGroup,
   listGroups,
+  previewReset,
   redriveDeadLetters,
   resetOffsets,
 } from '../../../src/cluster/fan-out/consumer-groups.ts'
@@ -243,6 +245,31 @@ test('a reset to an offset needs one group, and a reset with a group down is inc
   await expect(
     resetOffsets(world(holder, {}).cluster, asked('ResetOffsets', { to: 'latest' })),
   ).rejects.toThrow(/done in broker group a, but not in broker group b/)
+})
+
+test('the preview of a reset covers all groups, and is not available if one is of an older version', async () => {
+  const PreviewReset = { queues: [{ skipped: 3 }] }
+  const holder = { DescribeTopic: { summary: FIFO }, PreviewReset }
+  const request = asked<Parameters<typeof previewReset>[1]>('ResetOffsets', { to: 'latest' })
+  expect(await previewReset(world(holder, holder).cluster, request)).toMatchObject({
+    queues: ['a', 'b'].map((brokerGroup) => ({ brokerGroup, skipped: 3 })),
+  })
+  const mixed = world(holder, { ...holder, PreviewReset: 'NOT_IMPLEMENTED' })
+  await expect(previewReset(mixed.cluster, request)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
+})
+
+test('balances and held messages are added up, and a balance is unknown if one group lacks it', async () => {
+  const script = {
+    DescribeGroup: { balance: { entered: 3, waiting: 1, lost: 2 } },
+    ListTopics: { topics: [{ name: 't', heldMessages: 4 }] },
+  }
+  const { cluster } = world(script, script)
+  const request = asked<Parameters<typeof describeGroup>[1]>('DescribeGroup')
+  expect((await describeGroup(cluster, request)).balance).toMatchObject({ entered: 6, waiting: 2, lost: 4 })
+  expect((await listTopics(cluster, asked('ListTopics'))).topics).toMatchObject([{ heldMessages: 8 }])
+  expect(await describeGroup(world(script, { DescribeGroup: {} }).cluster, request)).not.toHaveProperty(
+    'balance',
+  )
 })
 
 test('a redrive passes the rest of its limit on, and reports a group that is down', async () => {

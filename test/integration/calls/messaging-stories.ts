@@ -130,6 +130,7 @@ const givenUp: Story = {
     `${MESSAGING}/ForwardMessageToDeadLetterQueue`,
     `${ADMIN}/RedriveDeadLetters`,
     `${ADMIN}/InspectGroup`,
+    `${ADMIN}/PreviewReset`,
     `${ADMIN}/SkipMessage`,
     `${ADMIN}/RedriveSelectedDeadLetters`,
   ],
@@ -163,6 +164,8 @@ const givenUp: Story = {
         lag: 0,
         deadLetters: 1,
       })
+      const reset = { group: 'returner', topic: 'given-back', to: 'latest' }
+      expect(await after.ask(`${ADMIN}/PreviewReset`, reset)).toMatchObject({ queues: [{ skipped: 1 }] })
       expect(bodies(await received(after, 'picked', 'picker'))).toEqual(['picked'])
       const dead = { topic: '%DLQ%quitter', withBody: true }
       expect(bodies((await after.ask(`${QUERY}/BrowseMessages`, dead)).messages)).toEqual(['given-up'])

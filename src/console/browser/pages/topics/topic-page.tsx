@@ -90,14 +90,14 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
 }
 
 function Details({ topic }: { readonly topic: Topic }): JSX.Element {
-  const { name, messageCount, retentionMs } = topic.summary
+  const { name, messageCount, heldMessages = 0, retentionMs } = topic.summary
   const isLite = typeOf(topic.summary) === 'LITE'
   const queuesLabel = isLite ? t.liteTopics : shared.queues
   return (
     <>
       <GapNotices gaps={topic.gaps} />
       <Stats>
-        <Stat label={t.messages} value={formatNumber(messageCount)} />
+        <Stat label={t.messages} value={formatNumber(messageCount + heldMessages)} />
         <Stat label={queuesLabel} value={formatNumber(isLite ? topic.liteTopicCount : topic.queues.total)} />
         <Stat label={t.groups} value={formatNumber(topic.groupCount)} />
         <Stat
@@ -171,7 +171,12 @@ function offsetColumns<Row extends QueueStatus>(topic: string, rows: readonly Ro
   return [
     countColumn('min', t.minOffset, (one) => one.minOffset),
     countColumn('next', t.nextOffset, (one) => one.nextOffset),
-    barColumn('messages', t.messages, rows, (one) => one.nextOffset - one.minOffset),
+    barColumn(
+      'messages',
+      t.messages,
+      rows,
+      (one) => one.nextOffset - one.minOffset + (one.heldMessages ?? 0),
+    ),
     {
       key: 'browse',
       title: '',

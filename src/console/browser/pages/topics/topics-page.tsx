@@ -124,7 +124,7 @@ function columns(rows: readonly TopicSummary[]): Column<TopicSummary>[] {
     { key: 'type', title: labelOf(TYPE), sort: true, render: (topic) => <TopicBadges topic={topic} /> },
     ...(rows.some((topic) => topic.heldBy) ? [holders] : []),
     countColumn('queues', shared.queues, (topic) => topic.queueCount, true),
-    barColumn('messages', t.messages, rows, (topic) => topic.messageCount, true),
+    barColumn('messages', t.messages, rows, (topic) => topic.messageCount + (topic.heldMessages ?? 0), true),
     {
       key: 'size',
       title: t.size,

@@ -30,7 +30,7 @@ const TOPIC_KEYS: Record<z.output<typeof TOPICS>['sort'], SortKey<TopicSummary>>
   name: (topic) => topic.name,
   type: (topic) => topic.messageType,
   queues: (topic) => topic.queueCount,
-  messages: (topic) => topic.messageCount,
+  messages: (topic) => topic.messageCount + (topic.heldMessages ?? 0),
   size: (topic) => topic.usage?.storedBytes ?? -1,
   rate: (topic) => topic.usage?.messagesPerSecond ?? -1,
   created: (topic) => topic.createdMs,

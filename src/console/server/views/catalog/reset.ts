@@ -1,7 +1,8 @@
-/** What a reset of offsets would change. It computes the offsets as `group reset --dry-run` does. */
+/** What a reset of offsets would change. It gets the offsets as `group reset --dry-run` does. */
 import { z } from 'zod'
-import { resetTargets } from '../../../../admin/reset-preview.ts'
-import type { QueueStatus } from '../../../../rpc/generated/admin-types.ts'
+import { resetTargets, skippedRetries } from '../../../../admin/reset-preview.ts'
+import { unless } from '../../../../base/tasks/unless.ts'
+import type { QueueOffset, QueueStatus } from '../../../../rpc/generated/admin-types.ts'
 import type { View } from '../../api.ts'
 import { gapsOf, NAME } from './paging.ts'
 
@@ -42,11 +43,18 @@ export const resetPreviewView = {
         nextOffset
       )
     }
-    const targets = await resetTargets({ topic, group, offsetAt }, request)
+    const exact = await unless(
+      ['NOT_IMPLEMENTED'],
+      rpc.call('dledger.v1.Admin/PreviewReset', request, signal),
+    )
+    const all: readonly (QueueOffset & { readonly redelivered?: number })[] =
+      exact?.queues ?? (await resetTargets({ topic, group, offsetAt }, request))
     const queues = new Map([...topic.queues, ...topic.liteTopics].map((one) => [keyOf(one), one]))
     const read = new Map(
       group.queues.filter((one) => one.topic === request.topic).map((one) => [keyOf(one), one]),
     )
+    // The description of a topic lists a limited number of its lite topics.
+    const targets = all.filter((one) => queues.has(keyOf(one)))
     const rows = targets.map((target) => {
       const before = read.get(keyOf(target))
       return {
@@ -55,16 +63,16 @@ export const resetPreviewView = {
         current: before === undefined ? null : Math.max(before.committed, before.minOffset),
         inFlight: before?.inFlight ?? 0,
         lagBefore: before?.lag ?? null,
-        lagAfter: (queues.get(keyOf(target))?.nextOffset ?? target.offset) - target.offset,
+        lagAfter:
+          (queues.get(keyOf(target))?.nextOffset ?? target.offset) -
+          target.offset +
+          (target.redelivered ?? 0),
       }
     })
-    const retryTopic = `%RETRY%${request.group}+${request.topic}`
-    const skipsRedriven = request.to === 'latest' && request.queueId === undefined
-    const redriven = group.queues.filter((one) => skipsRedriven && one.topic === retryTopic)
     return {
       rows,
       /** Redriven dead letters that the reset skips as well. */
-      redrivenSkipped: redriven.reduce((sum, one) => sum + one.lag, 0),
+      redrivenSkipped: skippedRetries(group, request),
       unlistedLiteTopics: request.queueId === undefined ? topic.liteTopicCount - topic.liteTopics.length : 0,
       gaps: gapsOf([topic.coverage, group.coverage]),
     }
