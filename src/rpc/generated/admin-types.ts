@@ -36,6 +36,8 @@ export type AdminCalls = {
   readonly InspectGroup: { readonly request: InspectGroupRequest; readonly response: GroupInspection }
   /** Sets where a group goes on in a topic. What it has in flight there ends. */
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
+  /** What ResetOffsets would do now. Changes nothing. Fails with NOT_IMPLEMENTED if a leader is of an older version. */
+  readonly PreviewReset: { readonly request: ResetOffsetsRequest; readonly response: ResetPreview }
   /** Ends one delivered message for a group, or moves it to the group's dead letters. A repeat changes nothing. */
   readonly SkipMessage: { readonly request: SkipMessageRequest; readonly response: SkipMessageResponse }
   /** Gives the oldest dead letters of a group back to it. */
@@ -481,6 +483,11 @@ export interface TopicSummary {
   readonly jmsPriority: boolean
   /** Its queues are logical queues of a static topic. */
   readonly isStatic?: boolean
+  /**
+   * Not part of `message_count`: the messages below the minimum of their queue that consumer groups have in flight or parked.
+   * Absent without any. A broker group of an older version adds none.
+   */
+  readonly heldMessages?: number
 }
 
 export interface TopicUsage {
@@ -515,6 +522,8 @@ export interface QueueStatus {
   readonly nextOffset: number
   /** Of a dead letter queue: the offsets that were redriven ahead of older ones. Absent without any. */
   readonly redriven?: Offsets
+  /** As in TopicSummary. */
+  readonly heldMessages?: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
 }
@@ -532,6 +541,8 @@ export interface LiteTopicStatus {
   /** Clients that subscribe to it. */
   readonly subscribers: number
   readonly createdMs: number
+  /** As in TopicSummary. */
+  readonly heldMessages?: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
 }
@@ -757,8 +768,28 @@ export interface GroupDescription {
   readonly queues: readonly GroupQueueStatus[]
   /** Absent from a member of an older version. */
   readonly losses: RetentionLosses | null
+  /** Absent if a broker group below format level 16 has the consumer group. */
+  readonly balance?: GroupBalance
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+}
+
+/**
+ * What became of the messages of a consumer group. `entered` is the sum of the other fields. Messages that ended before the
+ * rise to format level 16 are left out.
+ */
+export interface GroupBalance {
+  readonly entered: number
+  readonly waiting: number
+  readonly inFlight: number
+  readonly acknowledged: number
+  readonly filtered: number
+  readonly deadLettered: number
+  readonly expired: number
+  /** On an operator's request. */
+  readonly skipped: number
+  /** Deleted by retention. */
+  readonly lost: number
 }
 
 export interface InspectGroupRequest {
@@ -861,6 +892,26 @@ export interface ResetOffsetsResponse {
   readonly queues: readonly QueueOffset[]
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+}
+
+export interface ResetPreview {
+  readonly queues: readonly QueueReset[]
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export interface QueueReset {
+  readonly queueId: number
+  readonly offset: number
+  /**
+   * The unconsumed messages that the group will not get, in-flight and parked ones included. Those of the group's retry
+   * topic count in the first queue of each broker group.
+   */
+  readonly skipped: number
+  /** The messages below the queue's minimum that the group has in flight or parked, and gets again. */
+  readonly redelivered: number
+  /** Only from a group that has joined a cluster. */
+  readonly brokerGroup?: string
 }
 
 export interface QueueOffset {
