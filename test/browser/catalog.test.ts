@@ -117,6 +117,7 @@ test.each([
   await admin(`Create${kind}`, { name: 'obsolete' })
   const page = await open(`#/${noun}s/obsolete`)
   await button(page, 'Delete').click()
+  await page.getByRole('dialog').getByText('Unconsumed messages: 0.').waitFor()
   await field(page, 'Type obsolete to confirm').fill('obsolet')
   expect(await button(page, `Delete ${noun}`).isDisabled()).toBe(true)
   await admin(`Describe${kind}`, { name: 'obsolete' })

@@ -26,7 +26,11 @@ export async function previewReset(
   const exact = await unless(['NOT_IMPLEMENTED'], admin.call('PreviewReset', request))
   if (exact === undefined) return estimateReset(admin, addresses, request)
   return {
-    queues: exact.queues.map(({ skipped: _, redelivered: __, ...place }) => place),
+    queues: exact.queues.map(({ queueId, offset, brokerGroup }) => ({
+      queueId,
+      offset,
+      ...(brokerGroup !== undefined && { brokerGroup }),
+    })),
     skipped: exact.queues.reduce((sum, { skipped }) => sum + skipped, 0),
     redelivered: exact.queues.reduce((sum, { redelivered }) => sum + redelivered, 0),
   }

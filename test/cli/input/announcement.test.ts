@@ -30,9 +30,9 @@ async function run(line: string, responses: typeof RESPONSES = {}): Promise<stri
   let events = ''
   const record = (text: string | Uint8Array): boolean => Boolean((events += String(text)))
   vi.spyOn(FailoverClient.prototype, 'call').mockImplementation(async (name, request) => {
-    const response = { ...RESPONSES, ...responses }[String(name)] ?? {}
+    const response = { ...RESPONSES, ...responses }[name] ?? {}
     if (typeof response === 'string') throw new BrokerError(response, response)
-    if ((request as { dryRun?: boolean }).dryRun !== true) record(`<${String(name)}>`)
+    if ((request as { dryRun?: boolean }).dryRun !== true) record(`<${name}>`)
     return response
   })
   for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockImplementation(record)
