@@ -1,9 +1,9 @@
 /** All written mutants. Each proves that a simulator or a checker can fail; `npm run mutate` measures the other tests. */
-import { ANNOUNCEMENT_MUTANTS } from './announcement-mutants.ts'
 import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
+import { DRAIN_MUTANTS } from './drain-mutants.ts'
 import { FENCE_MUTANTS } from './fence-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
@@ -16,7 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...NODE_MUTANTS,
   ...BROKER_MUTANTS,
-  ...ANNOUNCEMENT_MUTANTS,
+  ...DRAIN_MUTANTS,
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,

@@ -1,11 +1,12 @@
-/** A drained group leaves its cluster only when a site failover cannot lose what it has handed over. */
+/** A drained group leaves its cluster only when it keeps no message, and a site failover cannot lose what it has handed over. */
 import { expect, test } from 'vitest'
 import { NEVER, World } from '../cluster/growth/world.ts'
+import { message } from '../support/sim-broker.ts'
 
 const drain = (world: World) =>
   world.finish(world.at('a').admin.drain({ group: 'b', cancel: false, fenceMs: 200, dryRun: false }, NEVER))
-const remove = (world: World, { force = false } = {}) =>
-  world.finish(world.at('a').admin.remove({ group: 'b', force, dryRun: false }, NEVER))
+const remove = (world: World, { force = false, dryRun = false } = {}) =>
+  world.finish(world.at('a').admin.remove({ group: 'b', force, dryRun }, NEVER))
 const machine = (world: World, name: string) => world.at(name).sim.broker.machine
 
 async function start(...names: readonly string[]): Promise<World> {
@@ -14,6 +15,49 @@ async function start(...names: readonly string[]): Promise<World> {
   await world.record(...names)
   return world
 }
+
+const HISTORY_MS = 90 * 86_400_000
+
+/** Group `b` has two consumed messages of `t`, which keeps them for 90 days. */
+async function withHistory(): Promise<{ readonly world: World; readonly sentMs: number }> {
+  const world = await start('a', 'b')
+  await world.finish(world.at('a').sim.admin.updateTopic({ name: 't', retentionMs: HISTORY_MS }))
+  const extension = { topics: [], all: true, brokerGroups: [], fenceMs: 200, dryRun: false }
+  await world.finish(world.at('a').admin.extend(extension, NEVER))
+  const { sim } = world.at('b')
+  const sentMs = sim.broker.now()
+  await sim.finish(sim.broker.operations.contact('g', ['t'], 'client'))
+  for (const body of ['one', 'two'])
+    await sim.finish(sim.broker.operations.send(message('t', body, '', sentMs)))
+  const receipts = (await sim.finish(sim.receive())).map(({ receipt }) => receipt)
+  await sim.finish(sim.broker.operations.ack({ requestKey: new Uint8Array(16).fill(9), receipts }))
+  return { world, sentMs }
+}
+
+test('consumed messages that a topic keeps by time prevent a removal until they are purged', async () => {
+  const { world, sentMs } = await withHistory()
+  const { drained, backlog } = await drain(world)
+  expect(drained).toBe(false)
+  expect(backlog).toMatchObject({ messages: 0, keptMessages: 2, kept: [{ topic: 't', messages: 2 }] })
+  expect(Math.abs((backlog?.kept[0]?.untilMs ?? 0) - sentMs - HISTORY_MS)).toBeLessThan(2_000)
+  await expect(remove(world)).rejects.toThrow(
+    /topic purge TOPIC --broker-groups b.*b holds 2 kept messages; topic t keeps 2 messages until 2/s,
+  )
+  expect((await remove(world, { force: true, dryRun: true })).losses).toContain('b holds 2 kept messages')
+  await world.finish(world.at('b').sim.broker.retention.purge.run('t'))
+  expect((await drain(world)).drained).toBe(true)
+  expect((await remove(world)).losses).toEqual([])
+})
+
+test('kept messages prevent a removal if either side has a version that does not count them', async () => {
+  const { world } = await withHistory()
+  const { steps } = world.at('b')
+  const olderBacklog = await world.finish(steps.backlog({ readers: [] }))
+  expect(olderBacklog.messages).toBe(2)
+  steps.backlog = async () => ({ ...olderBacklog, messages: 0 })
+  expect(await drain(world)).toMatchObject({ drained: false, backlog: { uncountedTopics: ['t'] } })
+  await expect(remove(world)).rejects.toThrow('b holds an unknown number of kept messages in topic t')
+})
 
 test('a group is not removed while most standbys of a site lack its drain, except by force', async () => {
   const world = await start('a', 'b', 'c')

@@ -8,7 +8,6 @@ import type {
   ExtendTopicsRequest,
   RemoveBrokerGroupRequest,
 } from '../../../src/rpc/generated/cluster-types.ts'
-import { message } from '../../support/sim-broker.ts'
 import { NEVER, World } from './world.ts'
 
 const sync = (world: World, importFrom: readonly string[] = [], dryRun = false) =>
@@ -49,23 +48,6 @@ async function start(...names: readonly string[]): Promise<World> {
   await world.finish(broker.operations.contact('g', ['t'], 'client'))
   await world.record(...names)
   return world
-}
-
-const HISTORY_MS = 90 * 86_400_000
-
-/** Group `b` has two consumed messages of `t`, which keeps them for 90 days. */
-async function withHistory(): Promise<{ readonly world: World; readonly sentMs: number }> {
-  const world = await start('a', 'b')
-  await world.finish(world.at('a').sim.admin.updateTopic({ name: 't', retentionMs: HISTORY_MS }))
-  await extend(world)
-  const { sim } = world.at('b')
-  const sentMs = sim.broker.now()
-  await sim.finish(sim.broker.operations.contact('g', ['t'], 'client'))
-  for (const body of ['one', 'two'])
-    await sim.finish(sim.broker.operations.send(message('t', body, '', sentMs)))
-  const receipts = (await sim.finish(sim.receive())).map(({ receipt }) => receipt)
-  await sim.finish(sim.broker.operations.ack({ requestKey: new Uint8Array(16).fill(9), receipts }))
-  return { world, sentMs }
 }
 
 describe('record', () => {
@@ -185,31 +167,6 @@ describe('drain and remove', () => {
     expect(await drain(world)).toMatchObject({ drained: true, changes: [] })
     expect((await remove(world)).losses).toEqual([])
     expect([...machine(world, 'a').brokerGroups.groups.keys()]).toEqual(['a'])
-  })
-
-  test('consumed messages that a topic keeps by time prevent a removal until they are purged', async () => {
-    const { world, sentMs } = await withHistory()
-    const { drained, backlog } = await drain(world)
-    expect(drained).toBe(false)
-    expect(backlog).toMatchObject({ messages: 0, keptMessages: 2, kept: [{ topic: 't', messages: 2 }] })
-    expect(Math.abs((backlog?.kept[0]?.untilMs ?? 0) - sentMs - HISTORY_MS)).toBeLessThan(2_000)
-    await expect(remove(world)).rejects.toThrow(
-      /topic purge TOPIC --broker-groups b.*b holds 2 kept messages; topic t keeps 2 messages until 2/s,
-    )
-    expect((await remove(world, { force: true, dryRun: true })).losses).toContain('b holds 2 kept messages')
-    await world.finish(world.at('b').sim.broker.retention.purge.run('t'))
-    expect((await drain(world)).drained).toBe(true)
-    expect((await remove(world)).losses).toEqual([])
-  })
-
-  test('kept messages prevent a removal if either side has a version that does not count them', async () => {
-    const { world } = await withHistory()
-    const { steps } = world.at('b')
-    const olderBacklog = await world.finish(steps.backlog({ readers: [] }))
-    expect(olderBacklog.messages).toBe(2)
-    steps.backlog = async () => ({ ...olderBacklog, messages: 0 })
-    expect(await drain(world)).toMatchObject({ drained: false, backlog: { uncountedTopics: ['t'] } })
-    await expect(remove(world)).rejects.toThrow('b holds an unknown number of kept messages in topic t')
   })
 
   test('a topic that waits for its first reader keeps a group from being drained', async () => {
