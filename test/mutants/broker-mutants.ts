@@ -14,6 +14,25 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'isRecorded(state, other)',
     ],
   ]),
+  ...mutantsOf('broker/retention/size-limit.ts', null, [
+    [
+      'keeps twice the live data, so that no limit frees a full disk',
+      'const LIVE_SLACK_SHARE = 1 / 8',
+      'const LIVE_SLACK_SHARE = 1',
+    ],
+    ['gives the log the whole size limit', 'request.logShare * limitBytes', 'limitBytes'],
+    [
+      'never slows senders for a late floor',
+      'return isLate && earnedBytes > 0',
+      'return isLate && earnedBytes < 0',
+    ],
+    [
+      'copies small messages forever',
+      'Math.max(retainedBytes + movedBytes, writtenBytes)',
+      'retainedBytes + movedBytes',
+    ],
+    ['deletes more log while the index has yet to shrink', 'shareOf(now), shareOf(peak))', 'shareOf(now))'],
+  ]),
   ...mutantsOf('frontends/mqtt/groups/relay-job.ts', null, [
     [
       'relays reused offsets under the former cluster id',
@@ -40,6 +59,47 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ['resends to a draining group', 'holders.filter(({ isActive }) => isActive)', 'holders'],
     ['resends an ordered message to its former owner', 'return hasKey ?', 'return hasKey && hash < 0n ?'],
   ]),
+  ...mutantsOf('broker/retention/quota-account.ts', null, [
+    [
+      'counts an overrun against every owner',
+      'if (overruns.size === 0) return bytes',
+      'if (overruns.size >= 0) return bytes',
+    ],
+    [
+      'refuses every owner until a lower quota is measured',
+      'quota !== this.#settledQuota',
+      'this.#settledQuota === undefined',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/retained-budget.ts', null, [
+    [
+      'admits an owner that has an overrun',
+      'account.overruns.has(owner) ? 0 : this.#bytesMax()',
+      'this.#bytesMax()',
+    ],
+    [
+      'forgets transactions that commit between measurements',
+      'if (this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)',
+      '',
+    ],
+  ]),
+  ...mutantsOf('broker/retention/overruns.ts', null, [
+    [
+      'lets growth without admission take the room of another owner',
+      'largest !== undefined &&',
+      'largest !== undefined && total < 0 &&',
+    ],
+  ]),
+  ...mutantsOf('health/status/status-verdict.ts', null, [
+    ['is healthy while the quota refuses a topic', '...quotaFindings(leader),', ''],
+  ]),
+  ...mutantsOf('broker/settings/keeping-preview.ts', null, [
+    [
+      'previews the overruns of the present settings',
+      'retention.under({ view, config: next })',
+      'retention.under({})',
+    ],
+  ]),
   ...mutantsOf('broker/retention/compaction.ts', null, [
     ['copies relayed messages in a compaction', '    await trimRelayed(this.#options)\n', ''],
   ]),
@@ -53,6 +113,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'held.exhausted ||',
     ],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
+  ]),
+  ...mutantsOf('broker/machine/consume/balance.ts', 'broker', [
     [
       'forgets the row of a cursor',
       'consumer.cursor = end\n  state.rows.touch(consumer)',

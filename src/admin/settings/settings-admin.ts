@@ -11,6 +11,7 @@ import type { Calls } from '../../routing/calls/calls.ts'
 import { json } from '../../routing/calls/codecs.ts'
 import type {
   ChangeSettingsRequest,
+  KeepingEffect,
   ListSettingsRequest,
   PreviewSettingsRequest,
   SettingList,
@@ -22,11 +23,22 @@ import { INDEX_JSON, leaderCall, leaderRead } from '../admin-call.ts'
 import type { ServingMembers } from '../broker-admin.ts'
 
 const UNREAD_ROWS_MAX = 1_000
+const KEEPING_ROWS_MAX = 1_000
+const NO_DELETION = {
+  deletedBytes: 0,
+  deletedMessages: 0,
+  unread: [],
+  rolledBackTransactions: 0,
+  warnings: [],
+}
+
+/** A leader of 0.3.0 omits `keeping`. */
+type LeaderPreview = Omit<SettingsPreview, 'keeping'> & Partial<Pick<SettingsPreview, 'keeping'>>
 
 const LIST = onLink(80, leaderRead('settings/list', json<ListSettingsRequest>(), json<SettingList>()))
 const PREVIEW = onLink(
   81,
-  leaderRead('settings/preview', json<PreviewSettingsRequest>(), json<SettingsPreview>()),
+  leaderRead('settings/preview', json<PreviewSettingsRequest>(), json<LeaderPreview>()),
 )
 const CHANGE = onLink(82, leaderCall('settings/change', json<ChangeSettingsRequest>(), INDEX_JSON))
 
@@ -50,9 +62,11 @@ export class SettingsAdmin {
         .map(({ value, ...entry }) => ({ ...entry, ...(value !== undefined && { value }) }))
       return { settings }
     })
-    calls.serve(PREVIEW, async ({ changes }) => {
-      const preview = await operations.preview(checkChanges(changes))
-      return { ...preview, unread: largestUnread(preview.unread) }
+    calls.serve(PREVIEW, async (request) => {
+      const changes = checkPreview(request)
+      const preview = changes.length === 0 ? NO_DELETION : await operations.preview(changes)
+      const keeping = largestEffects(await operations.previewKeeping(changes, request.topic))
+      return { ...preview, unread: largestUnread(preview.unread), keeping }
     })
     calls.serve(CHANGE, ({ requestId, changes: updates, acceptDataLoss }) => {
       const changes = checkChanges(updates)
@@ -69,8 +83,9 @@ export class SettingsAdmin {
   }
 
   async preview(request: PreviewSettingsRequest): Promise<SettingsPreview> {
-    checkChanges(request.changes)
-    return this.#options.calls.toLeader(PREVIEW, request)
+    checkPreview(request)
+    const { keeping = [], ...preview } = await this.#options.calls.toLeader(PREVIEW, request)
+    return { ...preview, keeping }
   }
 
   /** Applies a change once, even if it is proposed again after a change of leader. */
@@ -88,6 +103,18 @@ export function checkChanges(updates: readonly SettingUpdate[]): SettingChange[]
   const fault = settingChangesFault(changes)
   if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   return changes
+}
+
+function checkPreview({ changes, topic }: PreviewSettingsRequest): SettingChange[] {
+  return changes.length === 0 && topic !== undefined ? [] : checkChanges(changes)
+}
+
+/** As `SettingsPreview.keeping`. */
+export function largestEffects(effects: readonly KeepingEffect[]): KeepingEffect[] {
+  const messagesOf = (one: KeepingEffect): number => one.releasedMessages + one.uncoveredMessages
+  return effects
+    .toSorted((a, b) => b.overrunBytes - a.overrunBytes || messagesOf(b) - messagesOf(a))
+    .slice(0, KEEPING_ROWS_MAX)
 }
 
 /** As `SettingsPreview.unread`. */

@@ -251,6 +251,20 @@ export interface MemberStatus {
   readonly diskForecast?: DiskForecast
   /** The copies in the data directory, oldest first (docs/operating/set-aside-data.md). They do not affect the verdict. */
   readonly setAside: readonly SetAsideData[]
+  /** Absent from a member of 0.3.0 or earlier. */
+  readonly directorySize?: DirectorySize
+}
+
+/** The parts of a data directory, without set-aside data. All but the log are measured periodically. */
+export interface DirectorySize {
+  readonly logBytes: number
+  readonly tableBytes: number
+  readonly indexBytes: number
+  readonly checkpointBytes: number
+  /** The indexes of the segments, the ballast, a snapshot that is being received, and small files. */
+  readonly otherBytes: number
+  /** retention.bytes, which limits their sum. Absent if it is not set. */
+  readonly limitBytes?: number
 }
 
 export interface SetAsideData {
@@ -340,6 +354,21 @@ export interface RetentionStatus {
   /** Of MQTT subscriptions, and the log time of their latest loss; 0 without one. */
   readonly mqttLost: number
   readonly mqttLostAtMs: number
+  /** Only from the leader: the owners whose sends the quota for kept data refuses. The largest 100, in descending order. */
+  readonly quotaRefusals: readonly QuotaRefusal[]
+}
+
+export interface QuotaRefusal {
+  /** `topic`, `ledgers`, or `mqtt` for wills and retained messages. */
+  readonly owner: string
+  /** A name is absent if there is none, or if the caller may not list it. */
+  readonly topic?: string
+  readonly slowestGroup?: string
+  /** For a topic, with its dead letters, retries, delayed messages and open transactions. */
+  readonly keptBytes: number
+  /** The part that is kept beyond what the quota has admitted; 0 if the owner has only used up its share. */
+  readonly overrunBytes: number
+  readonly quotaBytes: number
 }
 
 /** Messages that retention removed before they were consumed. */
