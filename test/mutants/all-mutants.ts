@@ -3,6 +3,7 @@ import { BROKER_MUTANTS } from './broker-mutants.ts'
 import { CHECKER_MUTANTS } from './checker-mutants.ts'
 import { CONSERVATION_MUTANTS } from './conservation-mutants.ts'
 import { DIRECTED_MUTANTS } from './directed-mutants.ts'
+import { DRAIN_MUTANTS } from './drain-mutants.ts'
 import { FENCE_MUTANTS } from './fence-mutants.ts'
 import { INDEX_MUTANTS } from './index-mutants.ts'
 import type { Mutant } from './mutant.ts'
@@ -17,6 +18,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...NODE_MUTANTS,
   ...BROKER_MUTANTS,
+  ...DRAIN_MUTANTS,
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,

@@ -1,8 +1,11 @@
 /** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
 import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
+import { HeldMessages } from '../catalog/held-messages.ts'
 import { requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
+import { unconsumedIn } from '../consume/unconsumed.ts'
+import { readersByTopic } from '../groups/backlog.ts'
 import type { Purge, Timer } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
@@ -16,6 +19,10 @@ const TIMERS_PER_COMMAND = 512
 export interface PurgeCounts {
   /** In the queues of the topic, of its lite topics and of its retry topics. */
   readonly messages: number
+  /** In flight or parked below the minimum of those queues. */
+  readonly heldMessages: number
+  /** Those of `messages` and `heldMessages` that a reader has not finished, or that have no reader. */
+  readonly unconsumedMessages: number
   readonly delayedMessages: number
   /** These stay, because their producers decide them. */
   readonly openTransactions: number
@@ -61,7 +68,7 @@ export class TopicPurge {
       for (let at = 0; at < queues.length; at += QUEUES_PER_COMMAND) {
         await proposeUntilFinished(log, { type: 'purge', queues: queues.slice(at, at + QUEUES_PER_COMMAND) })
       }
-      this.#purgedMessages += counts.messages + counts.delayedMessages
+      this.#purgedMessages += counts.messages + counts.heldMessages + counts.delayedMessages
       logger.warn({ topic: name, ...counts }, 'topic purged')
       return counts
     })
@@ -78,18 +85,29 @@ export class TopicPurge {
     if (timers.length > 0) await propose()
   }
 
+  #withRetryTopics(topic: TopicView): TopicView[] {
+    const { view } = this.#options
+    return [topic, ...[...view.groups()].flatMap(({ id }) => view.retryTopic(id, topic.id) ?? [])]
+  }
+
   #queues(topic: TopicView): QueueView[] {
     const { view } = this.#options
-    const retryTopics = [...view.groups()].flatMap(({ id }) => view.retryTopic(id, topic.id) ?? [])
-    return [topic, ...retryTopics]
+    return this.#withRetryTopics(topic)
       .flatMap((one) => [...allQueuesOf(view, one)])
       .flatMap((queue) => view.queue(queue) ?? [])
   }
 
   #counts(topic: TopicView): PurgeCounts {
     const { view } = this.#options
+    const readers = readersByTopic(view)
+    const queues = this.#queues(topic)
     return {
-      messages: this.#queues(topic).reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      messages: queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      heldMessages: new HeldMessages(view).countIn(queues.map(({ queue }) => queue)),
+      unconsumedMessages: this.#withRetryTopics(topic).reduce(
+        (sum, one) => sum + unconsumedIn(view, one, [...(readers.get(one.id) ?? [])]),
+        0,
+      ),
       delayedMessages: view.timersByTopic.get(topic.id) ?? 0,
       openTransactions: view.transactionsByTopic.get(topic.id) ?? 0,
     }

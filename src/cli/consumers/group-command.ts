@@ -12,7 +12,8 @@ import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc
 import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
-import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
+import { announceAndConfirm } from '../input/announcement.ts'
+import type { ConfirmOptions } from '../input/confirmation.ts'
 import { previewGroupDeletion } from '../topics/deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
@@ -21,6 +22,7 @@ import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
 import { addGroupReset } from './group-reset.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
+import { balanceLines } from '../output/balance-text.ts'
 import { lossLines } from '../output/retention-text.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { emptyText, brokerGroupColumn } from '../clients/cluster-scope.ts'
@@ -166,14 +168,14 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   say(options.json === true ? JSON.stringify(group) : groupText(name, group))
 }
 
-function groupText(name: string, { summary, queues, losses }: GroupDescription): string {
+function groupText(name: string, { summary, queues, losses, balance }: GroupDescription): string {
   const order = summary?.fifo === true ? 'Delivery is in order. ' : ''
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
   const attempts = `Maximum attempts: ${summary?.attemptsMax ?? 0}.`
   const rules = `${order}${[attempts, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
   const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages in the backlog, ${summary?.inFlight ?? 0} in flight. ${rules}`
-  const lost = lossLines(losses)
-  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...lost].join('\n')
+  const facts = [...balanceLines(balance), ...lossLines(losses)]
+  if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...facts].join('\n')
   const rows = tableText(
     [
       {
@@ -193,7 +195,7 @@ function groupText(name: string, { summary, queues, losses }: GroupDescription):
     queues,
     terminalWidth(),
   )
-  return [head, ...lost, '', rows].join('\n')
+  return [head, ...facts, '', rows].join('\n')
 }
 
 function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatus>[] {
@@ -202,13 +204,15 @@ function modeColumn(queues: readonly GroupQueueStatus[]): Column<GroupQueueStatu
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
-  if (!(await confirmOnTerminal(options, `Delete group ${name}?`, () => previewGroupDeletion(name, options))))
-    return
+  const announced = await announceAndConfirm(options, `Delete group ${name}?`, () =>
+    previewGroupDeletion(name, options),
+  )
+  if (announced === undefined) return
   const { warnings } = await withAdmin(options, (client) =>
     withGroupHint(client, name, () => client.call('DeleteGroup', { name })),
   )
   if (options.json === true) {
-    say(JSON.stringify(warnings.length === 0 ? { deleted: name } : { deleted: name, warnings }))
+    say(JSON.stringify({ deleted: name, ...announced, ...(warnings.length > 0 && { warnings }) }))
     return
   }
   say(`Deleted consumer group ${name}.`)

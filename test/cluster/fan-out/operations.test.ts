@@ -3,7 +3,9 @@ import { expect, test } from 'vitest'
 import { clientStack, listClients } from '../../../src/cluster/fan-out/clients.ts'
 import {
   createGroup,
+  describeGroup,
   listGroups,
+  previewReset,
   redriveDeadLetters,
   resetOffsets,
 } from '../../../src/cluster/fan-out/consumer-groups.ts'
@@ -245,6 +247,31 @@ test('a reset to an offset needs one group, and a reset with a group down is inc
   ).rejects.toThrow(/done in broker group a, but not in broker group b/)
 })
 
+test('the preview of a reset covers all groups, and is not available if one is of an older version', async () => {
+  const PreviewReset = { queues: [{ skipped: 3 }] }
+  const holder = { DescribeTopic: { summary: FIFO }, PreviewReset }
+  const request = asked<Parameters<typeof previewReset>[1]>('ResetOffsets', { to: 'latest' })
+  expect(await previewReset(world(holder, holder).cluster, request)).toMatchObject({
+    queues: ['a', 'b'].map((brokerGroup) => ({ brokerGroup, skipped: 3 })),
+  })
+  const mixed = world(holder, { ...holder, PreviewReset: 'NOT_IMPLEMENTED' })
+  await expect(previewReset(mixed.cluster, request)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' })
+})
+
+test('balances and held messages are added up, and a balance is unknown if one group lacks it', async () => {
+  const script = {
+    DescribeGroup: { balance: { entered: 3, waiting: 1, lost: 2 } },
+    ListTopics: { topics: [{ name: 't', heldMessages: 4 }] },
+  }
+  const { cluster } = world(script, script)
+  const request = asked<Parameters<typeof describeGroup>[1]>('DescribeGroup')
+  expect((await describeGroup(cluster, request)).balance).toMatchObject({ entered: 6, waiting: 2, lost: 4 })
+  expect((await listTopics(cluster, asked('ListTopics'))).topics).toMatchObject([{ heldMessages: 8 }])
+  expect(await describeGroup(world(script, { DescribeGroup: {} }).cluster, request)).not.toHaveProperty(
+    'balance',
+  )
+})
+
 test('a redrive passes the rest of its limit on, and reports a group that is down', async () => {
   const { cluster, calls } = world({ RedriveDeadLetters: { moved: 2 } }, {})
   expect(await redriveDeadLetters(cluster, asked('RedriveDeadLetters', { max: 5 }))).toEqual({
@@ -361,6 +388,12 @@ test('a purge adds up the groups that have the topic, and fails while one of the
     messages: 4,
     delayedMessages: 2,
   })
+  const counted = { PurgeTopic: { messages: 2, heldMessages: 1, unconsumedMessages: 3 } }
+  expect(await purgeTopic(world(counted, counted).cluster, request)).toMatchObject({
+    heldMessages: 2,
+    unconsumedMessages: 6,
+  })
+  expect(await purgeTopic(world(counted, purged).cluster, request)).not.toHaveProperty('unconsumedMessages')
   const absent = world(purged, { PurgeTopic: 'TOPIC_NOT_FOUND' })
   expect(await purgeTopic(absent.cluster, request)).toMatchObject({ messages: 2 })
   await expect(purgeTopic(world(purged, {}).cluster, request)).rejects.toMatchObject({ code: 'INCOMPLETE' })

@@ -169,6 +169,17 @@ describe('drain and remove', () => {
     expect([...machine(world, 'a').brokerGroups.groups.keys()]).toEqual(['a'])
   })
 
+  test('a topic that waits for its first reader keeps a group from being drained', async () => {
+    const world = await start('a', 'b')
+    await world.finish(world.at('a').sim.admin.createTopic('unread', 0, 1))
+    await extend(world)
+    const { sim } = world.at('b')
+    await world.finish(sim.admin.updateTopic({ name: 'unread', keepUnconsumed: true }))
+    await sim.send('unread', ['one', 'two', 'three'])
+    const kept = [{ topic: 'unread', messages: 3, untilMs: 0, untilConsumed: true }]
+    expect(await drain(world)).toMatchObject({ drained: false, backlog: { keptMessages: 3, kept } })
+  })
+
   test('a consumer group that has not reached the group yet keeps it from being drained', async () => {
     const world = await start('a', 'b')
     await extend(world)
