@@ -7,7 +7,7 @@ import { HOUR_MS } from '../settings.ts'
 import type { TopicOracle } from './oracle.ts'
 import { DAY_MS, DISK_BYTES, type Episode, SIZE_LIMITS } from './plan.ts'
 import { drain } from './reader.ts'
-import { BULK, type Outcome } from './senders.ts'
+import { BULK, BULK_BYTES, type Outcome } from './senders.ts'
 import { LONG_DAYS, type Weeks } from './weeks.ts'
 
 const PERMISSIONS = { read: 2, both: 4 }
@@ -211,7 +211,7 @@ async function flood(
   bytes: number,
   beforeRound?: () => Promise<void>,
 ): Promise<void> {
-  for (let sentBytes = 0; sentBytes < bytes; sentBytes += SENDS_PER_ROUND * BULK.bytes) {
+  for (let sentBytes = 0; sentBytes < bytes; sentBytes += SENDS_PER_ROUND * BULK_BYTES) {
     for (let count = 0; count < SENDS_PER_ROUND; count++) await weeks.senders.send(topic, BULK)
     await beforeRound?.()
     await weeks.retain()
@@ -224,7 +224,7 @@ async function fill(weeks: Weeks, topic: TopicOracle, refusal: Outcome): Promise
     if (outcome === refusal) return
     const facts = { topic: topic.name, outcome, count }
     assert(
-      outcome === 'accepted' && count * BULK.bytes < DISK_BYTES,
+      outcome === 'accepted' && count * BULK_BYTES < DISK_BYTES,
       `sends are accepted until ${refusal}`,
       facts,
     )

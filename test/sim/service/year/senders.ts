@@ -5,14 +5,18 @@ import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { textMessage, verdictOf } from '../../../support/amqp-client.ts'
 import { plainMessage } from '../conditions/new-messages.ts'
-import { type NewMessage, sendTo } from '../messages.ts'
+import { type NewMessage, type Protocol, sendTo } from '../messages.ts'
 import type { Group } from './group.ts'
 import { visitAmqp } from './jms-reader.ts'
 import type { TopicOracle } from './oracle.ts'
 
 export const SENDS_ARE_ACCEPTED = 'a topic within its share accepts sends'
-/** The size of a send that fills disks and quotas. */
-export const BULK = { count: 4, bodyBytes: 16_000, bytes: 64_000 }
+/**
+ * A send that fills disks and quotas. It is no classic batch, because retention moves a staged batch that is less than a second
+ * older than the floor, and these sends fill many segments in a second.
+ */
+export const BULK = { count: 4, bodyBytes: 16_000, protocol: 'grpc' } as const
+export const BULK_BYTES = BULK.count * BULK.bodyBytes
 const KEYS_PER_MESSAGE = 30
 
 export type Outcome = 'accepted' | 'LIMIT_REACHED' | 'DISK_FULL'
@@ -20,6 +24,7 @@ export type Outcome = 'accepted' | 'LIMIT_REACHED' | 'DISK_FULL'
 export interface SendOptions extends Partial<Omit<NewMessage, 'keys'>> {
   readonly count?: number
   readonly queueId?: number
+  readonly protocol?: Protocol
   readonly hasKeys?: boolean
 }
 
@@ -45,7 +50,7 @@ export class Senders {
 
   async trySend(
     topic: TopicOracle,
-    { count = 1, queueId, hasKeys, ...fields }: SendOptions,
+    { count = 1, queueId, hasKeys, protocol = 'classic', ...fields }: SendOptions,
   ): Promise<Outcome> {
     const [group, { cluster }] = [this.#group, this.#group]
     const messages = Array.from({ length: count }, () => {
@@ -55,7 +60,7 @@ export class Senders {
       return { ...plainMessage(key), ...fields, keys }
     })
     const send = {
-      protocol: (fields.messageType ?? TOPIC_TYPES.NORMAL) === TOPIC_TYPES.NORMAL ? 'classic' : 'grpc',
+      protocol: (fields.messageType ?? TOPIC_TYPES.NORMAL) === TOPIC_TYPES.NORMAL ? protocol : 'grpc',
       topic: topic.name,
       queueId: queueId ?? this.#prng.below(topic.queueCount),
       requestKey: cluster.newRequestKey(),
