@@ -93,7 +93,7 @@ export const BROKEN: readonly Broken[] = [
     bug: 'who received what is forgotten when a member starts again',
     mutants: changes(
       [
-        'broker/machine/consume/pop.ts',
+        'broker/machine/consume/balance.ts',
         'consumer.cursor = end\n  state.rows.touch(consumer)',
         'consumer.cursor = end',
       ],

@@ -3,7 +3,8 @@ import type { OwedMessage } from '../../jepsen-like/checkers/conservation.ts'
 import { type Inspection, removalsOf } from '../../jepsen-like/checkers/expiry.ts'
 import { Accounts } from '../../jepsen-like/workloads/conservation-accounts.ts'
 
-const LOG = { segmentBytes: 100, retentionBytes: 200, retentionMs: 1_000_000, dataFolders: () => [] }
+/** The log's share of the size is 195 bytes. */
+const LOG = { segmentBytes: 100, retentionBytes: 260, retentionMs: 1_000_000, dataFolders: () => [] }
 const INSPECTIONS: readonly Inspection[] = [
   { atMs: 0, start: 0, end: 10 },
   { atMs: 10, start: 0, end: 150 },

@@ -82,6 +82,7 @@ import type {
   TransactionView,
 } from './view.ts'
 import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
+import { heldOffsets } from './consume/held-messages.ts'
 import { type Balance, balanceOf } from './consume/balance.ts'
 import { previewRestart, type ResetEffect } from './consume/restart-positions.ts'
 import { BALANCE_LEVEL } from './levels.ts'
@@ -523,10 +524,7 @@ export class MachineView {
   *heldOffsets(groupId: GroupId, queue: QueueNumber, end: QueueOffset): Generator<QueueOffset> {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return
-    for (const { offset, acked } of consumer.inFlight.values()) if (offset < end && !acked) yield offset
-    if (consumer.parked === 0) return
-    for (const { parked } of consumer.laneSet?.lanes.values() ?? [])
-      yield* parked.between(queue, 0 as QueueOffset, end)
+    for (const offset of heldOffsets(consumer)) if (offset < end) yield offset
   }
 
   /** The state of a message for a group; `undefined` if the group does not read the queue. */

@@ -61,8 +61,8 @@ export class RetainedBudget {
     this.require(topicId, growth)
     return this.#run(growth, async () => {
       const result = await send()
-      // The messages can enter their queue, and so stop being pending, before a measurement has seen them.
-      if (this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)
+      // A transaction usually commits, and so stops being pending, before a measurement has seen it.
+      if (halves > 0 && this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)
       return result
     })
   }
