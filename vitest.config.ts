@@ -65,7 +65,7 @@ const PROMETHEUS = ['test/monitoring/prometheus/**/*.test.ts']
 /** Scenarios on hosts that run systemd. Only `.ci/run --full` runs them. */
 const LAB = ['test/lab/**/*.test.ts']
 
-/** Tests of the archive, the Helm chart, zsh and fish, and the Node versions. Only `.ci/run --full` runs them. */
+/** Tests of the archive, the Helm chart, zsh and fish, the Node versions, and kept messages in upgrades. Only `.ci/run --full` runs them. */
 const RELEASE = ['test/release/**/*.test.ts']
 
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */

@@ -13,7 +13,7 @@ import { KEPT_MESSAGES_LEVEL, NEWEST_LEVEL } from '../../src/broker/machine/leve
 import { RequestCode } from '../../src/frontends/classic/codes.ts'
 import { decodeRecord } from '../frontends/classic/message/classic-messages.ts'
 import { durableTopic } from '../support/amqp-application.ts'
-import { AgingGroup, type AgingOptions, numbered } from './aging-group.ts'
+import { AgingGroup, type AgingOptions, numbered } from '../integration/aging-group.ts'
 
 const LONG_RETENTION_MS = 90 * 24 * HOUR_MS
 const TEXTS = numbered('kept', 20)
