@@ -27,14 +27,19 @@ export const STORIES: Readonly<Record<Episode, (weeks: Weeks, prng: Prng) => Pro
   fullDisk: unusual(fullDisk),
 }
 
-/** A replay of a backlog that is in flight or parked. Its older part has left its queue. */
+/** A purge and a replay of backlogs that are in flight or parked, and have partly left their queues. */
 async function heldReset(weeks: Weeks): Promise<void> {
   const { commands, senders, group } = weeks
   const topic = await commands.createKeepingTopic('held', 2, TOPIC_TYPES.FIFO)
   const readers = [await commands.addGroup(topic, 'latest', true), await commands.addGroup(topic, 'latest')]
   await senders.send(topic, { count: 8, messageType: TOPIC_TYPES.FIFO, lane: 'a' })
-  for (const reader of readers) await reader.hold(8)
+  const purged = await commands.createKeepingTopic('abandoned')
+  const absent = await commands.addGroup(purged, 'latest')
+  await senders.send(purged, { count: 4 })
+  for (const reader of [...readers, absent]) await reader.hold(8)
   await weeks.pass(LONG_DAYS)
+  await commands.purge(purged)
+  await commands.deleteTopic(purged)
   await senders.send(topic, { count: 4, messageType: TOPIC_TYPES.FIFO, lane: 'b' })
   for (const reader of readers) await reader.hold(12)
   await weeks.retain()
