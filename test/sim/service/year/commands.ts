@@ -4,6 +4,7 @@ import { destinationTopic } from '../../../../src/base/amqp/destination.ts'
 import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
 import type {
   GroupDescription,
+  RedriveDeadLettersResponse,
   ResetPreview,
   TopicDescription,
 } from '../../../../src/rpc/generated/admin-types.ts'
@@ -127,8 +128,8 @@ export class Commands {
   }
 
   async redrive(account: Account): Promise<void> {
-    await this.#admin('RedriveDeadLetters', { group: account.name, max: 1000 })
-    account.redriven()
+    const request = { group: account.name, max: 1000 }
+    account.redriven((await this.#admin<RedriveDeadLettersResponse>('RedriveDeadLetters', request)).moved)
   }
 
   /** Returns what the preview of the change has announced. */

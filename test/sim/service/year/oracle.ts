@@ -168,8 +168,10 @@ export class Account {
     this.counts.deadLettered++
   }
 
-  redriven(): void {
-    for (const message of this.#dead.values()) this.entered(message, true)
+  /** `movedCount` includes the dead letters that were not kept. */
+  redriven(movedCount: number): void {
+    for (const [key, message] of this.#dead) this.#owed.set(key, message)
+    this.counts.entered += movedCount
     this.#dead.clear()
   }
 
