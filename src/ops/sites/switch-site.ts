@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
-import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type {
   MembersCalls,
   SwitchSiteRequest,
@@ -12,6 +12,7 @@ import type {
 import type { CallTypes } from '../../rpc/typed-service.ts'
 
 const CALL_MS = 20_000
+const LEADER_CALL_MS = 3_000
 /** A leader is busy for a moment after an election or another membership change. */
 const BUSY_RETRIES = 20
 const RETRY_MS = 250
@@ -51,8 +52,7 @@ export async function* switchSite(
 }
 
 async function brokerGroups(addresses: readonly string[], ports: SwitchPorts): Promise<readonly Group[]> {
-  using client = ports.open<AdminCalls>(addresses, 'dledger.v1.Admin')
-  const status = await client.call('DescribeMember', {}, { timeoutMs: CALL_MS })
+  const status = await leaderStatus(addresses, ports)
   const others = status.brokerGroups.filter(({ name }) => name !== status.group)
   // The given addresses may belong to several groups.
   if (others.length === 0) return [{ name: status.group, addresses }]
@@ -60,6 +60,33 @@ async function brokerGroups(addresses: readonly string[], ports: SwitchPorts): P
     name,
     addresses: members.map(({ clientEndpoint }) => clientEndpoint),
   }))
+}
+
+/** A member that lags or was just added may know none of the other broker groups, so only a leader's list is complete. */
+async function leaderStatus(addresses: readonly string[], ports: SwitchPorts): Promise<MemberStatus> {
+  for (let retries = 0; retries <= BUSY_RETRIES; retries++) {
+    const first = retries % addresses.length
+    const status = await describe([...addresses.slice(first), ...addresses.slice(0, first)], CALL_MS, ports)
+    if (status.role === 'leader') return status
+    const address = status.members.find(({ id }) => id === status.leaderId)?.clientEndpoint
+    try {
+      const leader = address === undefined ? undefined : await describe([address], LEADER_CALL_MS, ports)
+      if (leader?.role === 'leader') return leader
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error
+    }
+    await ports.clock.sleep(RETRY_MS, NEVER_ABORTED)
+  }
+  throw new BrokerError('NO_LEADER', 'no member that answers knows a reachable leader. Nothing was changed.')
+}
+
+async function describe(
+  addresses: readonly string[],
+  timeoutMs: number,
+  ports: SwitchPorts,
+): Promise<MemberStatus> {
+  using client = ports.open<AdminCalls>(addresses, 'dledger.v1.Admin')
+  return await client.call('DescribeMember', {}, { timeoutMs })
 }
 
 async function ask(

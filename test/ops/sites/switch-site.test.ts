@@ -2,14 +2,28 @@ import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { switchSite } from '../../../src/ops/sites/switch-site.ts'
 
-const [A, B] = ['a', 'b'].map((name) => ({ name, members: [{ clientEndpoint: name }] }))
+const [A, B] = ['a', 'b'].map((name) => ({ name, members: [{ id: 1, clientEndpoint: name }] }))
+/** By address. Only the leader knows the broker groups, because the others have yet to get the group's state. */
+const STATUSES = {
+  a: { group: 'a', role: 'leader', members: A.members, brokerGroups: [A, B] },
+  added: { group: 'a', role: 'follower', leaderId: 1, members: A.members, brokerGroups: [] },
+  empty: { group: 'a', role: 'follower', leaderId: 0, members: [], brokerGroups: [] },
+  stale: {
+    group: 'a',
+    role: 'follower',
+    leaderId: 2,
+    members: [{ id: 2, clientEndpoint: 'gone' }],
+    brokerGroups: [],
+  },
+}
 
 /** The calls and results in order. `failures` has, for a call, the codes with which its first attempts fail. */
-async function eventsOf(failures: Record<string, string[]>): Promise<string[]> {
+async function eventsOf(failures: Record<string, string[]>, addresses = ['a']): Promise<string[]> {
   const events: string[] = []
   const open = ([address]: readonly string[]): object => ({
     async call(name, { checkOnly }) {
-      if (name === 'DescribeMember') return { group: 'a', members: A.members, brokerGroups: [A, B] }
+      if (name === 'DescribeMember')
+        return STATUSES[address] ?? Promise.reject(new BrokerError('UNAVAILABLE', 'down'))
       const event = `${checkOnly ? 'check' : 'switch'} ${address}`
       const code = failures[event]?.shift()
       if (code !== undefined) throw new BrokerError(code, 'refused')
@@ -19,7 +33,7 @@ async function eventsOf(failures: Record<string, string[]>): Promise<string[]> {
     [Symbol.dispose]() {},
   })
   try {
-    for await (const { group } of switchSite('west', ['a'], { open, clock: { sleep: async () => {} } }))
+    for await (const { group } of switchSite('west', addresses, { open, clock: { sleep: async () => {} } }))
       events.push(`done ${group}`)
   } catch (error) {
     events.push(error.message)
@@ -39,4 +53,17 @@ test('a failure says how many groups have switched', async () => {
     'group b: refused. Nothing was changed.',
   ])
   expect((await eventsOf({ 'switch b': ['NO_LEADER'] })).at(-1)).toContain('1 of 2 broker groups')
+})
+
+test.each([['added'], ['empty', 'a'], ['stale', 'added']])(
+  'a leader names the groups, also if %s answers first',
+  async (...addresses) => {
+    expect(await eventsOf({}, addresses)).toContain('done b')
+  },
+)
+
+test('without a leader nothing is switched', async () => {
+  expect(await eventsOf({}, ['empty'])).toEqual([
+    'no member that answers knows a reachable leader. Nothing was changed.',
+  ])
 })
