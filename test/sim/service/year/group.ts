@@ -81,12 +81,7 @@ export class Group {
       member.setWallOffset(cluster.clock.wallOffsetMs)
       if (isMonotonic && member.service !== null) member.service.clock.monoOffsetMs += ms
     }
-    const { wallMs } = this
-    await this.until('log time follows the clocks', () => {
-      this.#leading?.time.poke()
-      this.#leading?.grace.poke()
-      return (this.#leading?.grace.expiryTime() ?? 0) >= wallMs - 1000
-    })
+    await this.#untilCurrent()
   }
 
   /** Starts the next measurement of the directories and the next retention round at once, and waits until every member has deleted what it freed. */
@@ -120,6 +115,7 @@ export class Group {
     await cluster.during(fault, async () => {
       await Promise.all([work(), strike()])
       await this.converge()
+      await this.#untilCurrent()
     })
   }
 
@@ -164,6 +160,16 @@ export class Group {
 
   get #leading(): Broker | undefined {
     return this.world.leaderOf(this.cluster)?.parts?.broker
+  }
+
+  /** Nothing expires until the leader has noticed a step of the clocks, and has decided on a grace period. */
+  async #untilCurrent(): Promise<void> {
+    const { wallMs } = this
+    await this.until('log time follows the clocks', () => {
+      this.#leading?.time.poke()
+      this.#leading?.grace.poke()
+      return (this.#leading?.grace.expiryTime() ?? 0) >= wallMs - 1000
+    })
   }
 
   async #restart(hosts: readonly Host[], losesPower: boolean): Promise<void> {
