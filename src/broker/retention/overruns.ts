@@ -12,6 +12,9 @@
 import { fitsShare } from '../../base/access/fair-share.ts'
 import { assert } from '../../base/assert.ts'
 
+/** An owner with less room than this share of the quota has filled its share, and does not block the growth of others. */
+const ROOM_SHARE_MIN = 1 / 256
+
 export interface Holding<Owner> {
   readonly owner: Owner
   readonly bytes: number
@@ -45,8 +48,11 @@ function chargeAscending(charges: readonly Charge<unknown>[], quota: number): vo
 
 /** Charges an owner in full if that fits its share, and every other owner that has room still has some afterwards. */
 function absorbGrowth(charges: readonly Charge<unknown>[], capacity: number): void {
-  const descending = charges.toSorted((one, other) => other.bytes - one.bytes)
   let total = totalOf(charges)
+  const leastRoom = { capacity, total, growth: ROOM_SHARE_MIN * capacity }
+  const descending = charges
+    .filter((one) => isOverrun(one) || fitsShare(leastRoom, one.bytes))
+    .sort((one, other) => other.bytes - one.bytes)
   for (const charge of charges.filter(isOverrun).sort((one, other) => excessOf(one) - excessOf(other))) {
     const [before, growth] = [{ capacity, total }, excessOf(charge)]
     if (!fitsShare({ ...before, growth }, charge.chargedBytes)) continue

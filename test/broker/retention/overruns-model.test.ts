@@ -41,6 +41,7 @@ test.each([
     [15_000, 0],
     [[1, 1_100]],
   ],
+  ['an owner that has all but filled its share does not block a small one', [15_990, 20], [15_990, 0], []],
   ['an owner without room does not block the growth of another', [16_100, 500], [16_100, 0], []],
   ['a new leader charges a total that fits', [16_999, 1], [16_999, 1], []],
   [
@@ -56,7 +57,7 @@ test.each([
   expect([...settle(held, granted)]).toEqual(overruns)
 })
 
-test('growth without admission takes the room of no other owner', () => {
+test('growth without admission takes the room of no owner that has a 256th of the quota left', () => {
   fc.assert(
     fc.property(sizes(6_000), sizes(4_000), (before, growth) => {
       const earlier = settle(before)
@@ -66,7 +67,8 @@ test('growth without admission takes the room of no other owner', () => {
         before.map((bytes, owner) => bytes - (earlier.get(owner) ?? 0)),
       )
       for (const [owner, bytes] of growth.entries())
-        if (bytes === 0 && hasRoom(before, earlier, owner)) expect(hasRoom(after, later, owner)).toBe(true)
+        if (bytes === 0 && hasRoom(before, earlier, owner, QUOTA / 256))
+          expect(hasRoom(after, later, owner)).toBe(true)
     }),
     { numRuns: 300 },
   )
