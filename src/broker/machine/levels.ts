@@ -237,3 +237,5 @@ export const RESET_KEEPS_HELD_LEVEL = 16
 export const TOPIC_START_LEVEL = 16
 /** A JMS group cannot bind to a lite topic, which would make it FIFO. */
 export const JMS_GROUP_NOT_LITE_LEVEL = 16
+/** `updateGroup` cannot make a JMS group FIFO, which it could while a wildcard matched no topic. */
+export const JMS_GROUP_NOT_FIFO_LEVEL = 16

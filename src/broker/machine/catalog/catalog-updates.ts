@@ -17,6 +17,7 @@ import { listClaim } from '../consume/claim-ownership.ts'
 import { storePullOffset } from '../consume/pull-offset-commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { addQueues, forgetTopic } from './topic-lifecycle.ts'
+import { JMS_GROUP_NOT_FIFO_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE, RETRY_PREFIX, type Topic } from './topics.ts'
 import { PRIORITY_QUEUE_COUNT } from '../../../base/amqp/priority.ts'
@@ -132,6 +133,8 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
       `group ${group.name} already reads a topic, so its FIFO setting cannot change`,
     )
   }
+  if (fifo && !group.fifo && state.level >= JMS_GROUP_NOT_FIFO_LEVEL && state.amqp.reserves(group.name))
+    return refused('ILLEGAL_GROUP', `group ${group.name} belongs to JMS, so it cannot be FIFO`)
   const relist = attemptsMax !== group.attemptsMax
   const [fewer, more] = [Math.min(attemptsMax, group.attemptsMax), Math.max(attemptsMax, group.attemptsMax)]
   const resizes = policy.retryQueueCount !== group.policy.retryQueueCount

@@ -4,6 +4,8 @@ import { HOLDER_LEASE_MS } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import type { Open } from '../../../../src/broker/machine/amqp/operations.ts'
 import { hasHomeState } from '../../../../src/broker/machine/lease/home-group.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
+import { JMS_GROUP_NOT_FIFO_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { anyAmqpCommand } from '../support/amqp-commands.ts'
 import { AmqpScene } from '../support/amqp-scene.ts'
 import { AnyCommands } from '../support/any-command.ts'
@@ -72,6 +74,18 @@ test('only the home group takes batches, and it keeps its role while a JMS queue
   expect(scene.one(first).type).toBe('amqpResults')
   scene.one({ type: 'deleteTopic', name: 'q' })
   expect(hasHomeState(scene.machine)).toBe(false)
+})
+
+test('a JMS group that reads no topic yet cannot become FIFO', () => {
+  const scene = new AmqpScene()
+  scene.open()
+  const group = { name: 'JMS_SUB_wildcard', ...plainPolicy(3) }
+  scene.apply([
+    { type: 'activate', level: JMS_GROUP_NOT_FIFO_LEVEL },
+    { type: 'createGroup', ...group, start: { from: 'latest' } },
+  ])
+  expect(scene.one({ type: 'updateGroup', ...group, fifo: true })).toMatchObject({ code: 'ILLEGAL_GROUP' })
+  expect(scene.one({ type: 'updateGroup', ...group, attemptsMax: 5 }).type).toBe('group')
 })
 
 test('after any commands the invariants hold, and a member that restarts agrees with one that does not', () => {
