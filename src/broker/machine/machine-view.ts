@@ -55,7 +55,7 @@ import type { Lane } from './fifo/lane.ts'
 import { MERGE_MOVED_LEVEL } from './levels.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
-import { neededMessages } from './retention/needed-messages.ts'
+import { neededMessages, strandedGroups } from './retention/needed-messages.ts'
 import type { AppendListener } from './rows/rows.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
@@ -709,17 +709,21 @@ export class MachineView {
   /**
    * The messages below their queue's minimum offset that groups still need: first those in flight, then parked ones.
    * Their pages will soon be dropped. A message appears once for each group that needs it. Messages that no consumer
-   * has asked for since `since` are omitted.
+   * has asked for since `since` are omitted, but none if it is 0.
    */
   stranded(since = 0 as Millis, groupId?: GroupId): Generator<QueuePlace> {
-    return neededMessages(this.state, this.#withLeader(since), groupId)
+    return neededMessages(this.state, since === 0 ? since : this.#withLeader(since), groupId)
   }
 
-  /** The number of distinct unconsumed messages that groups hold below the minimum of a queue. Visits every group. */
-  heldBelowMinimum(number: QueueNumber): number {
+  /** The groups that hold messages below the minimum of each queue. Visits every position, but no parked message. */
+  strandedGroups(): ReadonlyMap<QueueNumber, readonly GroupId[]> {
+    return strandedGroups(this.state)
+  }
+
+  /** The number of distinct unconsumed messages that these groups hold below the minimum of a queue. */
+  heldBelowMinimum(number: QueueNumber, groupIds: Iterable<GroupId> = this.state.groups.byId.keys()): number {
     const offsets = new Set<QueueOffset>()
-    for (const { id } of this.state.groups.byId.values())
-      for (const offset of this.strandedIn(id, number)) offsets.add(offset)
+    for (const id of groupIds) for (const offset of this.strandedIn(id, number)) offsets.add(offset)
     return offsets.size
   }
 

@@ -77,7 +77,7 @@ export async function endExpiredStranded({ view, log, kept }: ReleaserOptions): 
 export function floorAt({ view, kept }: ReleaserOptions, end: LogPosition): Floor {
   const command: Floor = { type: 'floor', rising: end, position: end }
   if (view.level < RELEASE_MARK_LEVEL) return command
-  const queues = new Set(Array.from(view.stranded(), ({ queue }) => queue))
+  const queues = view.strandedGroups().keys()
   const barred = kept.barredFrom(new Set(Array.from(queues, (queue) => view.queue(queue)?.topicId ?? 0)))
   return barred.length === 0 ? command : { ...command, barred }
 }

@@ -35,7 +35,7 @@ export function endMessages(
   }
   if (count === 0 || outcome === 'requeued' || state.level < BALANCE_LEVEL) return
   const { ended } = owner instanceof Consumer ? owner.group : owner
-  ended.counts[outcome] += count
+  ended.counts[outcome] = saturated(ended.counts[outcome] + count)
   if (!ended.changed) state.rows.touch(ended)
 }
 
@@ -104,5 +104,10 @@ export function balanceOf({ topics }: MachineState, group: Group): Balance {
     entered += unread + cursor - settled
     waiting += unread + parked
   }
-  return { entered, waiting, inFlight: group.inFlight, ...counts }
+  return { entered: saturated(entered), waiting, inFlight: group.inFlight, ...counts }
+}
+
+/** A rewind and a skip count a whole queue again, so a client can raise a count far faster than messages arrive. */
+function saturated(count: number): number {
+  return Math.min(count, Number.MAX_SAFE_INTEGER)
 }

@@ -117,14 +117,16 @@ export class Consumer extends Row {
   }
 
   /**
-   * The offset before which everything is consumed. It only moves forward, so the search costs amortized one step per
-   * message. (Reading the first key of a map costs one step per earlier deletion on every call.)
+   * The offset before which everything is consumed. The search continues from the last result, because reading the first
+   * key of a map costs one step per earlier deletion on every call. On a follower that result can be months old, so the
+   * search takes at most one step for each claim.
    */
   committed(): QueueOffset {
     if (this.laneSet !== undefined) return this.#committedInOrder(this.laneSet)
     if (this.inFlight.size === 0) this.#committed = this.cursor
-    while (this.#committed < this.cursor && !this.inFlight.has(this.#committed)) {
-      this.#committed = (this.#committed + 1) as QueueOffset
+    for (let steps = 0; this.#committed < this.cursor && !this.inFlight.has(this.#committed); steps++) {
+      const first = steps < this.inFlight.size ? undefined : this.inFlight.keys().next().value
+      this.#committed = first ?? ((this.#committed + 1) as QueueOffset)
     }
     return this.#committed
   }

@@ -2,13 +2,27 @@
 import type { QueueOffset } from '../../../base/brand.ts'
 import { type Lane, laneKeyOf } from '../fifo/lane.ts'
 import { isLiteQueue } from '../lite/lite-topics.ts'
+import type { QueueNumber } from '../primitives.ts'
+import type { MachineState } from '../state.ts'
 import type { Claim, Consumer } from './consumer.ts'
 
 /** The unconsumed messages of a position that are in flight or parked, in no particular order. Visits all its lanes. */
 export function* heldOffsets(consumer: Consumer): Generator<QueueOffset> {
   const { inFlight, queue, cursor } = consumer
   for (const { offset, acked } of inFlight.values()) if (!acked) yield offset
-  for (const lane of lanesOf([consumer])) yield* lane.parked.between(queue.queue, 0 as QueueOffset, cursor)
+  for (const { parked } of lanesOf([consumer]))
+    if (parked.firstOf(queue.queue) !== undefined)
+      yield* parked.between(queue.queue, 0 as QueueOffset, cursor)
+}
+
+/** For each queue that shares lanes with a position: the first parked offset from the queue's release mark on. */
+export function firstParkedFromMarks({ topics }: MachineState, consumer: Consumer): Map<QueueNumber, number> {
+  const firsts = new Map<QueueNumber, number>()
+  const markOf = (queue: QueueNumber): number => topics.queues.get(queue)?.released ?? 0
+  for (const { parked } of lanesOf([consumer]))
+    for (const { queue, offset } of parked.pageHeads(markOf))
+      firsts.set(queue, Math.min(offset, firsts.get(queue) ?? offset))
+  return firsts
 }
 
 /** The lanes in which these positions have parked messages. The queues of a topic share lanes, but a lite topic has its own. */

@@ -195,6 +195,17 @@ export class ParkedList {
     this.#pages = remaining
   }
 
+  /** The first message of each page that is at or after the start of its queue. */
+  *pageHeads(startOf: (queue: QueueNumber) => number): Generator<QueuePlace> {
+    for (const page of this.#pages) {
+      const start = startOf(page.queue)
+      if ((page.last ?? -1) < start) continue
+      let at = 0
+      while (page.offset(at) < start) at++
+      yield { queue: page.queue, offset: page.offset(at) }
+    }
+  }
+
   /** The queues that have messages here. */
   queues(): ReadonlySet<QueueNumber> {
     return new Set(this.#pages.map(({ queue }) => queue))

@@ -37,7 +37,7 @@ export interface KeepingView {
   topicById(id: TopicId): TopicView | undefined
   queue(queue: QueueNumber): QueueView | undefined
   liteTopicOf(queue: QueueNumber): object | undefined
-  consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined
+  consumer(groupId: GroupId, queue: QueueNumber): Pick<ConsumerView, 'cursor'> | undefined
   pullOffset(groupId: GroupId, queue: QueueNumber): PullOffsetView | undefined
   pullQueues(groupId: GroupId): Iterable<QueueNumber>
 }
@@ -171,7 +171,7 @@ export function keepingViewOf({ level, amqp, groups, topics, lite, forwards }: M
     topicById: (id) => topics.byId.get(id),
     queue: (queue) => topics.queues.get(queue),
     liteTopicOf: (queue) => lite.byQueue.get(queue),
-    consumer: (groupId, queue) => groups.consumer(groupId, queue)?.view(),
+    consumer: (groupId, queue) => groups.consumer(groupId, queue),
     pullOffset: (groupId, queue) => groups.byId.get(groupId)?.pullOffsets.get(queue),
     pullQueues: (groupId) => groups.byId.get(groupId)?.pullOffsets.keys() ?? [],
   }

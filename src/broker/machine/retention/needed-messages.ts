@@ -3,7 +3,8 @@
  * them up. Any that it does not move are dropped when the floor passes them.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
-import type { GroupId } from '../commands.ts'
+import { appendTo } from '../../../base/collections.ts'
+import type { GroupId, QueueNumber } from '../commands.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { claimsBefore } from './floor.ts'
 import type { QueuePlace } from '../fifo/parked.ts'
@@ -33,6 +34,16 @@ export function* neededMessages(
     for (const offset of consumer.stranded)
       if (!left.has(offset)) yield { queue: consumer.queue.queue, offset }
   }
+}
+
+export function strandedGroups(state: MachineState): Map<QueueNumber, GroupId[]> {
+  const found = new Map<QueueNumber, GroupId[]>()
+  for (const consumer of consumers(state, undefined)) {
+    const { queue, groupId, stranded, inFlight } = consumer
+    const hasClaims = inFlight.size > 0 && claimsBefore(consumer, queue.minOffset).next().done !== true
+    if (hasClaims || stranded.size > 0) appendTo(found, queue.queue, groupId)
+  }
+  return found
 }
 
 /** The stranded messages in lanes that have been ready to deliver since before `since`. */

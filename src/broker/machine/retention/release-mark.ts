@@ -8,9 +8,11 @@
  * Rule: minOffset <= released <= nextOffset. Only a purge or a redrive passes a kept message.
  */
 import type { QueueOffset } from '../../../base/brand.ts'
-import type { Reply } from '../commands.ts'
+import { getOrAdd } from '../../../base/collections.ts'
+import type { QueueNumber, Reply } from '../commands.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { KEPT_MESSAGES_LEVEL, RELEASE_MARK_LEVEL } from '../levels.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { DONE, type MachineState } from '../state.ts'
 import type { QueueView, TopicView } from '../view.ts'
@@ -23,13 +25,15 @@ import {
   undeliveredFrom,
 } from './keeping.ts'
 import type { BarredReader, ReleaseKept, TrimmedQueue } from './release-commands.ts'
-import { heldOffsets } from '../consume/held-messages.ts'
+import { firstParkedFromMarks } from '../consume/held-messages.ts'
 
 /** Checks the decisions of one command. */
 export class ReleaseCheck {
   readonly #state: MachineState
   readonly #view: KeepingView
   readonly keeping: Keeping
+  /** The queues of a topic share their lanes, which are therefore visited once. No mark passes an offset in here. */
+  readonly #firstParked = new Map<object, ReadonlyMap<QueueNumber, number>>()
 
   constructor(state: MachineState, isBarred: IsBarred) {
     this.#state = state
@@ -67,10 +71,21 @@ export class ReleaseCheck {
     for (const offset of positionsOf(this.#view, { ...readers, groups }, queue)) end = Math.min(end, offset)
     for (const { id } of end > queue.released ? groups : []) {
       const consumer = this.#state.groups.consumer(id, queue.queue)
-      for (const offset of consumer === undefined ? [] : heldOffsets(consumer))
-        if (offset >= queue.released && offset < end) end = offset
+      if (consumer !== undefined) end = Math.min(end, this.#firstHeld(consumer))
     }
     return Math.max(end, queue.released) as QueueOffset
+  }
+
+  /** The first unconsumed offset from the mark on that is in flight or parked; `Infinity` if there is none. */
+  #firstHeld(consumer: Consumer): number {
+    const { queue, inFlight, laneSet, parked } = consumer
+    let first = Number.POSITIVE_INFINITY
+    for (const { offset, acked } of inFlight.values())
+      if (!acked && offset >= queue.released && offset < first) first = offset
+    if (laneSet === undefined || parked === 0) return first
+    const lanes = isLiteQueue(queue) ? consumer : laneSet
+    const firsts = getOrAdd(this.#firstParked, lanes, () => firstParkedFromMarks(this.#state, consumer))
+    return Math.min(first, firsts.get(queue.queue) ?? first)
   }
 
   /** The steps of a reset drop claims before its last one moves the cursors back. */

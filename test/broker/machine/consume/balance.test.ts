@@ -127,3 +127,14 @@ test('a cursor that passes a message without ending it stops the machine', () =>
   expect(scene.machine.faults()).toEqual(['a cursor has passed the settled and the held messages'])
   expect(() => scene.claim()).toThrow('a cursor has passed the settled and the held messages')
 })
+
+test('a count that rewinds and skips have driven to the largest safe integer stays there', () => {
+  const scene = new KeepingScene()
+  scene.send(10)
+  stateOf(scene.machine).groups.byId.get(1).ended.counts.skipped = Number.MAX_SAFE_INTEGER - 15
+  for (const offset of [10, 0, 10]) scene.reset(offset)
+  scene.restart()
+  expect(scene.balance()).toEqual({ entered: Number.MAX_SAFE_INTEGER, skipped: Number.MAX_SAFE_INTEGER })
+  scene.send(1)
+  expect(scene.balance()).toMatchObject({ entered: Number.MAX_SAFE_INTEGER, waiting: 1 })
+})

@@ -1,4 +1,9 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { HOUR_MS } from '../../../../src/base/units.ts'
+import { encodeEntry } from '../../../../src/broker/machine/codec/entry-codec.ts'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
+import { ParkedPage } from '../../../../src/broker/machine/fifo/parked.ts'
+import { age, stateOf } from '../support/aged.ts'
 import { KeepingScene } from '../support/keeping-scene.ts'
 import { receiptsOf } from '../support/scene.ts'
 
@@ -159,3 +164,43 @@ test.each([
     expect(scene.machine.queue(1).released).toBe(mark)
   },
 )
+
+test('a position that nothing has read for long is found without a walk over the consumed offsets', () => {
+  const scene = new KeepingScene()
+  age(scene, 2 ** 16)
+  scene.send(4)
+  const { minOffset, nextOffset } = scene.machine.queue(1)
+  // As on a follower, nothing has read the position so far.
+  scene.ack(receiptsOf(scene.claim({ parts: [{ start: minOffset }] })).slice(0, 2))
+  const lookups = vi.spyOn(stateOf(scene.machine).groups.consumer(1, 1).inFlight, 'has')
+  expect(scene.release(nextOffset)).toBe(nextOffset - 2)
+  expect(scene.machine.consumer(1, 1).committed).toBe(nextOffset - 2)
+  expect(lookups.mock.calls.length).toBeLessThan(20)
+})
+
+test('a release reads the head of each parked page, and not every parked message', () => {
+  const scene = new KeepingScene({ fifo: true, queues: 2 })
+  scene.send(2_000)
+  for (const queue of [1, 2]) {
+    const { nextOffset } = scene.machine.queue(queue)
+    scene.ack(receiptsOf(scene.claimInOrder(queue, nextOffset, { queue, orderHash: queue })))
+  }
+  const reads = vi.spyOn(ParkedPage.prototype, 'offset')
+  const queues = [1, 2].map((queue) => ({ queue, end: 1_000, retentionMs: 0 }))
+  scene.one({ type: 'releaseKept', queues, barred: [] })
+  const count = reads.mock.calls.length
+  reads.mockRestore()
+  expect([1, 2].map((queue) => scene.machine.queue(queue).released)).toEqual([1, 2])
+  expect(count).toBeLessThan(50)
+})
+
+test('the leader lists every message that holds the floor, also after the clocks were decades ahead', () => {
+  const scene = consumed()
+  scene.claim({ parts: [{ end: 5 }] })
+  scene.trim(5)
+  const aheadMs = 60 * 365 * 24 * HOUR_MS
+  scene.one({ type: 'advance' }, aheadMs)
+  const back = encodeEntry(scene.nowMs - aheadMs, [encodeCommand({ type: 'advance' })], 0, aheadMs)
+  scene.applyData(Buffer.concat(back.chunks))
+  expect([...scene.machine.stranded()]).toEqual([{ queue: 1, offset: 4 }])
+})
