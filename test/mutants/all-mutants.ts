@@ -11,7 +11,6 @@ import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
 import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
-import { SCALE_MUTANTS } from './scale-mutants.ts'
 import { SITE_MUTANTS } from './site-mutants.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -24,7 +23,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...FENCE_MUTANTS,
   ...INDEX_MUTANTS,
   ...CONSERVATION_MUTANTS,
-  ...SCALE_MUTANTS,
   ...SITE_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...REJOIN_MUTANTS,

@@ -85,6 +85,11 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
   ]),
   ...mutantsOf('broker/retention/overruns.ts', null, [
     [
+      'refuses a small topic for the last bytes of a full one',
+      'ROOM_SHARE_MIN = 1 / 256',
+      'ROOM_SHARE_MIN = 0',
+    ],
+    [
       'lets growth without admission take the room of another owner',
       'largest !== undefined &&',
       'largest !== undefined && total < 0 &&',
