@@ -495,7 +495,7 @@ test('a directory of format level 15 opens with its MQTT bridge, ended session a
   await closed(storage)
 })
 
-test('a directory of format level 16 opens with its relay cursor and positions, and its log gives the same digest', async () => {
+test('a directory of format level 16 opens with its relay cursor, release mark and balance, and its log gives the same digest', async () => {
   useFolder('folder-17')
   const storage = await opened([1])
   const { machine } = storage
@@ -519,7 +519,16 @@ test('a directory of format level 16 opens with its relay cursor and positions, 
     [7, undefined],
   ])
 
-  const written = { index: 305, digest: '02a96d4ebb58fb6b' }
+  expect(machine.queue(machine.topic('marked').queues[0])).toMatchObject({ minOffset: 3, released: 5 })
+  const ended = { acknowledged: 1, filtered: 1, deadLettered: 0, expired: 1, skipped: 0, lost: 1 }
+  expect(machine.balance(machine.group('balanced').id)).toEqual({
+    entered: 10,
+    waiting: 3,
+    inFlight: 3,
+    ...ended,
+  })
+
+  const written = { index: 320, digest: '1ec0305819a765e2' }
   expect(machine.digests().applied).toEqual(written)
   await expectReplay(storage, written)
   await closed(storage)
