@@ -79,11 +79,16 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ],
     [
       'forgets transactions that commit between measurements',
-      'if (this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)',
+      'if (halves > 0 && this.kept.byTopic.has(topicId)) this.kept.add(topicId, bytes)',
       '',
     ],
   ]),
   ...mutantsOf('broker/retention/overruns.ts', null, [
+    [
+      'refuses a small topic for the last bytes of a full one',
+      'ROOM_SHARE_MIN = 1 / 256',
+      'ROOM_SHARE_MIN = 0',
+    ],
     [
       'lets growth without admission take the room of another owner',
       'largest !== undefined &&',
