@@ -172,7 +172,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ),
   ...[
     'cluster/fan-out/quotas.ts',
-    'admin/member-queries.ts',
     'core/holder/stream-listeners.ts',
     'core/members-handlers.ts',
     'frontends/classic/failover/open-floating-address.ts',
