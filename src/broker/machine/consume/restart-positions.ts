@@ -77,8 +77,9 @@ export function removeParked(
   countMax: number,
 ): void {
   const removed = new Map<Consumer, QueueOffset[]>()
+  let consumer: Consumer | undefined
   lane.parked.remove(state.rows, countMax, ({ queue, offset }) => {
-    const consumer = group.consumers.get(queue)
+    if (consumer?.queue.queue !== queue) consumer = group.consumers.get(queue)
     const fate = consumer && fateOf(consumer, offset, targets)
     if (consumer === undefined || fate === undefined || fate === 'kept') return false
     endMessages(state, consumer, fate, 1)
@@ -86,10 +87,10 @@ export function removeParked(
     appendTo(removed, consumer, offset)
     return true
   })
-  for (const [consumer, offsets] of removed) {
-    countParked(state, consumer, -offsets.length)
-    noteWork(consumer)
-    forgetMoved(state, consumer.queue, offsets)
+  for (const [holder, offsets] of removed) {
+    countParked(state, holder, -offsets.length)
+    noteWork(holder)
+    forgetMoved(state, holder.queue, offsets)
   }
   group.laneSet(lane.topicId)?.relist(lane)
 }
