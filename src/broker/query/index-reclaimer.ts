@@ -97,12 +97,11 @@ export class IndexReclaimer {
   }
 
   async #estimates(signal: AbortSignal): Promise<(RunEstimate | undefined)[]> {
-    const { store, minOffsetOf, scheduler, isThorough } = this.#options
+    const { store, minOffsetOf, isThorough } = this.#options
     const estimates: (RunEstimate | undefined)[] = []
     for (const [run, { profile }] of store.runs) {
       estimates.push(profile && estimateOf(run, profile, minOffsetOf, isThorough))
-      scheduler.charge(profile?.samples.length ?? 1)
-      if (scheduler.mustWait(OWNER)) await this.#charge(0, signal)
+      await this.#charge(profile?.samples.length ?? 1, signal)
     }
     return estimates
   }

@@ -71,7 +71,6 @@ export function handToPulls(
       group,
       new Map(starts.map(({ consumer, offset }) => [consumer.queue.queue, offset])),
     )
-    for (const { consumer, offset } of starts) resetPullOffset(state, group, consumer.queue, offset)
   }
   markPulled(changeClassicGroup(state, group))
   // Treat this as a reset, because a client that waited for the group may hold an older offset.

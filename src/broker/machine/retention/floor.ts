@@ -143,7 +143,7 @@ export function trim(state: MachineState, command: Trim): Reply {
   for (const item of command.queues) {
     const { queue: number, ended } = item
     const queue = state.topics.queues.get(number)
-    if (queue === undefined || item.minOffset <= queue.minOffset) continue
+    if (queue === undefined) continue
     const wanted = Math.min(item.minOffset, check.trimEnd(queue, item)) as QueueOffset
     if (wanted <= queue.minOffset) continue
     if (costLeft <= 0) return unfinished(state)
