@@ -1,5 +1,5 @@
 /** `retention.bytes` on a running broker: the whole directory, the live data, and the pace of senders. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { encodeLedgerCommand } from '../../src/broker/api/ledger.ts'
 import { SettingsOperations } from '../../src/broker/settings/settings-operations.ts'
 import { directorySize, sizeLimitWarnings } from '../../src/health/status/directory-size.ts'
@@ -106,6 +106,20 @@ test.each(['kept', 'delayed'])(
     expect(kind === 'kept' ? (await world.consume()).length : world.machine.timers.count).toBe(64)
   },
 )
+
+test('retention returns to its usual interval with the round that reaches the limit', async () => {
+  const { sim, machine } = await RetentionWorld.start(OPTIONS)
+  await keep(sim)
+  await write(sim, 'fill', 4)
+  await write(sim, 't', 2)
+  await setLimit(sim, 4)
+  while (machine.floor === 0) await sim.run(250, 250)
+  const rounds = vi.spyOn(sim.broker.retention, 'deleteExpired')
+  await sim.run(8_000, 250)
+  expect([logSegments(sim) <= 4, rounds.mock.calls.length]).toEqual([true, 0])
+  await sim.run(4_000, 250)
+  expect(rounds).toHaveBeenCalledOnce()
+})
 
 const SMALL_DATA: Record<string, (world: RetentionWorld) => Promise<void>> = {
   'messages in many queues': async ({ sim }) => {

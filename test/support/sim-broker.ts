@@ -331,8 +331,9 @@ export function typed(
   topic: string,
   body: string,
   { messageType, value = 0, hash = 0n }: { messageType: number; value?: number; hash?: bigint },
+  storedAtMs = 1,
 ): SendRequest {
-  const { messages } = message(topic, body)
+  const { messages } = message(topic, body, '', storedAtMs)
   const [, raw] = messages as [Uint8Array, Uint8Array]
   const header = new Uint8Array(TYPED_HEADER_BYTES)
   const known = readStoredHeader(Buffer.concat(messages))

@@ -86,6 +86,15 @@ describe('the index of a member', () => {
   })
 })
 
+test('a run has the same profile after a restart', async () => {
+  const kv = new SimKv()
+  const index = await IndexedQueues.open(kv, 64)
+  await index.append([1, 2, 1], () => [7])
+  const profiles = ({ store }: IndexedQueues) => [...store.runs.values()].map(({ profile }) => profile)
+  expect(profiles(index)).toMatchObject([{ entries: 5 }])
+  expect(profiles(await IndexedQueues.open(kv, 64))).toEqual(profiles(index))
+})
+
 describe('the files of the index', () => {
   const [KEPT, BUSY] = [1, 2]
   let folder: string

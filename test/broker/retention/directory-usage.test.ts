@@ -41,3 +41,25 @@ test('each file counts once toward its part, and set-aside data does not count',
     otherBytes: 7,
   })
 })
+
+test('an index that is being rebuilt counts with its former share of the log', async () => {
+  const span = { start: logPosition(0), end: logPosition(1_000), segmentBytes: 1_000 }
+  const index = { name: '1.ldb', identity: '1', bytes: 200 }
+  let isRebuilding = false
+  const usage = new DirectoryUsage({
+    disk: { fileSizes: async (folder) => (folder === 'index' ? [index] : []) },
+    retained: { span },
+    isIndexRebuilding: () => isRebuilding,
+    clock: new ManualClock(),
+    logger: new QuietLogger(),
+  })
+  await usage.measure()
+  isRebuilding = true
+  index.bytes = 30
+  span.end = logPosition(2_000)
+  await usage.measure()
+  expect([usage.parts.indexBytes, usage.size.otherBytes]).toEqual([30, 400])
+  isRebuilding = false
+  await usage.measure()
+  expect(usage.size.otherBytes).toBe(30)
+})

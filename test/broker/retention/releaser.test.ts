@@ -1,8 +1,17 @@
 /** Kept messages under resets, late readers and new groups, on a whole broker. */
 import { expect, test, vi } from 'vitest'
+import { logPosition } from '../../../src/base/brand.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
+import { MESSAGE_TYPE_FIFO } from '../../../src/broker/machine/catalog/topics.ts'
 import { COMMAND_KINDS } from '../../../src/broker/machine/codec/command-encode.ts'
-import { bodyText, groupRequest, message, requestKey, type SimBroker } from '../../support/sim-broker.ts'
+import {
+  bodyText,
+  groupRequest,
+  message,
+  requestKey,
+  type SimBroker,
+  typed,
+} from '../../support/sim-broker.ts'
 import { AmqpWorld } from '../support/amqp-world.ts'
 import { GROUP, numbered, QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
@@ -95,6 +104,20 @@ test('a reset by time chooses among the stranded messages, as its preview says',
   expect((await world.consume()).toSorted()).toEqual(['m1', 'm2', 'm3'])
 })
 
+test('a reset by time finds its place among the stranded messages of several message groups', async () => {
+  const world = await keeping({ topicType: MESSAGE_TYPE_FIFO, fifo: true })
+  const { sim } = world
+  const start = sim.broker.now()
+  const order = [0, 1, 2, 3, 4, 5, 6, 7]
+  const headerOf = (n: number) => ({ messageType: MESSAGE_TYPE_FIFO, hash: BigInt(1 + (n % 2)) << 32n })
+  await world.send(order.map((n) => typed('t', `m${n}`, headerOf(n), start + n)))
+  for (const messagesMax of [1, 1, 1]) await sim.finish(sim.receive({ messagesMax, pollUntilMono: 0 }))
+  await turnOver(sim)
+  expect(world.machine.heldBelowMinimum(QUEUE)).toBe(8)
+  const previews = order.map((n) => sim.broker.offsetReset.preview(resetOf('time', start + n)))
+  expect((await sim.finish(Promise.all(previews))).map(([{ skipped }]) => skipped)).toEqual(order)
+})
+
 test.each(['a late reader', 'a replay'])('%s of consumed history stops no sender', async (event) => {
   const world = await keeping({ retention: { ...OPTIONS.retention, hours: 72 } })
   const { sim } = world
@@ -165,4 +188,20 @@ test('kept messages whose time to live ends count as expired, in flight or not, 
   const { machine } = world.sim.broker
   expect(machine.balance(GROUP)).toMatchObject({ entered: 4, waiting: 1, expired: 3 })
   expect(machine.losses().size).toBe(0)
+})
+
+test('kept messages that cannot be read count as lost, and not as expired', async () => {
+  const world = await keeping({ retention: { ...OPTIONS.retention, hours: 72, bytes: undefined } })
+  await world.consume()
+  await world.sim.send('t', ['a', 'b'])
+  await world.fillTo(1)
+  const position = logPosition(SEGMENT_BYTES)
+  await world.propose({ type: 'floor', rising: position, position })
+  await world.sim.send('t', ['readable'])
+  const { kept } = world.sim.broker.retention
+  expect(await world.sim.finish(kept.trimLimit(kept.keepers().get(1), world.machine.queue(QUEUE)))).toEqual({
+    queue: QUEUE,
+    minOffset: 2,
+    ended: { from: 0, reason: 'lost' },
+  })
 })

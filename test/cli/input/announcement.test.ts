@@ -1,14 +1,19 @@
 /** What the commands that end unconsumed messages print in a script, for given responses. */
+import { PassThrough } from 'node:stream'
 import { Command } from 'commander'
 import { afterEach, expect, test, vi } from 'vitest'
 import { BrokerError, type ErrorCode } from '../../../src/base/errors.ts'
+import { addDrainCommands } from '../../../src/cli/cluster/drain-command.ts'
 import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
 import { addAmqpCommand } from '../../../src/cli/protocols/amqp-command.ts'
 import { addMqttCommand } from '../../../src/cli/protocols/mqtt-command.ts'
 import { addTopicCommand } from '../../../src/cli/topics/topic-command.ts'
 import { FailoverClient } from '../../../src/client/failover-client.ts'
 
-afterEach(() => vi.restoreAllMocks())
+afterEach(() => {
+  vi.restoreAllMocks()
+  process.exitCode = undefined
+})
 
 const COUNTS = { messages: 2, delayedMessages: 0, openTransactions: 0 }
 const RESPONSES: Readonly<Record<string, object | ErrorCode>> = {
@@ -38,6 +43,7 @@ async function run(line: string, responses: typeof RESPONSES = {}): Promise<stri
   for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockImplementation(record)
   const program = new Command()
   for (const add of [addTopicCommand, addGroupCommand, addAmqpCommand, addMqttCommand]) add(program)
+  addDrainCommands(program.command('cluster'))
   await program.parseAsync(line.split(' '), { from: 'user' })
   return events
 }
@@ -89,5 +95,26 @@ test('a group is described with its balance', async () => {
 test('a script that may delete but not describe still deletes', async () => {
   expect(await run('group delete g', { DescribeGroup: 'FORBIDDEN' })).toMatch(
     /cannot be shown[^]*<DeleteGroup>/,
+  )
+})
+
+test.each(['topic purge t', 'amqp queue delete t', 'amqp subscription delete 3', 'mqtt session delete c'])(
+  '%s acts only if the answer at the terminal is yes',
+  async (line) => {
+    const actsAfter = async (answer: string): Promise<boolean> => {
+      const keyboard = Object.assign(new PassThrough(), { isTTY: true }).end(answer)
+      vi.spyOn(process, 'stdin', 'get').mockReturnValue(keyboard as never)
+      return /<(Delete|Purge)/.test(await run(line))
+    }
+    expect([await actsAfter('y\n'), await actsAfter('n\n')]).toEqual([true, false])
+  },
+)
+
+test('a drain names the topics that keep messages, and the remedy', async () => {
+  const kept = [{ topic: 'orders', messages: 7, untilMs: 0, untilConsumed: true }]
+  const counts = { messages: 0, timers: 0, transactions: 0, deadLetters: 0, forwards: 0, keptMessages: 7 }
+  const backlog = { ...counts, largest: [], kept, uncountedTopics: [] }
+  expect(await run('cluster drain b --no-wait', { Drain: { changes: [], drained: false, backlog } })).toMatch(
+    /b holds 7 kept messages.\n  topic orders keeps 7 messages until consumed\n.*topic purge TOPIC --broker-groups b/,
   )
 })
