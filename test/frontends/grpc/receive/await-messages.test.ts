@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest'
+import { awaitMessages } from '../../../../src/frontends/grpc/receive/await-messages.ts'
+import type { CallHead } from '../../../../src/routing/call-head.ts'
+import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
+import { numbered, RetentionWorld } from '../../../broker/support/retention-world.ts'
+import { headFor, world } from '../support/facade-world.ts'
+import { receiveBytes } from '../support/receive-world.ts'
+
+/** The probe of a receive that then claims in another broker group. */
+async function probe({ sim }: RetentionWorld, group: string, changes: Partial<CallHead> = {}): Promise<void> {
+  const { operations, machine: view, receivers, clientClock: clock } = sim.broker
+  const context = { ...world().context, operations, view, clock, watchers: receivers.watchers }
+  const request = receiveBytes({ group: { name: group }, messageQueue: { topic: { name: 't' } } })
+  const head = headFor('awaitMessages', { remainingMs: 0, ...changes })
+  await sim.finish(awaitMessages(context, head, request, new AbortController().signal))
+  await sim.run(500, 100)
+}
+
+test.each(['g', 'new'])('a topic keeps its messages for group %s after a mere probe', async (group) => {
+  const broker = await RetentionWorld.start()
+  const { sim } = broker
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await sim.send('t', numbered('m', 5))
+  await probe(broker, group)
+  await broker.ack(await sim.finish(sim.receive({ group: 'fast', messagesMax: 5 })))
+  await broker.retain()
+  expect(await sim.finish(sim.broker.retention.purge.preview('t'))).toMatchObject({ unconsumedMessages: 5 })
+})
+
+test('a probe adds no reader where the receive would be refused', async () => {
+  const broker = await RetentionWorld.start()
+  const { sim } = broker
+  await probe(broker, 'confined', { isConfined: true })
+  await sim.finish(sim.admin.updateTopic({ name: 't', permission: Permission.WRITE }))
+  await probe(broker, 'g')
+  expect(sim.admin.describeTopic('t').groups).toEqual([])
+})
