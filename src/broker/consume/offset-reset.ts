@@ -12,6 +12,8 @@ import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
+import { startOffset } from './group-start.ts'
+import { topicStart } from '../machine/catalog/start-reading.ts'
 import type { ResetEffect } from '../machine/consume/restart-positions.ts'
 import { RESET_KEEPS_HELD_LEVEL } from '../machine/levels.ts'
 import { binarySearch } from '../queue/binary-search.ts'
@@ -78,6 +80,7 @@ export class OffsetReset {
     const { names, view } = this.#options
     const topic = await names.topic(request.topic)
     const group = await names.group(request.group)
+    const starts = await this.#firstStarts(group, topic)
     const previews: ResetPreview[] = []
     let skippedRetries = 0
     for (const { queue: number, offset } of await this.#places(request, topic, group)) {
@@ -89,10 +92,28 @@ export class OffsetReset {
         number,
         view.level < RESET_KEEPS_HELD_LEVEL ? inside : offset,
       )
-      if (queue.topicId === topic.id) previews.push({ queueId: queue.queueId, offset: inside, ...effect })
-      else skippedRetries += effect.skipped
+      const start = starts.get(number)
+      const skipped = start === undefined ? effect.skipped : Math.max(0, inside - start)
+      if (queue.topicId === topic.id)
+        previews.push({ queueId: queue.queueId, offset: inside, ...effect, skipped })
+      else skippedRetries += skipped
     }
     return previews.map((one, at) => (at === 0 ? { ...one, skipped: one.skipped + skippedRetries } : one))
+  }
+
+  /** Where a group that has yet to read the topic would start. The reset makes that contact, and skips from there. */
+  async #firstStarts(group: GroupView, topic: TopicView): Promise<ReadonlyMap<QueueNumber, QueueOffset>> {
+    const { names, view, reader } = this.#options
+    const starts = new Map<QueueNumber, QueueOffset>()
+    if (!needsContact(view, group, topic)) return starts
+    const start = await names.startOf(group.name, topic)
+    const offered = topicStart(view, topic)
+    for (const number of topic.queues) {
+      const queue = view.queue(number)
+      if (queue !== undefined)
+        starts.set(number, await startOffset(reader, queue, start, offered.byDefault(queue)))
+    }
+    return starts
   }
 
   /** Moves a classic group in one queue. The log resets a FIFO group only in all queues, so the others get their own offsets. */
@@ -125,11 +146,7 @@ export class OffsetReset {
     queues: readonly QueuePlace[],
   ): Promise<readonly QueuePlace[]> {
     const { names, view } = this.#options
-    const keepsOwn =
-      known.classic?.isClassic === true ||
-      topic.queues.some((queue) => view.pullOffset(known.id, queue) !== undefined)
-    const group =
-      keepsOwn || known.topics.includes(topic.id) ? known : await names.contact(request.group, topic)
+    const group = needsContact(view, known, topic) ? await names.contact(request.group, topic) : known
     const { reply } = await proposeInSteps(this.#options, {
       type: 'resetOffsets',
       request: request.requestKey,
@@ -195,6 +212,12 @@ export class OffsetReset {
       ((await entryTimeOf(reader, queue.queue, held[at] ?? inQueue)) ?? time) >= time
     return held[await binarySearch(queueOffset(0), queueOffset(held.length), isRecent)] ?? inQueue
   }
+}
+
+/** Whether the group has no position in the topic, and does not choose its own start as pull consumers do. */
+function needsContact(view: MachineView, group: GroupView, topic: TopicView): boolean {
+  if (group.classic?.isClassic === true || group.topics.includes(topic.id)) return false
+  return topic.queues.every((queue) => view.pullOffset(group.id, queue) === undefined)
 }
 
 function insideQueues(view: MachineView, places: readonly QueuePlace[]): QueuePlace[] {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { countReset } from '../../../src/admin/reset-counts.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { keptTopics } from '../../../src/broker/groups/kept-topics.ts'
-import { groupRequest } from '../../support/sim-broker.ts'
+import { groupRequest, message, requestKey } from '../../support/sim-broker.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 
 async function unconsumed({ sim }: RetentionWorld): Promise<number> {
@@ -55,3 +55,22 @@ test('messages in flight below the minimum count as unconsumed and as kept', asy
   expect(await reset('earliest')).toMatchObject([{ skipped: 0, redelivered: 3 }])
   expect(await reset('latest')).toMatchObject([{ offset: 5, skipped: 4, redelivered: 0 }])
 })
+
+test.each([
+  ['earliest', 5],
+  ['latest', 2],
+] as const)(
+  'the reset of a group from %s that has yet to read announces what it skips',
+  async (from, skipped) => {
+    const { sim } = await RetentionWorld.start()
+    await sim.send('t', numbered('m', 3))
+    await sim.run(1_000, 500)
+    await sim.finish(sim.admin.createGroup(groupRequest('new', from, 0, 9)))
+    for (const body of ['a', 'b'])
+      await sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.storeTime())))
+    const request = { group: 'new', topic: 't', to: 'latest', value: 0, queueId: undefined }
+    expect((await sim.finish(countReset(sim.broker, request))).queues).toMatchObject([{ skipped }])
+    await sim.finish(sim.broker.offsetReset.reset({ ...request, requestKey: requestKey() }))
+    expect(sim.admin.describeGroup('new').balance).toMatchObject({ skipped })
+  },
+)
