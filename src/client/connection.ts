@@ -116,13 +116,16 @@ export class Connection {
           throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
         }
         this.avoid(address)
+        let nextMono = clock.mono()
         if (attempts % book.addresses.length === 0) {
           book.refresh()
           const jitteredMs = (backoffMs * (1 + Math.random())) / 2
+          nextMono += jitteredMs
           await this.pause(Math.max(0, Math.min(jitteredMs, deadline - clock.mono())), scope.signal)
           backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)
         }
-        if (clock.mono() >= deadline) {
+        // A timer can fire early, and an attempt without any time would turn a refusal into an unknown outcome.
+        if (Math.max(nextMono, clock.mono()) >= deadline) {
           const reasons = [...failures].map(([member, reason]) => `${member}: ${reason}`).join('; ')
           const message = `no member completed the request within ${timeoutMs} ms (${reasons})`
           const { code, cause } = publicError(reported)

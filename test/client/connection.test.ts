@@ -139,3 +139,13 @@ test('a call that timed out before it had a connection had no effect', async () 
   const { connection } = fakeGroup(() => fail(new BrokerError('TIMEOUT', '', { outcome: 'unknown', cause })))
   await expect(transmit(connection, send, {})).rejects.toMatchObject({ code: 'UNAVAILABLE', outcome: 'none' })
 })
+
+test('a last pause that ends early starts no attempt, whose timeout would hide the refusal', async () => {
+  const { connection, clock } = fakeGroup(({ options }) => ({
+    status: options.timeoutMs === 1 ? { code: 50_400, message: 'late' } : { code: 50_001, message: 'full' },
+  }))
+  // Node's timers can fire a fraction of a millisecond before the monotonic clock has advanced that far.
+  clock.sleep = async (ms) => void (clock.now += ms >= 1 ? ms - 0.5 : ms)
+  const message = expect.not.stringContaining('late')
+  await expect(transmit(connection, send, {})).rejects.toMatchObject({ outcome: 'none', message })
+})
