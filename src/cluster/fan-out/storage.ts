@@ -9,7 +9,7 @@ import type {
   PurgeTopicResponse,
   StorageCalls,
 } from '../../rpc/generated/storage-types.ts'
-import { changeGroups, coverageOf, readGroups, selectGroups } from './fan-out.ts'
+import { changeGroups, coverageOf, readGroups, reasonsOf, selectGroups } from './fan-out.ts'
 import type { GroupClient, GroupClients, ServiceCaller } from './group-client.ts'
 import { sumOf } from './merge.ts'
 
@@ -20,7 +20,11 @@ export async function purgeTopic(
 ): Promise<PurgeTopicResponse> {
   const { name, dryRun } = request
   const purge = (on: GroupClient): Promise<PurgeTopicResponse> => storage(on)('PurgeTopic', { name, dryRun })
-  const { parts } = await changeGroups(cluster, request, purge, ['TOPIC_NOT_FOUND'])
+  const { parts, failed } = await (dryRun ? readGroups : changeGroups)(cluster, request, purge, [
+    'TOPIC_NOT_FOUND',
+  ])
+  if (failed.length > 0)
+    throw new BrokerError('INCOMPLETE', `the messages cannot be counted in ${reasonsOf(failed)}`)
   return {
     ...(parts.every(({ value }) => value.unconsumedMessages !== undefined) && {
       heldMessages: sumOf(parts, (value) => value.heldMessages ?? 0),

@@ -468,3 +468,14 @@ test.each(['CreateTopic', 'UpdateTopic'] as const)(
     expect(callsAtElection).toEqual([0])
   },
 )
+
+test('the dry run of a purge that misses a group does not report a change', async () => {
+  const request = asked<Parameters<typeof purgeTopic>[1]>('PurgeTopic', { name: 't', dryRun: true })
+  await expect(purgeTopic(world({ PurgeTopic: { messages: 2 } }, {}).cluster, request)).rejects.toMatchObject(
+    {
+      code: 'INCOMPLETE',
+      outcome: 'none',
+      message: expect.stringMatching(/^the messages cannot be counted in broker group b/),
+    },
+  )
+})
