@@ -36,14 +36,19 @@ export function readyText(name: string, type: string, queues: number): string {
 }
 
 /** What `topic describe` shows. */
-export function topicText(name: string, description: TopicDescription): string {
+export function topicText(
+  name: string,
+  description: TopicDescription,
+  forwardedTo: readonly string[] = [],
+): string {
   const { summary, groups } = description
   const type = summary?.messageType ?? 0
   const held = summary?.heldMessages ?? 0
   const head = `Topic ${name} (${messageTypeName(type)}): ${countText((summary?.messageCount ?? 0) + held, 'message')} in`
   const readers = groups.length === 0 ? 'No consumer group reads it.' : `Read by ${listText(groups)}.`
+  const forwards = forwardedTo.length === 0 ? [] : [`Forwarded to ${listText(forwardedTo)}.`]
   const facts =
-    [...attributeSentences(TOPIC_RULES, summary), readers].join(' ') +
+    [...attributeSentences(TOPIC_RULES, summary), readers, ...forwards].join(' ') +
     heldLine(held) +
     usageLine(summary?.usage)
   if (type === MESSAGE_TYPE_LITE) {

@@ -3,6 +3,7 @@ import { addressOfTopic, isJmsGroup } from '../../base/amqp/names.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { HOME_LIST_MAX } from '../../base/limits.ts'
 import { keepingWarnings } from '../../base/text/keeping-text.ts'
+import type { ListForwardsResponse } from '../../rpc/generated/admin-types.ts'
 import type { AmqpCalls, AmqpSubscription } from '../../rpc/generated/amqp-types.ts'
 import type { SettingsCalls, TopicKeeping } from '../../rpc/generated/settings-types.ts'
 import type { PurgeTopicResponse, StorageCalls } from '../../rpc/generated/storage-types.ts'
@@ -25,6 +26,9 @@ export async function previewTopicDeletion(name: string, options: CommonOptions)
   )
   const counts = await purgeCounts(name, options)
   const subscriptions = await subscriptionsOf(name, groups, options)
+  const forwards = (await forwardsOf(name, options)).map(
+    ({ from, to, waiting }) => `${from} to ${to} (${waiting} not copied)`,
+  )
   const others = groups.filter((group) => !subscriptions.some((one) => one.group === group))
   const pending = counts
     ? `${countText(counts.delayedMessages, 'delayed message')} and ${countText(counts.openTransactions, 'open transaction')}`
@@ -34,9 +38,19 @@ export async function previewTopicDeletion(name: string, options: CommonOptions)
     `  ${messagesText(counts ?? { messages: summary?.messageCount ?? 0 })}, ${pending}`,
     ...listed(`the positions and retries of ${countText(others.length, 'consumer group')}`, others),
     ...listed(countText(subscriptions.length, 'JMS subscription'), subscriptions.map(subscriptionText)),
+    ...listed(countText(forwards.length, 'forward'), forwards),
     'MQTT subscriptions, their backlogs and retained messages stay.',
   ]
   return { lines, unconsumed: unconsumedOf(counts) }
+}
+
+/** The forwards from and to a topic; none if the user may not list them. */
+export async function forwardsOf(
+  name: string,
+  options: CommonOptions,
+): Promise<ListForwardsResponse['forwards']> {
+  const list = await unlessRefused(withAdmin(options, (client) => client.call('ListForwards', {})))
+  return list?.forwards.filter(({ from, to }) => from === name || to === name) ?? []
 }
 
 /** What a purge or a deletion of the topic would delete; `undefined` if the members do not tell. */

@@ -7,7 +7,7 @@ import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { announceAndConfirm } from '../input/announcement.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
-import { previewKeeping, previewRetention, previewTopicDeletion } from './deletion-previews.ts'
+import { forwardsOf, previewKeeping, previewRetention, previewTopicDeletion } from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
@@ -154,7 +154,11 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   const topic = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DescribeTopic', { name, withUsage: true })),
   )
-  say(options.json === true ? JSON.stringify(topic) : topicText(name, topic))
+  if (options.json === true) return say(JSON.stringify(topic))
+  // A forward is a reader, so a topic that has one does not keep its messages for a first consumer group.
+  const forwards = topic.summary?.keepUnconsumed === true ? await forwardsOf(name, options) : []
+  const targets = forwards.flatMap(({ from, to }) => (from === name ? [to] : []))
+  say(topicText(name, topic, targets))
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {

@@ -91,3 +91,13 @@ test('a script that may delete but not describe still deletes', async () => {
     /cannot be shown[^]*<DeleteGroup>/,
   )
 })
+
+test.each(['t', 'u'])('the deletion of topic %s names the forward that it stops', async (topic) => {
+  expect(await run(`topic delete ${topic}`)).toMatch(/1 forward: t to u \(7 not copied\)[^]*<DeleteTopic>/)
+})
+
+test('a topic that keeps unconsumed messages is described with the forwards that consume them', async () => {
+  const DescribeTopic = { summary: { messageType: 1, keepUnconsumed: true }, groups: [], queues: [] }
+  expect(await run('topic describe t', { DescribeTopic })).toContain('Forwarded to u.')
+  expect(await run('topic describe u', { DescribeTopic })).not.toContain('Forwarded')
+})
