@@ -83,7 +83,8 @@ export function keptRemedy(group: string, { kept, uncountedTopics }: GroupBacklo
   const force = `give them up with "cluster remove ${group} --force --accept-data-loss"`
   if (uncountedTopics.length > 0) return `upgrade ${group} so that it counts its kept messages, or ${force}`
   if (kept.length === 0) return undefined
-  return `kept messages do not move: wait, delete them with "topic purge TOPIC --broker-groups ${group}", or ${force}`
+  const wait = kept.some(({ untilConsumed }) => untilConsumed) ? 'let their readers consume them' : 'wait'
+  return `kept messages do not move: ${wait}, delete them with "topic purge TOPIC --broker-groups ${group}", or ${force}`
 }
 
 /**

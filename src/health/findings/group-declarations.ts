@@ -181,7 +181,9 @@ export const GROUP_DECLARATIONS = {
     },
     advice: ({ owner, topic = 'TOPIC', slowestGroup }, { cli }) => {
       const consume =
-        slowestGroup === undefined ? '' : `let consumer group "${slowestGroup}" catch up or delete it, `
+        slowestGroup === undefined
+          ? ''
+          : `let consumer group "${slowestGroup}" catch up, delete it if the topic has other readers, `
       const free = {
         topic: `${consume}keep less (${cli} topic update ${topic}), purge the topic or its dead letters (${cli} topic purge)`,
         ledgers: `trim or delete ledgers (${cli} ledger list)`,
