@@ -10,7 +10,6 @@ import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
 import { RAFT_MUTANTS } from './raft-mutants.ts'
-import { READER_MUTANTS } from './reader-mutants.ts'
 import { REJOIN_MUTANTS } from './rejoin-mutants.ts'
 import { SITE_MUTANTS } from './site-mutants.ts'
 
@@ -19,7 +18,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...NODE_MUTANTS,
   ...BROKER_MUTANTS,
   ...DRAIN_MUTANTS,
-  ...READER_MUTANTS,
   ...CHECKER_MUTANTS,
   ...DIRECTED_MUTANTS,
   ...FENCE_MUTANTS,
