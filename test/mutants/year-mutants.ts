@@ -11,8 +11,8 @@ export const YEAR_MUTANTS: readonly Mutant[] = [
   reverted(
     'lets a default group skip what a topic kept for it',
     'broker/machine/catalog/start-reading.ts',
-    'isKept ? released : undefined',
-    'released < 0 ? released : undefined',
+    'isKept ? keptFrom : undefined',
+    'keptFrom < 0 ? keptFrom : undefined',
   ),
   reverted(
     'starts a default group differently in each queue after a purge',

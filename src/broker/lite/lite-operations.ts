@@ -156,7 +156,7 @@ export class LiteOperations {
       let offset = queue.minOffset
       if (!isYounger && offset < queue.nextOffset) {
         start ??= { ...(await names.startOf(group.name, topic)), policy }
-        offset = await startOffset(reader, queue, start, queue.released)
+        offset = await startOffset(reader, queue, start, queue.keptFrom)
       }
       newPositions.push({ queue: number, offset })
     }

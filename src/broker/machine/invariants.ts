@@ -103,8 +103,11 @@ function topicFaults(state: MachineState, topic: Topic, faults: string[]): void 
 }
 
 function queueFaults(queue: Queue, faults: string[]): void {
-  const isMarkInside = queue.minOffset <= queue.released && queue.released <= queue.nextOffset
-  rule(faults, isMarkInside, 'the release mark is in its queue')
+  const isMarkInside =
+    queue.minOffset <= queue.released &&
+    queue.released <= queue.keptFrom &&
+    queue.keptFrom <= queue.nextOffset
+  rule(faults, isMarkInside, 'the marks are in their queue, and in order')
   const { page, minOffset, nextOffset } = queue
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count

@@ -99,8 +99,10 @@ export interface QueueView {
   readonly minOffset: QueueOffset
   /** The offset that the next message gets. */
   readonly nextOffset: QueueOffset
-  /** The release mark: a topic keeps no message before it, except for a group that holds the message. */
+  /** The release mark: no message before it is ever kept again, except for a group that holds the message. */
   readonly released: QueueOffset
+  /** A topic keeps no message before it, except for a group that holds the message. */
+  readonly keptFrom: QueueOffset
   /** The number of the oldest page kept; `undefined` before the first message. */
   readonly firstPage: number | undefined
 }

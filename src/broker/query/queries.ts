@@ -224,8 +224,8 @@ export class Queries {
       const live = view.queue(number)
       if (live === undefined) continue
       // The ends are fixed now, so that messages that arrive meanwhile are left out.
-      const { queue, topicId, queueId: id, minOffset, released, nextOffset, firstPage } = live
-      const still = { queue, topicId, queueId: id, minOffset, released, nextOffset, firstPage }
+      const { queue, topicId, queueId: id, minOffset, released, keptFrom, nextOffset, firstPage } = live
+      const still = { queue, topicId, queueId: id, minOffset, released, keptFrom, nextOffset, firstPage }
       const offset =
         start.from === 'time' ? await offsetByTime(reader, still, start.timeMs as Millis) : startOf(start, id)
       lanes.push({ queue: still, offset: Math.max(offset, minOffset), head: undefined })

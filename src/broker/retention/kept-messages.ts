@@ -64,7 +64,7 @@ export class KeptMessages {
     const { end, reason } = await this.#endedFrom(queue, from)
     const since = millis(Math.max(0, expiryTime() - keepers.longerMs))
     const byTime = keepers.longerMs === 0 ? end : await offsetByTime(reader, queue, since)
-    const minOffset = queueOffset(Math.max(queue.released, Math.min(end, byTime)))
+    const minOffset = queueOffset(Math.max(queue.keptFrom, Math.min(end, byTime)))
     return { queue: queue.queue, minOffset, ended: end > from ? { from, reason } : undefined }
   }
 

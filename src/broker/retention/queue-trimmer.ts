@@ -258,8 +258,8 @@ export class QueueTrimmer {
     const found: [Owner, QueueView][] = []
     const add = (owner: Owner, view: QueueView | undefined): void => {
       if (view === undefined) return
-      const { queue, topicId, queueId, minOffset, released, nextOffset, firstPage } = view
-      found.push([owner, { queue, topicId, queueId, minOffset, released, nextOffset, firstPage }])
+      const { queue, topicId, queueId, minOffset, released, keptFrom, nextOffset, firstPage } = view
+      found.push([owner, { queue, topicId, queueId, minOffset, released, keptFrom, nextOffset, firstPage }])
     }
     for (const topic of this.#view.topics())
       for (const number of allQueuesOf(this.#view, topic)) add(topic, this.#view.queue(number))

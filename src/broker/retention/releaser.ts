@@ -1,5 +1,5 @@
 /** Proposes the commands that end the keeping of messages (`release-mark.ts`), on the leader. */
-import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { type LogPosition, type QueueOffset } from '../../base/brand.ts'
 import { appendTo, getOrAdd } from '../../base/collections.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -9,6 +9,7 @@ import { encodeCommand } from '../machine/index.ts'
 import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
 import type { ReleaseKept, UnconsumedEnd } from '../machine/retention/release-commands.ts'
 import type { KeptMessages } from './kept-messages.ts'
+import { isAhead } from '../machine/retention/release-mark.ts'
 
 /** Applying a command visits every group once, and the held messages of each queue. */
 const QUEUES_PER_RELEASE = 256
@@ -39,10 +40,9 @@ export async function releaseConsumed({ view, log, reader, kept }: ReleaserOptio
       const queue = view.queue(item.queue)
       const topic = view.topicById(queue?.topicId ?? 0)
       if (queue === undefined || topic === undefined) return []
-      const end = queueOffset(Math.min(item.end, check.consumedEnd(topic, queue)))
-      if (end <= queue.released) return []
+      if (!isAhead(check.marksOf(topic, queue, item.end), queue)) return []
       topicIds.add(topic.id)
-      return [{ ...item, end }]
+      return [item]
     })
     if (moving.length > 0)
       await log.propose(

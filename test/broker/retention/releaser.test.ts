@@ -140,10 +140,11 @@ test('a mark that waits for a held message costs no log entries', async () => {
   const world = await keeping({ retention: { ...OPTIONS.retention, hours: 72 } })
   await world.sim.send('t', ['held', 'consumed'])
   await world.ack((await world.sim.finish(world.sim.receive({ invisibleMs: HOUR_MS }))).slice(1))
+  await world.retain()
   const propose = vi.spyOn(world.sim.broker.log, 'propose')
   await world.retain()
   expect(propose.mock.calls.map(([{ chunks }]) => chunks[0][0])).not.toContain(COMMAND_KINDS.releaseKept)
-  expect(world.machine.queue(QUEUE).released).toBe(0)
+  expect(world.machine.queue(QUEUE)).toMatchObject({ released: 0, keptFrom: 2 })
 })
 
 test.each(['receives', 'pulls'])(

@@ -42,7 +42,7 @@ export function startReading(state: MachineState, group: Group, topic: Topic, co
     const start = stored ?? (isRecreated ? queue.minOffset : Math.min(byPolicy, latest))
     const history = { resets: 0, missed: isRecreated ? queue.minOffset : 0 }
     const consumer = new Consumer(group, queue, Math.max(start, queue.minOffset) as QueueOffset, history)
-    if (offered.awaitsReader) endMessages(state, group, 'skipped', Math.max(0, start - queue.released))
+    if (offered.awaitsReader) endMessages(state, group, 'skipped', Math.max(0, start - queue.keptFrom))
     group.consumers.set(queue.queue, consumer)
     state.rows.touch(consumer)
   }
@@ -65,7 +65,7 @@ export function topicStart(view: KeepingView, topic: TopicView): TopicStart {
   const readers = mayKeepForAll ? new Keeping(view, () => false).of(topic) : undefined
   const isKept = readers?.isForAll === true
   return {
-    byDefault: ({ minOffset, released }) => (isWhole ? minOffset : isKept ? released : undefined),
+    byDefault: ({ minOffset, keptFrom }) => (isWhole ? minOffset : isKept ? keptFrom : undefined),
     isKept,
     awaitsReader: isKept && readers.groups.length + readers.forwards.length === 0,
   }

@@ -115,6 +115,7 @@ function dropClaim(state: MachineState, claim: Claim, outcome: Outcome): void {
   leaveBatch(state, claim)
   consumer.inFlight.delete(claim.offset)
   endMessages(state, consumer, outcome, 1)
+  if (outcome === 'requeued') consumer.queue.keepAgain(state.rows, claim.offset)
   state.inFlight--
   consumer.group.inFlight--
   state.rows.remove(claim)

@@ -83,6 +83,7 @@ export function removeParked(
     const fate = consumer && fateOf(consumer, offset, targets)
     if (consumer === undefined || fate === undefined || fate === 'kept') return false
     endMessages(state, consumer, fate, 1)
+    if (fate === 'requeued') consumer.queue.keepAgain(state.rows, offset)
     consumer.stranded.delete(offset)
     appendTo(removed, consumer, offset)
     return true

@@ -20,7 +20,7 @@
  * A page with a moved message has version 3: the order hashes are followed by a u64 for each pointer, the position of the
  * message's copy or 0. The pointer keeps the original position, which orders messages across queues and decides expiry.
  *
- * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset; in version 2 then u64 release mark.
+ * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset; in version 2 then u64 released, u64 kept from.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
@@ -177,8 +177,9 @@ export class Queue extends Row {
   /** Rule: minOffset <= nextOffset. */
   minOffset = 0 as QueueOffset
   nextOffset = 0 as QueueOffset
-  /** The release mark (`retention/release-mark.ts`). */
+  /** The marks of `retention/release-mark.ts`. */
   released = 0 as QueueOffset
+  keptFrom = 0 as QueueOffset
   /** The newest page; none before the first message. */
   page: Page | undefined
   /** Pages before the newest that have not been drained yet, by page number. */
@@ -230,6 +231,13 @@ export class Queue extends Row {
     if (!isLightQueue(this))
       rows.onAppend?.(this.queue, offset, { position: position as LogPosition, size, tagHash })
     return offset
+  }
+
+  /** Called when a held message returns to the queue, where only the marks can keep it. */
+  keepAgain(rows: RowTracker, offset: QueueOffset): void {
+    if (offset < this.released || offset >= this.keptFrom) return
+    this.keptFrom = offset
+    rows.touch(this)
   }
 
   latePages(): LatePages {
@@ -318,7 +326,7 @@ export class Queue extends Row {
   }
 
   override sizeHint(): number {
-    return 39
+    return 47
   }
 
   override writeKey(into: Writer): void {
@@ -326,10 +334,10 @@ export class Queue extends Row {
   }
 
   override writeValue(into: Writer): void {
-    const hasMark = this.released > this.minOffset
+    const hasMark = this.keptFrom > this.minOffset
     into.uint8(hasMark ? QUEUE_RELEASED_VERSION : ROW_VERSION)
     into.uint32(this.topicId).uint32(this.queueId).uint64(this.minOffset).uint64(this.nextOffset)
-    if (hasMark) into.uint64(this.released)
+    if (hasMark) into.uint64(this.released).uint64(this.keptFrom)
   }
 }
 

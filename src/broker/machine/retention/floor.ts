@@ -243,6 +243,7 @@ export function trimQueue(
   }
   queue.minOffset = min
   if (queue.released < min) queue.released = min
+  if (queue.keptFrom < min) queue.keptFrom = min
   state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)

@@ -132,7 +132,7 @@ export class Keeping {
   }
 }
 
-/** The first offset from the release mark on that a reader has yet to receive. A dead letter needs only one reader. */
+/** The first offset from `keptFrom` on that a reader has yet to receive. A dead letter needs only one reader. */
 export function undeliveredFrom(
   view: KeepingView,
   readers: Pick<KeepingReaders, 'topic' | 'groups' | 'forwards'>,
@@ -142,7 +142,7 @@ export function undeliveredFrom(
   const pick = isDeadLetterTopic(name) && !keepUnconsumed ? Math.max : Math.min
   let from: number | undefined
   for (const offset of positionsOf(view, readers, queue)) from = pick(from ?? offset, offset)
-  return Math.min(queue.nextOffset, Math.max(queue.released, from ?? 0))
+  return Math.min(queue.nextOffset, Math.max(queue.keptFrom, from ?? 0))
 }
 
 /** A group reads all queues of a topic, but only the lite topics in which it has a position. */

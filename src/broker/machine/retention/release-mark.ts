@@ -1,11 +1,13 @@
 /**
- * The release mark of a queue. A topic that keeps messages keeps those from the mark on, and those that its keeping groups
- * hold. The mark only moves forward, so a late reader or a replay cannot turn consumed history into kept data again.
+ * The marks of a queue. Every reader has finished the messages before `released`, which only moves forward, and has received
+ * those before `keptFrom`. A topic that keeps messages keeps those from `keptFrom` on, and those that its keeping groups hold.
+ * A late reader moves neither mark back, so it cannot turn consumed history into kept data again. `keptFrom` goes back only
+ * to a held message that returns to the queue (`Queue.keepAgain`).
  *
  * `apply` cannot read messages or the access policy. The leader therefore states their part of a decision in the command,
  * and `apply` checks the rest against the state at that moment.
  *
- * Rule: minOffset <= released <= nextOffset. Only a purge or a redrive passes a kept message.
+ * Rule: minOffset <= released <= keptFrom <= nextOffset. Only a purge or a redrive passes a kept message.
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { getOrAdd } from '../../../base/collections.ts'
@@ -27,6 +29,8 @@ import {
 import type { BarredReader, ReleaseKept, TrimmedQueue } from './release-commands.ts'
 import { firstParkedFromMarks } from '../consume/held-messages.ts'
 
+type Marks = Pick<QueueView, 'released' | 'keptFrom'>
+
 /** Checks the decisions of one command. */
 export class ReleaseCheck {
   readonly #state: MachineState
@@ -45,10 +49,10 @@ export class ReleaseCheck {
   trimEnd(queue: Queue, { retentionMs = 0, ended }: TrimmedQueue): QueueOffset {
     const topic = this.#topicOf(queue)
     if (topic === undefined) return queue.nextOffset
-    if (topic.retentionMs > 0 && topic.retentionMs !== retentionMs) return queue.released
+    if (topic.retentionMs > 0 && topic.retentionMs !== retentionMs) return queue.keptFrom
     const readers = this.keeping.of(topic)
     if (readers === undefined) return queue.nextOffset
-    if (this.#isResetting) return queue.released
+    if (this.#isResetting) return queue.keptFrom
     const end = undeliveredFrom(this.#view, readers, queue)
     return (ended !== undefined && ended.from <= end ? queue.nextOffset : end) as QueueOffset
   }
@@ -60,20 +64,22 @@ export class ReleaseCheck {
   }
 
   /**
-   * The end of the messages that every reader has finished. It waits for held messages, which a reset may return to the
-   * queue, and for groups that keep nothing, whose backlog a later `keepUnconsumed` must cover.
+   * The marks that the readers allow, at most `end`; they may be below the present ones. They also wait for groups that keep
+   * nothing, whose backlog a later `keepUnconsumed` must cover.
    */
-  consumedEnd(topic: TopicView, queue: QueueView): QueueOffset {
+  marksOf(topic: TopicView, queue: QueueView, end: QueueOffset): Marks {
     const readers = this.keeping.of(topic)
-    if (readers === undefined || this.#isResetting) return queue.released
+    if (readers === undefined || this.#isResetting) return queue
     const groups = this.keeping.groupsOf(topic)
-    let end = undeliveredFrom(this.#view, readers, queue)
-    for (const offset of positionsOf(this.#view, { ...readers, groups }, queue)) end = Math.min(end, offset)
-    for (const { id } of end > queue.released ? groups : []) {
+    let keptFrom = Math.min(end, undeliveredFrom(this.#view, readers, queue))
+    for (const offset of positionsOf(this.#view, { ...readers, groups }, queue))
+      keptFrom = Math.min(keptFrom, offset)
+    let released = keptFrom
+    for (const { id } of released > queue.released ? groups : []) {
       const consumer = this.#state.groups.consumer(id, queue.queue)
-      if (consumer !== undefined) end = Math.min(end, this.#firstHeld(consumer))
+      if (consumer !== undefined) released = Math.min(released, this.#firstHeld(consumer))
     }
-    return Math.max(end, queue.released) as QueueOffset
+    return { released: released as QueueOffset, keptFrom: keptFrom as QueueOffset }
   }
 
   /** The first unconsumed offset from the mark on that is in flight or parked; `Infinity` if there is none. */
@@ -107,14 +113,14 @@ export function barredBy({ barred = [] }: { readonly barred?: readonly BarredRea
   return (user, topic) => pairs.has(`${topic} ${user}`)
 }
 
-/** Moves each mark to the named offset, as far as the messages before it are consumed. */
+/** Moves the marks of each queue towards the named offset, as far as its readers allow. */
 export function releaseKept(state: MachineState, command: ReleaseKept): Reply {
   const check = new ReleaseCheck(state, barredBy(command))
   for (const { queue: number, end, retentionMs } of command.queues) {
     const queue = state.topics.queueOfTopic(number)
     const topic = state.topics.byId.get(queue?.topicId ?? 0)
     if (queue === undefined || topic?.retentionMs !== retentionMs) continue
-    raiseMark(state, queue, Math.min(end, check.consumedEnd(topic, queue)) as QueueOffset)
+    raiseMarks(state, queue, check.marksOf(topic, queue, end))
   }
   return DONE
 }
@@ -127,12 +133,18 @@ export function releaseUnadmitted(state: MachineState, level: number): void {
   if (state.level >= KEPT_MESSAGES_LEVEL || level < RELEASE_MARK_LEVEL) return
   for (const queue of state.topics.queues.values()) {
     const topic = state.topics.byId.get(state.topics.queueOfTopic(queue.queue)?.topicId ?? 0)
-    if (topic !== undefined && topic.retentionMs > 0) raiseMark(state, queue, queue.nextOffset)
+    if (topic !== undefined && topic.retentionMs > 0)
+      raiseMarks(state, queue, { released: queue.nextOffset, keptFrom: queue.nextOffset })
   }
 }
 
-function raiseMark({ rows }: MachineState, queue: Queue, end: QueueOffset): void {
-  if (end <= queue.released) return
-  queue.released = end
+export function isAhead(marks: Marks, queue: Marks): boolean {
+  return marks.released > queue.released || marks.keptFrom > queue.keptFrom
+}
+
+function raiseMarks({ rows }: MachineState, queue: Queue, marks: Marks): void {
+  if (!isAhead(marks, queue)) return
+  queue.released = Math.max(queue.released, marks.released) as QueueOffset
+  queue.keptFrom = Math.max(queue.keptFrom, marks.keptFrom) as QueueOffset
   rows.touch(queue)
 }

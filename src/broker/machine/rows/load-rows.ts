@@ -68,7 +68,11 @@ export function readQueue(sink: RowSink, row: FoundRow): void {
   queue.minOffset = value.uint64() as QueueOffset
   queue.nextOffset = value.uint64() as QueueOffset
   queue.released = version === ROW_VERSION ? queue.minOffset : (value.uint64() as QueueOffset)
-  const isInOrder = queue.minOffset <= queue.released && queue.released <= queue.nextOffset
+  queue.keptFrom = version === ROW_VERSION ? queue.minOffset : (value.uint64() as QueueOffset)
+  const isInOrder =
+    queue.minOffset <= queue.released &&
+    queue.released <= queue.keptFrom &&
+    queue.keptFrom <= queue.nextOffset
   check(key, value, isInOrder, 'a queue ends before it begins')
   sink.queues.set(queue.queue, queue)
   sink.state.rows.restore(queue, row.key, row.value)

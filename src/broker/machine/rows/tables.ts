@@ -148,7 +148,7 @@ export const GROUP_POLICY_VERSION = 2
 export const GROUP_ATTRIBUTES_VERSION = 3
 /** The version of a group row that holds tagged attributes as well. */
 export const GROUP_TAGGED_VERSION = 4
-/** The version of a queue row whose release mark is above its minimum offset. */
+/** The version of a queue row with a mark above its minimum offset. */
 export const QUEUE_RELEASED_VERSION = 2
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2

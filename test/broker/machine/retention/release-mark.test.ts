@@ -56,6 +56,32 @@ test.each([false, true])('the mark waits for a held message until a trim strands
   expect([scene.trim(10), scene.machine.heldBelowMinimum(1)]).toEqual([6, 4])
 })
 
+test.each([false, true])(
+  'a held message lets no late reader keep the history behind it, and stays kept in a reset (FIFO: %s)',
+  (fifo) => {
+    const scene = new KeepingScene({ fifo })
+    scene.send(10)
+    scene.ack(receiptsOf(fifo ? scene.claimInOrder(2, 3) : scene.claim({ parts: [{ end: 3 }] }).slice(0, 2)))
+    scene.ack(
+      receiptsOf(fifo ? scene.claimInOrder(5, 8, { orderHash: 8 }) : scene.claim({ parts: [{ end: 8 }] })),
+    )
+    scene.release(10)
+    const groupId = scene.join('late')
+    scene.claim({ groupId, parts: [{ end: 1 }] })
+    scene.one({
+      type: 'resetOffsets',
+      request: new Uint8Array(16),
+      groupId,
+      queues: [{ queue: 1, offset: 0 }],
+    })
+    scene.restart()
+    expect(scene.machine.queue(1)).toMatchObject({ released: 2, keptFrom: 8 })
+    scene.reset(0)
+    scene.restart()
+    expect([scene.machine.queue(1).keptFrom, scene.trim(10)]).toEqual([2, 2])
+  },
+)
+
 test('a stranded message does not hold the mark back', () => {
   const scene = new KeepingScene()
   scene.send(10)

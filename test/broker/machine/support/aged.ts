@@ -19,7 +19,7 @@ export function age(harness: Harness, boundary: number): void {
     if (ring.head === 0) ring.head = ring.tail = offset
   }
   for (const queue of state.topics.queues.values()) {
-    queue.minOffset = queue.released = queue.nextOffset = offset
+    queue.minOffset = queue.released = queue.keptFrom = queue.nextOffset = offset
     state.rows.touch(queue)
   }
   for (const group of state.groups.byId.values()) {

@@ -136,8 +136,10 @@ export class GroupAccounts {
     for (const debt of this.#debtsOf(command.groupId)) {
       const { group, queue, cursor, held } = debt
       const target = resetTarget(command, debt)
+      const asked = command.queues.find((one) => one.queue === queue.queue)?.offset ?? 0
+      const holdsOnlyStranded = [...held].every((offset) => offset >= asked && offset < queue.minOffset)
       if (target !== undefined)
-        assert(cursor === target && held.size === 0, 'a reset puts a group at its target', {
+        assert(cursor === target && holdsOnlyStranded, 'a reset puts a group at its target', {
           group,
           topic: queue.topic,
           cursor,

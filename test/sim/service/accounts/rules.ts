@@ -26,7 +26,8 @@ export function dischargeOf(step: Step, debt: Debt, copy: Copy, filters: Receive
   if (appended.some(({ key, queue }) => key === copy.key && queue.topic === `%DLQ%${debt.group}`))
     return 'dead-lettered'
   if (command.type === 'ack') return command.receipts.some(isOfCopy) && 'acknowledged'
-  if (command.type === 'expire') return command.receipts.some(isOfCopy) && hasExpired(step, copy) && 'expired'
+  if (command.type === 'expire')
+    return command.receipts.some(isOfCopy) && (command.reason ?? (hasExpired(step, copy) && 'expired'))
   if (command.type === 'commitOffset' || command.type === 'updateOffset')
     return isOfDebt(command) && offset < command.offset && 'committed'
   if (command.type === 'amqpBatch')

@@ -130,11 +130,12 @@ async function lateReader(weeks: Weeks, prng: Prng): Promise<void> {
   await flood(weeks, topic, 0.6 * LIMIT_BYTES, async () => {
     while ((await reader.consume(SENDS_PER_ROUND * BULK.count, 0)) > 0);
   })
-  if (prng.chance(0.5)) await commands.reset(reader.account, 'earliest')
+  const replays = prng.chance(0.5)
+  if (replays) await commands.reset(reader.account, 'earliest')
   else await (await commands.addGroup(topic, 'earliest')).consume(1, 0)
   await weeks.retain()
-  // The release mark waits for a held message, so a late reader makes the history behind it kept again.
-  if (holdsFirst) await checkNamedIfRefused(weeks, topic)
+  // A replay returns the held message to its queue, which keeps it with the history behind it.
+  if (holdsFirst && replays) await checkNamedIfRefused(weeks, topic)
   else await senders.send(topic)
   await weeks.sendAsBystanders()
   await weeks.pass()
