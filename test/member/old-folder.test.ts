@@ -519,7 +519,11 @@ test('a directory of format level 16 opens with its relay cursor, release mark a
     [7, undefined],
   ])
 
-  expect(machine.queue(machine.topic('marked').queues[0])).toMatchObject({ minOffset: 3, released: 5, keptFrom: 7 })
+  expect(machine.queue(machine.topic('marked').queues[0])).toMatchObject({
+    minOffset: 3,
+    released: 5,
+    keptFrom: 7,
+  })
   const ended = { acknowledged: 1, filtered: 1, deadLettered: 0, expired: 1, skipped: 0, lost: 1 }
   expect(machine.balance(machine.group('balanced').id)).toEqual({
     entered: 10,
