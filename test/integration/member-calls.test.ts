@@ -28,7 +28,7 @@ const ADDRESSES = {
   'link leader administrative': '64 65 80 81 82 94 130 135 136 138 139 140 147 148 149 151',
   'link member administrative': '72 73 90 91 131 132 133 134 137 141 142 143 150',
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
-    leaveTopic startForward stopForward resetOffsets planRedrive redrive redriveSelected access/change transactions/list
+    leaveTopic startForward stopForward resetOffsets previewReset planRedrive redrive redriveSelected access/change transactions/list
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
     members/promote members/switch
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage

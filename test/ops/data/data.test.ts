@@ -32,7 +32,7 @@ const MALFORMED = {
   'folder-14': 131,
   'folder-15': 131,
   'folder-16': 4_367,
-  'folder-17': 4_367,
+  'folder-17': 4_375,
 }
 const QUIET = { note: () => {}, startProgress: () => ({ update() {}, end() {}, [Symbol.dispose]() {} }) }
 const EMPTY_CLUSTER = {

@@ -93,6 +93,8 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'redriveSelected':
       case 'passFloor':
       case 'compact':
+      case 'releaseKept':
+      case 'endStranded':
       case 'purge':
       case 'purgeTimers':
       case 'moveTransactions':
