@@ -144,7 +144,15 @@ class Member implements RunningMember {
         },
         stop,
       ),
-      drainClients({ cluster, clock, startDraining: () => server.startDraining() }, stop),
+      drainClients(
+        {
+          cluster,
+          clock,
+          electionMs: parts.config.raft.electionTicksMax * parts.config.raft.tickMs,
+          startDraining: () => server.startDraining(),
+        },
+        stop,
+      ),
     ])
     if (parts.config.log.scrubPeriodMs > 0) this.#scrubbing = parts.scrub.run(stop)
   }

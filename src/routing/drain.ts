@@ -7,21 +7,25 @@
 import type { Clock } from '../base/ports.ts'
 import type { Cluster } from './cluster.ts'
 
-const FIRST_MS = 2_000
+const FIRST_MS_MIN = 2_000
 /** Clients that reconnect are drained again. The interval doubles up to this limit. */
 const PAUSE_MS_MAX = 60_000
 
 export interface DrainOptions {
   readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
   readonly clock: Clock
+  /** The longest election timeout. */
+  readonly electionMs: number
   /** Asks all currently connected clients to reconnect elsewhere. */
   readonly startDraining: () => void
 }
 
 /** Runs until the signal aborts. */
 export async function drainClients(options: DrainOptions, signal: AbortSignal): Promise<void> {
-  const { cluster, clock, startDraining } = options
-  let pauseMs = FIRST_MS
+  const { cluster, clock, electionMs, startDraining } = options
+  // A split vote takes a second timeout.
+  const firstMs = Math.max(FIRST_MS_MIN, 2 * electionMs)
+  let pauseMs = firstMs
   let isRefused = false
   while (!signal.aborted) {
     const changed = new AbortController()
@@ -32,7 +36,7 @@ export async function drainClients(options: DrainOptions, signal: AbortSignal): 
     )
     const place = cluster.leaderPlace()
     if (place === 'here' || place === 'elsewhere') {
-      pauseMs = FIRST_MS
+      pauseMs = firstMs
       await change
       continue
     }
@@ -47,6 +51,6 @@ export async function drainClients(options: DrainOptions, signal: AbortSignal): 
     changed.abort()
     if (!isOver) continue
     startDraining()
-    pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
+    pauseMs = Math.max(firstMs, Math.min(2 * pauseMs, PAUSE_MS_MAX))
   }
 }

@@ -8,7 +8,7 @@ let stop = new AbortController()
 
 afterEach(() => stop.abort())
 
-function memberOf() {
+function memberOf(electionMs = 900) {
   stop = new AbortController()
   const clock = new ManualClock()
   const times: number[] = []
@@ -22,7 +22,10 @@ function memberOf() {
         signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
       }),
   }
-  const running = drainClients({ cluster, clock, startDraining: () => times.push(clock.mono()) }, stop.signal)
+  const running = drainClients(
+    { cluster, clock, electionMs, startDraining: () => times.push(clock.mono()) },
+    stop.signal,
+  )
   const becomes = async (next: LeaderPlace): Promise<void> => {
     place = next
     wake()
@@ -36,6 +39,13 @@ function memberOf() {
   }
   return { running, times, becomes, pass, clock }
 }
+
+test('with long election timeouts, clients stay through a split vote', async () => {
+  const { times, becomes, pass } = memberOf(4_000)
+  await becomes('nobody')
+  await pass(9_000)
+  expect(times).toEqual([8_000])
+})
 
 test('clients stay through an election', async () => {
   const { times, becomes, pass } = memberOf()

@@ -23,8 +23,8 @@ export class Stream {
   }
 
   /**
-   * Replaces the stream, as a client does when it has ended. A member ends all streams when an election takes two
-   * seconds, which a busy machine can cause.
+   * Replaces the stream, as a client does when it has ended. A member ends all streams when it has no leader for two
+   * election timeouts, which a busy machine can cause.
    */
   async reopen(): Promise<void> {
     this.#stream.removeAllListeners('data').cancel()
