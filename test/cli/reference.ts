@@ -25,7 +25,10 @@ export function withCurrentTables(page: string): string {
 }
 
 function commonOptions(program: Command): Set<string> {
-  const all = leaves(program).flatMap(optionTexts)
+  // A script must see in each row whether the command takes `--yes`.
+  const all = leaves(program)
+    .flatMap(optionTexts)
+    .filter((text) => !text.startsWith('`--yes`'))
   return new Set(all.filter((text) => all.filter((other) => other === text).length >= COMMON_COMMANDS_MIN))
 }
 

@@ -227,13 +227,13 @@ export const JMS_DEAD_LETTER_ORIGINS_LEVEL = 15
 export const MQTT_RELAY_CURSOR_LEVEL = 16
 /** `setForks` records where restores, recoveries and site failovers have forked the log (`consume/fork-table.ts`). */
 export const FORKS_LEVEL = 16
-/** A queue has a release mark, which no `trim` passes and no `floor` ignores (`retention/release-mark.ts`). */
+/** A queue has release marks, and neither `trim` nor `floor` ends a kept message (`retention/release-mark.ts`). */
 export const RELEASE_MARK_LEVEL = 16
 /** Each group counts its ended messages by reason (`consume/balance.ts`), and commands state the reason. */
 export const BALANCE_LEVEL = 16
 /** A reset keeps the messages that the group holds below a queue's minimum, unless it moves past them. */
 export const RESET_KEEPS_HELD_LEVEL = 16
-/** A group with the default start begins at the release mark of a keeping topic, and alike in all queues of any other. */
+/** A group with the default start begins at the first kept message of a keeping topic, and alike in all queues of any other. */
 export const TOPIC_START_LEVEL = 16
 /** A JMS group cannot bind to a lite topic, which would make it FIFO. */
 export const JMS_GROUP_NOT_LITE_LEVEL = 16

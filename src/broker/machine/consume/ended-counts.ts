@@ -12,7 +12,7 @@ import { ROW_VERSION, startKey, TABLE_ENDED_COUNTS } from '../rows/tables.ts'
  * `filtered`: the group's own subscription did not match. `expired`: the time to live ended. `skipped`: an operator or
  * a client asked for it. `lost`: retention deleted the message. Rule: the order is part of the row.
  */
-export const END_REASONS = ['acknowledged', 'filtered', 'deadLettered', 'expired', 'skipped', 'lost'] as const
+const END_REASONS = ['acknowledged', 'filtered', 'deadLettered', 'expired', 'skipped', 'lost'] as const
 export type EndReason = (typeof END_REASONS)[number]
 
 /** The reasons for which a delivery can be settled. Rule: the index is stored in claim rows and commands. */

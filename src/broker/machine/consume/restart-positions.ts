@@ -40,11 +40,7 @@ export function restartPositions(state: MachineState, group: Group, targets: Tar
 }
 
 /** What a restart does to a message that the group holds. A queue without a target keeps none. */
-export function fateOf(
-  { queue }: Consumer,
-  offset: QueueOffset,
-  targets: Targets,
-): 'skipped' | 'requeued' | 'kept' {
+function fateOf({ queue }: Consumer, offset: QueueOffset, targets: Targets): 'skipped' | 'requeued' | 'kept' {
   if (offset < (targets.get(queue.queue) ?? Number.POSITIVE_INFINITY)) return 'skipped'
   return offset < queue.minOffset ? 'kept' : 'requeued'
 }
