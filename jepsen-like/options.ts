@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import { BOUNDARIES } from './cluster/aging.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
 import { FAULTS } from './nemesis/faults.ts'
+import { HALF_WORKING_FAULTS } from './nemesis/half-working-faults.ts'
 import { PROCESS_FAULTS } from './nemesis/process-faults.ts'
 import { SITE_FAULTS } from './sites/faults.ts'
 import type { SiteCount } from './sites/layout.ts'
@@ -14,7 +15,8 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
   --time 60          seconds of load and faults
   --seed 7           what happens when; without it a new one
   --nemesis all      kinds of faults, with commas; none for a quiet run. With a plus between them they are
-                     always at work together: kill-leader+isolate-follower
+                     always at work together: kill-leader+isolate-follower. half-working stands for every
+                     black-hole, lossy, trickle and stall fault, and slow-all
   --once             injects each kind once, in quick succession, however long that takes
   --workload queue   workloads, with commas, each with a history of its own; all leaves out mqtt, jms, failover, the classic ones and those that fill the log
   --rate 300         sends a second of each workload
@@ -134,7 +136,7 @@ export function commandOf(args: readonly string[]): Command | string {
           ? siteFaultsOf(sites, values)
           : chosen(
               'fault',
-              values.nemesis,
+              values.nemesis.replace(/(?<=^|,)half-working(?=,|$)/g, HALF_WORKING_FAULTS.map(({ name }) => name).join()),
               (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
             ),
       workloads: workloadsOf(

@@ -21,6 +21,14 @@ export function runScript(nodesFile: string, name: string, ...args: readonly str
   })
 }
 
+/** Whether every member's host has nftables. */
+export function havePacketFilter(nodesFile: string): Promise<boolean> {
+  return runScript(nodesFile, 'status', '--dropped').then(
+    () => true,
+    () => false,
+  )
+}
+
 /** The member's host address, by which the scripts find it without querying the group. */
 export function hostOf({ endpoint }: Pick<Member, 'endpoint'>): string {
   return splitEndpoint(endpoint)?.host ?? ''

@@ -21,7 +21,7 @@ import { FaultContext } from './nemesis/fault-context.ts'
 import type { RunOptions } from './options.ts'
 import type { RunPlace } from './place.ts'
 import { haveNetem, remoteCluster } from './remote.ts'
-import { hostOf } from './scripts.ts'
+import { havePacketFilter, hostOf } from './scripts.ts'
 import { secureWorkloads, storedName } from './security.ts'
 import { addStandbys, LAYOUTS } from './sites/layout.ts'
 import type { Judgement } from './verdict.ts'
@@ -124,6 +124,7 @@ export class Testbed {
       'nothing',
       'own members',
       ...(spaces ? (['hosts', 'slow ways', 'disks', 'name server'] as const) : []),
+      ...(spaces && (await havePacketFilter(nodesFile)) ? (['packet filter'] as const) : []),
       ...(spaces && throttle.isPossible ? (['control groups'] as const) : []),
       ...(spaces && options.workloads.includes(PURGE.name) ? (['purge workload'] as const) : []),
       ...(options.sites === 2 ? (['two sites'] as const) : []),
@@ -139,7 +140,8 @@ export class Testbed {
     const none = { disks: undefined, nameServer: undefined }
     const context = new FaultContext({ cluster, nodesFile, ...parts, ...none })
     const ways = (await haveNetem(nodesFile)) ? (['slow ways'] as const) : []
-    return new Testbed(context, undefined, ['nothing', 'hosts', ...ways])
+    const filter = (await havePacketFilter(nodesFile)) ? (['packet filter'] as const) : []
+    return new Testbed(context, undefined, ['nothing', 'hosts', ...ways, ...filter])
   }
 
   /** Whether this host has what the fault needs. */

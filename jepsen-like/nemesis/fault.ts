@@ -11,6 +11,9 @@ export class NothingDone extends Error {}
 /** The group violated a guarantee in a way that an overloaded machine cannot explain. */
 export class BrokenPromise extends Error {}
 
+/** The group exceeded a bound that holds only on a machine that is not shared. */
+export class MissedBound extends Error {}
+
 /** Ends the fault. */
 export type Undo = () => Promise<void>
 
@@ -29,6 +32,7 @@ export type Need =
   | 'own members'
   | 'hosts'
   | 'slow ways'
+  | 'packet filter'
   | 'disks'
   | 'control groups'
   | 'name server'

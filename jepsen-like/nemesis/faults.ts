@@ -5,6 +5,7 @@
 import { CLOCK_FAULTS } from './clock-faults.ts'
 import { DISK_FAULTS } from './disk-faults.ts'
 import type { Fault } from './fault.ts'
+import { HALF_WORKING_FAULTS } from './half-working-faults.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 import { NETWORK_FAULTS } from './network-faults.ts'
 import { PROCESS_FAULTS } from './process-faults.ts'
@@ -21,6 +22,7 @@ export const CAMPAIGN_FAULTS: readonly Fault[] = [
   ...CLOCK_FAULTS,
   ...VOTE_FAULTS,
   ...STORAGE_FAULTS,
+  ...HALF_WORKING_FAULTS,
 ]
 
 export const FAULTS: readonly Fault[] = [...CAMPAIGN_FAULTS, ...SPACE_FAULTS]

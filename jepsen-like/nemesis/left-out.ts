@@ -10,6 +10,7 @@ const MISSING: Readonly<Record<Need, string>> = {
   'own members': 'the members were not started from here',
   hosts: 'there are neither network namespaces nor hosts',
   'slow ways': 'the kernel of a host has no netem, or there are no hosts',
+  'packet filter': 'a host has no nftables, or there are no hosts',
   disks: 'the members have no disks of their own',
   'control groups': 'control groups cannot slow disks here',
   'name server': 'the run has no name server',

@@ -6,7 +6,7 @@ import type { Injected } from '../checkers/injected.ts'
 import type { Phase } from '../history.ts'
 import type { Running } from '../run-parts.ts'
 import { expectFaultsReported, expectRecoveryReported } from '../status.ts'
-import { type Begun, BrokenPromise, type Fault, NothingDone } from './fault.ts'
+import { type Begun, BrokenPromise, type Fault, MissedBound, NothingDone } from './fault.ts'
 import type { FaultContext } from './fault-context.ts'
 import type { FaultStep } from './schedule.ts'
 
@@ -139,6 +139,7 @@ export class Nemesis {
 
   #listOf(error: unknown): string[] {
     if (error instanceof BrokenPromise) return this.#wrong
+    if (error instanceof MissedBound) return this.#late
     return error instanceof NothingDone ? this.#doubts : this.#slow
   }
 

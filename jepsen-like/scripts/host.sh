@@ -4,6 +4,8 @@
 # filter, is silent (no reset, no ICMP), affects open connections, and is one-way. The rule that finds local addresses
 # normally comes first, so it is moved behind ours until the host is healed.
 #
+# A routing rule cannot select packets by size, chance or rate, so half-working links use a table of nftables.
+#
 # The time to heal is kept in a rule too, as the mark of one without effect. All state thus belongs to the network
 # namespace, and a reboot clears it together with the faults.
 
@@ -11,6 +13,7 @@ PATH=$PATH:/usr/sbin:/sbin
 DROP=77  # The preference of the rules that drop packets,
 LOCAL=78 # of the moved rule for local addresses,
 TIMER=79 # and of the rule that holds the uptime at which to heal.
+TABLE='inet dledger_faults'
 
 fail() {
   echo "$(uname -n): $*" >&2
@@ -111,6 +114,111 @@ shape() {
   done
 }
 
+need_nft() { nft list tables >/dev/null 2>&1 || fail 'half-working links need nftables: install the package with the program nft'; }
+has_table() { nft list table $TABLE >/dev/null 2>&1; }
+family_of() { case $1 in *:*) echo ip6 ;; *) echo ip ;; esac; }
+
+# Runs the nft commands on standard input as one transaction.
+filter() {
+  need_nft
+  nft -f - <<END
+add table $TABLE
+add chain $TABLE input { type filter hook input priority -$DROP; }
+add chain $TABLE output { type filter hook output priority -$DROP; }
+$(cat)
+END
+}
+
+# impairment KIND VALUE WHERE HOOK MATCH...: the nft commands for one direction of a link. The matches share a chain,
+# and so one rate. A repeat replaces the value.
+impairment() {
+  case $1 in
+    size) excess="meta length > $2" words="packets above $2 bytes" ;;
+    loss) excess="numgen random mod 100 < $2" words="$2 % of the packets" ;;
+    rate) excess="limit rate over $(($2 * 125)) bytes/second" words="what exceeds $2 kbit/s" ;;
+  esac
+  chain=$1_$(echo "$3 $5" | cksum | cut -d' ' -f1)
+  hook=$4
+  echo "add chain $TABLE $chain"
+  echo "flush chain $TABLE $chain"
+  echo "add rule $TABLE $chain $excess counter drop comment \"$words $3\""
+  shift 4
+  nft list chain $TABLE "$chain" >/dev/null 2>&1 || for match in "$@"; do
+    [ -z "$match" ] || echo "add rule $TABLE $hook $match jump $chain"
+  done
+}
+
+# impair_member KIND VALUE SENDER ITS_PORTS OWN_PORTS: affects the same packets as `drop`.
+impair_member() {
+  senders=$(addresses "$3")
+  for sender in $senders; do
+    from="$(family_of "$sender") saddr $sender"
+    case $4/$5 in
+      -/-) first=$from second= ;;
+      -/*) first="$from tcp dport { $5 }" second= ;;
+      */-) first="$from tcp sport { $4 }" second= ;;
+      *) first="$from tcp sport { $4 }" second="$from tcp dport { $5 }" ;;
+    esac
+    impairment "$1" "$2" "from $sender" input "$first" "$second" | filter
+  done
+}
+
+# impair_clients KIND VALUE PORT: the hosts of clients are unknown, so the member's host drops in both directions.
+impair_clients() {
+  {
+    impairment "$1" "$2" "from the clients of port $3" input "tcp dport $3"
+    impairment "$1" "$2" "to the clients of port $3" output "tcp sport $3"
+  } | filter
+}
+
+# busiest FILTER COUNTERS: a line `ADDRESS ITS_PORT OWN_PORT` for each remote address that the filter of ss matches,
+# with the connection whose byte counters grow most in half a second.
+busiest() {
+  { ss -tniH state established "$1" && sleep 0.5 && echo again && ss -tniH state established "$1"; } | awk -v counters="^bytes_($2):" '
+    function port_of(item) { sub(/.*:/, "", item); return item }
+    $1 == "again" { again = 1; next }
+    /^[0-9]/ {
+      address = $4
+      sub(/:[0-9]+$/, "", address); gsub(/\[|\]|%.*/, "", address); sub(/^::ffff:/, "", address)
+      key = address " " port_of($4) " " port_of($3)
+      next
+    }
+    {
+      for (at = 1; at <= NF; at++) if ($at ~ counters) grown[key] += (again ? 1 : -1) * port_of($at)
+      if (again && (!(address in best) || grown[key] > grown[best[address]])) best[address] = key
+    }
+    END { for (address in best) print best[address] }'
+}
+
+# stall FILTER COUNTERS: drops every packet of the connections that `busiest` selects.
+stall() {
+  connections=$(busiest "$1" "$2")
+  [ -n "$connections" ] || fail 'there is no connection to stall'
+  echo "$connections" | while read -r address its own; do
+    family=$(family_of "$address")
+    echo "add rule $TABLE input $family saddr $address tcp sport $its tcp dport $own counter drop comment \"one connection from $address port $its\""
+    echo "add rule $TABLE output $family daddr $address tcp dport $its tcp sport $own counter drop comment \"one connection to $address port $its\""
+  done | filter
+}
+
+stall_clients() { stall "sport = :$1" received; }
+
+# stall_members [HOST ITS_PORTS OWN_PORTS]...
+stall_members() {
+  [ $# -gt 0 ] || fail 'there is no other member'
+  links=
+  while [ $# -gt 0 ]; do
+    ports=$(echo "$2" | sed 's/-//; s/,*\([0-9][0-9]*\)/ or dport = :\1/g')$(echo "$3" | sed 's/-//; s/,*\([0-9][0-9]*\)/ or sport = :\1/g')
+    others=$(addresses "$1")
+    for other in $others; do
+      case $other in *:*) other="[$other]" ;; esac
+      links="$links or ( dst $other ${ports:+and ( ${ports# or } ) })"
+    done
+    shift 3
+  done
+  stall "${links# or }" 'acked|received'
+}
+
 # The timer is cleared last, so it tries again after a failure.
 heal() {
   [ "$(id -u)" = 0 ] || fail 'the command for this host does not give a root shell'
@@ -125,12 +233,14 @@ heal() {
   for device in $(tc qdisc show 2>/dev/null | sed -n "s/^qdisc netem $DROP: dev \([^ ]*\) root.*/\1/p"); do
     tc qdisc del dev "$device" root || exit
   done
+  if has_table; then nft delete table $TABLE || exit; fi
   while ip rule del pref $TIMER nop 2>/dev/null; do :; done
 }
 
-# A line `drop ADDRESS` for each rule, and `timer SECONDS` if the timer is set.
+# A line `drop ADDRESS` for each routing rule, `filter DROPPED_PACKETS WORDS` for each of nftables, and `timer SECONDS` if the timer is set.
 report() {
   rules=$(ip -4 rule show pref $DROP && { ip -6 rule show pref $DROP 2>/dev/null || true; })
   echo "$rules" | sed -n 's/.*from \([^ ]*\) .*blackhole.*/drop \1/p'
+  nft list table $TABLE 2>/dev/null | sed -n 's/.*counter packets \([0-9]*\) .* comment "\(.*\)"$/filter \1 \2/p'
   seconds_left | sed 's/^/timer /'
 }

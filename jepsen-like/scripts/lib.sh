@@ -175,6 +175,40 @@ sever() {
   drop "$2" "$1"
 }
 
+# check_whole NAME VALUE MIN MAX: ends with an error unless VALUE is a whole number in that range.
+check_whole() {
+  case $2 in '' | 0* | *[!0-9]* | ???????*) false ;; *) [ "$2" -ge "$3" ] && [ "$2" -le "$4" ] ;; esac ||
+    die "$1 must be a whole number from $3 to $4, not '$2'"
+}
+
+client_port_of() {
+  awk -v host="$1" '$1 == host && sub(/.*:/, "", $2) { print $2; exit }' "$work/.hosts" | grep . || die "$1 is no member"
+}
+
+# link_of FROM TO: a line `NAME PORTS_OF_FROM PORTS_OF_TO` for each name of FROM.
+link_of() {
+  [ "$1" = "$2" ] || awk -v from="$1" -v to="$2" '
+    $1 == from { count = split($3, names, ","); sports = $4 }
+    $1 == to { dports = $4 }
+    END { for (n = 1; n <= count; n++) if (!seen[names[n]]++) print names[n], sports, dports }' "$work/.hosts"
+}
+
+# impair members|clients WHO size|loss|rate VALUE: drops some packets between WHO and that side, with `apply`.
+impair() {
+  chosen=$(hosts_of $(echo "$2" | tr ',' ' '))
+  for one in $chosen; do
+    port=$(client_port_of "$one")
+    if [ "$1" = clients ]; then
+      echo "impair_clients $3 $4 $port" >>"$work/$one"
+      continue
+    fi
+    for other in $(member_hosts); do
+      link_of "$one" "$other" | sed "s/^/impair_member $3 $4 /" >>"$work/$other"
+      link_of "$other" "$one" | sed "s/^/impair_member $3 $4 /" >>"$work/$one"
+    done
+  done
+}
+
 # The shapes in force, a line `FROM TO DELAY_MS JITTER_MS LOSS_PERCENT` for each pair. The last one of a pair holds.
 shapes() {
   [ ! -e "$shapes_file" ] || awk '{ last[$1 " " $2] = $0 } END { for (pair in last) print last[pair] }' "$shapes_file" | sort

@@ -69,6 +69,7 @@ class QueueRun implements RunningWorkload {
   readonly #flow: Flow
   readonly #acknowledged: string[] = []
   #drained = false
+  #paddingBytes = 0
 
   constructor(setting: WorkloadSetting, flow: Flow) {
     this.#flow = flow
@@ -83,7 +84,7 @@ class QueueRun implements RunningWorkload {
     // With several groups, a retry may store a second copy in another group. Without retries, any duplicate is a bug.
     const method = setting.groups === undefined ? 'withRetries' : 'once'
     this.#workers.sends(SENDERS, setting.rate * flow.share, async (n, process, round) => {
-      const message = { key: `s${n}-${round}`, messageId: newMessageId() }
+      const message = { key: `s${n}-${round}`, messageId: newMessageId(), paddingBytes: this.#paddingBytes }
       const answer = await this.#workers[method](process, { f: 'send', key: message.key }, async () => {
         await clients[n]?.send(flow.source, message)
         return {}
@@ -92,6 +93,10 @@ class QueueRun implements RunningWorkload {
       this.#consumers.expect(message.key)
       this.#acknowledged.push(message.key)
     })
+  }
+
+  padBodies(bytes: number): void {
+    this.#paddingBytes = bytes
   }
 
   /** On a slow machine, the senders continue until there are enough messages for a verdict. */

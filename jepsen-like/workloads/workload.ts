@@ -68,6 +68,8 @@ export interface RunningWorkload {
   midway?(): Promise<void>
   /** Reads what a purge of the workload's topic would delete, and returns the function that purges it. */
   preparePurge?(): Promise<() => Promise<void>>
+  /** Adds this many bytes to the body of each later send. */
+  padBodies?(bytes: number): void
   readonly fork?: ForkObserver
   /** Starts no more sends, and waits for those in progress. */
   stopSending(): Promise<void>
