@@ -16,7 +16,7 @@ export interface ClientOptions {
   readonly namespace?: string | undefined
   /** How long an operation is retried before it fails. Default: 15,000. */
   readonly timeoutMs?: number | undefined
-  /** How long one member may take to answer before the next one is tried. Default: 5,000. */
+  /** How long one member may take to answer. After 30% of it, a send also goes to the next member. Default: 5,000. */
   readonly attemptTimeoutMs?: number | undefined
   /** Identifies the client to the broker and scopes deduplication. Default: unique to this client. */
   readonly clientId?: string | undefined

@@ -12,6 +12,7 @@ import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import { RealClock } from '../store/real-clock.ts'
 import type { Client, ClientOptions } from './api.ts'
 import { parseArgument, signalOf } from './arguments.ts'
+import { ATTEMPT_MS_DEFAULT, STREAM_SILENCE_MS } from './backup-attempt.ts'
 import { type Channels, Connection } from './connection.ts'
 import { GroupConsumer } from './consumer.ts'
 import type { DledgerError } from './dledger-error.ts'
@@ -55,7 +56,7 @@ const OPTIONS = z.strictObject({
     .regex(/^[\w|-]{0,125}$/, 'expected up to 125 letters, digits, _, - or |')
     .optional(),
   timeoutMs: DURATION_MS.default(15_000),
-  attemptTimeoutMs: DURATION_MS.default(5_000),
+  attemptTimeoutMs: DURATION_MS.default(ATTEMPT_MS_DEFAULT),
   clientId: z
     .string()
     .max(CLIENT_ID_BYTES_MAX)
@@ -97,7 +98,7 @@ export async function connect(options: ClientOptions): Promise<Client> {
     ...settings,
     book,
     open: (address) =>
-      openChannels(address, {
+      openChannels(address, settings.attemptTimeoutMs, {
         credentials,
         tls: tls && { ...tls, serverName: tls.serverName ?? book.hostOf(address) },
       }),
@@ -142,12 +143,13 @@ function checkFiles(tls: ClientTls): void {
   }
 }
 
-function openChannels(address: string, security: ClientSecurity): Channels {
+function openChannels(address: string, attemptTimeoutMs: number, security: ClientSecurity): Channels {
   const sockets = new AbortController()
   const target = { ...security, address, signal: sockets.signal }
   const messaging = openClient<MessagingServiceCalls>({
     ...target,
     service: 'apache.rocketmq.v2.MessagingService',
+    streamSilenceMs: Math.ceil((STREAM_SILENCE_MS * attemptTimeoutMs) / ATTEMPT_MS_DEFAULT),
   })
   const ledger = openClient<LedgerCalls>({ ...target, service: 'dledger.v1.Ledger' })
   const close = (): void => {

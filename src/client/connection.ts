@@ -1,6 +1,7 @@
 /**
  * The channels of one public client, and its one retry loop. An operation stays with the member that answered last,
- * and moves to the next after a transient error. Every operation that runs here must be safe to repeat.
+ * and moves to the next after a transient error, or if the next answers sooner. Every operation that runs here must be
+ * safe to repeat.
  */
 import { setMaxListeners } from 'node:events'
 import { BrokerError } from '../base/errors.ts'
@@ -8,6 +9,7 @@ import type { Clock } from '../base/ports.ts'
 import type { RequestOptions, StreamingClient } from '../rpc/client.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
+import { ATTEMPT_MS_DEFAULT, BACKUP_AFTER_MS, withBackup } from './backup-attempt.ts'
 import { DledgerError, type Outcome } from './dledger-error.ts'
 import type { AddressBook } from './endpoints.ts'
 import { describeError, moreInformative } from './error-description.ts'
@@ -27,7 +29,7 @@ export interface Channels {
 export interface ConnectionOptions {
   readonly book: AddressBook
   readonly open: (address: string) => Channels
-  readonly clock: Pick<Clock, 'mono' | 'sleep'>
+  readonly clock: Pick<Clock, 'mono' | 'sleep' | 'timer'>
   readonly clientId: string
   /** The namespace of topics and consumer groups. */
   readonly namespace?: string | undefined
@@ -43,6 +45,8 @@ export interface RunOptions {
   readonly waitMs?: number
   /** Replaces the timeout of the client. */
   readonly timeoutMs?: number | undefined
+  /** The operation may run at two members at once, and cancelling one attempt does not undo the other. */
+  readonly allowsBackup?: boolean
   /** Replaces the id of the client. */
   readonly clientId?: string
 }
@@ -84,6 +88,26 @@ export class Connection {
     const scope = this.scope(options.signal)
     let outcome: Outcome = 'none'
     let reported: unknown
+    const backupAfterMs = (BACKUP_AFTER_MS * attemptTimeoutMs) / ATTEMPT_MS_DEFAULT
+    // An operation has one backup, so that it adds little to an overload, and a retry has the whole bandwidth.
+    let mayBackUp = options.allowsBackup === true
+    const backUp = async (slow: string, slowChannels: Channels, request: RequestOptions): Promise<T> => {
+      mayBackUp = false
+      const address = this.#address() === slow ? this.#after(slow) : this.#address()
+      // A timer can fire between `close` and the failure of the first attempt.
+      if (scope.signal.aborted) throw this.interruption(outcome)
+      try {
+        const timeoutMs = Math.ceil(request.timeoutMs - backupAfterMs)
+        const result = await attempt(this.#open(address, outcome), { ...request, timeoutMs }, address)
+        if (scope.signal.aborted) return result
+        this.avoid(slow)
+        this.#drop(slow, slowChannels)
+        return result
+      } catch (thrown) {
+        if (publicError(thrown).outcome === 'unknown') outcome = 'unknown'
+        throw thrown
+      }
+    }
     try {
       for (let attempts = 1, backoffMs = BACKOFF_MS_MIN; !scope.signal.aborted; attempts++) {
         const address = this.#address()
@@ -92,7 +116,9 @@ export class Connection {
         const request = { timeoutMs: limitMs, signal: scope.signal, metadata: metadataOf(clientId) }
         let error: DledgerError
         try {
-          return await attempt(channels, request, address)
+          const first = attempt(channels, request, address)
+          if (!mayBackUp || limitMs < 2 * backupAfterMs || book.addresses.length === 1) return await first
+          return await withBackup(clock, backupAfterMs, first, () => backUp(address, channels, request))
         } catch (thrown) {
           error = publicError(thrown)
           reported = moreInformative(reported, thrown)
@@ -143,7 +169,7 @@ export class Connection {
     // Concurrent calls that fail at the same member advance only once.
     if (address !== this.#preferred) return
     const { addresses } = this.options.book
-    this.#preferred = addresses[(addresses.indexOf(address) + 1) % addresses.length] ?? ''
+    this.#preferred = this.#after(address)
     for (const [known, channels] of this.#channels)
       if (!addresses.includes(known)) this.#drop(known, channels)
   }
@@ -182,6 +208,11 @@ export class Connection {
     const { addresses } = this.options.book
     if (!addresses.includes(this.#preferred)) this.#preferred = addresses[0] ?? ''
     return this.#preferred
+  }
+
+  #after(address: string): string {
+    const { addresses } = this.options.book
+    return addresses[(addresses.indexOf(address) + 1) % addresses.length] ?? ''
   }
 
   #open(address: string, outcome: Outcome): Channels {

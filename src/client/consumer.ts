@@ -113,10 +113,13 @@ export class GroupConsumer implements Consumer {
       text: () => body.toString(),
       ack: (options) =>
         operations.run(() =>
-          this.#connection.run({ signal: signalOf(options) }, async ({ messaging }, request) => {
-            const ack = { ...names, entries: [{ messageId, receiptHandle }] }
-            checkStatus((await messaging.call('AckMessage', ack, request)).status)
-          }),
+          this.#connection.run(
+            { signal: signalOf(options), allowsBackup: true },
+            async ({ messaging }, request) => {
+              const ack = { ...names, entries: [{ messageId, receiptHandle }] }
+              checkStatus((await messaging.call('AckMessage', ack, request)).status)
+            },
+          ),
         ),
       changeInvisible: (invisibleMs, options) =>
         operations.run(() => {

@@ -3,9 +3,12 @@
  * to the next when that one is gone. Only for calls that may be repeated.
  */
 import { BrokerError, type ErrorCode, type Outcome } from '../base/errors.ts'
+import type { Clock } from '../base/ports.ts'
 import { openClient, type RequestOptions, type ServiceClient } from '../rpc/client.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
+import { RealClock } from '../store/real-clock.ts'
+import { BACKUP_AFTER_MS, withBackup } from './backup-attempt.ts'
 import { describeError, moreInformative } from './error-description.ts'
 import { publicError } from './error-mapping.ts'
 
@@ -18,17 +21,34 @@ export type OpenClient<Calls extends CallTypes> = (address: string) => ServiceCl
 /** The error that an answer tells of; `undefined` when it tells of none. */
 export type FaultOf<Answer> = (answer: Answer) => BrokerError | undefined
 
+export interface FailoverOptions extends RequestOptions {
+  /** The call may run at two members at once, and cancelling one attempt does not undo the other. */
+  readonly allowsBackup?: boolean
+}
+
 export class FailoverClient<Calls extends CallTypes> {
   readonly addresses: readonly string[]
   readonly #open: OpenClient<Calls>
   readonly #clients = new Map<string, ServiceClient<Calls>>()
+  readonly #clock: Pick<Clock, 'timer'>
   #preferred = 0
 
   /** Rule: there is at least one address. */
-  constructor(addresses: readonly string[], service: string, open?: OpenClient<Calls>) {
+  constructor(
+    addresses: readonly string[],
+    service: string,
+    open?: OpenClient<Calls>,
+    clock: Pick<Clock, 'timer'> = new RealClock(),
+  ) {
     if (addresses.length === 0) throw new BrokerError('BAD_REQUEST', 'a client needs an address')
     this.addresses = addresses
+    this.#clock = clock
     this.#open = open ?? ((address) => openClient<Calls>({ service, address }))
+  }
+
+  /** The address at which the next call starts. */
+  get address(): string {
+    return this.addresses[this.#preferred] ?? ''
   }
 
   /**
@@ -38,10 +58,10 @@ export class FailoverClient<Calls extends CallTypes> {
   call<Name extends keyof Calls & string>(
     name: Name,
     request: Draft<Calls[Name]['request']>,
-    options: RequestOptions,
+    options: FailoverOptions,
     faultOf?: FaultOf<Calls[Name]['response']>,
   ): Promise<Calls[Name]['response']> {
-    return this.#anywhere(options, (client) => client.call(name, request, options), faultOf)
+    return this.#anywhere(options, (client, own) => client.call(name, request, own), faultOf)
   }
 
   /** The same for a call with a streamed response. */
@@ -51,7 +71,7 @@ export class FailoverClient<Calls extends CallTypes> {
     options: RequestOptions,
     faultOf?: FaultOf<readonly Calls[Name]['response'][]>,
   ): Promise<readonly Calls[Name]['response'][]> {
-    return this.#anywhere(options, (client) => client.collect(name, request, options), faultOf)
+    return this.#anywhere(options, (client, own) => client.collect(name, request, own), faultOf)
   }
 
   close(): void {
@@ -64,32 +84,67 @@ export class FailoverClient<Calls extends CallTypes> {
   }
 
   async #anywhere<T>(
-    options: RequestOptions,
-    attempt: (client: ServiceClient<Calls>) => Promise<T>,
+    options: FailoverOptions,
+    attempt: (client: ServiceClient<Calls>, options: RequestOptions) => Promise<T>,
     faultOf: FaultOf<T> = () => undefined,
   ): Promise<T> {
     let last: BrokerError | undefined
     let outcome: Outcome = 'none'
     const refusals: BrokerError[] = []
-    for (let tried = 0; tried < this.addresses.length; tried++) {
-      const at = (this.#preferred + tried) % this.addresses.length
+    const count = this.addresses.length
+    const start = this.#preferred
+    let mayBackUp = options.allowsBackup === true && count > 1 && options.timeoutMs >= 2 * BACKUP_AFTER_MS
+    const ended = mayBackUp ? new AbortController() : undefined
+    const ask = async (at: number, timeoutMs: number, refused: BrokerError[]): Promise<T> => {
       const address = this.addresses[at] ?? ''
+      const client = this.#client(address)
       try {
-        const answer = await attempt(this.#client(address))
+        const answer = await attempt(client, {
+          ...(ended && { signal: ended.signal }),
+          ...options,
+          timeoutMs,
+        })
         const fault = faultOf(answer)
-        if (fault?.outcome === 'none') refusals.push(fault)
+        if (fault?.outcome === 'none') refused.push(fault)
         if (fault !== undefined) throw fault
-        this.#preferred = at
+        // A late answer does not bring the client back to a member that other calls have left.
+        if (this.#preferred === start && ended?.signal.aborted !== true) this.#preferred = at
         return answer
       } catch (error) {
-        if (!(error instanceof BrokerError)) throw error
-        if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, address, outcome)
+        if (!(error instanceof BrokerError) || !NEXT_CODES.includes(error.code)) throw error
         // No request leaves before the connection and its handshake.
         if (publicError(error).outcome === 'unknown') outcome = 'unknown'
-        last = moreInformative(last, error)
+        if (error.code === 'TIMEOUT') this.#drop(address, client)
+        throw error
       }
     }
+    try {
+      for (let tried = 0; tried < count; tried++) {
+        const at = (start + tried) % count
+        try {
+          const first = ask(at, options.timeoutMs, refusals)
+          if (!mayBackUp) return await first
+          return await withBackup(this.#clock, BACKUP_AFTER_MS, first, () => {
+            mayBackUp = false
+            return ask((at + 1) % count, options.timeoutMs - BACKUP_AFTER_MS, [])
+          })
+        } catch (error) {
+          if (!(error instanceof BrokerError)) throw error
+          if (!NEXT_CODES.includes(error.code)) throw withoutAddress(error, this.addresses[at] ?? '', outcome)
+          last = moreInformative(last, error)
+        }
+      }
+    } finally {
+      ended?.abort('ended')
+    }
     throw this.#nobody(refusals, last, outcome, options.timeoutMs)
+  }
+
+  /** A stalled connection would be reused until TCP gives up. The calls that have begun on it continue. */
+  #drop(address: string, client: ServiceClient<Calls>): void {
+    if (this.#clients.get(address) !== client) return
+    this.#clients.delete(address)
+    client.close()
   }
 
   /** Rule: the outcome is unknown once that of any attempt was: an earlier one may still take effect. */

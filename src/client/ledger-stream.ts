@@ -36,7 +36,7 @@ export async function* readLedger(
       let member = ''
       try {
         const { status, ledger, address } = await connection.run(
-          { signal },
+          { signal, allowsBackup: true },
           async ({ ledger }, request, address) => ({
             status: await ledger.call('Status', { ledger: name }, request),
             ledger,

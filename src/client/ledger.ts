@@ -100,6 +100,9 @@ export class LedgerHandle implements Ledger {
     request: Draft<LedgerCalls[Name]['request']>,
     signal: AbortSignal | undefined,
   ): Promise<LedgerCalls[Name]['response']> {
-    return this.#connection.run({ signal }, ({ ledger }, options) => ledger.call(name, request, options))
+    return this.#connection.run(
+      { signal, allowsBackup: name === 'Append' || name === 'Status' },
+      ({ ledger }, options) => ledger.call(name, request, options),
+    )
   }
 }

@@ -86,6 +86,11 @@ export class MessagingClient {
     this.#client = new FailoverClient<MessagingServiceCalls>(addresses, service, open)
   }
 
+  /** The address at which the next call starts. */
+  get address(): string {
+    return this.#client.address
+  }
+
   /** An id for a message that may have to be sent again. */
   newMessageId(): string {
     return this.#ids.next()
@@ -115,7 +120,7 @@ export class MessagingClient {
     const response = await this.#client.call(
       'SendMessage',
       { messages: drafts },
-      this.#options(this.#callMs),
+      { ...this.#options(this.#callMs), allowsBackup: true },
       ({ status }) => (status?.code === Code.MULTIPLE_RESULTS ? undefined : errorOfStatus(status)),
     )
     return response.entries.map(({ status, messageId, offset }) => {
@@ -151,7 +156,8 @@ export class MessagingClient {
   async acknowledge(topic: string, group: string, deliveries: readonly Delivery[]): Promise<void> {
     const entries = deliveries.map(({ messageId, receiptHandle }) => ({ messageId, receiptHandle }))
     const request = { group: resource(group), topic: resource(topic), entries }
-    await this.#client.call('AckMessage', request, this.#options(this.#callMs), ({ status, entries }) => {
+    const options = { ...this.#options(this.#callMs), allowsBackup: true }
+    await this.#client.call('AckMessage', request, options, ({ status, entries }) => {
       const errors = entries.map((entry) => errorOfStatus(entry.status))
       return errors.find((error) => error !== undefined) ?? errorOfStatus(status)
     })

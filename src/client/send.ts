@@ -101,7 +101,8 @@ export function transmit(connection: Connection, send: Send, options: RunOptions
   const bornHost = hostname()
   const topic = resource(send.topic, send.namespace)
   const messages = send.messages.map((message) => wireMessage(topic, message, bornHost))
-  return connection.run({ ...options, clientId: send.clientId }, async ({ messaging }, request) => {
+  const run = { ...options, clientId: send.clientId, allowsBackup: true }
+  return connection.run(run, async ({ messaging }, request) => {
     let response = await messaging.call('SendMessage', { messages }, request)
     if (response.status?.code === Code.TOPIC_NOT_FOUND) {
       // With `topics.autoCreate`, a route query creates the topic. Without it, the query fails as the send did.

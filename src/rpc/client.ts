@@ -20,6 +20,7 @@ import type { CallTypes } from './typed-service.ts'
 
 /** Caps the reconnect backoff, so that clients recover quickly from an outage. The grpc-js default is two minutes. */
 const RECONNECT_MS_MAX = 500
+const STREAM_PING_MS = 1_000
 
 export interface ClientOptions extends ClientSecurity {
   /** The full name of the service, for example `dledger.v1.Admin`. */
@@ -28,6 +29,11 @@ export interface ClientOptions extends ClientSecurity {
   readonly address: string
   /** Aborting it destroys the sockets, including one that is still connecting, which `close` leaves open. */
   readonly signal?: AbortSignal
+  /**
+   * Fails a response stream with CLOSED if a ping stays unanswered for this long, as behind a lost packet. Streams then have
+   * their own connection, because a ping after GOAWAY fails too, which would make the outcome of a unary call unknown.
+   */
+  readonly streamSilenceMs?: number | undefined
   /** Called for each failed call before its promise rejects. */
   readonly onError?: (error: BrokerError) => void
 }
@@ -79,6 +85,7 @@ export function openClient<Calls extends CallTypes>(options: ClientOptions): Str
 class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Calls> {
   readonly #address: string
   readonly #client: Client
+  readonly #streams: Client
   readonly #credentials: Credentials | undefined
   readonly #onError: ClientOptions['onError']
   readonly #calls: Readonly<Record<string, CallDefinition>>
@@ -90,7 +97,8 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
     this.#onError = options.onError
     const channel = channelSecurity(options.address, options.tls)
     const abortable = options.signal && abortableTarget(options.address, options.signal)
-    this.#client = new Client(abortable?.target ?? options.address, channel.credentials, {
+    const target = abortable?.target ?? options.address
+    const settings = {
       ...channel.options,
       ...abortable?.options,
       'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
@@ -102,7 +110,16 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
       // Cluster traffic is direct: `https_proxy` and its relatives are set for access to the internet.
       'grpc.enable_http_proxy': 0,
       'grpc.use_local_subchannel_pool': 1,
-    })
+    }
+    this.#client = new Client(target, channel.credentials, settings)
+    this.#streams =
+      options.streamSilenceMs === undefined
+        ? this.#client
+        : new Client(target, channel.credentials, {
+            ...settings,
+            'grpc.keepalive_time_ms': STREAM_PING_MS,
+            'grpc.keepalive_timeout_ms': options.streamSilenceMs,
+          })
   }
 
   call<Name extends keyof Calls & string>(
@@ -146,7 +163,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   ): Promise<void> {
     const { request: requests, response: responses, path } = this.#definition(name)
     return this.#settle<undefined>(options, (done, fail) => {
-      const stream = this.#client.makeServerStreamRequest(
+      const stream = this.#streams.makeServerStreamRequest(
         path,
         requests.encode,
         responses.decode,
@@ -181,6 +198,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
 
   close(): void {
     this.#client.close()
+    if (this.#streams !== this.#client) this.#streams.close()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@ import { type Channels, Connection } from '../../src/client/connection.ts'
 import type { DledgerError } from '../../src/client/dledger-error.ts'
 import { AddressBook, parseEndpoints } from '../../src/client/endpoints.ts'
 import type { RequestOptions } from '../../src/rpc/client.ts'
-import { settle } from '../support/manual-clock.ts'
+import { ManualClock, settle } from '../support/manual-clock.ts'
 
 export const OK = { code: 20_000, message: 'OK' }
 export const ADDRESSES = ['10.0.0.1:8081', '10.0.0.2:8081', '10.0.0.3:8081'] as const
@@ -23,7 +23,9 @@ export function fakeGroup(answer: (call: Call) => unknown) {
   const calls: Call[] = []
   const reports: DledgerError[] = []
   const closed: string[] = []
+  const timers = new ManualClock()
   const clock = {
+    timer: (ms: number, run: () => void) => timers.timer(ms, run),
     now: 0,
     mono: () => clock.now,
     sleep: async (ms: number) => {
@@ -52,7 +54,7 @@ export function fakeGroup(answer: (call: Call) => unknown) {
     attemptTimeoutMs: 5_000,
     report: (error) => void reports.push(error),
   })
-  return { connection, calls, reports, closed, clock }
+  return { connection, calls, reports, closed, clock, timers }
 }
 
 /** The error of a call that had no connection. */

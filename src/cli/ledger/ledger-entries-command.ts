@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, Option } from 'commander'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
 import { openCliClient, openFailoverClient } from '../../ops/clients/connections.ts'
+import { STREAM_SILENCE_MS } from '../../client/backup-attempt.ts'
 import { readEverywhere } from '../../client/ledger-reader.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -73,7 +74,7 @@ async function append(name: string, texts: readonly string[], options: AppendOpt
   const send = (entries: readonly Buffer[], key: string): Promise<AppendResponse> => {
     const expected = options.expect === undefined ? {} : { expectedLastIndex: options.expect }
     const request = { ledger: name, entries, idempotencyKey: key, ...expected }
-    return client.call('Append', request, { timeoutMs: CALL_MS })
+    return client.call('Append', request, { timeoutMs: CALL_MS, allowsBackup: true })
   }
   const { file } = options
   if (texts.length > 0 && file !== undefined) throw new UsageError('give either entries or --file')
@@ -103,7 +104,12 @@ async function read(name: string, options: ReadOptions, follow: boolean): Promis
   const { addresses } = endpointsOf(options)
   await readEverywhere({
     addresses,
-    open: (address) => openCliClient<LedgerCalls>({ service: 'dledger.v1.Ledger', address }),
+    open: (address) =>
+      openCliClient<LedgerCalls>({
+        service: 'dledger.v1.Ledger',
+        address,
+        streamSilenceMs: STREAM_SILENCE_MS,
+      }),
     request: await requestOf(name, options, follow, addresses),
     take: (entry) => print(entry, options),
     moved: (error) => note(`${error.message}; trying the next member ...`),

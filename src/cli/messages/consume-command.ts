@@ -11,7 +11,7 @@ import { escapeLineBreaks } from '../output/control-characters.ts'
 import { durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
-import { openMessaging } from '../../ops/clients/connections.ts'
+import { openMessaging, openPolling } from '../../ops/clients/connections.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- consume hello -g me            print messages until Ctrl-C
@@ -39,7 +39,8 @@ export function addConsumeCommand(program: Command): void {
 
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
   const { addresses } = endpointsOf(options)
-  const client = new MessagingClient(addresses, openMessaging)
+  // Without another member to move to, waiting is better than failing.
+  const client = new MessagingClient(addresses, addresses.length > 1 ? openPolling : openMessaging)
   const admin = openAdmin(addresses)
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())

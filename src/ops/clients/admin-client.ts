@@ -6,6 +6,7 @@ import type { Draft } from '../../rpc/draft.ts'
 
 /** For each member that is tried. Longer than an election. */
 const CALL_MS = 5_000
+const READS: readonly (keyof AdminCalls)[] = ['ListTopics', 'DescribeTopic', 'ListGroups', 'DescribeGroup']
 
 /** Receives the warnings of an answer from a cluster, and the broker groups that the answer lacks. */
 export type CoverageListener = (coverage: Coverage) => void
@@ -27,7 +28,8 @@ export class AdminClient {
     name: Name,
     request: Draft<AdminCalls[Name]['request']>,
   ): Promise<AdminCalls[Name]['response']> {
-    const response = await this.#client.call(name, { ...this.#scope, ...request }, { timeoutMs: CALL_MS })
+    const options = { timeoutMs: CALL_MS, allowsBackup: READS.includes(name) }
+    const response = await this.#client.call(name, { ...this.#scope, ...request }, options)
     const answer: object = response
     const { coverage }: { readonly coverage?: Coverage } = answer
     if (coverage !== undefined) this.#onCoverage(coverage)

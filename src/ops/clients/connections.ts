@@ -3,6 +3,7 @@
  * one command, so the settings are those of the process.
  */
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
+import { STREAM_SILENCE_MS } from '../../client/backup-attempt.ts'
 import { FailoverClient } from '../../client/failover-client.ts'
 import { openClient, type StreamingClient } from '../../rpc/client.ts'
 import type { ClientSecurity, ClientTls } from '../../rpc/client-security.ts'
@@ -37,6 +38,7 @@ export function memberSecurity(): ClientSecurity {
 export function openCliClient<Calls extends CallTypes>(target: {
   readonly service: string
   readonly address: string
+  readonly streamSilenceMs?: number
 }): StreamingClient<Calls> {
   const isNameServer = target.service === 'dledger.v1.NameServer'
   return openClient<Calls>({
@@ -67,4 +69,10 @@ export function openFailoverClient<Calls extends CallTypes>(
 /** The `open` argument of `MessagingClient` and `PullClient`. */
 export function openMessaging<Calls extends CallTypes>(address: string): StreamingClient<Calls> {
   return openCliClient({ service: 'apache.rocketmq.v2.MessagingService', address })
+}
+
+/** As `openMessaging`, but a long poll fails soon after its connection has stalled. */
+export function openPolling<Calls extends CallTypes>(address: string): StreamingClient<Calls> {
+  const service = 'apache.rocketmq.v2.MessagingService'
+  return openCliClient({ service, address, streamSilenceMs: STREAM_SILENCE_MS })
 }
