@@ -24,7 +24,9 @@ interface DoctorOptions extends CommonOptions {
 /** Adds the command. */
 export function addDoctorCommand(program: Command): void {
   withCommonOptions(program.command('doctor'))
-    .description('check ports, names, peers, clocks, the disk, and the descriptor and memory limits')
+    .description(
+      'check ports, names, peers, large frames, clocks, the disk, and the descriptor and memory limits',
+    )
     .option('-c, --config <FILE>', 'configuration file of the member on this host')
     .addHelpText('before', EXAMPLES)
     .action(doctor)

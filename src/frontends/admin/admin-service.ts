@@ -1,7 +1,9 @@
 /** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
+import { paddingIf, peerProber } from '../../admin/link-probe.ts'
 import { countReset } from '../../admin/reset-counts.ts'
 import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { skipMessage } from '../../broker/api/delivery.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
@@ -47,6 +49,7 @@ const REDRIVE = {
 
 export function adminService(core: Core): AdminService<AdminCalls> {
   const { admin, broker, process } = core
+  const probePeer = peerProber(core.calls, core.clock)
   const findHomeGroup = (): Promise<string> => core.homeGroup.at(async (group) => group)
   /** Only an elected home group records a destination, and a cluster has none before its first MQTT or AMQP client. */
   const electFor = async (destination: number | null | undefined): Promise<void> => {
@@ -74,6 +77,18 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         requires: 'superUser',
         console: 'hidden',
         run: async () => ({ text: await process.metrics() }),
+      },
+      ProbeLink: {
+        ...STATUS,
+        requires: () => [onCluster('Get')],
+        console: 'hidden',
+        run: async ({ padsResponse, peerId }) => {
+          const padding = paddingIf(padsResponse)
+          if (peerId === 0) return { padding }
+          if (!core.members.members.some(({ id }) => id === peerId))
+            throw new BrokerError('BAD_REQUEST', `the broker group has no member ${peerId}`)
+          return { padding, ...(await probePeer(peerId)) }
+        },
       },
       CreateTopic: {
         ...changes('Topic', 'Create'),

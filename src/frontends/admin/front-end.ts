@@ -6,6 +6,7 @@ import type { FrontEnd, GrpcServices } from '../../core/front-end.ts'
 import type { BackupGroup, SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
 import type { CallTypes } from '../../rpc/typed-service.ts'
 import { openBackupRecorder } from '../../admin/last-backup.ts'
+import { serveLinkProbes } from '../../admin/link-probe.ts'
 import { accessService } from './access-service.ts'
 import { adminService } from './admin-service.ts'
 import { clientsService } from './clients-service.ts'
@@ -23,6 +24,7 @@ import { transactionsService } from './transactions-service.ts'
 const CATCH_UP_MS_MAX = 10_000
 
 export function adminFrontEnd(core: Core): FrontEnd {
+  serveLinkProbes(core.calls)
   const growth = openGrowth(core)
   const monitor = new MemberMonitor(core)
   const serve = <Calls extends CallTypes>(service: AdminService<Calls>): GrpcServices =>

@@ -5,6 +5,7 @@ export type Check =
   | 'name'
   | 'port'
   | 'peer'
+  | 'frames'
   | 'member'
   | 'nameServer'
   | 'failover'

@@ -11,6 +11,7 @@ import { checkResolution, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
 import { checkGroupFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
+import { checkFrames } from './frame-checks.ts'
 import type { Probes } from './probes.ts'
 import { checkDescriptors, checkMemory, checkSpace } from './resource-checks.ts'
 
@@ -29,6 +30,18 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
       probes,
     ),
   )
+  const frames = asked.map(({ endpoint, answer }) => {
+    const own = answer.ok ? answer.value.status : undefined
+    const running = statuses.filter(
+      ({ clusterId, group }) => clusterId === own?.clusterId && group === own.group,
+    )
+    return checkFrames(
+      endpoint,
+      answer,
+      running.map(({ id }) => id),
+      probes,
+    )
+  })
   const advice =
     'check that the member is running and that firewalls allow its client port; run doctor -c FILE on its host'
   return [
@@ -43,7 +56,7 @@ export async function checkGroup(endpoints: readonly string[], probes: Probes): 
             answer.access === undefined ? advice : ACCESS_ADVICE,
           ),
     ),
-    ...(await Promise.all(failover)).flat(),
+    ...(await Promise.all([...frames, ...failover])).flat(),
     ...(answers.length === endpoints.length ? unchecked(statuses) : []),
     ...(answers.length > 0 ? checkClocks(answers, false) : []),
   ]

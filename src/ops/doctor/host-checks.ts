@@ -7,6 +7,7 @@ import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts
 import { checkClocks } from './clock-check.ts'
 import { checkHostFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
+import { checkFrames } from './frame-checks.ts'
 import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
 import { checkDescriptors, checkDisk, checkMemory } from './resource-checks.ts'
 
@@ -31,7 +32,16 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
   )
   const [self, peers, registries] = await Promise.all([
     resolves(listen.client) ? probes.member(localAddress(listen.client)) : undefined,
-    Promise.all(others.map((member) => checkPeer(config, member, probes))),
+    Promise.all(
+      others.map(async (member) => {
+        const asked = probes.member(member.client)
+        return {
+          ...(await checkPeer(config, member, asked, probes)),
+          endpoint: member.client,
+          asked: await asked,
+        }
+      }),
+    ),
     Promise.all(
       nameServers
         .filter(resolves)
@@ -44,6 +54,11 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
       : undefined
   const peerStates = peers.flatMap(({ answer }) => answer?.status ?? [])
   const refusal = self?.ok === false && self.access !== undefined ? self : undefined
+  const runningIds = [...peerStates, ...(running === undefined ? [] : [running])].map(({ id }) => id)
+  const frames = [
+    ...(self === undefined ? [] : [{ endpoint: localAddress(listen.client), asked: self }]),
+    ...peers,
+  ].map(({ endpoint, asked }) => checkFrames(endpoint, asked, runningIds, probes))
   return [
     ...checkNames(config, addresses),
     ...(await checkPorts(config, addresses, (running ?? refusal) !== undefined, probes)),
@@ -52,6 +67,7 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
       about('member', listen.client).warning(problem, 'run status for the state of the group'),
     ),
     ...peers.flatMap(({ findings }) => findings),
+    ...(await Promise.all(frames)).flat(),
     ...registries.map(({ address, answer }) => checkNameServer(address, answer, running, peerStates)),
     ...(await checkHostFailover(
       config,
@@ -83,10 +99,11 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
 async function checkPeer(
   config: BrokerConfig,
   { id, peer, client }: MemberEndpoints,
+  asked: Promise<Probed<MemberAnswer>>,
   probes: Probes,
 ): Promise<{ readonly findings: readonly Finding[]; readonly answer: MemberAnswer | undefined }> {
   const { host, port } = partsOf(peer)
-  const [connected, answer] = await Promise.all([probes.connect(host, port), probes.member(client)])
+  const [connected, answer] = await Promise.all([probes.connect(host, port), asked])
   const peerPort = connected.ok
     ? about('peer', peer).ok(`member ${id} accepts connections`)
     : unreachable('peer', peer, `member ${id}`, connected)

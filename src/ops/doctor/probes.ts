@@ -8,20 +8,32 @@ import { connect, createServer } from 'node:net'
 import { networkInterfaces, totalmem } from 'node:os'
 import { delimiter, dirname, isAbsolute, join } from 'node:path'
 import { promisify } from 'node:util'
+import {
+  type Exchange,
+  type LinkProbe,
+  paddingIf,
+  type Passage,
+  PASSAGES,
+  PROBE_FRAME_MS,
+  probeLink,
+} from '../../admin/link-probe.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { type AccessFailure, accessFailureOf } from '../../client/access-failure.ts'
 import { describeError, networkFailureOf } from '../../client/error-description.ts'
 import { openCliClient } from '../clients/connections.ts'
+import type { ServiceClient } from '../../rpc/client.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { processDescriptors } from '../../rpc/limits/file-descriptors.ts'
 import { interfaceFor } from '../../frontends/classic/failover/address-movers.ts'
 import { type DiskSpace, diskSpace } from '../../store/disk-space.ts'
 import { hasCode } from '../../store/has-code.ts'
+import { RealClock } from '../../store/real-clock.ts'
 import { portOwner } from '../dev/port-check.ts'
 import { memberUser, ownershipFault } from '../member/member-user.ts'
 
 const PROBE_MS_MAX = 5_000
+const LINK_MS_MAX = 30_000
 const CALL_MS = 3_000
 const SYNC_SAMPLES_MAX = 200
 const SYNC_MS_MAX = 1_000
@@ -70,6 +82,10 @@ export interface Probes {
   unit(port: number): Promise<Probed<UnitProperties | undefined>>
   connect(host: string, port: number): Promise<Probed<void>>
   member(address: string): Promise<Probed<MemberAnswer>>
+  /** Exchanges large frames with the client port of a member. */
+  clientLink(address: string): Promise<Probed<LinkProbe>>
+  /** Has the member at `address` exchange large frames with a peer. */
+  peerLink(address: string, peerId: number): Promise<Probed<LinkProbe>>
   nameServer(address: string): Promise<Probed<void>>
   /** The directory itself or, if it does not exist, its nearest ancestor that does. */
   existingDirectory(path: string): Promise<Probed<string>>
@@ -105,6 +121,8 @@ export const SYSTEM_PROBES: Probes = {
   unit: (port) => bounded((signal) => unitOf(port, signal)),
   connect: (host, port) => bounded((signal) => reach(host, port, signal)),
   member: (address) => bounded((signal) => askMember(address, signal)),
+  clientLink: (address) => bounded((signal) => probeClientLink(address, signal), LINK_MS_MAX),
+  peerLink: (address, peerId) => bounded((signal) => probePeerLink(address, peerId, signal), LINK_MS_MAX),
   nameServer: (address) => bounded((signal) => askNameServer(address, signal)),
   existingDirectory: (path) => bounded(() => existingDirectory(path)),
   ownership: (directory) => bounded(async () => ownershipFault(directory, memberUser(directory))),
@@ -118,13 +136,16 @@ export const SYSTEM_PROBES: Probes = {
   memoryBytes: totalmem,
 }
 
-function bounded<T>(probe: (signal: AbortSignal) => Promise<T>): Promise<Probed<T>> {
+function bounded<T>(
+  probe: (signal: AbortSignal) => Promise<T>,
+  msMax: number = PROBE_MS_MAX,
+): Promise<Probed<T>> {
   const timeout = new AbortController()
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
-      resolve({ ok: false, code: 'ETIMEDOUT', reason: `no answer within ${PROBE_MS_MAX / 1_000} s` })
+      resolve({ ok: false, code: 'ETIMEDOUT', reason: `no answer within ${msMax / 1_000} s` })
       timeout.abort()
-    }, PROBE_MS_MAX)
+    }, msMax)
     probe(timeout.signal)
       .finally(() => clearTimeout(timer))
       .then(
@@ -203,6 +224,28 @@ async function askMember(address: string, signal: AbortSignal): Promise<MemberAn
   const uncertaintyMs = (performance.now() - sentMs) / 2
   if (status.wallTimeMs === undefined) return { status, clock: undefined }
   return { status, clock: { offsetMs: status.wallTimeMs - sentWallMs - uncertaintyMs, uncertaintyMs } }
+}
+
+/** A lost frame blocks its connection, so each small frame opens a new one, which the large frame then uses. */
+async function probeClientLink(address: string, signal: AbortSignal): Promise<LinkProbe> {
+  const target = { service: 'dledger.v1.Admin', address }
+  let client: ServiceClient<AdminCalls> | undefined
+  const exchange: Exchange = (large) => {
+    if (client === undefined || large === 'neither') {
+      client?.close()
+      client = openCliClient<AdminCalls>(target)
+    }
+    const request = { padding: paddingIf(large === 'outbound'), padsResponse: large === 'inbound' }
+    return client.call('ProbeLink', request, { timeoutMs: PROBE_FRAME_MS, signal })
+  }
+  return probeLink(exchange, new RealClock()).finally(() => client?.close())
+}
+
+async function probePeerLink(address: string, peerId: number, signal: AbortSignal): Promise<LinkProbe> {
+  await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+  const { outbound, inbound } = await client.call('ProbeLink', { peerId }, { timeoutMs: LINK_MS_MAX, signal })
+  const known = (text: string): Passage => PASSAGES.find((passage) => passage === text) ?? 'unsupported'
+  return { outbound: known(outbound), inbound: known(inbound) }
 }
 
 async function askNameServer(address: string, signal: AbortSignal): Promise<void> {

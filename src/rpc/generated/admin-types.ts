@@ -18,6 +18,8 @@ export type AdminCalls = {
   readonly DescribeConfig: { readonly request: DescribeConfigRequest; readonly response: ConfigDescription }
   /** This member's `/metrics` page, also if it has no metrics listener. Only super users may call it. */
   readonly GetMetrics: { readonly request: GetMetricsRequest; readonly response: MetricsText }
+  /** Tests whether large frames pass between the caller and this member, or between this member and one of its peers. */
+  readonly ProbeLink: { readonly request: ProbeLinkRequest; readonly response: ProbeLinkResponse }
   readonly CreateTopic: { readonly request: CreateTopicRequest; readonly response: CreateTopicResponse }
   readonly UpdateTopic: { readonly request: UpdateTopicRequest; readonly response: CreateTopicResponse }
   readonly DeleteTopic: { readonly request: DeleteTopicRequest; readonly response: DeleteTopicResponse }
@@ -44,6 +46,25 @@ export type AdminCalls = {
   readonly RedriveDeadLetters: { readonly request: RedriveDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
   /** Gives only the named dead letters back. A repeat moves none twice. Needs format level 10. */
   readonly RedriveSelectedDeadLetters: { readonly request: RedriveSelectedDeadLettersRequest; readonly response: RedriveDeadLettersResponse }
+}
+
+export interface ProbeLinkRequest {
+  /** Ignored. It makes the request large. */
+  readonly padding: Uint8Array
+  /** Asks for 32 KiB of padding in the response. */
+  readonly padsResponse: boolean
+  /** If not 0, this member first probes its link to that member of its group, which can take 30 s. */
+  readonly peerId: number
+}
+
+export interface ProbeLinkResponse {
+  readonly padding: Uint8Array
+  /**
+   * With `peer_id`, what became of a large frame to the peer, and of one from it: `passed`, `lost` (while small frames
+   * passed), `silent` (no small frame passed) or `unsupported` (the peer is of an older version).
+   */
+  readonly outbound: string
+  readonly inbound: string
 }
 
 export type GetMetricsRequest = Readonly<Record<string, never>>

@@ -56,6 +56,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['DescribeMember', ['Get Cluster:*'], {}],
       ['DescribeConfig', 'superUser', {}],
       ['GetMetrics', 'superUser', {}],
+      ['ProbeLink', ['Get Cluster:*'], {}],
       ['CreateTopic', ['Create Topic:t'], { name: 't', queueCount: 1 }],
       ['CreateTopic', ['Create Topic:copy'], { name: 'copy', queueCount: 1 }],
       ['UpdateTopic', ['Update Topic:t'], { name: 't', retentionMs: 86_400_000 }],

@@ -57,6 +57,8 @@ const HEALTHY: Probes = {
   unit: () => ok(undefined),
   connect: () => ok(undefined),
   member: (address) => (address === 'vm1:8081' ? failed('ECONNREFUSED') : answer(address)),
+  clientLink: () => ok({ outbound: 'passed', inbound: 'passed' }),
+  peerLink: () => ok({ outbound: 'passed', inbound: 'passed' }),
   nameServer: () => ok(undefined),
   existingDirectory: (path) => ok(path),
   ownership: () => ok(undefined),
@@ -325,4 +327,35 @@ test('doctor -e reports the members that it was not given, without contacting th
     'vm1:8081',
     'vm3:8081',
   ])
+})
+
+test.each<[string, string, Partial<Probes>]>([
+  [
+    'failure',
+    'do not arrive from member 3 to member 2',
+    { peerLink: () => ok({ outbound: 'passed', inbound: 'lost' }) },
+  ],
+  ['warning', 'member 2 runs an older version', { peerLink: () => failed('NOT_IMPLEMENTED') }],
+  [
+    'warning',
+    'member 3 runs an older version',
+    { peerLink: () => ok({ outbound: 'passed', inbound: 'unsupported' }) },
+  ],
+  [
+    'failure',
+    'do not arrive from this host to vm2:8081',
+    { member: () => failed('TIMEOUT'), clientLink: () => ok({ outbound: 'lost', inbound: 'passed' }) },
+  ],
+])('the probe with large frames gives the %s "%s"', async (level, text, changes) => {
+  const peers = [{ id: 3, connected: true, refusal: '' } as MemberStatus['peers'][number]]
+  const probes = { ...HEALTHY, ...member2({ peers }), ...changes }
+  const advice = expect.stringContaining(level === 'failure' ? 'MTU' : 'upgrade')
+  const finding = expect.objectContaining({
+    check: 'frames',
+    level,
+    message: expect.stringContaining(text),
+    advice,
+  })
+  expect(await checkGroup(ENDPOINTS, probes)).toContainEqual(finding)
+  expect(await checkHost(CONFIG, probes)).toContainEqual(finding)
 })
