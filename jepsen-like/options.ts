@@ -136,7 +136,10 @@ export function commandOf(args: readonly string[]): Command | string {
           ? siteFaultsOf(sites, values)
           : chosen(
               'fault',
-              values.nemesis.replace(/(?<=^|,)half-working(?=,|$)/g, HALF_WORKING_FAULTS.map(({ name }) => name).join()),
+              values.nemesis.replace(
+                /(?<=^|,)half-working(?=,|$)/g,
+                HALF_WORKING_FAULTS.map(({ name }) => name).join(),
+              ),
               (type === 'groups' ? GROUP_FAULTS : FAULTS).map((fault) => fault.name),
             ),
       workloads: workloadsOf(

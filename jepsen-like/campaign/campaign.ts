@@ -44,7 +44,7 @@ export async function campaign(folder: string, requested: RunOptions, execute = 
   })
   const summaries = ended.flatMap(({ summary }) => summary ?? [])
   const leaderKinds = kinds.filter(({ target }) => target === 'leader').map(({ name }) => name)
-  const targets = options.sample < options.runs ? [] : coverageTargetsOf(summaries, options.runs, leaderKinds)
+  const targets = options.sample < options.runs ? [] : coverageTargetsOf(summaries, plans.length, leaderKinds)
   const failed = ended
     .map((run) => ({ name: run.plan.name, reason: reasonOf(run) }))
     .filter(({ reason }) => reason !== '')

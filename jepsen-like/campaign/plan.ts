@@ -1,6 +1,7 @@
 /** Distributes all faults and workloads over the runs of a campaign, from a seed. Pure. */
 import type { Prng } from '../../src/base/prng.ts'
 import type { Target } from '../nemesis/fault.ts'
+import { HALF_WORKING_FAULTS } from '../nemesis/half-working-faults.ts'
 import { STORAGE_FAULTS } from '../nemesis/storage-faults.ts'
 
 /** How often each fault is scheduled, by its target. */
@@ -16,6 +17,7 @@ const OWN_TIMES = new Map([
   ['replace-leader', 2],
 ])
 const RUNS_PER_STORAGE_RUN = 8
+const HALF_WORKING_PER_RUN = 6
 const RUNS_PER_SECURE_RUN = 4
 /** What the runs also have, in turn, unless they are secure or start with an older build. */
 const STREAM_WORKLOADS = [['mqtt'], ['jms'], []]
@@ -59,14 +61,15 @@ interface FaultKind {
 
 /**
  * Distributes the faults evenly over `count` runs. Storage faults go to the first runs, which use aged groups under
- * retention pressure: these take longest, and only they have deleted the start of the log.
+ * retention pressure: these take longest, and only they have deleted the start of the log. Half-working links are
+ * held for long, so they follow in further runs, which a sample leaves out.
  */
 export function distribute(prng: Prng, kinds: readonly FaultKind[], count: number): readonly Scenario[] {
   const storage = kinds
     .filter(isStorage)
     .flatMap(({ name, target }) => copies(name, target === 'leader' ? 2 : 1))
   const others = kinds
-    .filter((kind) => !isStorage(kind))
+    .filter((kind) => !isStorage(kind) && !isHalfWorking(kind))
     .flatMap(({ name, target }) => copies(name, OWN_TIMES.get(name) ?? TIMES[target]))
   const storageRuns = Math.min(storage.length, Math.floor(count / RUNS_PER_STORAGE_RUN))
   const aged = partition(prng, storage, storageRuns).map((faults, n) => {
@@ -85,12 +88,22 @@ export function distribute(prng: Prng, kinds: readonly FaultKind[], count: numbe
     ],
     startNear: '',
   }))
-  return [...aged, ...young]
+  const links = kinds
+    .filter(isHalfWorking)
+    .flatMap(({ name, target }) => copies(name, target === 'leader' ? 2 : 1))
+  const further = partition(prng, links, Math.ceil(links.length / HALF_WORKING_PER_RUN)).map((faults) => ({
+    seed: seedOf(prng),
+    faults,
+    workloads: [FIRST_WORKLOAD],
+    startNear: '',
+  }))
+  return [...aged, ...young, ...further]
 }
 
 /** `count` evenly spaced scenarios of a plan, or all of them. The first is included: it has the storage faults. */
 export function sampleOf(plan: readonly Scenario[], count: number): readonly Scenario[] {
-  return plan.filter((_, place) => (place * count) % plan.length < count)
+  const short = plan.filter(({ faults }) => !faults.some((name) => isHalfWorking({ name })))
+  return count >= short.length ? plan : short.filter((_, place) => (place * count) % short.length < count)
 }
 
 /**
@@ -114,6 +127,10 @@ function partition(prng: Prng, names: readonly string[], count: number): string[
 
 function isStorage({ name }: FaultKind): boolean {
   return STORAGE_FAULTS.some((fault) => fault.name === name)
+}
+
+function isHalfWorking({ name }: Pick<FaultKind, 'name'>): boolean {
+  return HALF_WORKING_FAULTS.some((fault) => fault.name === name)
 }
 
 function copies(name: string, count: number): string[] {

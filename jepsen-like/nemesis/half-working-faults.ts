@@ -57,7 +57,9 @@ function underLargeSends({ scriptAt, newTermsMax, ...facts }: Plan): Fault {
       await held
       const senders = await stopSenders()
       const newTerms = (await termOf(context)) - term
-      console.log(`         longest send of each client: ${senders.map(longestSendMs).join(', ')} ms; new terms: ${newTerms}`)
+      console.log(
+        `         longest send of each client: ${senders.map(longestSendMs).join(', ')} ms; new terms: ${newTerms}`,
+      )
       const missed = checkResumption(senders)
       if (newTerms > newTermsMax) missed.push(`the term rose by ${newTerms}, but may rise by ${newTermsMax}`)
       if (missed.length > 0) throw new MissedBound(missed.join('; '))

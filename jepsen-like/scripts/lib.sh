@@ -181,6 +181,13 @@ check_whole() {
     die "$1 must be a whole number from $3 to $4, not '$2'"
 }
 
+# members_of WORD[,WORD...]: as `hosts_of`, but ends with an error if the words select nobody.
+members_of() {
+  found=$(hosts_of $(echo "$1" | tr ',' ' ')) || exit
+  [ -n "$found" ] || die "'$1' names no member"
+  echo "$found"
+}
+
 client_port_of() {
   awk -v host="$1" '$1 == host && sub(/.*:/, "", $2) { print $2; exit }' "$work/.hosts" | grep . || die "$1 is no member"
 }
@@ -195,7 +202,7 @@ link_of() {
 
 # impair members|clients WHO size|loss|rate VALUE: drops some packets between WHO and that side, with `apply`.
 impair() {
-  chosen=$(hosts_of $(echo "$2" | tr ',' ' '))
+  chosen=$(members_of "$2")
   for one in $chosen; do
     port=$(client_port_of "$one")
     if [ "$1" = clients ]; then

@@ -85,7 +85,7 @@ function campaigns() {
     part('sim-year', 3600, `${SIM} --ring year --seeds 100`),
     part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
     part('sim-operator-sites', 3600, `${SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
-    part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),
+    part('jepsen', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --seed 1 --rate 150`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),
     part('jepsen-mqtt', 1800, `${JEPSEN} --seed 1 --rate 150 --workload mqtt --once --nemesis transfer-leader,transfer-leader,${LEADER_FAULTS},backup-restore`),

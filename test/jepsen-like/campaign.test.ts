@@ -45,7 +45,7 @@ test('a sample is a fixed part of the plan with one storage scenario', () => {
 })
 
 test('a run that is missing and too few operations are told', () => {
-  const targets = coverageTargetsOf(summariesOf(1).slice(1), RUNS, LEADER_KINDS)
+  const targets = coverageTargetsOf(summariesOf(1).slice(1, RUNS), RUNS, LEADER_KINDS)
   expect(targets.filter(({ isMet }) => !isMet).map(({ what }) => what)).toEqual(
     expect.arrayContaining(['runs that were judged', 'operations acknowledged']),
   )

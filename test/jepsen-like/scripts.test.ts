@@ -172,3 +172,23 @@ test('a line that does not begin with an address is refused', async () => {
   writeFileSync(nodesFile, '1 10.0.0.1:8081 ssh root@10.0.0.1\n')
   await expect(runScript(nodesFile, 'heal')).rejects.toThrow("'1' in")
 })
+
+test('a half-working link drops at both ends, and towards clients only at the member', async () => {
+  const impaired = (host: number): string[] => saidTo(host).match(/^impair_\w+ .*/gm) ?? []
+  await runScript(nodesFile, 'trickle', '--clients', '10.0.0.2', '128')
+  expect([1, 2, 3].map(impaired)).toEqual([[], ['impair_clients rate 128 8081'], []])
+  await runScript(nodesFile, 'black-hole', '10.0.0.2')
+  const from = (host: number): string => `impair_member size 1200 10.0.0.${host} - -`
+  expect([1, 2, 3].map(impaired)).toEqual([[from(2)], [from(1), from(3)], [from(2)]])
+})
+
+test.each([
+  ['lossy 10.0.0.1 100', 'PERCENT must be a whole number from 1 to 99'],
+  ['black-hole 10.0.0.1 1k', 'BYTES must be a whole number'],
+  ['stall 10.0.0.1,10.0.0.9', 'there is no 10.0.0.9'],
+  ['trickle clients', "'clients' names no member"],
+])('"%s" is refused before any host is changed', async (line, error) => {
+  const [name = '', ...args] = line.split(' ')
+  await expect(runScript(nodesFile, name, ...args)).rejects.toThrow(error)
+  expect(saidTo(1)).toBe('')
+})

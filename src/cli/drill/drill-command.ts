@@ -11,7 +11,7 @@ import { cliCommand, PARTITION_SCRIPTS_PATH } from '../../ops/program-path.ts'
 import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { EXIT_CODES, watchSignals } from '../verify/run-ending.ts'
 import { RATE_MAX, type RunSignals } from '../../ops/verify/verify-run.ts'
-import { FAULT_NAMES, type FaultName, isFaultName } from '../../ops/drill/drill-faults.ts'
+import { FAULT_NAMES, type FaultName, isCut, isFaultName } from '../../ops/drill/drill-faults.ts'
 import { hostsText } from '../../ops/drill/drill-hosts.ts'
 import { HOST_PLACEHOLDER, SSH_DEFAULT } from '../../ops/hosts/ssh-template.ts'
 import { drillText } from './drill-text.ts'
@@ -40,8 +40,9 @@ export function addDrillCommand(program: Command): void {
   ${cliCommand()} drill --faults isolate-leader --hold 1m --json
   ${cliCommand()} drill --ssh "ssh root@${HOST_PLACEHOLDER}"
 
-Faults: ${FAULT_NAMES.join(', ')}.
-Only the client and peer ports between the members are cut, and each host heals itself by a timer.
+Faults: ${FAULT_NAMES.filter(isCut).join(', ')}.
+With nftables also black-hole-PLACE, lossy-PLACE, trickle-PLACE and stall-PLACE, where PLACE is leader, follower or clients.
+Only the client and peer ports of the members are affected, and each host heals itself by a timer.
 The scripts for single faults are in ${PARTITION_SCRIPTS_PATH}.
 
 Exit codes: 0 pass, 1 fail, 2 inconclusive (the drill could not start, was interrupted, or a fault had no effect).
@@ -82,7 +83,11 @@ async function drill(options: DrillOptions): Promise<void> {
   process.exitCode = EXIT_CODES.inconclusive
   const status = (): Promise<GroupVerdict> => drilledGroup(ask, addresses, group.group)
   const io = { ...terminalOperator(options), onCoverage: noteCoverage, watchSignals: watchDrillSignals }
-  const report = await runDrill({ ...plan, group, hosts }, status, io)
+  const report = await runDrill(
+    { ...plan, group, hosts, hasDefaultFaults: options.faults === undefined },
+    status,
+    io,
+  )
   say(options.json === true ? JSON.stringify(report) : drillText(report))
   process.exitCode = EXIT_CODES[report.verdict]
 }

@@ -1,4 +1,5 @@
 /** The verdict of a drill, and the line that reports each step. Pure. */
+import type { FaultName } from './drill-faults.ts'
 import type { Outcome, StepResult } from './drill-steps.ts'
 import { verdictText } from '../verify/verdict-text.ts'
 import type { VerifyResult } from '../verify/verify-run.ts'
@@ -9,6 +10,8 @@ export interface DrillReport extends Outcome {
   /** Whether every host that was partitioned confirmed that it is healed. */
   readonly healed: boolean
   readonly steps: readonly StepResult[]
+  /** The default faults that were not injected, because a host lacks nftables. */
+  readonly leftOut?: readonly FaultName[]
   /** `null` if the drill did not start. */
   readonly verify: VerifyResult | null
 }
@@ -43,7 +46,8 @@ export function drillReport(
   }
 }
 
-export function stepText({ fault, script, verdict, recoveryMs }: StepResult): string {
+export function stepText({ fault, script, verdict, recoveryMs, sendWaitMs }: StepResult): string {
+  const wait = sendWaitMs === undefined ? '' : `, sends waited up to ${(sendWaitMs / 1_000).toFixed(1)} s`
   const recovery = recoveryMs === null ? '' : `, healthy ${(recoveryMs / 1_000).toFixed(1)} s after the heal`
-  return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${recovery}`
+  return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${wait}${recovery}`
 }

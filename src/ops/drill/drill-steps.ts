@@ -3,13 +3,14 @@ import { type GroupVerdict, operatingVerdict } from '../../health/status/status-
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { VerifyReport } from '../verify/report.ts'
-import { FAULTS, type FaultName, type Partition } from './drill-faults.ts'
+import { type FaultName, isCut, type Partition, partitionOf } from './drill-faults.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 
 /** The time for a partition to show in `status`, and then again for a majority to accept sends. */
 export const REACTION_MS_MAX = 30_000
 export const RECOVERY_MS_MAX = 60_000
 const POLL_MS = 250
+const NO_EFFECT_ADVICE = 'check that each host resolves the others to the addresses from which they connect'
 
 export type DrillVerdict = VerifyReport['verdict']
 
@@ -28,6 +29,8 @@ export interface StepResult extends Outcome {
   readonly healed: boolean
   /** From the heal until the group was healthy; `null` if that was not seen. */
   readonly recoveryMs: number | null
+  /** For a half-working link, the longest wait of a send, sampled four times per second. */
+  readonly sendWaitMs?: number
 }
 
 /** What a drill acts on and observes. */
@@ -36,7 +39,12 @@ export interface DrillTarget {
   status(): Promise<GroupVerdict>
   /** The number of acknowledged sends so far. */
   acknowledged(): number
-  /** These two reject with `BrokerError`. */
+  /** How long the oldest unacknowledged send has waited. */
+  stalledMs(): number
+  /** The client address to which the sends go. */
+  contacted(): string
+  /** These three reject with `BrokerError`. */
+  droppedPackets(): Promise<number>
   inject(script: Partition['script']): Promise<void>
   heal(): Promise<void>
 }
@@ -66,6 +74,7 @@ export function stateText({ verdict, summary, reasons }: GroupVerdict): string {
 class Step {
   readonly #target: DrillTarget
   readonly #stop: AbortSignal
+  #sendWaitMs = 0
 
   constructor(target: DrillTarget, stop: AbortSignal) {
     this.#target = target
@@ -83,10 +92,17 @@ class Step {
       before.members
         .filter(({ id }) => (id === before.leaderId) === leads)
         .map(({ endpoint }) => hostOf(endpoint))
-    const partition = FAULTS[fault]({ leader: hostsOf(true).join(), followers: hostsOf(false) })
-    const step = { fault, script: partition.script.join(' '), recoveryMs: null }
+    const partition = partitionOf(fault, {
+      leader: hostsOf(true).join(),
+      followers: hostsOf(false),
+      contacted: hostOf(this.#target.contacted()),
+    })
 
-    const during = await attempt(() => this.#partition(partition, holdMs))
+    const during = await attempt(() =>
+      isCut(fault) ? this.#partition(partition, holdMs) : this.#impair(partition, holdMs),
+    )
+    const waited = isCut(fault) ? {} : { sendWaitMs: Math.round(this.#sendWaitMs) }
+    const step = { fault, script: partition.script.join(' '), recoveryMs: null, ...waited }
     // Rule: a script that failed may have changed some hosts, so the heal is unconditional.
     const heal = await attempt(() => this.#target.heal().then(() => PASS))
     if (heal !== PASS) {
@@ -115,8 +131,7 @@ class Step {
     const endMs = target.clock.mono() + holdMs
     // Rule: a partition that had no effect proves nothing, so it cannot pass.
     if (!(await this.#until(async () => cutPairsOf(await target.status()) >= cutPairs, REACTION_MS_MAX))) {
-      const cause = 'check that each host resolves the others to the addresses from which they connect'
-      return this.#problem('inconclusive', `the members did not report the partition: ${cause}`)
+      return this.#problem('inconclusive', `the members did not report the partition: ${NO_EFFECT_ADVICE}`)
     }
     const acknowledged = target.acknowledged()
     if (hasQuorum && !(await this.#until(() => target.acknowledged() > acknowledged, REACTION_MS_MAX))) {
@@ -125,6 +140,27 @@ class Step {
     }
     await this.#until(() => false, endMs - target.clock.mono())
     return this.#stop.aborted ? INTERRUPTED : PASS
+  }
+
+  /** A half-working link lets some sends through, so every send of the hold must be acknowledged before the heal. */
+  async #impair({ script }: Partition, holdMs: number): Promise<Outcome> {
+    const target = this.#target
+    await target.inject(script)
+    const endMs = target.clock.mono() + holdMs
+    const isDecided = (): boolean => {
+      const stalledMs = target.stalledMs()
+      this.#sendWaitMs = Math.max(this.#sendWaitMs, stalledMs)
+      return stalledMs >= REACTION_MS_MAX || target.clock.mono() - stalledMs >= endMs
+    }
+    if (!(await this.#until(isDecided, holdMs + REACTION_MS_MAX)) || this.#sendWaitMs >= REACTION_MS_MAX) {
+      const reason = `a send was not acknowledged for ${REACTION_MS_MAX / 1_000} s, although a majority was connected`
+      return this.#problem('fail', reason)
+    }
+    if ((await target.droppedPackets()) > 0) return this.#stop.aborted ? INTERRUPTED : PASS
+    return this.#problem(
+      'inconclusive',
+      `no packet was dropped: raise --rate or --hold, and ${NO_EFFECT_ADVICE}`,
+    )
   }
 
   /** Returns the last status, which is healthy unless the wait ended early. */

@@ -29,9 +29,9 @@ export class PartitionScripts {
   }
 
   /** Rejects with `BrokerError`, possibly after it has changed some hosts. */
-  inject([name, ...args]: Partition['script']): Promise<void> {
+  async inject([name, ...args]: Partition['script']): Promise<void> {
     this.#mayBePartitioned = true
-    return this.#run(name, args)
+    await this.#run(name, args)
   }
 
   /** Rejects with `BrokerError` unless every host confirms. */
@@ -40,19 +40,27 @@ export class PartitionScripts {
     this.#mayBePartitioned = false
   }
 
-  #run(name: string, args: readonly string[]): Promise<void> {
+  /** What the half-working links have dropped since the last heal. Rejects with `BrokerError` if a host lacks nftables. */
+  async droppedPackets(): Promise<number> {
+    return Number(await this.#run('status', ['--dropped']))
+  }
+
+  #run(name: string, args: readonly string[]): Promise<string> {
     // The script has its own process group, so Ctrl-C does not reach it, and a timeout ends its ssh clients too.
     const child = spawn('sh', [pathOf(name), ...args], {
       env: this.#environment,
-      stdio: ['ignore', 'ignore', 'pipe'],
+      stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     })
+    let printed = ''
+    child.stdout.setEncoding('utf8').on('data', (text: string) => (printed += text))
     let output = ''
     child.stderr
       .setEncoding('utf8')
       .on('data', (text: string) => (output = (output + text).slice(-OUTPUT_LENGTH_MAX)))
     const timer = setTimeout(() => {
       output += `\n${name} did not finish within ${SCRIPT_MS_MAX / 1_000} s`
+      child.stdout.destroy()
       child.stderr.destroy()
       if (child.pid !== undefined && child.exitCode === null) process.kill(-child.pid, 'SIGKILL')
     }, SCRIPT_MS_MAX)
@@ -60,7 +68,7 @@ export class PartitionScripts {
       child.once('error', (error) => (output += error.message))
       child.once('close', (code) => {
         clearTimeout(timer)
-        if (code === 0) resolve()
+        if (code === 0) resolve(printed)
         else
           reject(
             new BrokerError(

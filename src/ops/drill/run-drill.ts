@@ -4,7 +4,7 @@ import { newestState } from '../../health/status/cluster-findings.ts'
 import { type GroupVerdict, activeMembers, operatingVerdict } from '../../health/status/status-facts.ts'
 import { gather, type Ask } from '../../health/status/status-gather.ts'
 import { judgeGroup } from '../../health/status/status-verdict.ts'
-import type { FaultName } from './drill-faults.ts'
+import { type FaultName, isCut } from './drill-faults.ts'
 import { groupAt } from './drill-hosts.ts'
 import { type DrillReport, drillReport, notStarted, stepText } from './drill-report.ts'
 import {
@@ -15,6 +15,7 @@ import {
   stateText,
   type StepResult,
 } from './drill-steps.ts'
+import { LARGE_BODY_BYTES } from './half-working.ts'
 import { PartitionScripts } from './partition-scripts.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
@@ -44,6 +45,8 @@ export interface DrillRequest extends DrillPlan {
   readonly group: GroupVerdict
   /** The result of `hostsText`. */
   readonly hosts: string
+  /** The operator named no faults, so those that the hosts cannot inject are left out. */
+  readonly hasDefaultFaults?: boolean
 }
 
 export interface DrillIo extends VerifyIo, Pick<Operator, 'report'> {
@@ -52,7 +55,7 @@ export interface DrillIo extends VerifyIo, Pick<Operator, 'report'> {
 }
 
 export async function runDrill(
-  { group, hosts, faults, holdSeconds, rate }: DrillRequest,
+  { group, hosts, faults: requested, hasDefaultFaults, holdSeconds, rate }: DrillRequest,
   status: DrillTarget['status'],
   io: DrillIo,
 ): Promise<DrillReport> {
@@ -61,7 +64,8 @@ export async function runDrill(
   if (group.members.length < MEMBERS_MIN)
     return notStarted(group.group, `it needs at least ${MEMBERS_MIN} members`)
   const { stop, abandon } = io.watchSignals()
-  const healAfterSeconds = partitionSecondsMax(holdSeconds) + TIMER_MARGIN_SECONDS
+  const lastSendSeconds = requested.every(isCut) ? 0 : REACTION_MS_MAX / 1_000
+  const healAfterSeconds = partitionSecondsMax(holdSeconds + lastSendSeconds) + TIMER_MARGIN_SECONDS
   const scripts = new PartitionScripts(hosts, healAfterSeconds)
   try {
     // Rule: no host is partitioned unless all of them can be healed.
@@ -73,20 +77,39 @@ export async function runDrill(
       `it needs a root shell without a prompt on every host (see --ssh): ${error.message}`,
     )
   }
+  let leftOut: readonly FaultName[] = []
+  try {
+    if (!requested.every(isCut)) await scripts.droppedPackets()
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    if (hasDefaultFaults !== true) return notStarted(group.group, error.message)
+    leftOut = requested.filter((fault) => !isCut(fault))
+    io.note(`warning: ${leftOut.length} faults are left out: ${error.message}`)
+  }
+  const faults = requested.filter((fault) => !leftOut.includes(fault))
   io.note(
     `Partitioning group ${group.group} under ${rate} messages per second. If this command is lost, each host heals itself within ${healAfterSeconds} s.`,
   )
 
   const steps: StepResult[] = []
   const addresses = group.members.map(({ endpoint }) => endpoint)
-  const plan = { name: newRunName(), rate, durationMs: DURATION_MS_MAX, drainMsMax: DRAIN_MS_DEFAULT }
+  const plan = {
+    name: newRunName(),
+    rate,
+    durationMs: DURATION_MS_MAX,
+    drainMsMax: DRAIN_MS_DEFAULT,
+    bodyBytes: LARGE_BODY_BYTES,
+  }
   // In a cluster, sends to the other groups would hide that this one accepts none.
   const brokerGroups = newestState(group)?.brokerGroups.length ? [group.group] : []
-  const verified = await runVerify(addresses, { ...plan, brokerGroups }, io, async (traffic) => {
+  const verified = await runVerify(addresses, { ...plan, brokerGroups }, io, async (traffic, client) => {
     const target: DrillTarget = {
       clock: new RealClock(),
       status,
       acknowledged: () => traffic.progress.acknowledged,
+      stalledMs: () => traffic.progress.stalledMs,
+      contacted: () => client.address,
+      droppedPackets: () => scripts.droppedPackets(),
       inject: (script) => scripts.inject(script),
       heal: () => scripts.heal(),
     }
@@ -103,7 +126,7 @@ export async function runDrill(
     ])
     return observed
   })
-  return drillReport(group.group, steps, verified)
+  return { ...drillReport(group.group, steps, verified), leftOut }
 }
 
 /** The state of the group that `name` or `addresses` select, with its active members only. */

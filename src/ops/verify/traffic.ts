@@ -30,6 +30,8 @@ export interface TrafficPlan {
   readonly rate: number
   readonly durationMs: number
   readonly drainMsMax: number
+  /** Shorter bodies are padded to this size. */
+  readonly bodyBytes?: number
 }
 
 /** The state of a run. Times are milliseconds. */
@@ -221,7 +223,7 @@ export class Traffic {
     }
     const key = keyOf(message)
     const messageId = this.#client.newMessageId()
-    const outgoing = { messageId, messageGroup: laneName(lane.process), body: Buffer.from(key) }
+    const outgoing = { messageId, messageGroup: laneName(lane.process), body: this.#bodyOf(message) }
     this.#messages.set(messageId, message)
     lane.pendingSinceMs = message.sentMs
     const ref = this.#history.invoke(lane.process, { f: 'send', key })
@@ -232,6 +234,10 @@ export class Traffic {
     lane.acknowledged++
     lane.pendingSinceMs = undefined
     if (lane.receivedEnd < lane.acknowledged) lane.undeliveredSinceMs ??= this.#clock.mono()
+  }
+
+  #bodyOf(message: SentMessage): Buffer {
+    return Buffer.from(keyOf(message).padEnd(this.#plan.bodyBytes ?? 0))
   }
 
   #endDeliveryWait(lane: Lane): void {
@@ -265,7 +271,7 @@ export class Traffic {
   #identify({ messageId, body, offset, attempt, receiptHandle }: Delivery): SeenMessage | undefined {
     const group = groupOfHandle(receiptHandle) ?? ''
     const message = this.#messages.get(messageId)
-    if (message === undefined || !Buffer.from(keyOf(message)).equals(body)) {
+    if (message === undefined || !this.#bodyOf(message).equals(body)) {
       this.#unexpected.add(group === '' ? `offset ${offset}` : `offset ${offset} of ${group}`)
       return undefined
     }

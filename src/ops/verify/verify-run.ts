@@ -46,12 +46,14 @@ export interface VerifyIo extends Pick<Operator, 'note'> {
   readonly onCoverage: CoverageListener
 }
 
+type Drive = (traffic: Traffic, client: Pick<MessagingClient, 'address'>) => Promise<Observations>
+
 /** Creates the topic and consumer group, has `drive` run the traffic, checks it, and deletes both. */
 export async function runVerify(
   addresses: readonly string[],
   plan: VerifyPlan,
   io: VerifyIo,
-  drive: (traffic: Traffic) => Promise<Observations>,
+  drive: Drive,
 ): Promise<VerifyResult> {
   const { name, brokerGroups = [] } = plan
   using admin = new AdminClient(addresses, io.onCoverage)
@@ -93,11 +95,11 @@ async function runTraffic(
   addresses: readonly string[],
   plan: TrafficPlan,
   placement: readonly string[],
-  drive: (traffic: Traffic) => Promise<Observations>,
+  drive: Drive,
 ): Promise<Observations> {
   const client = new MessagingClient(addresses, openMessaging, CALL_MS)
   try {
-    return await drive(new Traffic(client, new RealClock(), plan, placement))
+    return await drive(new Traffic(client, new RealClock(), plan, placement), client)
   } finally {
     await client.close(plan.name)
   }

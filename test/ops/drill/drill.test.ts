@@ -45,6 +45,9 @@ async function drill(
     clock: { mono: () => nowMs, timer },
     status: async () => ((calls.at(-1) ?? 'heal') === 'heal' ? HEALTHY : CUT),
     acknowledged: () => nowMs,
+    stalledMs: () => 40,
+    contacted: () => '[fd00::3]:8083',
+    droppedPackets: async () => 9,
     inject: async (script) => void (calls.push(script.join(' ')) && (await inject?.(script))),
     heal: async () => void (calls.push('heal') && (await heal?.())),
     ...others,
@@ -107,6 +110,25 @@ test.each<[string, Parameters<typeof drill>[1], string, string]>([
   const { steps, calls } = await drill(['isolate-leader', 'isolate-all'], changes)
   expect(calls).toEqual(['isolate vm1', 'heal'])
   expect(steps).toMatchObject([{ verdict, reason: expect.stringContaining(reason), healed: true }])
+})
+
+test('a half-working link is put at the leader, at a follower, or at the member that takes the sends', async () => {
+  const { steps } = await drill(['black-hole-leader', 'lossy-follower', 'stall-clients'])
+  expect(steps).toMatchObject(
+    ['black-hole vm1', 'lossy vm2', 'stall --clients fd00::3'].map((script) => ({
+      script,
+      verdict: 'pass',
+      sendWaitMs: 40,
+    })),
+  )
+})
+
+test('a half-working link fails if one send hangs while others pass, and proves nothing if it drops nothing', async () => {
+  let waitedMs = 0
+  const hung = await drill(['trickle-leader'], () => ({ stalledMs: () => (waitedMs += 250) }))
+  expect(hung.steps).toMatchObject([{ verdict: 'fail', healed: true }])
+  const idle = await drill(['trickle-leader'], () => ({ droppedPackets: async () => 0 }))
+  expect(idle.steps).toMatchObject([{ verdict: 'inconclusive', healed: true }])
 })
 
 test('without a majority, no send needs to be acknowledged', async () => {
