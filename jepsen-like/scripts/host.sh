@@ -171,10 +171,10 @@ impair_clients() {
   } | filter
 }
 
-# busiest FILTER COUNTERS: a line `ADDRESS ITS_PORT OWN_PORT` for each remote address that the filter of ss matches,
-# with the connection whose byte counters grow most in half a second.
+# busiest FILTER acked|received: a line `ADDRESS ITS_PORT OWN_PORT` for each remote address that the filter of ss matches,
+# with the connection whose byte counter grows most in half a second.
 busiest() {
-  { ss -tniH state established "$1" && sleep 0.5 && echo again && ss -tniH state established "$1"; } | awk -v counters="^bytes_($2):" '
+  { ss -tniH state established "$1" && sleep 0.5 && echo again && ss -tniH state established "$1"; } | awk -v counter="^bytes_$2:" '
     function port_of(item) { sub(/.*:/, "", item); return item }
     $1 == "again" { again = 1; next }
     /^[0-9]/ {
@@ -184,13 +184,13 @@ busiest() {
       next
     }
     {
-      for (at = 1; at <= NF; at++) if ($at ~ counters) grown[key] += (again ? 1 : -1) * port_of($at)
+      for (at = 1; at <= NF; at++) if ($at ~ counter) grown[key] += (again ? 1 : -1) * port_of($at)
       if (again && (!(address in best) || grown[key] > grown[best[address]])) best[address] = key
     }
     END { for (address in best) print best[address] }'
 }
 
-# stall FILTER COUNTERS: drops every packet of the connections that `busiest` selects.
+# stall FILTER acked|received: drops every packet of the connections that `busiest` selects.
 stall() {
   connections=$(busiest "$1" "$2")
   [ -n "$connections" ] || fail 'there is no connection to stall'
@@ -216,7 +216,7 @@ stall_members() {
     done
     shift 3
   done
-  stall "${links# or }" 'acked|received'
+  stall "${links# or }" acked
 }
 
 # The timer is cleared last, so it tries again after a failure.
