@@ -83,6 +83,7 @@ function campaigns() {
     part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
     part('sim-year', 3600, `${SIM} --ring year --seeds 100`),
+    part('sim-network', 3600, `${SIM} --ring network --seeds 50`),
     part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
     part('sim-operator-sites', 3600, `${SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
     part('jepsen', 5400, `${JEPSEN} campaign --seed 1 --rate 150`),

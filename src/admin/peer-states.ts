@@ -3,6 +3,7 @@ import type { NodeId } from '../base/brand.ts'
 import { codeOf, type Problem } from '../base/health/problems.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
 import type { BrokerConfig } from '../config/config.ts'
+import type { LinkMonitor } from '../dledger/link-health/link-monitor.ts'
 import type { IdentityStore } from '../dledger/membership/identity-store.ts'
 import type { KnownMembers } from '../dledger/membership/known-members.ts'
 import type { PeerTransport } from '../dledger/peers/index.ts'
@@ -19,6 +20,7 @@ export interface MembershipFacts {
   /** Why a peer is refused or refuses this member; `undefined` if neither. */
   readonly refusalOf: (peer: NodeId, isConnected: boolean) => Problem | undefined
   readonly peerTls: Pick<PeerTransport, 'usesTls' | 'tlsFailure'>
+  readonly peerLinks?: LinkMonitor
 }
 
 /** The other members as this one sees them. */
@@ -37,6 +39,7 @@ export function peerStates(facts: MembershipFacts): PeerStatus[] {
         refusal: refusal?.text ?? '',
         ...(refusal !== undefined && { refusalCode: codeOf(refusal) }),
         usesTls: facts.peerTls.usesTls(id),
+        ...(facts.peerLinks && linkFields(facts.peerLinks, id)),
         ...(behindMs === undefined ? {} : { behindMs }),
         ...(tlsError === '' ? {} : { tlsError }),
         ...(known === undefined
@@ -44,4 +47,13 @@ export function peerStates(facts: MembershipFacts): PeerStatus[] {
           : { matchIndex: known.matchIndex, silentMs: known.silentTicks * facts.config.raft.tickMs }),
       }
     })
+}
+
+function linkFields(links: LinkMonitor, peer: NodeId): Partial<PeerStatus> {
+  const { inbound, outbound } = links.impairmentOf(peer) ?? {}
+  return {
+    ...(inbound !== undefined && { impairedInboundBytesPerSecond: links.perSecond(inbound) }),
+    ...(outbound !== undefined && { impairedOutboundBytesPerSecond: links.perSecond(outbound) }),
+    ...(links.observer?.isOnProbation(peer) === true && { onProbation: true }),
+  }
 }

@@ -8,6 +8,7 @@ import type { LoggedMembers } from '../dledger/membership/known-members.ts'
 import type { RaftLink } from '../dledger/replication/peer-sender.ts'
 import type { EncodedCommand } from '../dledger/replication/proposals.ts'
 import type { RaftCore, RoleChange } from '../dledger/server.ts'
+import type { DLedgerOptions } from '../dledger/server-options.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import type { FirstUser } from './access/user-maintenance.ts'
 import type { PeerLevels } from './activation.ts'
@@ -50,6 +51,7 @@ export interface BrokerOptions {
   /** The number of members on the file system. Default: 1. */
   readonly diskSharedBy?: number | undefined
   readonly isStandby?: (peer: NodeId) => boolean
+  readonly linkVerdicts?: NonNullable<DLedgerOptions<unknown>['linkVerdicts']>
   readonly peerClocks: PeerClocks
   readonly peerLevels: PeerLevels
   readonly peerSpaces: PeerSpaces

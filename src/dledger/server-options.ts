@@ -4,7 +4,7 @@ import type { BrokerError } from '../base/errors.ts'
 import type { Clock, Kv, Logger } from '../base/ports.ts'
 import type { StateMachine } from '../base/state-machine.ts'
 import type { Raft as RaftCore } from '../raft/index.ts'
-import type { RoleChange } from '../raft/types.ts'
+import type { LinkVerdicts, RoleChange } from '../raft/types.ts'
 import type { LoggedMembers } from './membership/known-members.ts'
 import type { LogStore } from './log/log-store.ts'
 import type { MetaStore } from './log/files/meta-store.ts'
@@ -48,6 +48,8 @@ export interface DLedgerOptions<Reply> {
   readonly retainsForStandbys?: () => boolean
   /** The members that should not lead now. A leader among them hands over to another. Default: none. */
   readonly unfit?: () => ReadonlySet<NodeId>
+  /** Default: all links work. */
+  readonly linkVerdicts?: () => LinkVerdicts | undefined
   /** The dependencies of snapshot transfer. */
   readonly snapshots: SnapshotOptions
   readonly events: DLedgerEvents

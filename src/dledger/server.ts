@@ -183,6 +183,11 @@ export class DLedgerServer<Reply> {
     return this.#commitIndex
   }
 
+  /** See `LatencyMonitor.commitStallMs`. */
+  get commitStallMs(): number {
+    return this.#latency.commitStallMs
+  }
+
   get role(): RoleChange {
     return this.#role
   }
@@ -314,6 +319,7 @@ export class DLedgerServer<Reply> {
       type: 'tick',
       isBehind: this.#applyLane.isBehind,
       unfit: this.#options.unfit?.(),
+      links: this.#options.linkVerdicts?.(),
       sendLimits: this.#relays.tick(this.#role.role === 'leader'),
     })
     this.snapshots.releaseExpired(this.#options.machine.floor, this.#retainsFor)

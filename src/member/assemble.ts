@@ -25,6 +25,7 @@ import { GroupLocator } from '../core/holder/group-locator.ts'
 import { answerLookUps } from '../core/member-look-ups.ts'
 import { QuotaExchange } from '../core/quotas/quota-exchange.ts'
 import { Quotas } from '../core/quotas/quotas.ts'
+import { Probation } from '../dledger/link-health/probation.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { isStandby } from '../dledger/membership/known-members.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
@@ -37,6 +38,7 @@ import type { RoleChange } from '../raft/types.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import { LiteTakeovers } from '../routing/groups/lite-takeovers.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
+import { ECHO_CALL } from '../routing/replication-calls.ts'
 import { MemberAccess } from './access.ts'
 import { MemberBrokerGroups } from './broker-groups.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
@@ -79,6 +81,7 @@ export interface MemberParts extends Core {
   readonly frontEnds: FrontEnds
   readonly memoryLimit: MemberMemory
   readonly memberAccess: MemberAccess
+  readonly probation: Probation
   readonly changes: MemberChanges
   readonly groups: MemberBrokerGroups
   readonly connections: ConnectionMonitor
@@ -144,6 +147,14 @@ export async function assemble(
   const raft = openRaft(config, storage, priorities.byId, platform.seed())
   link.membersChanged(membersIn(raft))
   priorities.follow(members.inLog)
+  const probation = new Probation({
+    ownId,
+    links: link.transport.links,
+    voters: () => raft.head().configuration.configuration.voters,
+    leader: () => raft.head().leader,
+    echo: (peer, bytes, timeoutMs) => calls.toMember(ECHO_CALL, peer, new Uint8Array(bytes), { timeoutMs }),
+    logger: logger.child({ part: 'peers' }),
+  })
   // The broker reports to the parts that are built on it. It reports nothing before it starts.
   const brokerEvents: BrokerEvents = {
     roleChanged: (change) => {
@@ -200,6 +211,7 @@ export async function assemble(
         return messages === 0 ? null : memoryLimit.group.admit(messages)
       },
       memory: memoryLimit.group,
+      linkVerdicts: () => probation.verdicts,
       relay: frontEnds,
       schedule: platform.schedule,
       host,
@@ -347,6 +359,7 @@ export async function assemble(
     frontEnds,
     memoryLimit,
     memberAccess,
+    probation,
     changes,
     groups,
     connections,

@@ -29,6 +29,7 @@ export interface BrokerParts {
   readonly relay: BrokerOptions['relay']
   readonly host: BrokerOptions['host']
   readonly schedule: NonNullable<BrokerOptions['schedule']>
+  readonly linkVerdicts: NonNullable<BrokerOptions['linkVerdicts']>
   readonly admit: NonNullable<BrokerOptions['admit']>
   readonly memory: NonNullable<BrokerOptions['memory']>
 }
@@ -63,6 +64,7 @@ export function brokerOptions(parts: BrokerParts): BrokerOptions {
     diskReserveBytes: config.log.diskReserveBytes,
     diskSharedBy: config.log.diskSharedBy,
     isStandby: (peer) => link.members.hasStandby(peer),
+    linkVerdicts: parts.linkVerdicts,
     peerClocks: { peers: clockPeers, ask: (peer) => link.calls.toMember(CLOCK_CALL, peer, undefined) },
     peerLevels: { peers, levelOf: (peer) => link.levelOf(peer) },
     peerSpaces: { peers, ask: (peer) => link.calls.toMember(SPACE_CALL, peer, undefined) },

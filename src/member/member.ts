@@ -8,7 +8,7 @@ import { ledgerFrontEnd } from '../frontends/ledger/front-end.ts'
 import { mqttFrontEnd } from '../frontends/mqtt/front-end.ts'
 import { proxyFrontEnd } from '../frontends/grpc/front-end.ts'
 import { remotingFrontEnd } from '../frontends/classic/front-end.ts'
-import { drainClients } from '../routing/drain.ts'
+import { drainClients, drainOnBadLink } from '../routing/drain.ts'
 import { keepBallast } from '../dledger/log/start-space.ts'
 import { PeerLink } from '../routing/peer-link.ts'
 import { restFrontEnd } from '../frontends/http/front-end.ts'
@@ -16,7 +16,7 @@ import type { RpcServer } from '../rpc/transport/server.ts'
 import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
 import { openPeerPort } from './peer-port.ts'
-import { hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
+import { hasBadLinkToLeader, hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
 import { standbyDismissal, standbyNotice } from '../routing/standby-clients.ts'
 
@@ -83,6 +83,7 @@ class Member implements RunningMember {
   #scrubbing: Promise<void> | undefined
   #background: Promise<unknown> | undefined
   #dismissal: Repeater | undefined
+  #linkDrain: Repeater | undefined
   #isLeaving = false
 
   constructor(parts: MemberParts) {
@@ -132,6 +133,12 @@ class Member implements RunningMember {
       frontEnds.tell((frontEnd) => frontEnd.dismissClients?.())
     })
     this.#dismissal.start()
+    this.#linkDrain = drainOnBadLink(
+      clock,
+      () => hasBadLinkToLeader(parts),
+      () => server.startDraining(),
+    )
+    this.#linkDrain.start()
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
       registrar.run(stop),
@@ -195,6 +202,7 @@ class Member implements RunningMember {
     parts.setAside.rounds.stop()
     parts.recoveryPoint.rounds.stop()
     this.#dismissal?.stop()
+    this.#linkDrain?.stop()
     link.stopRepairs()
     await this.#scrubbing
     await this.#handOver()

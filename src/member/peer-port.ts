@@ -1,6 +1,6 @@
 /** Opens the peer port, and connects its traffic and its TLS settings to the parts of a member. */
 import { nodeId } from '../base/brand.ts'
-import { SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
+import { ECHO_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
 import { confMismatch } from './group-name.ts'
 
@@ -15,6 +15,8 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
   link.calls.serve(SNAPSHOT_CALL, (request, _signal, from) =>
     broker.log.snapshots.answer(nodeId(from.id), request),
   )
+  link.calls.serve(ECHO_CALL, (bytes) => bytes)
+  link.transport.links.observer = parts.probation
   link.attach({
     onRaft: (from, body) => {
       if (founding.admitsRaft()) broker.log.received(from, body)

@@ -65,6 +65,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     nameServerFailures: parts.nameServerFailures.current,
     securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },
     peerTls: link.transport,
+    peerLinks: link.transport.links,
     firstUser: parts.memberAccess.firstUser,
     securityNotes: [
       ...problemsWith('other', [
@@ -109,11 +110,18 @@ export function unready({ ownId, broker, cluster, access, link }: MemberParts): 
       place: cluster.leaderPlace(),
       refusal: broker.log.refusal,
       isReceivingSnapshot: broker.log.snapshots.progress !== undefined,
+      hasBadLink: hasBadLinkToLeader({ cluster, link }),
       hasOutdatedUsers: access.isBehind,
       isMember: members.some(({ id }) => id === ownId),
       unreachable: members.filter(({ id }) => id !== ownId && !link.transport.connected(id, 'raft')),
     }) ?? standbyNotice(members, ownId)
   )
+}
+
+/** Whether this member's link to the leader is impaired, while the links of a majority are much better. */
+export function hasBadLinkToLeader({ cluster, link }: Pick<MemberParts, 'cluster' | 'link'>): boolean {
+  const leader = cluster.leaderId()
+  return leader !== 0 && link.transport.links.isBlamedBy(leader)
 }
 
 /** Whether the connected voters other than this member are a majority. */

@@ -16,6 +16,7 @@ import { ROLE_REASONS, type RoleCause } from './role-causes.ts'
 import type { Rounds } from './rounds.ts'
 import type {
   ConfigurationAt,
+  LinkVerdicts,
   Payload,
   RaftOptions,
   Ready,
@@ -35,6 +36,8 @@ export interface Following {
   round: number
   /** A reply is sent at the end of the step, or as soon as the term is durable. */
   ackDue: boolean
+  /** The pre-votes against a leader behind a bad link (impaired-links.ts). */
+  challenge: Ballot | null
 }
 
 /** A leadership transfer. */
@@ -114,6 +117,9 @@ export class Core {
   unfit: ReadonlySet<NodeId> | undefined
   /** As in the latest `tick` input. */
   sendLimits: ReadonlyMap<NodeId, LogIndex> | undefined = undefined
+  links: LinkVerdicts | undefined = undefined
+  /** Ticks since a leader was known. */
+  leaderlessTicks = 0
   /** The node does not campaign before this tick. */
   campaignBlockedUntil = 0
   /** Ticks since startup. */
@@ -380,7 +386,7 @@ function knownConfigurations({ voters, recovered }: RaftOptions): readonly Confi
 }
 
 function freshFollowing(): Following {
-  return { verifiedIndex: logIndex(0), ackedIndex: logIndex(0), round: 0, ackDue: false }
+  return { verifiedIndex: logIndex(0), ackedIndex: logIndex(0), round: 0, ackDue: false, challenge: null }
 }
 
 export function nextTerm(t: Term): Term {

@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import { nextTerm, type Core } from './core.ts'
+import { isBehindBadLink, refusesCandidate } from './impaired-links.ts'
 import { becomeLeader } from './leader.ts'
 import { votersOf } from './membership.ts'
 import { Ballot } from './quorum.ts'
@@ -20,10 +21,31 @@ import type { PreVote, PreVoteReply, Vote, VoteReply } from './types.ts'
 export function tickElection(core: Core): void {
   core.electionElapsed++
   const alone = core.role === 'follower' && isOnlyVoter(core)
-  if (!alone && core.electionElapsed < core.electionTicks) return
+  if (!alone && core.electionElapsed < core.electionTicks) return tickChallenge(core)
   if (core.isDiskStalled(core.options.electionTicksMin)) return
   if (core.mayCampaign && !core.isBehind) startPreVote(core)
   else if (core.leader !== 0) core.becomeFollower(core.term, 0, 'leaderSilent')
+}
+
+/** Challenges a leader behind a bad link twice per election timeout, whose random length separates the challengers. */
+function tickChallenge(core: Core): void {
+  if (!mayChallenge(core)) core.following.challenge = null
+  else if (core.ticks % Math.ceil(core.electionTicks / 2) === 0) {
+    core.following.challenge = new Ballot(core.membership.current)
+    requestPreVotes(core)
+    countChallenge(core, core.id, answer(core, true))
+  }
+}
+
+function mayChallenge(core: Core): boolean {
+  if (!isBehindBadLink(core, core.leader)) return false
+  return core.mayCampaign && !core.isBehind && !core.isDiskStalled(core.options.electionTicksMin)
+}
+
+function countChallenge(core: Core, voter: NodeId, vote: Pick<VoteReply, 'granted' | 'inDoubt'>): void {
+  const { challenge } = core.following
+  challenge?.count(voter, vote.granted, vote.inDoubt === true)
+  if (challenge?.tally === 'won' && mayChallenge(core)) startVote(core, false, 'leaderLinkImpaired')
 }
 
 function isOnlyVoter(core: Core): boolean {
@@ -31,9 +53,10 @@ function isOnlyVoter(core: Core): boolean {
   return voters.length === 1 && voters[0] === core.id
 }
 
-/** Whether a leader was heard within the minimum election timeout. If so, this node refuses votes. */
+/** Whether a leader was heard over a working link within the minimum election timeout. If so, this node refuses votes. */
 export function isInContact(core: Core): boolean {
   if (core.role === 'leader') return true
+  if (isBehindBadLink(core, core.leader)) return false
   return core.leader !== 0 && core.electionElapsed < core.options.electionTicksMin
 }
 
@@ -49,7 +72,7 @@ export function onGone(core: Core, peer: NodeId): void {
 
 /** Replies whether this node would vote for the sender. Changes no state (thesis 9.6). */
 export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
-  const isFree = !isInContact(core) && !isElectionPending(core)
+  const isFree = !isInContact(core) && !isElectionPending(core) && !refusesCandidate(core, from)
   const granted =
     message.term > core.term && isFree && core.log.isUpToDate(message.lastIndex, message.lastTerm)
   const term = granted ? message.term : core.term
@@ -75,11 +98,11 @@ export function onVote(core: Core, from: NodeId, message: Vote): void {
   core.out.sendWhenDurable(from, reply, core.hardStateDurable)
 }
 
-/** A pre-vote reply counts only while this node is a pre-candidate for the same term. */
+/** A pre-vote reply counts only while this node is a pre-candidate or a challenger for the same term. */
 export function onPreVoteReply(core: Core, from: NodeId, message: PreVoteReply): void {
-  if (core.role !== 'preCandidate') return
   if (message.granted && message.term !== nextTerm(core.term)) return
-  countVote(core, from, message)
+  if (core.role === 'preCandidate') countVote(core, from, message)
+  else countChallenge(core, from, message)
 }
 
 /** A vote counts only in its own term, but even after the election timeout. */
@@ -107,11 +130,15 @@ function startPreVote(core: Core): void {
   core.resetElection()
   core.ballot = new Ballot(core.membership.current)
   core.noteRole('leaderSilent')
+  requestPreVotes(core)
+  countVote(core, core.id, answer(core, true))
+}
+
+function requestPreVotes(core: Core): void {
   const { lastIndex, lastTerm } = core.log
   for (const peer of otherVoters(core)) {
     core.out.send(peer, { type: 'preVote', term: nextTerm(core.term), lastIndex, lastTerm })
   }
-  countVote(core, core.id, answer(core, true))
 }
 
 /** Starts an election without a pre-vote, at the leader's request (thesis 3.10). */

@@ -117,6 +117,8 @@ function take(core: Core, input: Input): void {
       core.ticks++
       core.isBehind = input.isBehind === true
       core.unfit = input.unfit
+      core.links = input.links
+      core.leaderlessTicks = core.leader === 0 ? core.leaderlessTicks + 1 : 0
       core.sendLimits = input.sendLimits
       return tick(core)
     case 'propose':

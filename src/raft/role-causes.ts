@@ -5,6 +5,7 @@ export const ROLE_REASONS = {
   inDoubt: 'what was acknowledged in this term may be lost',
   leaderSilent: 'no leader was heard',
   leaderGone: 'the process of the leader is gone',
+  leaderLinkImpaired: 'a majority finds that the links of the leader carry too little data',
   votedForOther: 'another node got the vote',
   electionLost: 'a majority refused',
   transfer: 'the leader hands over to this node',

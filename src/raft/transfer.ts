@@ -9,6 +9,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { Core, Leading } from './core.ts'
 import { startTransferVote } from './election.ts'
+import { hasUnprovenLink, isBehindBadLink } from './impaired-links.ts'
 import { isCaughtUp } from './leader.ts'
 import { isJoint } from './membership.ts'
 import { isFastEnoughToLead } from './slow-disks.ts'
@@ -92,7 +93,7 @@ export function onTimeoutNow(core: Core, from: NodeId, message: TimeoutNow): voi
 }
 
 function isUnfit(core: Core, voter: NodeId): boolean {
-  return core.unfit?.has(voter) === true
+  return core.unfit?.has(voter) === true || hasUnprovenLink(core, voter)
 }
 
 function refusal(core: Core, leading: Leading, target: NodeId | 0): string | null {
@@ -100,5 +101,6 @@ function refusal(core: Core, leading: Leading, target: NodeId | 0): string | nul
   if (target === 0) return 'no other voter answers'
   if (target === core.id) return 'this node leads already'
   if (!core.membership.current.voters.includes(target)) return `member ${target} is no voter`
+  if (isBehindBadLink(core, target)) return `the link to member ${target} is impaired`
   return null
 }

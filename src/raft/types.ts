@@ -174,6 +174,14 @@ export interface Target {
   readonly mayAbandon?: boolean
 }
 
+/** The shell's verdicts on this node's links to the other voters (impaired-links.ts). */
+export interface LinkVerdicts {
+  /** The voters whose link carries heartbeats, but too little data. */
+  readonly impaired: readonly NodeId[]
+  /** The voters whose link was much worse than those to a majority, and has not proved itself since. */
+  readonly onProbation: readonly NodeId[]
+}
+
 export type Input =
   /**
    * A fixed interval of monotonic time has passed. `isBehind`: the node has an apply backlog, so it could not serve for
@@ -184,6 +192,7 @@ export type Input =
       readonly type: 'tick'
       readonly isBehind?: boolean
       readonly unfit?: ReadonlySet<NodeId> | undefined
+      readonly links?: LinkVerdicts | undefined
       readonly sendLimits?: ReadonlyMap<NodeId, LogIndex> | undefined
     }
   /** Payloads to append, in order. All are refused on a non-leader or during a leadership transfer. */

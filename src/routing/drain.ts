@@ -2,14 +2,16 @@
  * Drains clients to other members when this member has had no leader for longer than an election takes, because it may
  * be partitioned from a working majority. Clients with several addresses, or behind a DNS name or load balancer,
  * connect elsewhere. Other clients reconnect, and their calls keep waiting for a leader. A member that its group
- * rejects permanently drains its clients immediately.
+ * rejects permanently drains its clients immediately, and so does one with a bad link to the leader.
  */
 import type { Clock } from '../base/ports.ts'
+import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Cluster } from './cluster.ts'
 
 const FIRST_MS_MIN = 2_000
 /** Clients that reconnect are drained again. The interval doubles up to this limit. */
 const PAUSE_MS_MAX = 60_000
+const LINK_CHECK_MS = 250
 
 export interface DrainOptions {
   readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
@@ -53,4 +55,20 @@ export async function drainClients(options: DrainOptions, signal: AbortSignal): 
     startDraining()
     pauseMs = Math.max(firstMs, Math.min(2 * pauseMs, PAUSE_MS_MAX))
   }
+}
+
+/** Drains the clients while `hasBadLink` holds: at once, and then at growing intervals. */
+export function drainOnBadLink(clock: Clock, hasBadLink: () => boolean, startDraining: () => void): Repeater {
+  let pauseMs = FIRST_MS_MIN
+  let dueMono = Number.NEGATIVE_INFINITY
+  return repeat(clock, LINK_CHECK_MS, () => {
+    if (!hasBadLink()) {
+      pauseMs = FIRST_MS_MIN
+      dueMono = Math.min(dueMono, clock.mono() + pauseMs)
+    } else if (clock.mono() >= dueMono) {
+      startDraining()
+      dueMono = clock.mono() + pauseMs
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)
+    }
+  })
 }

@@ -8,6 +8,8 @@ export interface ReadinessFacts {
   /** Whether the newest known configuration lists this member. */
   readonly isMember: boolean
   readonly isReceivingSnapshot: boolean
+  /** Other members have much better links to the leader. */
+  readonly hasBadLink?: boolean
   /** Access control holds calls back until this member has caught up. */
   readonly hasOutdatedUsers: boolean
   /** The other members that this one has no connection to. */
@@ -19,6 +21,7 @@ export function unreadyReason(facts: ReadinessFacts): string | undefined {
   const { place, refusal, isMember, unreachable } = facts
   if (refusal !== null) return `the group rejects this member: ${refusal}`
   if (facts.isReceivingSnapshot) return 'this member is receiving a state transfer'
+  if (facts.hasBadLink === true) return 'the link between this member and the leader is impaired'
   if (place === 'here' || place === 'elsewhere') {
     return facts.hasOutdatedUsers ? 'this member is catching up, and its users may be outdated' : undefined
   }

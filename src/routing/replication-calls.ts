@@ -65,6 +65,17 @@ export const MEMBERS_CALL: Call<ConfigurationAt, void> = {
   isServedInRecovery: true,
 }
 
+/** The reply is the request. It tests what a link carries. */
+export const ECHO_CALL: Call<Uint8Array, Uint8Array> = {
+  ...TO_PEER,
+  name: 'echo',
+  address: { envelope: 'peer', id: 27 },
+  request: BYTES,
+  reply: BYTES,
+  timeoutMs: 1_000,
+  channel: 'bulk',
+}
+
 /** Reply: u64 milliseconds since 1970 by the member's clock. */
 export const CLOCK_CALL: Call<void, Millis> = {
   ...TO_PEER,

@@ -6,6 +6,7 @@ import { withClientLoad, stretch } from './long-run.ts'
 import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
+import { drawNetworkSettings } from './service/network/plan.ts'
 import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
 import { drawDirectedSettings, drawServiceSettings } from './service/settings.ts'
 import { drawSiteSettings } from './service/sites/plan.ts'
@@ -15,9 +16,10 @@ import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 /**
  * `log`, `broker`, `ledger`: the core ring with that state machine. `node`: the log service. `service`: brokers.
  * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site. `year`: its seeds
- * that keep messages for a year.
+ * that keep messages for a year. `network`: its seeds with links that half work.
  */
-export type Kind = 'log' | 'broker' | 'ledger' | 'node' | 'service' | 'directed' | 'sites' | 'year'
+export type Kind = 'log' | 'broker' | 'ledger' | 'node' | ServiceKind
+type ServiceKind = keyof typeof SERVICE_SETTINGS
 export type AnyVerdict = Verdict | NodeVerdict | ServiceVerdict
 
 export interface Smallest {
@@ -26,11 +28,24 @@ export interface Smallest {
   readonly without: readonly string[]
 }
 
+const SERVICE_SETTINGS = {
+  service: drawServiceSettings,
+  directed: drawDirectedSettings,
+  sites: drawSiteSettings,
+  year: drawYearSettings,
+  network: drawNetworkSettings,
+}
+
+/** Whether the seeds of this kind run whole brokers. */
+export function isServiceKind(kind: string): kind is ServiceKind {
+  return Object.hasOwn(SERVICE_SETTINGS, kind)
+}
+
 /** One seed in this many runs twice to check determinism. Coprime to the rotation of kinds, so each kind is checked. */
 const TWICE_EVERY = 49
 
 /** The mean length of a long run's fault phase. */
-const LONG_UNITS: Readonly<Record<Exclude<Kind, 'service' | 'directed' | 'sites' | 'year'>, number>> = {
+const LONG_UNITS: Readonly<Record<Exclude<Kind, ServiceKind>, number>> = {
   log: 68_000,
   broker: 12_000,
   ledger: 12_000,
@@ -54,8 +69,7 @@ export async function runLong(
   without: readonly string[] = [],
   keepLines = 0,
 ): Promise<AnyVerdict> {
-  if (kind === 'service' || kind === 'directed' || kind === 'sites' || kind === 'year')
-    return runOne(kind, seed, without, keepLines)
+  if (isServiceKind(kind)) return runOne(kind, seed, without, keepLines)
   return run(kind, seed, without, keepLines, (settings) => stretch(settings, LONG_UNITS[kind]))
 }
 
@@ -66,10 +80,7 @@ async function run(
   keepLines: number,
   change: <S extends Settings | NodeSettings>(settings: S) => S,
 ): Promise<AnyVerdict> {
-  if (kind === 'service') return runServiceSeed(drawServiceSettings(seed, without), keepLines)
-  if (kind === 'directed') return runServiceSeed(drawDirectedSettings(seed, without), keepLines)
-  if (kind === 'sites') return runServiceSeed(drawSiteSettings(seed, without), keepLines)
-  if (kind === 'year') return runServiceSeed(drawYearSettings(seed, without), keepLines)
+  if (isServiceKind(kind)) return runServiceSeed(SERVICE_SETTINGS[kind](seed, without), keepLines)
   if (kind === 'node') {
     return runNodeSeed(change(drawNodeSettings(seed, without.filter(isNodeFault))), keepLines)
   }
@@ -90,13 +101,12 @@ const MACHINES: Readonly<Record<string, readonly Kind[]>> = {
 
 /** The rotation of kinds. With both rings, every third seed is `node`; in long runs every sixth is `broker`. */
 export function kindsOf(ring: string, machine: string, length: Length): readonly Kind[] {
-  if (!['core', 'node', 'service', 'directed', 'sites', 'year', 'both'].includes(ring))
+  if (!['core', 'node', 'both'].includes(ring) && !isServiceKind(ring))
     throw new Error(`no such ring: ${ring}`)
   const core = MACHINES[machine]
   if (core === undefined) throw new Error(`no such machine: ${machine}`)
   if (ring === 'core') return core
-  if (ring === 'node' || ring === 'service' || ring === 'directed' || ring === 'sites' || ring === 'year')
-    return [ring]
+  if (ring === 'node' || isServiceKind(ring)) return [ring]
   if (length === 'short') return [...core, 'node']
   const [log = 'log', other = log] = core
   return [log, 'node', other, log, 'node', log]

@@ -6,6 +6,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { missedTargets } from './coverage-targets.ts'
 import {
+  isServiceKind,
   kindOf,
   kindsOf,
   RUNS,
@@ -32,6 +33,7 @@ const HELP = `npm run sim -- [options]
                    directed: short seeds of whole brokers, each aimed at a condition such as full disks,
                    sites: whole brokers at two sites, with switches, failovers and returns,
                    year: whole brokers that keep messages through a year of commands, settings and faults,
+                   network: whole brokers whose links drop large packets, lose many, trickle or stall,
                    operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core
@@ -149,9 +151,7 @@ async function reportFailure({ kind, seed, length }: Job): Promise<void> {
   for (const text of verdict.traceLines.slice(-TRACE_LINES)) console.log(`    ${text}`)
   console.log(`  ${verdict.failure ?? 'the smaller run holds'}`)
   const needless = without.length === 0 ? '' : ` --without ${without.join(',')}`
-  const ring = ['node', 'service', 'directed', 'sites', 'year'].includes(kind)
-    ? `--ring ${kind}`
-    : `--ring core --machine ${kind}`
+  const ring = kind === 'node' || isServiceKind(kind) ? `--ring ${kind}` : `--ring core --machine ${kind}`
   const short = length === 'short' ? ' --short' : ''
   console.log(`  npm run sim -- ${ring} --seed ${seed}${short}${needless}`)
 }

@@ -1,6 +1,6 @@
 /** The totals of a campaign over its seeds: hours, operations, faults and rare states. */
 import { OPERATIONS_PER_SECOND_MIN, faultCount, type Sums } from './coverage-targets.ts'
-import type { AnyVerdict, Kind } from './campaign.ts'
+import { type AnyVerdict, isServiceKind, type Kind } from './campaign.ts'
 import { Tally } from './tally.ts'
 
 const HOUR_MS = 3_600_000
@@ -43,7 +43,7 @@ export class Summary implements Sums {
   twice = 0
 
   add(kind: Kind, verdict: AnyVerdict, twice: boolean): void {
-    const ring = kind === 'directed' || kind === 'sites' || kind === 'year' ? 'service' : kind
+    const ring = isServiceKind(kind) ? 'service' : kind
     this.rings[ring === 'node' || ring === 'service' ? ring : 'core'].add(verdict)
     if (twice) this.twice++
   }

@@ -11,9 +11,11 @@ import { TLSSocket } from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
 import { PEER_FRAME_BYTES_MAX } from '../../base/limits.ts'
+import type { Arrivals } from '../link-health/inbound-link.ts'
 import type { Ending } from './api.ts'
 import { FrameError, FrameKind, FrameParser } from './frame-codec.ts'
 import { GREETING_BYTES_MAX } from './greeting-codec.ts'
+import { decodeKeepalive, type Keepalive } from './keepalive-codec.ts'
 import { SendBuffer } from './send-buffer.ts'
 
 /** The send queue limit of one connection. */
@@ -49,6 +51,8 @@ export class Connection {
   #receivedSinceTick = true
   #sent = true
   #silentTicks = 0
+  #arrivedBytes = 0
+  #keepalive: Keepalive | undefined
 
   /** Takes over a socket. It may still be connecting. */
   constructor(socket: Socket, user: ConnectionUser) {
@@ -72,6 +76,22 @@ export class Connection {
 
   get isTls(): boolean {
     return this.#socket instanceof TLSSocket
+  }
+
+  get isDrained(): boolean {
+    return this.#socket.writableLength === 0
+  }
+
+  /** What has arrived since the last call. */
+  takeArrivals(): Arrivals {
+    const arrivals = { bytes: this.#arrivedBytes, keepalive: this.#keepalive }
+    this.#arrivedBytes = 0
+    this.#keepalive = undefined
+    return arrivals
+  }
+
+  sendKeepalive(body: readonly Uint8Array[]): void {
+    this.send(FrameKind.alive, body, body.length)
   }
 
   /** Whether `bytes` more may be queued. */
@@ -155,7 +175,7 @@ export class Connection {
    */
   tick(judge: boolean): void {
     if (this.#ended) return
-    if (!this.#sent && this.#socket.writableLength === 0) this.send(FrameKind.alive, NO_CHUNKS, 0)
+    if (!this.#sent && this.isDrained) this.sendKeepalive(NO_CHUNKS)
     this.#sent = false
     if (this.#receivedSinceTick || this.#paused) this.#silentTicks = 0
     else if (judge) this.#silentTicks++
@@ -187,11 +207,13 @@ export class Connection {
   /** Keepalives are consumed here. Before the connection is bound, the owner receives and rejects them. */
   #frame(kind: number, body: Uint8Array, link: number): void {
     if (kind !== FrameKind.alive || !this.#bound) this.#user.frame(kind, body, link)
+    else this.#keepalive = decodeKeepalive(body) ?? this.#keepalive
   }
 
   #received(chunk: Uint8Array): void {
     if (this.#ended) return
     this.#receivedSinceTick = true
+    this.#arrivedBytes += chunk.length
     try {
       this.#parser.push(chunk)
     } catch (error) {

@@ -31,7 +31,7 @@ const FRAME_VERSION = 1
 export const FrameKind = {
   hello: 1,
   helloReply: 2,
-  /** A keepalive, without a body. */
+  /** A keepalive. Within a group it has a body (keepalive-codec.ts). */
   alive: 3,
   raft: 4,
   call: 5,

@@ -10,6 +10,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import { LinkMonitor, type PeerConnections } from '../link-health/link-monitor.ts'
 import {
   type CallOptions,
   type ConnectionEvent,
@@ -41,6 +42,7 @@ interface Inbound {
 export class PeerTransport {
   /** The connections with other broker groups. */
   readonly cluster: ClusterChannel
+  readonly links: LinkMonitor
   readonly #options: PeerTransportOptions
   readonly #handlers: PeerHandlers
   readonly #listener: Listener
@@ -64,6 +66,7 @@ export class PeerTransport {
     this.#handlers = { ...handlers, onConnection: (event) => this.#connectionChanged(handlers, event) }
     this.#tickMs = options.silenceMs / TICKS_PER_SILENCE
     this.#prng = new Prng(options.seed)
+    this.links = new LinkMonitor(new Prng(options.seed).uint32(), this.#tickMs, options.logger)
     this.#upgrade = new TlsUpgrade(options, handlers, new Prng(options.seed))
     this.#tls = options.tls?.()
     this.cluster = new ClusterChannel(options)
@@ -305,11 +308,19 @@ export class PeerTransport {
     this.#handlers.onConnection({ type: 'down', peer, channel, direction: 'in', ending, reason })
   }
 
+  #connectionsWith(peer: NodeId): PeerConnections {
+    const dialled = (channel: PeerChannel): Connection | undefined =>
+      this.#dialers[channel].get(peer)?.up ?? undefined
+    const accepted = PEER_CHANNELS.map((channel) => this.#inbound[channel].get(peer)?.connection)
+    return { slots: [...PEER_CHANNELS.map(dialled), ...accepted], bulk: dialled('bulk') }
+  }
+
   #tick(): void {
     const now = this.#options.clock.mono()
     // After a long pause of this process, received bytes may be unread, so silence is not counted.
     const judge = now - this.#lastTick < 2 * this.#tickMs
     this.#lastTick = now
+    this.links.tick(new Map(Array.from(this.#dialers.raft.keys(), (id) => [id, this.#connectionsWith(id)])))
     for (const dialer of this.#allDialers()) dialer.tick(judge)
     for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
     this.cluster.tick(judge)

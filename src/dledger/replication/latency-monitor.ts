@@ -1,4 +1,7 @@
-/** Logs once when this member's disk or one of this leader's peers becomes slow, and once when it recovers. */
+/**
+ * Logs once when this member's disk or one of this leader's peers becomes slow, and once when it recovers. It also
+ * measures for how long a leader has failed to commit.
+ */
 import type { LogIndex, NodeId } from '../../base/brand.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -20,11 +23,18 @@ export class LatencyMonitor {
   /** The last index at the recent samples of this term, oldest first. */
   #ends: LogIndex[] = []
   #term = 0
+  #commitIndex = 0
+  #stalledSamples = 0
   #slowPeers: ReadonlySet<NodeId> = new Set()
 
   constructor(clock: Clock, logger: Logger) {
     this.#clock = clock
     this.#logger = logger
+  }
+
+  /** How long this leader's entries have waited without any commit, in whole samples; 0 on other members. */
+  get commitStallMs(): number {
+    return this.#stalledSamples * CHECK_INTERVAL_MS
   }
 
   /** Records the duration of a log write. */
@@ -43,9 +53,12 @@ export class LatencyMonitor {
     const now = this.#clock.mono()
     if (now - this.#checkedAt < CHECK_INTERVAL_MS) return
     this.#checkedAt = now
-    const { role, term, lastIndex, peers } = status()
+    const { role, term, lastIndex, commitIndex, peers } = status()
     if (role !== 'leader' || term !== this.#term) this.#ends = []
     this.#term = term
+    const isStalled = commitIndex === this.#commitIndex && commitIndex < (this.#ends.at(-1) ?? 0)
+    this.#stalledSamples = isStalled ? this.#stalledSamples + 1 : 0
+    this.#commitIndex = commitIndex
     const [before] = this.#ends
     const isFull = role === 'leader' && this.#ends.length === SAMPLES_BEHIND
     const slow = peers.filter(({ matchIndex }) => isFull && before !== undefined && matchIndex < before)

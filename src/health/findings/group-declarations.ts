@@ -35,7 +35,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'no-leader': declared({
     meaning:
-      'No leader has a majority. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice.',
+      'No leader has a majority, or the leader has committed nothing for `commitStallMs`. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice.',
     fields: {
       leaderId: NUMBER,
       following: NUMBER,
@@ -54,13 +54,17 @@ export const GROUP_DECLARATIONS = {
         'clear-doubt',
         'end-switch',
         'return-site',
+        'restore-progress',
       ),
+      commitStallMs: optional(NUMBER),
       absentIds: optional(NUMBERS),
       absentEndpoints: optional(TEXTS),
       doubtIds: optional(NUMBERS),
       doubtEndpoints: optional(TEXTS),
     },
-    text: ({ leaderId, following, needed }) => {
+    text: ({ leaderId, following, needed, commitStallMs }) => {
+      if (commitStallMs !== undefined)
+        return `member ${leaderId} leads, but has committed nothing for ${Math.floor(commitStallMs / 1000)} s: writes are unavailable`
       const cause =
         leaderId === 0
           ? 'no member leads'
@@ -89,6 +93,8 @@ export const GROUP_DECLARATIONS = {
           return TLS_LINK_ADVICE
         case 'restore-network':
           return `restore the network between the members: enough of them are running, but none reaches a majority (${runbook('network-partition')})`
+        case 'restore-progress':
+          return `a majority answers heartbeats but stores no entries: check its links and disks, and whether a member is still catching up (${runbook('impaired-link')})`
         case 'wait':
           return 'wait: an election takes about a second; if it takes longer, read the logs of the members'
         case 'clear-doubt': {
@@ -138,6 +144,15 @@ export const GROUP_DECLARATIONS = {
       `member ${memberId} cannot reach ${peerIds.map((id, index) => `member ${id} at ${peerEndpoints[index]}`).join(' or ')}`,
     advice: () =>
       `check firewalls, routes and name resolution between these peer addresses, in both directions; members reconnect automatically (${runbook('network-partition')})`,
+  }),
+  'link-impaired': declared({
+    meaning:
+      'Heartbeats pass from a member to its peer, but data waits. `bytesPerSecond` is what gets through.',
+    fields: { memberId: NUMBER, peerId: NUMBER, bytesPerSecond: NUMBER },
+    text: ({ memberId, peerId, bytesPerSecond }) =>
+      `the link from member ${memberId} to member ${peerId} is impaired: heartbeats pass, but data waits, and only ${binaryText(bytesPerSecond)}/s get through`,
+    advice: (_link, { cli }) =>
+      `check the MTU, packet loss and bandwidth of the host that the impaired links share; "${cli} doctor" probes with large frames (${runbook('impaired-link')})`,
   }),
   'link-tls-failed': declared({
     meaning: 'TLS keeps a member from connecting to a peer.',

@@ -40,6 +40,7 @@ export const MEMBER_DECLARATIONS = {
       error: TEXT,
       remedy: oneOf(
         'check-client-network',
+        'repair-link',
         'read-log',
         'start-standby',
         'start-member',
@@ -58,6 +59,8 @@ export const MEMBER_DECLARATIONS = {
       switch (remedy) {
         case 'check-client-network':
           return `check the network from this host to ${endpoint}: clients may be affected too (${runbook('client-port-unreachable')})`
+        case 'repair-link':
+          return `${who(member)} is running behind an impaired link: repair the network of its host, and do not replace it`
         case 'read-log':
           return `${who(member)} is connected to its peers, so it is running: check the network from this host, and read its log. It opens its client port only after it has repaired its log`
         case 'start-standby':
@@ -136,6 +139,13 @@ export const MEMBER_DECLARATIONS = {
     },
     advice: (member) =>
       `if this persists, read the log of ${who(member)}, and check its disk and its peer port`,
+  }),
+  'member-on-probation': declared({
+    meaning: 'The link of a member was impaired, and has not passed a trial since.',
+    fields: MEMBER,
+    text: (member) => `${who(member)} is passed over as leader until its link has proved itself`,
+    advice: (member) =>
+      `if the probation of ${who(member)} lasts for over a minute, check the bandwidth of its host in both directions (${runbook('impaired-link')})`,
   }),
   'member-lagging': declared({
     meaning: 'A member is `lag` entries behind.',

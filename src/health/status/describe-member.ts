@@ -159,6 +159,7 @@ export function describeMember(
     memoryLimitBytes: config.memory?.limitBytes ?? 0,
     diskReserveBytes: config.log.diskReserveBytes,
     ...(broker.log.leading && sendRefusal !== undefined && { sendRefusal }),
+    ...(broker.log.commitStallMs > 0 && { commitStallMs: broker.log.commitStallMs }),
     logTimeSkewMs: broker.time.skewMs,
     formatLevel: broker.machine.level,
     formatLevelKnown: NEWEST_LEVEL,

@@ -2,6 +2,7 @@
 import { storedSuccessor } from '../../base/text/legacy-text.ts'
 import type { MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
 import type { Finding, FindingOf } from '../findings/finding.ts'
+import { impairedLinkFindings, probationFindings } from './impaired-links.ts'
 import { interruptedSwitch } from './interrupted-switch.ts'
 import { hasProblem, problemsIn, refusalIn } from './member-problems.ts'
 import { nameServerFindings } from './name-server-findings.ts'
@@ -21,6 +22,7 @@ export function availabilityFindings(facts: GroupFacts, quorum: Quorum): Finding
     ...electionFindings(facts, quorum),
     ...members.flatMap((member) => memberFindings(member, facts, quorum)),
     ...fenceFindings(quorum),
+    ...impairedLinkFindings(members),
     ...linkFindings(members, quorum),
     ...linked.flatMap(tlsFindings),
     ...refusals(linked),
@@ -67,6 +69,7 @@ export function warningsOf(facts: GroupFacts, quorum: Quorum): Finding[] {
     ...nameServers,
     ...endpoints,
     ...fenced.map(supersededFinding),
+    ...probationFindings(facts.members),
     ...facts.members.flatMap((member) => upgradeWarnings(member, facts.members, quorum)),
     ...facts.members.flatMap(reportedWarnings),
   ]
@@ -113,11 +116,12 @@ function electionRemedy(
   const { voters, standbys, brokenLinks } = quorum
   const fenced = fencedAmong(quorum)
   if (fenced !== undefined) return hasSites(fenced) ? 'return-site' : 'use-successor'
+  if (quorum.missing?.commitStallMs !== undefined) return 'restore-progress'
   if (voters.some(({ occupant }) => occupant !== undefined && occupant.isForeign)) return 'check-addresses'
   if (voters.some(({ denied }) => denied !== undefined)) return 'get-access'
   if (voting.length === 0 && standbys.some(({ status }) => status !== undefined)) return 'start-active-site'
   if (voting.length < needed) return 'start-members'
-  if (canElect(voting, needed, brokenLinks)) return undefined
+  if (canElect(voting, needed, [...brokenLinks, ...quorum.impairedLinks])) return undefined
   return voting.some(({ status }) => status?.peers.some(isTlsBlocked)) ? 'correct-tls' : 'restore-network'
 }
 
@@ -173,6 +177,8 @@ function absenceRemedy(
   members: readonly MemberFacts[],
   quorum: Quorum,
 ): FindingOf<'member-absent'>['remedy'] {
+  if (quorum.impairedLinks.some(({ from, to }) => from === member.id || to === member.id))
+    return 'repair-link'
   if (quorum.replicating.includes(member)) return 'check-client-network'
   if (members.some(({ status }) => isConnected(status, member.id))) return 'read-log'
   if (quorum.standbys.includes(member)) return 'start-standby'

@@ -3,10 +3,13 @@
  * other. Whether the CLI reaches a member does not decide any of them. Pure.
  */
 import type { MemberAddress, MemberStatus, PeerStatus } from '../../rpc/generated/admin-types.ts'
+import { type ImpairedLink, impairedLinksOf } from './impaired-links.ts'
 import { type BrokenLink, LAG_ENTRIES_MAX, type MemberFacts } from './status-facts.ts'
 
 /** A follower that is connected but has not responded to the leader for this long does not replicate. */
 export const SILENT_MS_MAX = 5_000
+/** A leader that has committed none of its waiting entries for this long does not count as one. */
+const COMMIT_STALL_MS_MAX = 5_000
 
 export interface Quorum {
   /** 0 without a leader that a majority follows. */
@@ -25,6 +28,7 @@ export interface Quorum {
   /** The replicating voters that have caught up, have their disk reserve and are not in doubt. */
   readonly dependable: readonly MemberFacts[]
   readonly brokenLinks: readonly BrokenLink[]
+  readonly impairedLinks: readonly ImpairedLink[]
   /** How many more voters can fail, whichever they are, while the rest can elect a leader and commit. */
   readonly margin: number
 }
@@ -33,6 +37,8 @@ export interface Quorum {
 export interface MissingLeader {
   readonly leaderId: number
   readonly following: number
+  /** Present if a majority follows that leader, but it has committed nothing for this long. */
+  readonly commitStallMs?: number
 }
 
 /** A leader that some member reports. */
@@ -53,8 +59,10 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
   const brokenLinks = brokenLinksOf(members, states)
   const claims = states.filter(({ leaderId }) => leaderId !== 0)
   const claim = claims.find((one) => hasMajority(one, voters, members))
-  if (claim === undefined) {
-    const missing = whyNoLeader(claims[0], voters, members)
+  const impairedLinks = impairedLinksOf(members)
+  const stall = claim && commitStallOf(statusOf(claim.leaderId, members))
+  if (claim === undefined || stall !== undefined) {
+    const missing = { ...whyNoLeader(claim ?? claims[0], voters, members), ...stall }
     return {
       leaderId: 0,
       term: states[0]?.term ?? 0,
@@ -66,6 +74,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       replicating: [],
       dependable: [],
       brokenLinks,
+      impairedLinks,
       margin: 0,
     }
   }
@@ -78,7 +87,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
       !isDiskFull(voter.status) &&
       replicationLagOf(voter.id, leader) <= LAG_ENTRIES_MAX,
   )
-  const margin = Math.max(0, marginOf(dependable, needed, brokenLinks))
+  const margin = Math.max(0, marginOf(dependable, needed, [...brokenLinks, ...impairedLinks]))
   return {
     leaderId: claim.leaderId,
     term: claim.term,
@@ -90,6 +99,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
     replicating,
     dependable,
     brokenLinks,
+    impairedLinks,
     margin,
   }
 }
@@ -132,6 +142,12 @@ function marginOf(voters: readonly MemberFacts[], needed: number, broken: readon
   if (!broken.some(({ from, to }) => isVoter(from) && isVoter(to))) return voters.length - needed
   const without = (failed: MemberFacts): MemberFacts[] => voters.filter((voter) => voter !== failed)
   return 1 + Math.min(...voters.map((failed) => marginOf(without(failed), needed, broken)))
+}
+
+/** Full disks also stop commits, but they have a verdict and a remedy of their own. */
+function commitStallOf(leader: MemberStatus | undefined): { commitStallMs: number } | undefined {
+  const { commitStallMs = 0, sendRefusal } = leader ?? {}
+  return commitStallMs >= COMMIT_STALL_MS_MAX && sendRefusal === undefined ? { commitStallMs } : undefined
 }
 
 function hasMajority(claim: Claim, voters: readonly MemberFacts[], members: readonly MemberFacts[]): boolean {

@@ -135,6 +135,7 @@ function summaryOf(members: readonly MemberFacts[], quorum: Quorum): string {
     return `this command has no access to ${denied} ${ofAll}, so the state is unknown`
   const noAccess = denied === 0 ? '' : `, ${denied} den${denied === 1 ? 'ies' : 'y'} access`
   const answers = `${answering} ${ofAll} answer${answering === 1 ? 's' : ''}${noAccess}`
+  if (quorum.missing?.commitStallMs !== undefined) return `${answers}, the leader cannot commit`
   if (quorum.missing !== undefined) return `${answers}, no leader is known`
   return `${answers}, ${quorum.margin} more may fail, member ${quorum.leaderId} leads in term ${quorum.term}`
 }

@@ -134,6 +134,11 @@ export interface PeerStatus {
   readonly behindMs?: number
   /** The code of `refusal`. Absent without a refusal, and from a member of an older version. */
   readonly refusalCode?: SentenceCode
+  /** The throughput from and to the peer. Present only while that direction carries heartbeats, but too little data. */
+  readonly impairedInboundBytesPerSecond?: number
+  readonly impairedOutboundBytesPerSecond?: number
+  /** This member keeps the leadership away from the peer until their link has proved itself. */
+  readonly onProbation?: boolean
 }
 
 /** What a sentence of a member means. docs/reference/findings.md lists the codes and their fields. */
@@ -247,6 +252,8 @@ export interface MemberStatus {
   readonly firstUser: string
   /** The time of the group's last recorded backup. Absent if there is none. */
   readonly lastBackupMs?: number
+  /** On a leader: how long its entries have waited without any commit. Absent below a second. */
+  readonly commitStallMs?: number
   /** Absent until the member has followed the log for two minutes, and from a member of an older version. */
   readonly diskForecast?: DiskForecast
   /** The copies in the data directory, oldest first (docs/operating/set-aside-data.md). They do not affect the verdict. */

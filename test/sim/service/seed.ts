@@ -12,6 +12,7 @@ import type { Condition } from './conditions/condition.ts'
 import { conditionsOf } from './conditions/conditions.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
+import { NetworkRun } from './network/network.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
 import { isAboutUnreadable, reasonsIn, statusOf } from './status.ts'
@@ -45,7 +46,7 @@ export async function runServiceSeed(settings: ServiceSettings, keepLines = 0): 
     }
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : messageOf(error)
-    if (settings.sites === undefined && settings.year === undefined) {
+    if (!hasPeerTransport(settings)) {
       const { verdict, reasons } = statusOf(cluster)
       failure += `\n  status at that time: ${[verdict, ...reasons].join('; ')}`
     }
@@ -73,7 +74,8 @@ async function run(
   progress: { committed: number; terms: number; isDone: boolean },
 ): Promise<void> {
   const { settings, tally } = cluster
-  if (settings.sites !== undefined || settings.year !== undefined) {
+  if (hasPeerTransport(settings)) {
+    if (settings.hasNetworkFaults === true) await new NetworkRun(cluster).run()
     if (settings.sites !== undefined) await new Sites(cluster, settings.sites).run()
     if (settings.year !== undefined) await runYear(cluster, settings.year)
     const { index, term } = newestOf(cluster)
@@ -96,6 +98,10 @@ async function run(
     terms: last.term - first.term + 1,
     isDone: true,
   })
+}
+
+function hasPeerTransport({ sites, year, hasNetworkFaults }: ServiceSettings): boolean {
+  return sites !== undefined || year !== undefined || hasNetworkFaults === true
 }
 
 async function runDirected(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {

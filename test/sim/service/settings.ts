@@ -4,6 +4,7 @@ import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { TURN_UNITS } from '../../../src/base/scheduler.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
+import type { NetworkFeature } from './network/plan.ts'
 import type { YearFeature, YearPlan } from './year/plan.ts'
 
 /** The conditions that have their own load, episode and checks, in `conditions`. */
@@ -49,6 +50,7 @@ export type ServiceFault =
   | (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
   | SiteFeature
   | YearFeature
+  | NetworkFeature
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
 export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, writeBytesMax: 200_000 }
@@ -97,6 +99,8 @@ export interface ServiceSettings {
   readonly sites?: SitePlan
   /** Only in the year ring. */
   readonly year?: YearPlan
+  /** Only in the network ring. */
+  readonly hasNetworkFaults?: boolean
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 

@@ -29,9 +29,9 @@ export function canSpare(
 
 /** The other voters on which the group can depend. Empty unless they can elect a leader and commit by themselves. */
 export function servingWithout(members: readonly MemberFacts[], id: number): MemberFacts[] {
-  const { voters, dependable, brokenLinks } = quorumOf(members)
+  const { voters, dependable, brokenLinks, impairedLinks } = quorumOf(members)
   const others = dependable.filter((member) => member.id !== id && hasCaughtUp(member, members))
-  return canElect(others, majorityOf(voters.length), brokenLinks) ? others : []
+  return canElect(others, majorityOf(voters.length), [...brokenLinks, ...impairedLinks]) ? others : []
 }
 
 /** The voters that do not replicate, lag, lack their disk reserve or have a log in doubt. */

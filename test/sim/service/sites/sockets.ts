@@ -6,6 +6,7 @@ import type { Scheduler } from '../../scheduler.ts'
 import { stub } from '../status.ts'
 
 const RETRANSMIT_US = 200_000
+const NO_BYTES = Buffer.alloc(0)
 
 export interface SocketNetworkOptions {
   readonly scheduler: Scheduler
@@ -21,18 +22,28 @@ export interface Stack extends Sockets {
   close(): void
 }
 
-type Send = (receiver: SimSocket | undefined, arrive: () => void) => void
+export interface Receiver {
+  readonly destroyed: boolean
+}
+
+/** Sends in one direction of a connection. `arrive` is called for each piece of `bytes`, and at least once. */
+export type Flow = (receiver: Receiver | undefined, arrive: (piece: Buffer) => void, bytes?: Buffer) => void
 
 interface Packet {
   readonly due: number
-  readonly receiver: SimSocket | undefined
+  readonly receiver: Receiver | undefined
   readonly arrive: () => void
 }
 
 export class SocketNetwork {
+  /** The two directions of a new connection. */
+  openFlows = (from: string, to: string): readonly [Flow, Flow] => [
+    this.#lineOf(from, to),
+    this.#lineOf(to, from),
+  ]
   readonly #options: SocketNetworkOptions
   readonly #listeners = new Map<string, (socket: SimSocket) => void>()
-  readonly #lines = new Map<string, Send>()
+  readonly #lines = new Map<string, Flow>()
   readonly #open = new Set<SimSocket>()
 
   constructor(options: SocketNetworkOptions) {
@@ -77,7 +88,7 @@ export class SocketNetwork {
   }
 
   #connect(adopt: (socket: SimSocket) => SimSocket, from: string, to: string): SimSocket {
-    const [there, back] = [this.#lineOf(from, to), this.#lineOf(to, from)]
+    const [there, back] = this.openFlows(from, to)
     const client = adopt(new SimSocket(there))
     there(client, () => {
       const accept = this.#listeners.get(to)
@@ -90,14 +101,14 @@ export class SocketNetwork {
     return client
   }
 
-  #lineOf(from: string, to: string): Send {
+  #lineOf(from: string, to: string): Flow {
     const line = this.#lines.get(`${from} ${to}`) ?? this.#newLine(from, to)
     this.#lines.set(`${from} ${to}`, line)
     return line
   }
 
   /** One direction between two processes. Whatever is sent at one instant arrives in one event, which saves most events. */
-  #newLine(from: string, to: string): Send {
+  #newLine(from: string, to: string): Flow {
     const { scheduler, prng, linkUs, isLinked } = this.#options
     let packets: Packet[] = []
     let [sentAt, due, isBlocked] = [-1, 0, false]
@@ -115,13 +126,13 @@ export class SocketNetwork {
       isBlocked = packets.length > 0
       if (isBlocked) scheduler.at(scheduler.now + RETRANSMIT_US, retransmit)
     }
-    return (receiver, arrive) => {
+    return (receiver, arrive, bytes = NO_BYTES) => {
       if (sentAt !== scheduler.now) {
         sentAt = scheduler.now
         due = Math.max(due, sentAt + prng.below(linkUs, 50))
         scheduler.at(due, deliver)
       }
-      packets.push({ due, receiver, arrive })
+      packets.push({ due, receiver, arrive: () => arrive(bytes) })
     }
   }
 }
@@ -131,13 +142,13 @@ class SimSocket extends EventEmitter {
   readonly writableLength = 0
   destroyed = false
   onDestroyed: () => void = () => undefined
-  readonly #send: Send
+  readonly #send: Flow
   readonly #unread: Buffer[] = []
   #unsent: Buffer[] = []
   #peer: SimSocket | undefined
   #isPaused = false
 
-  constructor(send: Send) {
+  constructor(send: Flow) {
     super()
     this.#send = send
   }
@@ -154,7 +165,7 @@ class SimSocket extends EventEmitter {
     if (this.destroyed) return
     const [copy, peer] = [Buffer.from(chunk), this.#peer]
     if (peer === undefined) this.#unsent.push(copy)
-    else this.#send(peer, () => peer.#received(copy))
+    else this.#send(peer, (piece) => peer.#received(piece), copy)
     if (written !== undefined) queueMicrotask(written)
   }
 

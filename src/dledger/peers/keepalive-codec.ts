@@ -1,0 +1,53 @@
+/**
+ * The body of a numbered keepalive, from which link-health/ judges a link. Version 0.3.0 sends no body and ignores any.
+ * Pure.
+ *
+ *    0  u32  sender: random for each run of a member
+ *    4  u64  the sender's tick
+ *   12  u8   flags: 1 wants padding, 2 impaired, 4 probation
+ *   13  u32  with flag 2, the bytes that the impaired direction carries in a tick
+ *   17       padding
+ */
+import { putUint32, putUint64, uint32At } from '../../base/bytes.ts'
+
+const HEAD_BYTES = 17
+const WANTS_PADDING = 1
+const IMPAIRED = 2
+const PROBATION = 4
+
+export interface Keepalive {
+  readonly sender: number
+  readonly tick: number
+  /** The sender suspects one of its links, and asks for large frames to test them all. */
+  readonly wantsPadding: boolean
+  /** Present if the direction from the receiver to the sender is impaired. */
+  readonly impairedBytesPerTick: number | undefined
+  /** The sender has put the receiver on probation. */
+  readonly isProbation: boolean
+}
+
+export function encodeKeepalive(keepalive: Keepalive): Uint8Array {
+  const { sender, tick, wantsPadding, impairedBytesPerTick, isProbation } = keepalive
+  const bytes = new Uint8Array(HEAD_BYTES)
+  putUint32(bytes, 0, sender)
+  putUint64(bytes, 4, tick)
+  bytes[12] =
+    (wantsPadding ? WANTS_PADDING : 0) |
+    (impairedBytesPerTick === undefined ? 0 : IMPAIRED) |
+    (isProbation ? PROBATION : 0)
+  putUint32(bytes, 13, impairedBytesPerTick ?? 0)
+  return bytes
+}
+
+/** `undefined` for a keepalive without a number. Never throws. */
+export function decodeKeepalive(body: Uint8Array): Keepalive | undefined {
+  if (body.length < HEAD_BYTES) return undefined
+  const flags = body[12] as number
+  return {
+    sender: uint32At(body, 0),
+    tick: uint32At(body, 4) * 2 ** 32 + uint32At(body, 8),
+    wantsPadding: (flags & WANTS_PADDING) !== 0,
+    impairedBytesPerTick: (flags & IMPAIRED) === 0 ? undefined : uint32At(body, 13),
+    isProbation: (flags & PROBATION) !== 0,
+  }
+}

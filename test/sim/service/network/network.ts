@@ -1,0 +1,142 @@
+/** A seed in which the network of one broker group half works, in one way after another. */
+import { assert, broken } from '../../../../src/base/assert.ts'
+import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
+import { nodeId } from '../../../../src/base/brand.ts'
+import { Prng } from '../../../../src/base/prng.ts'
+import { unready } from '../../../../src/member/report.ts'
+import type { Cluster } from '../cluster.ts'
+import type { Host } from '../sites/host.ts'
+import { checkHealthy, converge } from '../sites/invariants.ts'
+import { Workstation } from '../sites/workstation.ts'
+import { World } from '../sites/world.ts'
+import { MEMBER_FAULTS, type MemberFault } from './plan.ts'
+import { Producers, SENT_BYTES_PER_SECOND, TOPIC } from './producers.ts'
+import { type Defect, Tcp } from './tcp.ts'
+
+const RESUME_MS_MAX = 5000
+/** A fault lasts for two such phases. In the second, the group has adapted. */
+const PHASE_MS = 10_000
+const LIMIT_MS = 90_000
+
+export class NetworkRun {
+  readonly #cluster: Cluster
+  readonly #prng: Prng
+  readonly #tcp: Tcp
+  readonly #world: World
+  readonly #workstation: Workstation
+  readonly #producers: Producers
+
+  constructor(cluster: Cluster) {
+    const { scheduler, settings, members } = cluster
+    this.#cluster = cluster
+    this.#prng = new Prng(settings.seed + 17)
+    this.#tcp = new Tcp(scheduler, this.#prng.split(), settings.linkUs)
+    this.#world = new World(cluster, { east: members.length, west: 0, stories: [] }, this.#prng.split())
+    this.#world.network.openFlows = (from, to) => this.#tcp.open(from, to)
+    this.#workstation = new Workstation(this.#world)
+    this.#producers = new Producers(cluster)
+    cluster.watch = () => undefined
+  }
+
+  async run(): Promise<void> {
+    const { faults } = this.#cluster.settings
+    await this.#episode('founding', () => this.#found())
+    if (faults.has('slowEverywhere')) await this.#episode('slowEverywhere', () => this.#slowEverywhere())
+    for (const fault of MEMBER_FAULTS) {
+      for (const place of ['atLeader', 'atFollower'] as const) {
+        if (!faults.has(fault) || !faults.has(place)) continue
+        const followers = this.#world.hosts.filter(({ isLeading }) => !isLeading)
+        const victim = place === 'atLeader' ? this.#leader : this.#prng.pick(followers)
+        await this.#episode(`${fault} ${place}`, () => this.#strike(fault, victim))
+      }
+    }
+    await this.#producers.drain(this.#leader)
+  }
+
+  get #leader(): Host {
+    return this.#world.leaderOf(this.#cluster) ?? broken('the group has a leader')
+  }
+
+  get #term(): number {
+    return Math.max(...this.#world.hosts.map(({ member }) => member.server.role.term))
+  }
+
+  #episode(name: string, run: () => Promise<void>): Promise<void> {
+    const [cluster, world] = [this.#cluster, this.#world]
+    return cluster.during(name, async () => {
+      await run()
+      this.#tcp.heal()
+      await checkHealthy(world, this.#workstation)
+      await cluster.until('every probation ends, and the preferred member leads again', LIMIT_MS, () =>
+        world.hosts.every(
+          ({ id, parts, isLeading }) =>
+            parts?.probation.verdicts === undefined &&
+            (isLeading || cluster.settings.priorities?.has(id) !== true),
+        ),
+      )
+      await converge(world)
+    })
+  }
+
+  async #found(): Promise<void> {
+    const { hosts } = this.#world
+    const founders = hosts.map(({ peer, client }, at) => ({ id: nodeId(at + 1), peer, client }))
+    for (const [at, host] of hosts.entries())
+      await host.install(nodeId(at + 1), this.#cluster.group, founders)
+    for (const host of hosts) host.start()
+    await checkHealthy(this.#world, this.#workstation)
+    const topic = { name: TOPIC, messageType: TOPIC_TYPES.NORMAL, queueCount: 2 }
+    await this.#workstation.call(hosts, 'Admin', 'CreateTopic', topic)
+  }
+
+  /** Every interface is too slow for the load, so no other leader would do better. */
+  async #slowEverywhere(): Promise<void> {
+    const [{ hosts }, term] = [this.#world, this.#term]
+    const bytesPerSecond = SENT_BYTES_PER_SECOND * this.#prng.pick([0.5, 1, 1.5])
+    for (const { peer } of hosts)
+      for (const direction of ['in', 'out'] as const) this.#tcp.impair(peer, direction, { bytesPerSecond })
+    await this.#producers.send(hosts, 3 * PHASE_MS)
+    assert(this.#term === term, 'a uniformly slow group keeps its leader', { bytesPerSecond })
+  }
+
+  async #strike(fault: MemberFault, victim: Host): Promise<void> {
+    const others = this.#world.hosts.filter((host) => host !== victim)
+    const entries = others.slice(this.#prng.below(2))
+    const [wasLeading, termBefore] = [victim.isLeading, this.#term]
+    const directions = this.#prng.pick([['in', 'out'], ['in', 'out'], ['in'], ['out']] as const)
+    const defect = this.#drawDefect(fault)
+    const facts = { fault, victim: victim.name, wasLeading, directions, ...defect }
+    if (defect === undefined) this.#tcp.stallOne(victim.peer)
+    else for (const direction of directions) this.#tcp.impair(victim.peer, direction, defect)
+
+    const pausing = this.#producers.send(entries, 2 * PHASE_MS)
+    await this.#cluster.sleep(PHASE_MS)
+    const term = this.#term
+    const pauseMs = await pausing
+    assert(pauseMs <= RESUME_MS_MAX, 'sends resume while two members can talk', { ...facts, pauseMs })
+    assert(this.#term === term, 'the leadership stays away from a bad link', facts)
+    assert(wasLeading || term === termBefore, 'the link of a follower causes no election', facts)
+    // A follower sends too little to notice a lack of outgoing bandwidth.
+    if (fault === 'blackHole' || (fault === 'trickle' && directions[0] === 'in'))
+      await this.#checkReport(victim)
+  }
+
+  async #checkReport({ id, parts }: Host): Promise<void> {
+    const [{ verdict, margin, findings, reasons } = broken('status reports the group')] =
+      await this.#workstation.status()
+    const links = findings.filter((one) => one.code === 'link-impaired')
+    assert(verdict === 'degraded' && margin === 0, 'status counts no member behind a bad link', { reasons })
+    const isNamed = links.length > 0 && links.every(({ memberId, peerId }) => [memberId, peerId].includes(id))
+    assert(isNamed, 'status names the bad links, and no other', { reasons })
+    assert(parts !== undefined && unready(parts) !== undefined, 'a member behind a bad link is not ready')
+  }
+
+  #drawDefect(fault: MemberFault): Defect | undefined {
+    return {
+      blackHole: { segmentBytesMax: this.#prng.pick([512, 1348]) },
+      heavyLoss: { lossChance: this.#prng.pick([0.4, 0.5, 0.7]) },
+      trickle: { bytesPerSecond: SENT_BYTES_PER_SECOND * this.#prng.pick([0.05, 0.2, 0.5]) },
+      stalledConnection: undefined,
+    }[fault]
+  }
+}
