@@ -79,4 +79,16 @@ const metrics: Story = {
   },
 }
 
-export const ACCESS_STORIES: readonly Story[] = [users, configuration, settings, metrics]
+const linkProbe: Story = {
+  claim: 'a member exchanges large frames with its caller and with a peer',
+  covers: [`${ADMIN}/ProbeLink`],
+  act: async () => async (after) => {
+    const { peers } = await after.ask(`${ADMIN}/DescribeMember`, {})
+    const peerId = (peers as { id: number; connected: boolean }[]).find(({ connected }) => connected)?.id
+    const probed = await after.ask(`${ADMIN}/ProbeLink`, { peerId, padsResponse: true })
+    expect(probed).toMatchObject({ outbound: 'passed', inbound: 'passed' })
+    expect(probed).toHaveProperty('padding.length', 32 * 1024)
+  },
+}
+
+export const ACCESS_STORIES: readonly Story[] = [users, configuration, settings, metrics, linkProbe]
