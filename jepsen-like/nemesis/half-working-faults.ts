@@ -66,7 +66,14 @@ function underLargeSends({ scriptAt, newTermsMax, ...facts }: Plan): Fault {
       if (facts.needs === 'packet filter' && Number(await context.script('status', '--dropped')) === 0)
         throw new NothingDone('no packet was dropped')
     }
-    return { about: `${namesOf(members)}, ${script.join(' ')}`, undo: () => check().finally(heal) }
+    const undo = async (): Promise<void> => {
+      try {
+        await check()
+      } finally {
+        await heal()
+      }
+    }
+    return { about: `${namesOf(members)}, ${script.join(' ')}`, undo }
   }
   return { ...facts, group: EVERYTHING, pauseMsMax: RESUME_MS_MAX, begin }
 }
