@@ -1,7 +1,7 @@
 /** When clients of a member that hears no leader are told to go elsewhere. */
 import { afterEach, expect, test } from 'vitest'
 import type { LeaderPlace } from '../../src/routing/cluster.ts'
-import { drainClients } from '../../src/routing/drain.ts'
+import { drainClients, drainOnBadLink } from '../../src/routing/drain.ts'
 import { ManualClock, settle } from '../support/manual-clock.ts'
 
 let stop = new AbortController()
@@ -82,4 +82,13 @@ test('a member that stops sends nobody away and leaves no timer', async () => {
   stop.abort()
   await running
   expect([times, clock.timers]).toEqual([[], 0])
+})
+
+test('a bad link drains the clients at once, and then at growing intervals until it recovers', () => {
+  const clock = new ManualClock()
+  const drains: number[] = []
+  const isBad = () => (clock.mono() >= 1_000 && clock.mono() < 16_000) || clock.mono() >= 20_000
+  drainOnBadLink(clock, isBad, () => drains.push(clock.mono())).start()
+  clock.advance(23_000)
+  expect(drains).toEqual([1_000, 3_000, 7_000, 15_000, 20_000, 22_000])
 })

@@ -13,6 +13,7 @@ import type { World } from './world.ts'
 const COUNTED_FAULTS: Partial<Record<Fault, string>> = {
   gone: 'false report of a member exit',
   stuckDisk: 'stalled disk',
+  linkVerdicts: 'false verdict on a link',
 }
 
 /** Schedules faults from now until `end`. */
@@ -23,6 +24,7 @@ export function scheduleFaults<Reply, Machine extends StateMachine<Reply>>(
 ): void {
   const next = world.now + prng.below(900, 60)
   world.network.heal()
+  world.linkVerdicts.clear()
   const isFaultFree = prng.chance(0.25)
   world.network.isFaulty = !isFaultFree
   if (!isFaultFree)
@@ -71,6 +73,9 @@ function strike<Reply, Machine extends StateMachine<Reply>>(
       world.network.cut(one.id, member.id)
       world.network.cut(member.id, one.id)
     }
+  } else if (fault === 'linkVerdicts') {
+    const blamed = (): Member<Reply, Machine>['id'][] => [prng.chance(0.8) ? one.id : prng.pick(members).id]
+    for (const { id } of members) world.linkVerdicts.set(id, { impaired: blamed(), onProbation: blamed() })
   } else if (fault === 'stuckDisk') {
     world.stick(one, world.now + prng.below(end - world.now, 10))
   }

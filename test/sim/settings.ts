@@ -27,6 +27,7 @@ export const FAULTS = [
   'transfer',
   'preferred',
   'forget',
+  'linkVerdicts',
 ] as const
 
 export type Fault = (typeof FAULTS)[number]

@@ -6,6 +6,7 @@ import { assert, broken } from '../../src/base/assert.ts'
 import { nodeId, type NodeId, type Term } from '../../src/base/brand.ts'
 import { Heap } from './heap.ts'
 import { Prng } from '../../src/base/prng.ts'
+import type { LinkVerdicts } from '../../src/raft/types.ts'
 import type { StateMachine } from '../../src/base/state-machine.ts'
 import {
   describeInput,
@@ -43,6 +44,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
   readonly network: Network
   readonly checker: InvariantChecker
   readonly trace: Trace
+  readonly linkVerdicts = new Map<NodeId, LinkVerdicts>()
   readonly marks = new Marks()
   readonly #workload: Workload<Reply, Machine>
   readonly #checker: AppliedChecker<Reply, Machine>
@@ -160,6 +162,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.isFaulty = false
     this.network.isFaulty = false
     this.network.heal()
+    this.linkVerdicts.clear()
     this.#stuckUntil.clear()
   }
 
@@ -184,7 +187,8 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     this.at(this.now + every, () => {
       if (!member.node.isUp || member.node.raft !== incarnation) return
       this.#tick(member, incarnation, every)
-      member.put({ type: 'tick', isBehind: member.unapplied > this.settings.behindEntries })
+      const links = this.linkVerdicts.get(member.id)
+      member.put({ type: 'tick', links, isBehind: member.unapplied > this.settings.behindEntries })
       this.#turnSoon(member)
     })
   }

@@ -45,3 +45,19 @@ test('a peer is slow that lacks what the log held three seconds ago, however fas
   second(18_000, 9_000)
   expect(logger.phrases).toEqual(['peer is slow', 'peer is slow'])
 })
+
+test('commits stall while entries of a leader wait and none commits', () => {
+  const status = solo().lead().status
+  const stallAfter = (lastIndex: number, commitIndex: number, role = status.role) => {
+    clock.advance(1_000)
+    watch.tick(() => ({
+      ...status,
+      role,
+      lastIndex: logIndex(lastIndex),
+      commitIndex: logIndex(commitIndex),
+    }))
+    return watch.commitStallMs
+  }
+  expect([5, 5, 9, 9, 10].map((last) => stallAfter(last, 5))).toEqual([0, 0, 0, 1_000, 2_000])
+  expect([stallAfter(10, 6), stallAfter(10, 6), stallAfter(10, 6, 'follower')]).toEqual([0, 1_000, 0])
+})

@@ -54,6 +54,7 @@ export interface Backup {
 
 /** A disk and tables. Each process gets its own objects, so that pending writes of a dead process have no effect. */
 export class DataDirectory {
+  shape = LOG_SHAPE
   readonly disk: SimDisk
   kv: SimKv
   /** The message index. Only the year ring stores one. */
@@ -109,7 +110,7 @@ export class DataDirectory {
     const { disk } = this
     const { clock, onFailure, repair } = rest
     const meta = await MetaStore.open(disk, { create: false, onFailure }, logger)
-    const options = { ...rest, ...LOG_SHAPE, create: false, term: meta.hardState.term }
+    const options = { ...rest, ...this.shape, create: false, term: meta.hardState.term }
     const open = async (): Promise<OpenedDirectory> => {
       const loaded = await recoverTables({
         disk,

@@ -17,6 +17,8 @@ const RESUME_MS_MAX = 5000
 /** A fault lasts for two such phases. In the second, the group has adapted. */
 const PHASE_MS = 10_000
 const LIMIT_MS = 90_000
+/** The sends that have waited during a fault arrive together, and become one large entry. */
+const LOG_SHAPE = { segmentBytes: 1 << 22, recordBytesMax: 2_000_000, writeBytesMax: 4_000_000 }
 
 export class NetworkRun {
   readonly #cluster: Cluster
@@ -80,6 +82,7 @@ export class NetworkRun {
 
   async #found(): Promise<void> {
     const { hosts } = this.#world
+    for (const { member } of hosts) member.directory.shape = LOG_SHAPE
     const founders = hosts.map(({ peer, client }, at) => ({ id: nodeId(at + 1), peer, client }))
     for (const [at, host] of hosts.entries())
       await host.install(nodeId(at + 1), this.#cluster.group, founders)
@@ -89,10 +92,10 @@ export class NetworkRun {
     await this.#workstation.call(hosts, 'Admin', 'CreateTopic', topic)
   }
 
-  /** Every interface is too slow for the load, so no other leader would do better. */
+  /** Every interface is too slow for the load, so no other leader would do better. A round trip stays below the election timeout. */
   async #slowEverywhere(): Promise<void> {
     const [{ hosts }, term] = [this.#world, this.#term]
-    const bytesPerSecond = SENT_BYTES_PER_SECOND * this.#prng.pick([0.5, 1, 1.5])
+    const bytesPerSecond = SENT_BYTES_PER_SECOND * this.#prng.pick([1, 1.25, 1.5])
     for (const { peer } of hosts)
       for (const direction of ['in', 'out'] as const) this.#tcp.impair(peer, direction, { bytesPerSecond })
     await this.#producers.send(hosts, 3 * PHASE_MS)
@@ -124,9 +127,12 @@ export class NetworkRun {
   async #checkReport({ id, parts }: Host): Promise<void> {
     const [{ verdict, margin, findings, reasons } = broken('status reports the group')] =
       await this.#workstation.status()
-    const links = findings.filter((one) => one.code === 'link-impaired')
+    const links = findings.flatMap((one) => {
+      if (one.code === 'link-down') return one.peerIds.map((peerId) => [one.memberId, peerId])
+      return one.code === 'link-impaired' ? [[one.memberId, one.peerId]] : []
+    })
     assert(verdict === 'degraded' && margin === 0, 'status counts no member behind a bad link', { reasons })
-    const isNamed = links.length > 0 && links.every(({ memberId, peerId }) => [memberId, peerId].includes(id))
+    const isNamed = links.length > 0 && links.every((ends) => ends.includes(id))
     assert(isNamed, 'status names the bad links, and no other', { reasons })
     assert(parts !== undefined && unready(parts) !== undefined, 'a member behind a bad link is not ready')
   }

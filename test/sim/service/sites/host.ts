@@ -9,7 +9,6 @@ import type { MemberParts } from '../../../../src/member/assemble.ts'
 import type { Cluster } from '../cluster.ts'
 import { DataDirectory } from '../data-directory.ts'
 import type { ServiceMember } from '../member.ts'
-import { LOG_SHAPE } from '../settings.ts'
 
 export type Site = 'east' | 'west'
 
@@ -68,14 +67,14 @@ export class Host {
 
   /** Creates the data directory. `founders` is empty for a member that joins. */
   async install(id: NodeId, clusterId: string, founders: readonly MemberAddresses[]): Promise<void> {
-    const { disk } = this.member.directory
+    const { disk, shape } = this.member.directory
     const { group, clock } = this.cluster
     this.id = id
     this.folderId = `${this.name}-${++this.#installCount}`
     this.listed = founders.length > 0 ? founders : [{ id, peer: this.peer, client: this.client }]
     this.isDeployed = true
     await (await MetaStore.open(disk, { create: true }, this.logger)).close()
-    await (await LogStore.open(disk, { ...LOG_SHAPE, clock, create: true }, this.logger)).close()
+    await (await LogStore.open(disk, { ...shape, clock, create: true }, this.logger)).close()
     const identity = { clusterId, group, memberId: id, members: founders.map((one) => one.id) }
     await IdentityStore.create(disk, identity, this.folderId)
   }
