@@ -27,7 +27,7 @@ export function tickElection(core: Core): void {
   else if (core.leader !== 0) core.becomeFollower(core.term, 0, 'leaderSilent')
 }
 
-/** Challenges a leader behind a bad link twice per election timeout, whose random length separates the challengers. */
+/** Challenges a leader behind a bad link twice per election timeout. */
 function tickChallenge(core: Core): void {
   if (!mayChallenge(core)) core.following.challenge = null
   else if (core.ticks % Math.ceil(core.electionTicks / 2) === 0) {
@@ -70,11 +70,13 @@ export function onGone(core: Core, peer: NodeId): void {
   core.shortenElectionTimeout()
 }
 
-/** Replies whether this node would vote for the sender. Changes no state (thesis 9.6). */
+/** Replies whether this node would vote for the sender. Changes neither term nor vote (thesis 9.6). */
 export function onPreVote(core: Core, from: NodeId, message: PreVote): void {
   const isFree = !isInContact(core) && !isElectionPending(core) && !refusesCandidate(core, from)
   const granted =
     message.term > core.term && isFree && core.log.isUpToDate(message.lastIndex, message.lastTerm)
+  // Followers reach their verdicts together. Of two that challenge at once, the higher id yields, or the vote would split.
+  if (granted && from < core.id) core.following.challenge = null
   const term = granted ? message.term : core.term
   core.out.send(from, { type: 'preVoteReply', term, ...answer(core, granted) })
 }

@@ -54,6 +54,18 @@ test.each([{ type: 'tick' }, { type: 'stopping' }] as const)(
   },
 )
 
+test.each([
+  [1, 3, 2, 'candidate'],
+  [3, 1, 2, 'follower'],
+  [3, 1, 1, 'candidate'],
+])('challenger %i, asked by %i for term %i, becomes a %s', (id, rival, asked, role) => {
+  const node = solo({ id, term: 1 })
+  follow(node, { links: BAD })
+  node.hear(rival, preVote(asked, 0, 0))
+  node.hear(rival, preVoteReply(2, true))
+  expect(node.status.role).toBe(role)
+})
+
 test('a supporter in doubt does not decide a challenge', () => {
   const node = solo({ term: 1 })
   follow(node, { links: BAD })

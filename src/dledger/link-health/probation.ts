@@ -9,7 +9,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { LinkVerdicts } from '../../raft/types.ts'
-import { BUSY_BYTES_PER_TICK } from './inbound-link.ts'
+import { BUSY_BYTES_PER_TICK, RECOVERY_TICKS } from './inbound-link.ts'
 import { type LinkMonitor, type LinkObserver, PADDING_BYTES, SUSPECT_PADDING_TICKS } from './link-monitor.ts'
 
 /** A leader divides its bandwidth among followers and clients, so an idle link must be better by this factor. */
@@ -100,6 +100,11 @@ export class Probation implements LinkObserver {
     if (impairment === undefined) return void this.#suspects.delete(peer)
     const suspect = known ?? newSuspect()
     this.#suspects.set(peer, suspect)
+    if (!this.#isMajority(this.#soundBesides(peer).length)) {
+      // The fault may be this member's own. Its links then recover one by one, and the last is not to blame.
+      suspect.retryTick = this.#tick + RECOVERY_TICKS
+      return
+    }
     const { inbound = Infinity, outbound = Infinity } = impairment
     const bytesPerTick = Math.min(inbound, outbound, BUSY_BYTES_PER_TICK)
     const trialBytes = Math.max(ECHO_BYTES_MIN, (BETTER_FACTOR * bytesPerTick * ECHO_TICKS) / 2)
@@ -108,7 +113,6 @@ export class Probation implements LinkObserver {
     this.#leaderTicks = this.#leaderTicks.filter((tick) => this.#tick - tick < LEADER_LIMIT.ticks)
     const isLimited = peer === this.#options.leader() && bytesPerTick > BLOCKED_BYTES_PER_TICK
     if (isLimited && this.#leaderTicks.length >= LEADER_LIMIT.count) return
-    if (!this.#isMajority(this.#soundBesides(peer).length)) return
     suspect.trialBytes = trialBytes
     void this.#tryOtherLinks(peer, suspect, isLimited)
   }

@@ -71,6 +71,7 @@ test('a probation needs a majority of sound links, and is suspended without one'
   expect(await run(5)).toMatchObject({ onProbation: [] })
   expect(world.echoes).toEqual([])
   world.silent.delete(4)
+  expect(await run(15)).toMatchObject({ onProbation: [] })
   expect(await run(2)).toMatchObject({ onProbation: [2] })
   world.silent.add(3)
   expect(await run(1)).toMatchObject({ onProbation: [] })

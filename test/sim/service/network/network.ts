@@ -11,6 +11,7 @@ import { Workstation } from '../sites/workstation.ts'
 import { World } from '../sites/world.ts'
 import { MEMBER_FAULTS, type MemberFault } from './plan.ts'
 import { Producers, SENT_BYTES_PER_SECOND, TOPIC } from './producers.ts'
+import { RemoteProducer } from './remote-producer.ts'
 import { type Defect, Tcp } from './tcp.ts'
 
 const RESUME_MS_MAX = 5000
@@ -51,6 +52,8 @@ export class NetworkRun {
         const victim = place === 'atLeader' ? this.#leader : this.#prng.pick(followers)
         await this.#episode(`${fault} ${place}`, () => this.#strike(fault, victim))
       }
+      if (faults.has(fault) && faults.has('atClients'))
+        await this.#episode(`${fault} atClients`, () => this.#strikeClientPort(fault))
     }
     await this.#producers.drain(this.#leader)
   }
@@ -122,6 +125,20 @@ export class NetworkRun {
     // A follower sends too little to notice a lack of outgoing bandwidth.
     if (fault === 'blackHole' || (fault === 'trickle' && directions[0] === 'in'))
       await this.#checkReport(victim)
+  }
+
+  async #strikeClientPort(fault: MemberFault): Promise<void> {
+    const cluster = this.#cluster
+    const producer = new RemoteProducer(cluster, this.#tcp, this.#world.hosts, this.#producers)
+    await producer.send()
+    const defect = this.#drawDefect(fault)
+    if (defect === undefined) this.#tcp.stallOne(producer.address)
+    else for (const direction of ['in', 'out'] as const) this.#tcp.impair(producer.address, direction, defect)
+    for (let count = 0; count < 5; count++) {
+      const startMs = cluster.nowMs
+      await producer.send()
+      assert(cluster.nowMs - startMs <= RESUME_MS_MAX, 'a client leaves a bad link', { fault, ...defect })
+    }
   }
 
   async #checkReport({ id, parts }: Host): Promise<void> {

@@ -3,9 +3,9 @@ import { nodeId } from '../../../../src/base/brand.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { drawServiceSettings, type ServiceSettings } from '../settings.ts'
 
-/** Each strikes the leader and a follower. */
+/** Each strikes the leader, a follower and a client port. */
 export const MEMBER_FAULTS = ['blackHole', 'heavyLoss', 'trickle', 'stalledConnection'] as const
-const FEATURES = [...MEMBER_FAULTS, 'atLeader', 'atFollower', 'slowEverywhere'] as const
+const FEATURES = [...MEMBER_FAULTS, 'atLeader', 'atFollower', 'atClients', 'slowEverywhere'] as const
 
 export type MemberFault = (typeof MEMBER_FAULTS)[number]
 export type NetworkFeature = (typeof FEATURES)[number]

@@ -6,7 +6,7 @@ import { GrpcClient } from '../grpc-client.ts'
 import type { Host } from '../sites/host.ts'
 
 export const TOPIC = 'orders'
-const BODY_BYTES = 16_000
+export const BODY_BYTES = 16_000
 const PAUSE_MS = 200
 export const SENT_BYTES_PER_SECOND = (BODY_BYTES * 1000) / PAUSE_MS
 
@@ -30,6 +30,17 @@ export class Producers {
     return Math.max(...(await Promise.all(pauses)))
   }
 
+  newId(): string {
+    return `id${++this.#count}`
+  }
+
+  /** Returns whether the message was acknowledged. */
+  async sendOnce({ member }: Host, id: string): Promise<boolean> {
+    const isStored = (await this.#client.send(member, TOPIC, id, BODY_BYTES))?.code === Code.OK
+    if (isStored) this.#owed.add(id)
+    return isStored
+  }
+
   /** Consumes the topic, which must have every acknowledged message. */
   async drain({ member }: Host): Promise<void> {
     while (this.#owed.size > 0) {
@@ -39,17 +50,16 @@ export class Producers {
     }
   }
 
-  async #sendThrough({ member }: Host, everyMs: number, forMs: number): Promise<number> {
+  async #sendThrough(host: Host, everyMs: number, forMs: number): Promise<number> {
     const cluster = this.#cluster
     let [acknowledgedMs, longestMs] = [cluster.nowMs, 0]
     const sendOne = async (id: string): Promise<void> => {
-      if ((await this.#client.send(member, TOPIC, id, BODY_BYTES))?.code !== Code.OK) return
-      this.#owed.add(id)
+      if (!(await this.sendOnce(host, id))) return
       longestMs = Math.max(longestMs, cluster.nowMs - acknowledgedMs)
       acknowledgedMs = cluster.nowMs
     }
     for (const endMs = cluster.nowMs + forMs; cluster.nowMs < endMs; await cluster.sleep(everyMs))
-      cluster.spawn(sendOne(`id${++this.#count}`))
+      cluster.spawn(sendOne(this.newId()))
     return Math.max(longestMs, cluster.nowMs - acknowledgedMs)
   }
 }
