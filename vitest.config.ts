@@ -40,6 +40,7 @@ const SLOW = [
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
+  '{raft/arbitrary-messages,sim/machines/*}',
   'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',

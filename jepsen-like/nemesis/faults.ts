@@ -3,6 +3,7 @@
  * then recovers. Faults with the same `group` field affect the same resource and are never active together.
  */
 import { CLOCK_FAULTS } from './clock-faults.ts'
+import { COPY_FAULTS } from './copy-faults.ts'
 import { DISK_FAULTS } from './disk-faults.ts'
 import type { Fault } from './fault.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
@@ -20,6 +21,7 @@ export const CAMPAIGN_FAULTS: readonly Fault[] = [
   ...MEMBER_FAULTS,
   ...CLOCK_FAULTS,
   ...VOTE_FAULTS,
+  ...COPY_FAULTS,
   ...STORAGE_FAULTS,
 ]
 

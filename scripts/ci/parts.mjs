@@ -81,6 +81,7 @@ function campaigns() {
     part('sim-ledger', 900, `${SIM} --short --ring core --machine ledger --seeds 200`),
     part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
     part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
+    part('sim-machines', 1800, 'MACHINE_SEEDS=200 npx vitest run test/sim/machines'),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
     part('sim-year', 3600, `${SIM} --ring year --seeds 100`),
     part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),

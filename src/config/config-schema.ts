@@ -262,6 +262,11 @@ export const brokerSchema = section({
     recoveryPointMsMax: numberSetting('standby.recoveryPointMsMax').optional().meta({ defaultText: '1m' }),
   }).optional(),
   raft: raft.prefault({}),
+  vmGenerationFile: path.optional().meta({
+    description:
+      'A file that changes when the hypervisor reverts the machine. The member then treats its data as rolled back.',
+    defaultText: 'none',
+  }),
   logLevel,
   logFile,
 }).superRefine((config, context) => {

@@ -328,6 +328,8 @@ export interface BrokerConfig {
   readonly backup?: { readonly ageHoursMax?: number | undefined } | undefined
   readonly standby?: { readonly recoveryPointMsMax?: number | undefined } | undefined
   readonly raft: RaftConfig
+  /** See `member/vm-generation.ts`. */
+  readonly vmGenerationFile?: string | undefined
   readonly logLevel: LogLevel
   /** Where the process writes its log. `undefined`: standard error. */
   readonly logFile: string | undefined

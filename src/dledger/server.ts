@@ -2,12 +2,12 @@
  * One member of a replicated log: drives the Raft core, the disk, the peers and the state machine. It contains no Raft
  * rules. Events fill an inbox; the loop passes the whole inbox to the core as one step and executes the result.
  */
-import type { LogIndex, NodeId } from '../base/brand.ts'
+import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 import { BrokerError, messageOf, notLeader } from '../base/errors.ts'
 import { PHRASES } from '../base/health/event-phrases.ts'
 import type { Signal } from '../base/signal.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import type { Raft as RaftCore } from '../raft/index.ts'
+import type { Conflict, Raft as RaftCore } from '../raft/index.ts'
 import type { HardState, Input, RaftStatus, Ready, RoleChange, Write } from '../raft/types.ts'
 import { AppliedWaiters } from './replication/applied-waiters.ts'
 import { ApplyLane } from './replication/apply-lane.ts'
@@ -15,6 +15,8 @@ import { CatchUpThrottle } from './replication/catch-up-throttle.ts'
 import { RaftRequests } from './replication/raft-requests.ts'
 import { DiskHealth } from './replication/disk-health.ts'
 import { EntryBodies } from './log/entry-bodies.ts'
+import { ForeignRecords } from './log/foreign-records.ts'
+import { divergedText } from './rollback/diverged-file.ts'
 import { BatchPacer } from './replication/batch-pacer.ts'
 import { decodeIncoming } from './replication/incoming.ts'
 import { LatencyMonitor } from './replication/latency-monitor.ts'
@@ -74,6 +76,7 @@ export class DLedgerServer<Reply> {
   /** Closed, or failed in a way that rules out an orderly close. */
   #isStopped = false
   #refusal: string | null = null
+  #onDiverged: (conflict: Conflict) => void = () => undefined
   #role: RoleChange
   /** The index that must be applied before this leader serves; `null` on a non-leader. */
   #serveFrom: LogIndex | null = null
@@ -266,8 +269,30 @@ export class DLedgerServer<Reply> {
       (bytes, backlogBytes) => this.#options.admitsAppend?.(from, bytes, backlogBytes) ?? true,
     )
     if (message === null) return
-    if (typeof message !== 'string') this.#input({ type: 'message', from, message })
-    else this.#options.logger.warn({ peer: from, reason: message }, 'peer message refused')
+    if (typeof message === 'string')
+      this.#options.logger.warn({ peer: from, reason: message }, 'peer message refused')
+    else if (message.type !== 'foreign') this.#input({ type: 'message', from, message })
+    else if (message.term >= this.#role.term) this.diverge({ leader: from, index: message.index })
+  }
+
+  /** Sets the handlers of the signs of a rollback that replication shows. */
+  watchHistory(onDiverged: (conflict: Conflict) => void, onLoss: (peer: NodeId) => void): void {
+    this.#onDiverged = onDiverged
+    this.#logWatch.onLoss = onLoss
+  }
+
+  /** Durably enters doubt (raft/doubt.ts). The caller withholds Raft messages meanwhile. Throws STORAGE_FAILED. */
+  async doubt(term: Term): Promise<void> {
+    await this.#log.integrity.raiseDoubt(term)
+    this.#logWatch.doubtRaised()
+    this.#input({ type: 'doubt', term })
+  }
+
+  /** The leader has another history. This member keeps its data and takes no further part. */
+  diverge(conflict: Conflict): void {
+    if (this.#refusal !== null) return
+    this.#onDiverged(conflict)
+    this.refuse(divergedText(conflict))
   }
 
   /** Messages to this peer may have been lost. */
@@ -325,6 +350,7 @@ export class DLedgerServer<Reply> {
     this.#options.retainsForStandbys?.() !== false || this.#options.isStandby?.(peer) !== true
 
   #input(input: Input): void {
+    if (this.#refusal !== null) return
     this.#inbox.push(input)
     this.#wake()
   }
@@ -340,8 +366,11 @@ export class DLedgerServer<Reply> {
     if (this.#stopped || this.#refusal !== null) return
     try {
       this.#turn()
+      if (this.#raft.conflict !== null) this.diverge(this.#raft.conflict)
     } catch (error) {
-      this.#fail(error)
+      if (error instanceof ForeignRecords)
+        this.diverge({ leader: this.#raft.head().leader, index: error.index })
+      else this.#fail(error)
     }
   }
 
@@ -360,6 +389,7 @@ export class DLedgerServer<Reply> {
       return
     }
     this.#logWatch.stepped(ready)
+    for (const payload of ready.refused) this.#proposals.refuse((payload as BatchPayload<Reply>).batch)
     if (ready.write !== null) this.#persist(ready.write)
     if (ready.roleChange !== null) this.#changeRole(ready.roleChange, ready)
     for (const { to, message } of ready.send) {
@@ -367,7 +397,6 @@ export class DLedgerServer<Reply> {
       else this.#sender.send(to, message, this.#relays.relayOf(to))
     }
     if (ready.send.length > 0) this.#options.link.flush()
-    for (const payload of ready.refused) this.#proposals.refuse((payload as BatchPayload<Reply>).batch)
     if (this.#role.role === 'leader' && ready.commitIndex > this.#commitIndex) {
       this.metrics.committedTo(ready.commitIndex, this.#options.clock.mono())
     }

@@ -30,6 +30,7 @@ import { isStandby } from '../dledger/membership/known-members.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { Scrub } from '../dledger/repair/scrub.ts'
 import { membersIn } from '../dledger/replication/commit-observer.ts'
+import { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
 import { RequestMeter } from '../observe/request-meter.ts'
@@ -49,12 +50,15 @@ import type { MemberTls } from './own-certificate.ts'
 import { NODE_PLATFORM, type Platform } from './platform.ts'
 import { shortageOf } from './shortage.ts'
 import { type MemberStorage, openScrub } from './storage.ts'
+import { readVmGeneration } from './vm-generation.ts'
 
 /** Callbacks to the code that started the member. */
 export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effectiveConfig'> {
   roleChanged(change: RoleChange): void
   /** A snapshot transfer has completed. The member must be closed and reopened to install the snapshot. */
   snapshotReceived(): void
+  /** The peers that refused this member now accept it. It must be closed and reopened to take part. */
+  refusalEnded(): void
   /** Another founder has a different group name. The member must be closed, and reopened under this one. */
   groupNameDisputed(group: string): void
   /** A fatal error. Unless it is `TablesDamaged`, the process must exit with a nonzero code. */
@@ -83,7 +87,8 @@ export interface MemberParts extends Core {
   readonly groups: MemberBrokerGroups
   readonly connections: ConnectionMonitor
   readonly founding: FoundingGuard
-  readonly events: Pick<MemberEvents, 'groupNameDisputed'>
+  readonly events: Pick<MemberEvents, 'groupNameDisputed' | 'refusalEnded'>
+  readonly rollbacks: RollbackGuard
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
   readonly setAside: SetAsideWatch
@@ -120,7 +125,7 @@ export async function assemble(
   const nameServerFailures = new NameServerFailures(clock)
   const registrar: Registrar = new Registrar({
     addresses: config.nameServers,
-    describe: () => registration(facts()),
+    describe: () => ({ ...registration(facts()), processId: link.processId }),
     register: nameServerFailures.observe(nameServers.register),
     clock,
     logger: logger.child({ part: 'registrar' }),
@@ -207,6 +212,18 @@ export async function assemble(
     brokerEvents,
   )
   const cluster = new GroupCluster(ownId, broker.log, calls)
+  const { vmGenerationFile } = config
+  const rollbacks = await RollbackGuard.open({
+    storage,
+    raft,
+    server: broker.log,
+    link,
+    generation:
+      vmGenerationFile === undefined ? platform.vmGeneration : () => readVmGeneration(vmGenerationFile),
+    clock,
+    logger: logger.child({ part: 'raft' }),
+    failed: events.failed,
+  })
 
   const changes = new MemberChanges({
     ownId,
@@ -350,6 +367,7 @@ export async function assemble(
     changes,
     groups,
     connections,
+    rollbacks,
     founding: new FoundingGuard(storage, clock, events.failed, config.awaitsAllFounders),
     events,
     countLimits: new CountLimits({

@@ -216,6 +216,7 @@ class Member implements RunningMember {
     memoryLimit.guard.stop()
     await groupsClosed
     await link.close()
+    await parts.rollbacks.close()
     await this.#background
     parts.nameServers.close()
     await parts.storage.lock.release()
@@ -224,6 +225,8 @@ class Member implements RunningMember {
   async #handOver(): Promise<void> {
     const { log } = this.#parts.broker
     log.requests.stopping()
+    // The followers' acknowledgements are forgotten with the leadership.
+    this.#parts.rollbacks.observe()
     await log.handOver(AbortSignal.timeout(HAND_OVER_MS))
   }
 }

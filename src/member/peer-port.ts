@@ -1,23 +1,28 @@
 /** Opens the peer port, and connects its traffic and its TLS settings to the parts of a member. */
 import { nodeId } from '../base/brand.ts'
+import { OwnRefusals } from '../dledger/peers/own-refusals.ts'
 import { SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
 import { confMismatch } from './group-name.ts'
 
 /** TLS changes are followed until `stop` aborts. */
 export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promise<void> {
-  const { link, broker, founding, registrar } = parts
+  const { link, broker, founding, registrar, rollbacks } = parts
   await broker.diskGuard.measuredSpace()
   link.calls.serve(SPACE_CALL, async () => ({
     ...broker.diskSpace,
     isStopping: broker.log.requests.isStopping,
   }))
-  link.calls.serve(SNAPSHOT_CALL, (request, _signal, from) =>
-    broker.log.snapshots.answer(nodeId(from.id), request),
-  )
+  link.calls.serve(SNAPSHOT_CALL, (request, _signal, from) => {
+    rollbacks.checkSnapshotCall(nodeId(from.id), request)
+    return broker.log.snapshots.answer(nodeId(from.id), request)
+  })
+  await rollbacks.start()
+  await link.guardWith(rollbacks)
+  const refusals = new OwnRefusals()
   link.attach({
     onRaft: (from, body) => {
-      if (founding.admitsRaft()) broker.log.received(from, body)
+      if (founding.admitsRaft() && rollbacks.admitsRaft) broker.log.received(from, body)
     },
     onConnection: (event) => {
       const hadExited = parts.connections.hasExited(event.peer)
@@ -27,12 +32,19 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
       const isSilent = event.type === 'down' && event.channel === 'raft' && event.ending === 'silent'
       if (isSilent || (!hadExited && hasExited)) parts.frontEnds.tell((frontEnd) => frontEnd.memberLost?.())
       founding.connectionChanged(event)
+      rollbacks.connectionChanged(event)
+      const isReadmitted = refusals.areEndedBy(event, (id) => link.members.statusOf(id) === 'member')
+      if (isReadmitted && !stop.aborted && parts.storage.identity.identity.fenced === undefined)
+        parts.events.refusalEnded()
       const isChange = (event.type === 'up' || event.type === 'down') && event.channel === 'raft'
       // Only the registration for classic clients lists the unreachable members.
       if (isChange && parts.frontEnds.facts().classic !== undefined) registrar.poke()
     },
     callHost: parts.groups.callHost,
-    fetchLog: (first, bytesMax) => parts.storage.log.integrity.serve(first, bytesMax),
+    fetchLog: (first, bytesMax) => {
+      rollbacks.requireSharedHistory()
+      return parts.storage.log.integrity.serve(first, bytesMax)
+    },
     groupLevel: () => broker.machine.level,
   })
   if (parts.config.awaitsAllFounders === true) {

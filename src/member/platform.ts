@@ -8,6 +8,8 @@ export interface Platform {
   readonly seed: () => number
   readonly schedule: (run: () => void) => void
   readonly memory: ProcessMemory
+  /** Stands in for the key `vmGenerationFile`. */
+  readonly vmGeneration?: (() => Promise<string>) | undefined
   /** Default: LevelDB in the data directory. */
   readonly indexStore?: IndexStore
 }

@@ -28,6 +28,7 @@ import { IdentityStore } from '../dledger/membership/identity-store.ts'
 import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
 import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
+import { readConflict } from '../dledger/rollback/diverged-file.ts'
 import { refuseHalfMoved } from '../dledger/set-aside/set-aside.ts'
 import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
@@ -135,7 +136,9 @@ export async function openStorage(
         throw error
       }
     }
+    const conflict = known && (await readConflict(disk, known.identity.clusterId))
     const { kv, machine, ledgers, log } = await openOrFetchSnapshot(open, () => ({
+      conflict,
       ...link.snapshots(),
       disk,
       clock,

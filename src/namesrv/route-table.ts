@@ -21,6 +21,8 @@ import { rootOf, supersedes } from '../dledger/membership/cluster-lineage.ts'
 
 /** A member that did not register for this long is forgotten (RocketMQ: brokerExpiredTime). */
 export const ENTRY_MS_MAX = 120_000
+/** A running member registers again within this time, even if one attempt fails. */
+const RUNNING_MS_MAX = 40_000
 export const GROUPS_MAX = 10_000
 export const MEMBERS_PER_GROUP_MAX = 100
 /** Of every name, address and version in a registration. */
@@ -97,6 +99,7 @@ export class RouteTable {
     if (!entries.has(request.memberId) && entries.size >= MEMBERS_PER_GROUP_MAX) {
       throw new BrokerError('LIMIT_REACHED', `a broker group has at most ${MEMBERS_PER_GROUP_MAX} members`)
     }
+    if (mayBeClone(request, entries.get(request.memberId), nowMs)) return
     const leads = request.leaderId === request.memberId
     const previous = entries.get(request.memberId)?.led
     const kept = previous?.request === leaderOf(entries) ? previous : undefined
@@ -218,6 +221,16 @@ export class RouteTable {
   }
 }
 
+/** A clone hears from no leader, so a process without one does not displace a running process that has one. */
+function mayBeClone(
+  { leaderId, processId }: RegisterRequest,
+  held: Entry | undefined,
+  nowMs: number,
+): boolean {
+  if (held === undefined || nowMs - held.seenMs > RUNNING_MS_MAX) return false
+  return leaderId === 0 && held.request.leaderId !== 0 && processId !== held.request.processId
+}
+
 /** Identifies a group through all its epochs. */
 function lineageKey(name: string, clusterId: string): string {
   return `${name}\n${rootOf(clusterId)}`
@@ -270,6 +283,7 @@ function checkedBytes(request: RegisterRequest): number {
   check('topics', topics.length, TOPICS_PER_GROUP_MAX)
   let bytes = check('cluster_id', clusterId.length) + check('group', group.length)
   bytes += check('cluster', cluster.length) + check('version', version.length)
+  if (request.processId !== undefined) bytes += check('process_id', request.processId.length)
   if (directoryDigest !== undefined) bytes += check('directory_digest', directoryDigest.length)
   for (const { clientEndpoint, peerEndpoint } of members) {
     bytes += check('an endpoint', clientEndpoint.length) + check('an endpoint', peerEndpoint.length)

@@ -6,6 +6,7 @@
 import { assert } from '../base/assert.ts'
 import { logIndex, term, type LogIndex, type NodeId, type Term } from '../base/brand.ts'
 import { Prng } from '../base/prng.ts'
+import type { Conflict } from './divergence.ts'
 import { Durability } from './durability.ts'
 import { Log } from './log.ts'
 import { founding, isVoterOf, Membership } from './membership.ts'
@@ -106,6 +107,8 @@ export class Core {
   leading: Leading | null = null
   /** Entries acknowledged in terms up to this one may be lost (doubt.ts); `null` if not in doubt. */
   doubtTerm: Term | null
+  /** Set once a leader has contradicted a committed entry (divergence.ts). */
+  conflict: Conflict | null = null
   /** The process is shutting down, so electing this node would only cause another election. */
   isStopping = false
   /** The state machine has an apply backlog, so this node could not serve yet. */

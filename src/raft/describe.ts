@@ -162,6 +162,8 @@ export function describeInput(input: Input): string {
       return `damaged up to ${input.last} in term ${input.term}`
     case 'gone':
       return `gone ${input.peer}`
+    case 'doubt':
+      return `doubt up to term ${input.term}`
     case 'stopping':
       return 'stopping'
     default:

@@ -1,6 +1,6 @@
 /**
- * The rules for a node in doubt, whose damaged log tail was truncated. It may have lost entries that it acknowledged
- * in terms up to `doubtTerm`, and does not know which (docs/decisions/corruption.md).
+ * The rules for a node in doubt, whose damaged log tail was truncated or whose disk was rolled back. It may have lost
+ * entries that it acknowledged in terms up to `doubtTerm`, and does not know which (docs/decisions/corruption.md).
  *
  * - Its votes are flagged, including those for itself. A candidate needs a majority of unflagged votes, or the votes
  *   of all voters (quorum.ts).
@@ -9,9 +9,15 @@
  * - The doubt ends once an entry of a later term is locally durable, and was verified by the leader or written by this
  *   node as leader. That term's leader had all earlier committed entries, so this node now has them too.
  */
-import type { LogIndex } from '../base/brand.ts'
+import type { LogIndex, Term } from '../base/brand.ts'
 import { type Core, nextTerm } from './core.ts'
 import type { AppendIn } from './types.ts'
+
+/** Enters doubt while running, and leaves the affected terms, in which this node may have voted or led. */
+export function onDoubt(core: Core, term: Term): void {
+  if (core.doubtTerm === null || term > core.doubtTerm) core.doubtTerm = term
+  if (core.term <= term) core.becomeFollower(nextTerm(term), 0, 'inDoubt')
+}
 
 /** Leaves a term whose leader may rely on lost acknowledgements. This makes `message` stale. */
 export function leaveLostTerm(core: Core, message: Pick<AppendIn, 'term'>): void {

@@ -85,6 +85,8 @@ export function onPreVoteReply(core: Core, from: NodeId, message: PreVoteReply):
 /** A vote counts only in its own term, but even after the election timeout. */
 export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void {
   if (core.votes === null || message.term !== core.term) return
+  // The requests have not left yet, so this vote answers an election that the node has forgotten.
+  if (!core.hardStateDurable) return
   if (core.role === 'candidate') return countVote(core, from, message)
   core.votes.count(from, message.granted, message.inDoubt === true)
   if (core.votes.tally !== 'won' || !core.mayCampaign) return

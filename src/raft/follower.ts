@@ -2,9 +2,9 @@
  * The follower role: validates and appends the leader's entries, and acknowledges them once durable (thesis 3.5). The
  * acknowledgements of one step are combined into one message.
  */
-import { assert } from '../base/assert.ts'
-import { logIndex, term, type NodeId } from '../base/brand.ts'
-import type { Core } from './core.ts'
+import { logIndex, term, type LogIndex, type NodeId } from '../base/brand.ts'
+import { type Core, nextTerm } from './core.ts'
+import { appendContradicts, diverge } from './divergence.ts'
 import { leaveLostTerm } from './doubt.ts'
 import { isWhole } from './membership.ts'
 import type { AppendIn, Entry } from './types.ts'
@@ -14,7 +14,7 @@ export function isWellFormed(message: AppendIn): boolean {
   let index: number = message.prevIndex
   let last: number = message.prevTerm
   for (const entry of message.entries) {
-    if (entry.index !== ++index || entry.term < last) return false
+    if (entry.index !== ++index || entry.term < last || entry.term === 0) return false
     const { configuration } = entry.payload
     if (configuration !== undefined && !isWhole(configuration)) return false
     last = entry.term
@@ -30,21 +30,19 @@ export function onAppend(core: Core, from: NodeId, message: AppendIn): void {
     refuseAppend(core, from, message)
     return
   }
-  follow(core, from)
+  if (!follow(core, from)) return
   const { following, log } = core
+  if (appendContradicts(core, core.commitIndex, message)) return diverge(core, from)
+  const { verifiedIndex } = following
+  if (verifiedIndex > core.commitIndex && appendContradicts(core, verifiedIndex, message))
+    return leaveBrokenTerm(core)
   if (message.round > following.round) following.round = message.round
   if (!log.matches(message.prevIndex, message.prevTerm)) {
-    assert(message.prevIndex > core.commitIndex, 'a leader has every committed entry', {
-      prevIndex: message.prevIndex,
-      prevTerm: message.prevTerm,
-      commitIndex: core.commitIndex,
-    })
     refuseAppend(core, from, message)
     return
   }
   takeEntries(core, message.entries)
-  // The leader has all committed entries, including those after this message.
-  if (core.commitIndex > following.verifiedIndex) following.verifiedIndex = core.commitIndex
+  verifyCommitted(core, message.commitIndex)
   const verified = logIndex(message.prevIndex + message.entries.length)
   if (verified > following.verifiedIndex) following.verifiedIndex = verified
   // Commit only the prefix that this message verified: later entries may be another leader's (thesis 3.5).
@@ -85,12 +83,29 @@ function ackIndex(core: Core): Core['commitIndex'] {
   return durable < verified ? durable : verified
 }
 
-/** Records contact with the leader of this term. */
-export function follow(core: Core, from: NodeId): void {
-  assert(core.role !== 'leader', 'a term has one leader', { term: core.term, other: from })
-  assert(core.leader === 0 || core.leader === from, 'a term has one leader', { term: core.term, other: from })
+/** Records contact with the leader of this term. Returns false, and leaves the term, if it has another leader. */
+export function follow(core: Core, from: NodeId): boolean {
+  if (core.leader !== 0 && core.leader !== from) {
+    leaveBrokenTerm(core)
+    return false
+  }
   if (core.role !== 'follower' || core.leader === 0) core.becomeFollower(core.term, from, 'leaderHeard')
   core.electionElapsed = 0
+  return true
+}
+
+/** A node that forgot its vote or its entries has given this term two logs. An election selects one of them. */
+export function leaveBrokenTerm(core: Core): void {
+  core.becomeFollower(nextTerm(core.term), 0, 'twoLeaders')
+}
+
+/**
+ * Counts the entries that both nodes know to be committed as verified. A leader of a diverged history may lack later
+ * ones, and an acknowledgement of those would count for its own entries.
+ */
+export function verifyCommitted({ commitIndex, following }: Core, leaderCommit: LogIndex): void {
+  const shared = commitIndex < leaderCommit ? commitIndex : leaderCommit
+  if (shared > following.verifiedIndex) following.verifiedIndex = shared
 }
 
 /**

@@ -10,7 +10,8 @@ export {
 } from './describe.ts'
 export { configurationRecordBytes, isJoint, votersOf } from './membership.ts'
 export { NOOP, NOOP_RECORD_BYTES, isNoop } from './noop.ts'
-export { Raft } from './raft.ts'
+export { Raft, TERM_MAX } from './raft.ts'
+export type { Conflict } from './divergence.ts'
 export type {
   AppendIn,
   AppendOut,

@@ -11,7 +11,8 @@ import { assert, unreachable } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { abandonChange, endChange, leaveJoint, onChangeMembers } from './change.ts'
 import { Core } from './core.ts'
-import { settleDoubt } from './doubt.ts'
+import { type Conflict, contradicts } from './divergence.ts'
+import { onDoubt, settleDoubt } from './doubt.ts'
 import {
   isInContact,
   onGone,
@@ -29,7 +30,19 @@ import { advanceReads, onReadIndex } from './read-index.ts'
 import { replicate } from './replication.ts'
 import { isPossible, onInstallSnapshot, onSnapshotReported } from './snapshot.ts'
 import { advanceTransfer, onTimeoutNow, onTransfer, tickTransfer } from './transfer.ts'
-import type { Configuration, InMessage, Input, RaftHead, RaftOptions, RaftStatus, Ready } from './types.ts'
+import type {
+  Configuration,
+  EntryMark,
+  InMessage,
+  Input,
+  RaftHead,
+  RaftOptions,
+  RaftStatus,
+  Ready,
+} from './types.ts'
+
+/** No group reaches this term, and a node that entered a later one could run out of terms. */
+export const TERM_MAX = 2 ** 52
 
 /** One node of one group. Its only inputs are the options and what `step` is given. */
 export class Raft {
@@ -64,7 +77,17 @@ export class Raft {
     return ready
   }
 
-  /** Whether this node may have lost acknowledged entries. Once false, it stays false. */
+  /** `null` unless a leader has contradicted a committed entry. The node then takes no further part. */
+  get conflict(): Conflict | null {
+    return this.#core.conflict
+  }
+
+  /** Whether a log with this entry lacks an entry that is committed here. */
+  isContradictedBy({ index, term }: EntryMark): boolean {
+    return contradicts(this.#core, this.#core.commitIndex, index, term)
+  }
+
+  /** Whether this node may have lost acknowledged entries. */
   get isInDoubt(): boolean {
     return this.#core.doubtTerm !== null
   }
@@ -141,6 +164,8 @@ function take(core: Core, input: Input): void {
       return onDamaged(core, input.term, input.last)
     case 'gone':
       return onGone(core, input.peer)
+    case 'doubt':
+      return onDoubt(core, input.term)
     case 'stopping':
       core.isStopping = true
       return
@@ -162,7 +187,7 @@ function tick(core: Core): void {
  * newer one (thesis 4.1); its membership of the group was checked when it connected.
  */
 function takeMessage(core: Core, from: NodeId, message: InMessage): void {
-  if (from === core.id) return
+  if (from === core.id || message.term > TERM_MAX || core.conflict !== null) return
   if (message.type === 'append' && !isWellFormed(message)) return
   if (message.type === 'installSnapshot' && !isPossible(message)) return
   if (message.term > core.term && showsTerm(message)) {

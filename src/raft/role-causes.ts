@@ -3,6 +3,8 @@
 /** The sentence of each cause, for the log. */
 export const ROLE_REASONS = {
   inDoubt: 'what was acknowledged in this term may be lost',
+  diverged: 'the leader lacks committed entries',
+  twoLeaders: 'two leaders or two logs were seen in one term',
   leaderSilent: 'no leader was heard',
   leaderGone: 'the process of the leader is gone',
   votedForOther: 'another node got the vote',

@@ -4,8 +4,9 @@
  */
 import { logIndex, type LogIndex, type NodeId } from '../base/brand.ts'
 import type { Core } from './core.ts'
+import { contradicts, diverge } from './divergence.ts'
 import { leaveLostTerm } from './doubt.ts'
-import { follow } from './follower.ts'
+import { follow, leaveBrokenTerm, verifyCommitted } from './follower.ts'
 import { isWhole } from './membership.ts'
 import type { Progress } from './progress.ts'
 import type { InstallSnapshot } from './types.ts'
@@ -54,13 +55,14 @@ export function isPossible({ term, mark }: InstallSnapshot): boolean {
 export function onInstallSnapshot(core: Core, from: NodeId, { term, mark }: InstallSnapshot): void {
   leaveLostTerm(core, { term })
   if (term < core.term) return
-  follow(core, from)
+  if (!follow(core, from)) return
+  if (contradicts(core, core.commitIndex, mark.index, mark.term)) return diverge(core, from)
   const { following } = core
   if (mark.index > core.commitIndex) {
     if (core.log.matches(mark.index, mark.term)) core.commitTo(mark.index)
+    else if (mark.index <= following.verifiedIndex) return leaveBrokenTerm(core)
     else core.restore(mark)
   }
-  // The leader has all committed entries.
-  if (core.commitIndex > following.verifiedIndex) following.verifiedIndex = core.commitIndex
+  verifyCommitted(core, mark.index)
   following.ackDue = true
 }

@@ -224,6 +224,8 @@ export type Input =
    * input. If the peer was the leader, an election starts without waiting for the timeout.
    */
   | { readonly type: 'gone'; readonly peer: NodeId }
+  /** Votes and entries of terms up to this one may be lost, and that doubt is durable (doubt.ts). */
+  | { readonly type: 'doubt'; readonly term: Term }
   /** This process is shutting down. The node still votes and follows, but no longer campaigns. */
   | { readonly type: 'stopping' }
 

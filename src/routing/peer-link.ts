@@ -29,9 +29,17 @@ import type { ConfigurationAt } from '../raft/types.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { type CallHost, Calls } from './calls/calls.ts'
-import { CLOCK_CALL, FETCH_LOG_CALL, MEMBERS_CALL, SNAPSHOT_CALL } from './replication-calls.ts'
+import {
+  CLOCK_CALL,
+  FETCH_LOG_CALL,
+  MEMBERS_CALL,
+  SNAPSHOT_CALL,
+  TESTIMONY_CALL,
+} from './replication-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
+import type { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
+import { NO_TESTIMONY } from '../dledger/rollback/testimony.ts'
 
 /** The running member's handlers for incoming traffic. */
 export interface LinkUser {
@@ -61,6 +69,7 @@ type Network = Pick<PeerTransportOptions, 'seed' | 'sockets'>
 type Serve = (first: LogIndex, bytesMax: number) => Promise<FetchedLog>
 
 export class PeerLink {
+  readonly processId: string = randomUUID()
   /** Called when the peer port closes a connection because too many have not completed the greeting. */
   onPendingOverflow: () => void = () => undefined
   /** As `PeerTransportOptions.onMismatch`. */
@@ -77,6 +86,9 @@ export class PeerLink {
   readonly #stop = new AbortController()
   /** The last connection event of each peer before the member was attached. */
   readonly #missed = new Map<NodeId, ConnectionEvent>()
+  /** The testimony of each peer's last greeting. */
+  readonly #testimonies = new Map<NodeId, Uint8Array | undefined>()
+  #guard: RollbackGuard | undefined
   #opened: OpenedLink | null = null
   /** The peers whose Raft messages are accepted. */
   #reach: ReadonlySet<NodeId> = new Set()
@@ -109,16 +121,31 @@ export class PeerLink {
 
   /** Supplies the identity of the data directory. The link can be started afterwards. */
   open(identity: IdentityStore): void {
-    const { members: founders, known, folderId, startCount } = identity.identity
+    const { members: founders, known, folderId } = identity.identity
     const members = new KnownMembers(founders, withNewer(this.#file, known ?? []))
-    const own = { folderId, startCount, processId: randomUUID(), level: NEWEST_LEVEL }
+    const own = {
+      folderId,
+      get startCount() {
+        return identity.identity.startCount
+      },
+      processId: this.processId,
+      level: NEWEST_LEVEL,
+    }
     const judge = new PeerAdmission(identity, own, members, () => this.#user?.groupLevel() ?? 0)
     const onPendingOverflow = (): void => this.onPendingOverflow()
     const onMismatch = (other: GroupIdentity): string | undefined => this.onMismatch(other)
     const parts = { identity, own, onPendingOverflow, onMismatch, tls: this.#tls, network: this.#network }
     const { group, id } = this.#config
     const transport = openTransport(this.#config, parts, this.#clock, this.#logger, {
-      judgePeer: (greeting) => judge.judge(greeting),
+      judgePeer: async (greeting, origin) => {
+        const verdict = await judge.judge(greeting, origin)
+        if (!verdict.accepted) return verdict
+        const { fromId, testimony } = greeting
+        this.#testimonies.set(fromId, testimony)
+        await this.#guard?.heard(fromId, testimony ?? NO_TESTIMONY, true)
+        return verdict
+      },
+      testimonyFor: (peer) => this.#guard?.testimonyFor(peer) ?? NO_TESTIMONY,
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)
       },
@@ -142,6 +169,30 @@ export class PeerLink {
     })
     this.#opened = { identity, members, judge, transport, calls }
     this.#follow()
+  }
+
+  /** Passes all testimonies to `guard`, starting with those of earlier greetings. Must resolve before `attach`. */
+  async guardWith(guard: RollbackGuard): Promise<void> {
+    this.#guard = guard
+    this.calls.serve(TESTIMONY_CALL, (bytes, _signal, from) => guard.heard(nodeId(from.id), bytes, false))
+    for (const [peer, testimony] of this.#testimonies)
+      await guard.heard(peer, testimony ?? NO_TESTIMONY, true)
+  }
+
+  /** The connected members that read testimonies. */
+  witnesses(): NodeId[] {
+    return [...this.#reach].filter(
+      (id) => this.#testimonies.get(id) !== undefined && this.transport.connected(id, 'call'),
+    )
+  }
+
+  testify(peer: NodeId, testimony: Uint8Array): Promise<void> {
+    return this.calls.toMember(TESTIMONY_CALL, peer, testimony)
+  }
+
+  /** Whether this process answers at the peer's address. */
+  isReached(peer: NodeId, processId: string): boolean {
+    return this.#parts.judge.processes.isReached(peer, processId)
   }
 
   /** The known members of the group. */

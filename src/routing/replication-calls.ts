@@ -106,3 +106,13 @@ export const SPACE_CALL: Call<void, DiskSpace> = {
   },
   timeoutMs: 1_000,
 }
+
+/** Sends a testimony (dledger/rollback/testimony.ts), only to a peer whose greeting had one. */
+export const TESTIMONY_CALL: Call<Uint8Array, void> = {
+  ...TO_PEER,
+  name: 'testimony',
+  address: { envelope: 'peer', id: 31 },
+  request: BYTES,
+  reply: EMPTY,
+  timeoutMs: 3_000,
+}

@@ -124,31 +124,16 @@ test('an emptied folder with the same bootstrap neither votes nor acknowledges: 
   await backToHealth(member)
 })
 
-test('an older copy of a folder is refused, also by peers that were started again', async () => {
+test('an older copy of a folder catches up, and status says that it was rolled back', async () => {
   const member = await stoppedFollower()
   cpSync(member.dataFolder, kept(member), { recursive: true })
   await backToHealth(member)
   await produce(32)
   await member.signal('SIGTERM')
-  const newest = `${member.dataFolder}.newest`
-  renameSync(member.dataFolder, newest)
-  cpSync(kept(member), member.dataFolder, { recursive: true })
-  member.start()
-  await expectRefused(member)
-  await member.signal('SIGTERM')
-  for (const other of group.others(member)) {
-    await other.signal('SIGTERM')
-    other.start()
-    await group.leader()
-  }
-  rmSync(member.dataFolder, { recursive: true })
-  renameSync(kept(member), member.dataFolder)
-  member.start()
-  await expectRefused(member)
-  await member.signal('SIGTERM')
-  rmSync(member.dataFolder, { recursive: true })
-  renameSync(newest, member.dataFolder)
+  putBack(member)
   await backToHealth(member)
+  const status = await cli('status', '--wait', 'healthy', '--endpoints', group.endpoints.join(','))
+  expect(status).toMatchObject({ code: 0, text: expect.stringContaining('was rolled back') })
 })
 
 test('a second process on a folder, a folder of another member, group or newer format: one sentence each', async () => {

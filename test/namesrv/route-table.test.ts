@@ -165,3 +165,15 @@ test('a group is routed again once a recovered copy of one of its members has st
   table.register(registration(1), laterMs)
   expect(table.registrations(laterMs).map(({ leader }) => leader?.clusterId)).toEqual(['c1'])
 })
+
+test('another process displaces a running member only once it knows a leader', () => {
+  const table = new RouteTable()
+  const holderAfter = (processId: string, leaderId: number, nowMs: number): string | undefined => {
+    table.register(registration(1, { processId, leaderId }), nowMs)
+    return table.registrations(nowMs)[0]?.members[0]?.processId
+  }
+  holderAfter('original', 1, 0)
+  expect(holderAfter('clone', 0, 30_000)).toBe('original')
+  expect(holderAfter('restarted', 2, 30_000)).toBe('restarted')
+  expect(holderAfter('alone', 0, 90_000)).toBe('alone')
+})

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { InvariantError } from '../../src/base/assert.ts'
 import { term } from '../../src/base/brand.ts'
 import {
   append,
@@ -311,10 +310,11 @@ test('a node that is alone is elected by the first tick and its own disk', () =>
   expect(node.status.commitIndex).toBe(1)
 })
 
-test('two leaders of one term are a broken rule, not a message to refuse', () => {
-  const node = solo().lead()
-  expect(() => node.hear(2, append({ term: node.status.term }))).toThrow(InvariantError)
+test('a node that hears a second leader of its term leaves that term', () => {
   const follower = solo()
-  follower.hear(2, append({ term: 1 }))
-  expect(() => follower.hear(3, append({ term: term(1) }))).toThrow(InvariantError)
+  follower.hear(2, append({ term: term(1) }))
+  for (const node of [solo().lead(), follower]) {
+    expect(node.hear(3, append({ term: 1 }))).toEqual([])
+    expect(node.status).toMatchObject({ role: 'follower', leader: 0, term: 2 })
+  }
 })

@@ -24,9 +24,12 @@ describe('an append', () => {
     expect(node.persist()).toEqual([matched(1, 4, 9)])
   })
 
-  test('is answered with all that is committed here, also what stands behind it: a leader has that', () => {
+  test('is answered with all that both nodes know to be committed, because a diverged leader may lack the rest', () => {
     const node = solo({ log: [1, 1, 1], term: 1, applied: 3 })
-    expect(node.hear(2, append({ term: 1, prev: [1, 1], round: 4 }))).toEqual([matched(1, 3, 4)])
+    for (const commit of [1, 3])
+      expect(node.hear(2, append({ term: 1, prev: [1, 1], commit, round: 4 }))).toEqual([
+        matched(1, commit, 4),
+      ])
   })
 
   test('is answered once a step, for all that came', () => {
@@ -90,13 +93,16 @@ describe('the log of a follower', () => {
 
   test('is never cut at or below what is committed', () => {
     const node = solo({ log: [1, 1, 1], term: 1, applied: 2 })
-    expect(() => node.hear(3, append({ term: 4, prev: [1, 1], terms: [3] }))).toThrow(InvariantError)
+    node.hear(3, append({ term: 4, prev: [1, 1], terms: [3] }))
+    expect([node.raft.conflict?.leader, node.status.lastIndex]).toEqual([3, 3])
     const other = solo({ log: [1, 1, 1], term: 1, applied: 2 })
-    expect(() => other.hear(3, append({ term: 4, prev: [2, 3] }))).toThrow(InvariantError)
+    other.hear(3, append({ term: 4, prev: [2, 3] }))
+    expect([other.raft.conflict?.leader, other.status.lastIndex]).toEqual([3, 3])
     // Committed and not durable here yet: nothing that was applied shows the mistake.
     const ahead = solo({ log: [1], term: 1 })
     ahead.hear(2, append({ term: 1, prev: [1, 1], terms: [1, 1], commit: 3 }))
-    expect(() => ahead.hear(3, append({ term: 2, prev: [1, 1], terms: [2, 2] }))).toThrow(InvariantError)
+    ahead.hear(3, append({ term: 2, prev: [1, 1], terms: [2, 2] }))
+    expect([ahead.raft.conflict?.leader, ahead.status.lastIndex]).toEqual([3, 3])
   })
 
   test('does not count as durable from a cut on, before the new entries are written', () => {

@@ -269,11 +269,22 @@ describe('a state that lies ready', () => {
   })
 
   test('that is not ahead of what is committed is passed over and answered', () => {
-    const node = follower([1, 1, 4], 3)
+    const node = follower([1, 4, 4], 3)
     for (const index of [2, 3]) {
       const replies = repliesOf(node.hear(2, state(5, [index, 4])))
       expect(node.readies.at(-1)?.write).toBeNull()
-      expect(replies).toMatchObject([{ result: 'matched', index: 3 }])
+      expect(replies).toMatchObject([{ result: 'matched', index }])
+    }
+  })
+
+  test('of a history without a committed entry replaces nothing', () => {
+    for (const mark of [
+      [2, 4],
+      [9, 3],
+    ] as const) {
+      const node = follower([1, 1, 4], 3)
+      expect(node.hear(2, state(5, mark))).toEqual([])
+      expect([node.raft.conflict, node.status.lastIndex]).toEqual([{ leader: 2, index: 3 }, 3])
     }
   })
 

@@ -122,7 +122,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     }
     const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
-    const events: Omit<MemberEvents, 'snapshotReceived' | 'groupNameDisputed'> = {
+    const events: Omit<MemberEvents, 'snapshotReceived' | 'groupNameDisputed' | 'refusalEnded'> = {
       roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       effectiveConfig: () => reloader.effectiveValues(),

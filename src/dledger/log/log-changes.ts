@@ -1,10 +1,10 @@
 /** Converts the core's writes into records. The in-memory log changes immediately; the disk follows by `LogChange`. */
-import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 import { isNoop } from '../../raft/index.ts'
 import type { Entry, Payload, Write } from '../../raft/types.ts'
 import { encodeConfiguration } from '../membership/configuration-codec.ts'
 import type { LogMetrics } from '../log-metrics.ts'
+import { ForeignRecords } from './foreign-records.ts'
 import type { LogChange, LogStore } from './log-store.ts'
 import type { CommandBatch, EncodedCommand, Proposals } from '../replication/proposals.ts'
 import type { LogRecord } from './files/record-codec.ts'
@@ -36,10 +36,8 @@ export class LogChanges<Reply> {
       if (isRecord(entry.payload)) received.push(entry.payload)
       else made.push(entry)
     }
-    assert(
-      received.length === 0 || made.length === 0,
-      'a step appends either received or locally proposed entries',
-    )
+    // No peer has seen an entry of this step, so records that follow one belong to another history.
+    if (received[0] !== undefined && made.length > 0) throw new ForeignRecords(received[0].index)
     if (write.truncateFrom === null && received.length === 0 && made.length === 0) return null
     const cut =
       write.truncateFrom === null && received.length === 0

@@ -15,6 +15,7 @@ import type { Disk, Logger } from '../../base/ports.ts'
 import type { Configuration, ConfigurationAt, EntryMark, TermRun } from '../../raft/types.ts'
 import { DoubtFile } from '../repair/doubt-file.ts'
 import { FailStop } from './fail-stop.ts'
+import { ForeignRecords } from './foreign-records.ts'
 import { DiskLog, type LogChange, type LogCut, mergeChanges } from './disk-log.ts'
 import { readLogBase } from './log-base.ts'
 import type { RecordIndex } from './log-index.ts'
@@ -212,6 +213,13 @@ export class LogStore {
   /** 0 for index 0. `index` must not exceed the last index. */
   termOf(index: LogIndex): Term {
     return this.#index.termOf(index)
+  }
+
+  /** Whether the log has a record of this index and term with another header CRC. False where the index is not in memory. */
+  differsAt(index: LogIndex, ofTerm: Term, headerCrc: number): boolean {
+    if (index > this.lastIndex || (index !== this.#index.base.index && !this.isIndexInMemory(index)))
+      return false
+    return this.termOf(index) === ofTerm && this.#index.headerCrcOf(index) !== headerCrc
   }
 
   /**
@@ -426,8 +434,7 @@ function checkContinues(
     assert(record.index === index, 'adopted records have no gap', { index, got: record.index })
     const position = placeRecord(end, record.size, segmentBytes)
     if (record.chain !== chain || record.position !== position) {
-      const message = `The record of index ${index} from the leader does not continue the log of this member.`
-      throw new BrokerError('DATA_DAMAGED', message)
+      throw new ForeignRecords(record.index)
     }
     chain = record.headerCrc
     end = position + record.size

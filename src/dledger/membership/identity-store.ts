@@ -199,6 +199,13 @@ export class IdentityStore {
     return { type: 'ok' }
   }
 
+  /** Durably raises the start count above its own value and `seenCount`, after a rollback. Throws STORAGE_FAILED. */
+  async startAfter(seenCount: number): Promise<void> {
+    this.#identity = { ...this.#identity, startCount: Math.max(this.#identity.startCount, seenCount) + 1 }
+    this.#replacing = this.#replaceAfter(this.#replacing)
+    await this.#replacing
+  }
+
   /** Durably records the members' addresses after a membership change. Throws STORAGE_FAILED. */
   async rememberMembers(known: readonly MemberAddresses[]): Promise<void> {
     if (JSON.stringify(known) !== JSON.stringify(this.#identity.known)) {

@@ -6,19 +6,15 @@ import type { NodeId } from '../../base/brand.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import type { IdentityStore } from './identity-store.ts'
 import type { KnownMembers } from './known-members.ts'
-import {
-  admit,
-  type PeerGreeting,
-  type PeerIdentity,
-  type RememberedPeer,
-  type Verdict,
-} from '../peers/index.ts'
+import { admit, type PeerGreeting, type PeerIdentity, type Verdict } from '../peers/index.ts'
+import type { GreetingOrigin } from '../peers/api.ts'
+import { PeerProcesses } from '../peers/peer-processes.ts'
 
 export class PeerAdmission {
+  readonly processes = new PeerProcesses()
   readonly #identity: IdentityStore
   readonly #own: Pick<PeerIdentity, 'folderId'>
   readonly #members: KnownMembers
-  readonly #remembered = new Map<NodeId, RememberedPeer>()
   /** The directories of all admitted peers, including those not recorded durably. */
   readonly #admitted = new Map<NodeId, string>()
   /** The highest format level that each peer supported at its last greeting. */
@@ -38,7 +34,6 @@ export class PeerAdmission {
     this.#own = own
     this.#members = members
     for (const [id, start] of Object.entries(identity.identity.peers)) {
-      this.#remembered.set(Number(id) as NodeId, start)
       this.#admitted.set(Number(id) as NodeId, start.folderId)
     }
   }
@@ -54,25 +49,31 @@ export class PeerAdmission {
   }
 
   /** Resolves as `accepted` only once the peer's record is durable. */
-  judge(greeting: PeerGreeting): Promise<Verdict> {
-    return this.#verdicts.run(() => this.#verdictFor(greeting))
+  judge(greeting: PeerGreeting, origin?: GreetingOrigin): Promise<Verdict> {
+    return this.#verdicts.run(() => this.#verdictFor(greeting, origin))
   }
 
-  async #verdictFor(greeting: PeerGreeting): Promise<Verdict> {
+  async #verdictFor(greeting: PeerGreeting, origin: GreetingOrigin | undefined): Promise<Verdict> {
     const id = greeting.fromId
     const status = this.#members.statusOf(id)
     const fault = this.#faultOf(greeting, status) ?? this.#levelFault(greeting)
     if (fault !== null) return fault
-    const before = this.#remembered.get(id)
+    const before = this.#identity.identity.peers[id]
+    // Another directory is refused for what it is, even while the member is connected.
+    const isCopy = origin !== undefined && greeting.folderId === before?.folderId
+    const duplicate = isCopy ? this.processes.refusalOf(greeting, origin) : null
+    if (duplicate !== null) return duplicate
     const { verdict, remember } = admit(before, greeting, this.#own)
     if (!verdict.accepted) return verdict
+    if (origin !== undefined) this.processes.admitted(greeting, origin)
     this.#levels.set(id, greeting.level)
     this.#admitted.set(id, greeting.folderId)
     // A newcomer may still change its directory until it becomes a member.
     if (status === 'newcomer' || remember === undefined || remember === before) return verdict
+    // The start of a clone that dials in during a reboot would make the original look rolled back.
+    if (before !== undefined && origin?.direction === 'in') return verdict
     const admitted = await this.#identity.verifyPeer(id, remember)
     if (admitted.type === 'refused') return { accepted: false, reason: admitted.reason, folderRefused: true }
-    this.#remembered.set(id, remember)
     return verdict
   }
 

@@ -1,7 +1,8 @@
 /**
  * Checks that a peer runs on its own, current data directory. A member that returns with an older or empty directory
- * has lost votes and acknowledged entries, and could help to elect a leader that lacks acknowledged messages. It is
- * refused permanently and must be replaced. Pure.
+ * has lost votes and acknowledged entries, and could help to elect a leader that lacks acknowledged messages.
+ * An older copy is admitted if it sends a testimony, because it then enters doubt before it uses the connection
+ * (rollback/rollback-guard.ts). Everything else is refused. Pure.
  */
 import type { PeerGreeting, PeerIdentity, Verdict } from './api.ts'
 
@@ -35,10 +36,7 @@ export function admit(
     const reason = `${fault}. Replace the member: stop it and put its own newest data folder back; when that is lost, it may only come back as a new member under a new id`
     return { verdict: { accepted: false, reason, folderRefused: true }, remember: remembered }
   }
-  const known =
-    remembered !== undefined &&
-    remembered.startCount === greeting.startCount &&
-    remembered.processId === greeting.processId
+  const known = remembered !== undefined && remembered.startCount >= greeting.startCount
   const { folderId, startCount, processId } = greeting
   return { verdict: { accepted: true }, remember: known ? remembered : { folderId, startCount, processId } }
 }
@@ -57,6 +55,6 @@ function faultOf(
   const older =
     greeting.startCount < remembered.startCount ||
     (greeting.startCount === remembered.startCount && greeting.processId !== remembered.processId)
-  if (!older) return null
+  if (!older || greeting.testimony !== undefined) return null
   return `${member} comes with an older copy of its data folder (start ${greeting.startCount}, but start ${remembered.startCount} was seen before)`
 }

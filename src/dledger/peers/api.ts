@@ -50,6 +50,8 @@ export interface PeerIdentity {
   readonly processId: string
   /** The highest format level that the binary supports: `broker/machine/levels.ts`. */
   readonly level: number
+  /** Only in a greeting. A peer that sends one enters doubt by itself if it was rolled back (rollback/testimony.ts). */
+  readonly testimony?: Uint8Array | undefined
 }
 
 /** A peer's greeting, after its cluster, group and member ids were validated. */
@@ -58,6 +60,14 @@ export interface PeerGreeting extends PeerIdentity {
   readonly channel: PeerChannel
   /** The software version, for display. Empty on a connection that this member opened. */
   readonly version: string
+}
+
+/** The connection on which a greeting arrived. */
+export interface GreetingOrigin {
+  readonly direction: Direction
+  /** The peer's host. */
+  readonly address: string
+  readonly connection: { readonly ended: boolean; end(ending: Ending, reason: string): void }
 }
 
 /** Why a member refuses a peer. */
@@ -122,7 +132,9 @@ export interface PeerHandlers {
    * Admits or refuses the peer of every connection, incoming or outgoing. Its identity must be recorded durably before
    * `accepted`, so that it survives a restart (admission.ts).
    */
-  judgePeer(greeting: PeerGreeting): Verdict | Promise<Verdict>
+  judgePeer(greeting: PeerGreeting, origin: GreetingOrigin): Verdict | Promise<Verdict>
+  /** Supplies the testimony of each greeting and accepting reply. */
+  readonly testimonyFor?: (peer: NodeId) => Uint8Array
   /**
    * Handles one Raft message, in the order sent. A `body` of up to 64 KiB shares a buffer with neighbouring messages.
    * The buffer is never overwritten, but retaining a small body retains all of it.

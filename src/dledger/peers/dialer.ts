@@ -214,6 +214,7 @@ export class Dialer {
       startCount: identity.startCount,
       processId: identity.processId,
       level: identity.level,
+      testimony: this.#handlers.testimonyFor?.(this.#peer.id),
       version,
       ...(origin && { channel: CLUSTER_CHANNEL, fromGroup: origin.name, fromClusterId: origin.clusterId }),
     })
@@ -284,12 +285,21 @@ export class Dialer {
 
   /** The dialled peer is checked too, because its data directory may be an older copy. */
   async #checkPeer(connection: Connection, reply: HelloReply): Promise<void> {
-    const { folderId, startCount, processId, level } = reply
+    const { folderId, startCount, processId, level, testimony } = reply
     const about = { fromId: this.#peer.id, channel: this.#channel, version: '' }
-    const verdict = await this.#handlers.judgePeer({ ...about, folderId, startCount, processId, level })
+    const verdict = await this.#handlers.judgePeer(
+      { ...about, folderId, startCount, processId, level, testimony },
+      { direction: 'out', address: this.#address.host, connection },
+    )
     if (connection.ended) return
     if (verdict.accepted) this.#onEstablished(connection)
-    else this.#refused(connection, 'peer', { reason: verdict.reason }, verdict.folderRefused)
+    else
+      this.#refused(
+        connection,
+        'peer',
+        { reason: verdict.reason, ...(verdict.code && { code: verdict.code }) },
+        verdict.folderRefused,
+      )
   }
 
   #onEstablished(connection: Connection): void {

@@ -62,6 +62,7 @@ export function decodeHello(body: Uint8Array): Hello {
   return {
     ...(origin.fromGroup !== '' && origin),
     ...(fields['readsErrorDetail'] === true && { readsErrorDetail: true }),
+    ...testimonyIn(fields),
     processId,
     protocolVersion: wholeIn(fields, 'protocolVersion'),
     clusterId: textIn(fields, 'clusterId'),
@@ -80,6 +81,7 @@ export function decodeHello(body: Uint8Array): Hello {
 export function decodeHelloReply(body: Uint8Array): HelloReply {
   const { processId, fields } = decoded(replyCodec, body)
   return {
+    ...testimonyIn(fields),
     processId,
     accepted: fields['accepted'] === true,
     reason: textIn(fields, 'reason'),
@@ -89,6 +91,10 @@ export function decodeHelloReply(body: Uint8Array): HelloReply {
     startCount: wholeIn(fields, 'startCount'),
     level: levelIn(fields),
   }
+}
+
+function testimonyIn({ testimony }: Readonly<Record<string, unknown>>): Pick<PeerIdentity, 'testimony'> {
+  return testimony instanceof Uint8Array && testimony.byteLength > 0 ? { testimony } : {}
 }
 
 function refusalIn(
@@ -147,8 +153,8 @@ export function checkHello(hello: Hello, rules: GreetingRules): PeerGreeting | R
   if (hello.folderId === '' || hello.startCount === 0 || hello.processId === '') {
     return { reason: `Member ${hello.fromId} does not say which data folder it runs on` }
   }
-  const { fromId, channel, folderId, startCount, processId, version, level } = hello
-  return { fromId, channel, folderId, startCount, processId, version, level }
+  const { fromId, channel, folderId, startCount, processId, version, level, testimony } = hello
+  return { fromId, channel, folderId, startCount, processId, version, level, testimony }
 }
 
 function isChannel(text: string): text is PeerChannel {

@@ -261,13 +261,14 @@ export class Listener {
     hello: Hello,
     greeting: PeerGreeting,
   ): Promise<void> {
-    const verdict = await this.#handlers.judgePeer(greeting)
+    const address = (pendingSocket.socket.remoteAddress ?? '').replace(/^::ffff:/, '')
+    const verdict = await this.#handlers.judgePeer(greeting, { direction: 'in', address, connection })
     if (connection.ended) return
     if (!verdict.accepted) {
       this.#refuse(connection, hello, verdict)
       return
     }
-    this.#answer(connection, verdict)
+    this.#answer(connection, verdict, this.#handlers.testimonyFor?.(hello.fromId))
     connection.bindIn(linkHash(hello.clusterId, hello.group, hello.fromId, hello.toId))
     this.#pendingSockets.delete(pendingSocket)
     this.#owner.accepted(connection, greeting, pendingSocket.serial, hello.readsErrorDetail === true)
@@ -310,14 +311,14 @@ export class Listener {
     return log
   }
 
-  #answer(connection: Connection, verdict: Verdict): void {
+  #answer(connection: Connection, verdict: Verdict, testimony?: Uint8Array): void {
     const { folderId, startCount, processId, level } = this.#options.identity
     const { accepted } = verdict
     const reason = verdict.accepted ? '' : verdict.reason
     const folderRefused = !verdict.accepted && verdict.folderRefused
     const reply = { accepted, reason, folderRefused, folderId, startCount, processId, level }
     const code = !verdict.accepted && { refusalCode: verdict.code ?? 'other' }
-    connection.send(FrameKind.helloReply, [encodeHelloReply({ ...reply, ...code })], 1)
+    connection.send(FrameKind.helloReply, [encodeHelloReply({ ...reply, ...code, testimony })], 1)
   }
 }
 

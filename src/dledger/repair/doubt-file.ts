@@ -46,7 +46,8 @@ export class DoubtFile {
   }
 
   /** Resolves when the doubt is durable. */
-  async raise(current: Term): Promise<void> {
+  async raise(atLeast: Term): Promise<void> {
+    const current = term(Math.max(atLeast, this.#term ?? 0))
     const file = await this.#disk.open(DOUBT_PATH, { create: true })
     try {
       await writeSlot(file, DOUBT_MAGIC, 0, { sequence: 1, first: current, second: 0 })

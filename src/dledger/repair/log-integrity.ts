@@ -5,6 +5,7 @@
 import { type LogIndex, logIndex, type Term, term } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import type { DoubtFile } from './doubt-file.ts'
 import type { FailStop } from '../log/fail-stop.ts'
 import type { RecordIndex } from '../log/log-index.ts'
@@ -39,6 +40,7 @@ const NO_PEERS: LogSource = {
 export class LogIntegrity {
   readonly #log: CheckedLog
   readonly #repair: RecordRepair
+  readonly #doubtWrites = new Mutex()
   #committedIndex: () => LogIndex
 
   constructor(log: CheckedLog, options: LogStoreOptions, logger: Logger) {
@@ -64,10 +66,21 @@ export class LogIntegrity {
     return this.#log.doubt.term
   }
 
-  /** Durably ends the doubt, once the log has regained whatever it may have lost. Throws STORAGE_FAILED. */
-  async endDoubt(): Promise<void> {
+  /** Durably records a doubt up to `doubtTerm`. Throws STORAGE_FAILED. */
+  async raiseDoubt(doubtTerm: Term): Promise<void> {
     try {
-      await this.#log.doubt.clear()
+      await this.#doubtWrites.run(() => this.#log.doubt.raise(doubtTerm))
+    } catch (error) {
+      throw this.#log.failStop.fail('recording a doubt about the log', error)
+    }
+  }
+
+  /** Durably ends the doubt, unless it was raised beyond `settledTerm` meanwhile. Throws STORAGE_FAILED. */
+  async endDoubt(settledTerm = this.doubtTerm): Promise<void> {
+    try {
+      await this.#doubtWrites.run(async () => {
+        if (this.doubtTerm === settledTerm) await this.#log.doubt.clear()
+      })
     } catch (error) {
       throw this.#log.failStop.fail('ending the doubt about the log', error)
     }

@@ -2,7 +2,7 @@
  * Propagates the Raft core's state. The log store learns the commit index and the end of a doubt, and the member learns
  * when a configuration is appended or committed.
  */
-import type { LogIndex } from '../../base/brand.ts'
+import type { LogIndex, NodeId, Term } from '../../base/brand.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Logger } from '../../base/ports.ts'
 import { describeConfiguration, type Raft } from '../../raft/index.ts'
@@ -20,7 +20,10 @@ export interface CommitObserverOptions {
 export class CommitObserver {
   readonly #options: CommitObserverOptions
   readonly #failed: (error: unknown) => void
-  #isInDoubt: boolean
+  /** The recorded doubt that the core has been given. */
+  #doubtTerm: Term | null
+  /** Called on a leader whose peer has lost entries that it acknowledged in this term. */
+  onLoss: (peer: NodeId) => void = () => undefined
   /** The newest configuration in the log is not committed. */
   #isChanging: boolean
 
@@ -28,22 +31,29 @@ export class CommitObserver {
   constructor(options: CommitObserverOptions, failed: (error: unknown) => void) {
     this.#options = options
     this.#failed = failed
-    this.#isInDoubt = options.raft.isInDoubt
+    this.#doubtTerm = options.log.integrity.doubtTerm
     options.log.integrity.knowCommitted(() => options.raft.head().commitIndex)
     const { commitIndex, configuration } = options.raft.head()
     this.#isChanging = configuration.index > commitIndex
+  }
+
+  /** The next step gives the core the recorded doubt. */
+  doubtRaised(): void {
+    this.#doubtTerm = this.#options.log.integrity.doubtTerm
   }
 
   /** Runs after each step. Clears the log's doubt once the core's has ended (raft/doubt.ts). */
   stepped({ configuration, commitIndex, losses }: Ready): void {
     for (const { peer, after } of losses) {
       this.#options.logger.warn({ peer, after }, 'peer lost entries that it had acknowledged as durable')
+      this.onLoss(peer)
     }
     if (configuration !== null || this.#isChanging) this.#membersChanged(configuration !== null, commitIndex)
-    if (!this.#isInDoubt || this.#options.raft.isInDoubt) return
-    this.#isInDoubt = false
+    const settledTerm = this.#doubtTerm
+    if (settledTerm === null || this.#options.raft.isInDoubt) return
+    this.#doubtTerm = null
     this.#options.logger.info({}, 'doubt about the log ended')
-    this.#options.log.integrity.endDoubt().catch(this.#failed)
+    this.#options.log.integrity.endDoubt(settledTerm).catch(this.#failed)
   }
 
   #membersChanged(isNew: boolean, commitIndex: LogIndex): void {

@@ -7,6 +7,8 @@ import { type LogIndex, logIndex, type NodeId, type Term } from '../../base/bran
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import type { Conflict } from '../../raft/index.ts'
+import { divergedText } from '../rollback/diverged-file.ts'
 import { DoubtFile } from '../repair/doubt-file.ts'
 import { type LogStoreOptions, shapeOf } from '../log/log-options.ts'
 import { LogStore } from '../log/log-store.ts'
@@ -27,6 +29,8 @@ export interface SnapshotFetcherOptions extends SnapshotOptions {
   /** As in the member's identity. */
   readonly foundedAt?: number | undefined
   readonly clock: Clock
+  /** Set on a diverged member, whose log no snapshot may replace. */
+  readonly conflict?: Conflict | undefined
   readonly logger: Logger
   readonly signal: AbortSignal
 }
@@ -45,6 +49,11 @@ export async function openOrFetchSnapshot<Opened>(
     } catch (error) {
       if (!(error instanceof RecordsGone)) throw error
       const given = options()
+      if (given.conflict !== undefined)
+        throw new BrokerError(
+          'DATA_DAMAGED',
+          `${error.message} ${divergedText(given.conflict)} (docs/operating/vm-snapshots.md).`,
+        )
       await withOwnPrefix(given, shapeOf(given.log), (source) =>
         takeSnapshot({ ...given, source }, error.index),
       )

@@ -97,6 +97,7 @@ export const MEMBER_DECLARATIONS = {
         'upgrade',
         'stop',
         'restore-data-directory',
+        'resend-lost-messages',
         'return-site',
       ),
       remedyDetail: optional(TEXT),
@@ -111,6 +112,7 @@ export const MEMBER_DECLARATIONS = {
         'return-site': returnAdvice(cli),
         stop: `stop ${who(member)}`,
         'restore-data-directory': refusedAdvice(member, cli),
+        'resend-lost-messages': divergedAdvice(member, cli),
       })[member.remedy],
   }),
   'member-warning': declared({
@@ -164,6 +166,13 @@ export const MEMBER_DECLARATIONS = {
         ? returnAdvice(cli)
         : `stop the process at ${endpoint} and disable its service (${runbook('fenced-member')})`,
   }),
+}
+
+function divergedAdvice(member: Change, cli: string): string {
+  const page = 'docs/operating/vm-snapshots.md#diverged-histories'
+  if (!member.hasQuorum)
+    return `do not delete the data of ${who(member)}. Restore the quorum without it, and then send its messages again (${page})`
+  return `do not delete the data of ${who(member)}. Stop it, and send the lost messages again from its host (${page}): "${cli} data set-aside -c CONFIG", "${cli} data export COPY --output lost.jsonl", "${cli} produce --resend lost.jsonl --create". Then ${replaceAdvice(member, cli)}`
 }
 
 function refusedAdvice(member: Change, cli: string): string {

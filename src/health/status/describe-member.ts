@@ -237,7 +237,7 @@ function problemsOf(facts: MemberFacts): Problem[] {
   if (facts.broker.log.status.doubtTerm !== null) {
     problems.push({
       code: 'vote-in-doubt',
-      text: 'the end of the log was damaged: its vote counts only where all members vote',
+      text: 'the end of the log was damaged or rolled back: its vote counts only where all members vote',
     })
   }
   problems.push(

@@ -146,6 +146,7 @@ function problemFindings(member: MemberFacts, members: readonly MemberFacts[], q
   return problems.flatMap(({ code: problem, text: detail }): Finding[] => {
     if (problem === 'disk-remedy' || problem === 'upgrade-pending') return []
     const finding = { code: 'member-problem', ...changeOf(member, members, quorum), problem, detail } as const
+    if (hasProblem(member.status, 'history-diverged')) return [{ ...finding, remedy: 'resend-lost-messages' }]
     if (problem === 'rejoin-pending' && !isRefused) return [{ ...finding, remedy: 'rejoin' }]
     if (problem === 'disk-refuses-sends' && remedyDetail !== undefined)
       return [{ ...finding, remedy: 'free-disk-space', remedyDetail }]

@@ -41,6 +41,8 @@ export interface RegisterRequest {
   readonly classic?: ClassicRegistration
   /** Absent unless the group has members at a standby site. */
   readonly hasStandbys?: boolean
+  /** Distinguishes a member from its clones and its earlier runs. Absent from older versions. */
+  readonly processId?: string
 }
 
 /** What a name server needs for the routes of classic clients. */

@@ -109,5 +109,6 @@ raft:
   electionTicksMin: true
   electionTicksMax: true
   priorities: true
+vmGenerationFile: true
 logLevel: true
 logFile: true

@@ -36,6 +36,7 @@ const NO_TLS = {
 
 export interface ProcessWorld {
   readonly sockets: Sockets
+  readonly vmGeneration?: (() => Promise<string>) | undefined
   /** Forwards a transaction check to a producer. */
   readonly checkTransaction: (id: string, stored: Uint8Array) => void
 }
@@ -44,11 +45,11 @@ export interface ProcessWorld {
 export async function openProcess(
   host: Host,
   ports: ProcessPorts,
-  { sockets, checkTransaction }: ProcessWorld,
+  { sockets, checkTransaction, vmGeneration }: ProcessWorld,
 ): Promise<Service | undefined> {
   const { cluster, member, logger } = host
   const { clock, prng } = ports
-  const setup = setupOf(host, ports)
+  const setup = setupOf(host, ports, vmGeneration)
   const network = { sockets, seed: prng.uint32() }
   const link = new PeerLink(setup.config, clock, logger, () => undefined, ports.failed, network)
   const levelOf = link.levelOf.bind(link)
@@ -80,7 +81,7 @@ export async function openProcess(
   return service
 }
 
-function setupOf(host: Host, ports: ProcessPorts): MemberSetup {
+function setupOf(host: Host, ports: ProcessPorts, vmGeneration: ProcessWorld['vmGeneration']): MemberSetup {
   const { clock, prng, rebuilds, schedule, failed, snapshotReceived } = ports
   const { cluster, logger } = host
   const config = configOf(host)
@@ -92,6 +93,7 @@ function setupOf(host: Host, ports: ProcessPorts): MemberSetup {
     events: stub({
       failed,
       snapshotReceived,
+      refusalEnded: snapshotReceived,
       roleChanged: ({ role, term }: MemberParts['broker']['log']['role']) => {
         cluster.note(`${host.name} is ${role} in term ${term}`)
         cluster.disturbed()
@@ -104,6 +106,7 @@ function setupOf(host: Host, ports: ProcessPorts): MemberSetup {
     platform: {
       seed: () => prng.uint32(),
       schedule,
+      vmGeneration,
       memory: processMemoryOf(host.member),
       indexStore: cluster.settings.year === undefined ? VOLATILE_INDEX : host.member.directory.indexStore,
     },

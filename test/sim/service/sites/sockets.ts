@@ -82,7 +82,7 @@ export class SocketNetwork {
     there(client, () => {
       const accept = this.#listeners.get(to)
       if (accept === undefined) return back(client, () => client.reset('ECONNREFUSED'))
-      const server = new SimSocket(back)
+      const server = Object.assign(new SimSocket(back), { remoteAddress: from })
       back(undefined, () => client.connected(server))
       server.connected(client)
       accept(server)

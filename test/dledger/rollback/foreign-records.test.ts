@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { logIndex } from '../../../src/base/brand.ts'
+import { encodeAppend } from '../../../src/dledger/peers/index.ts'
+import { SimGroup } from '../../support/sim-group.ts'
+
+/** Groups of one seed have the same leader and term, so only the bytes of their entries differ. */
+async function history(
+  text: string,
+  count: number,
+): Promise<{ group: SimGroup; appendOf: (index: number) => Promise<Uint8Array> }> {
+  const group = await SimGroup.start(3)
+  const leader = await group.leader()
+  for (let sent = 0; sent < count; sent++) await Promise.all([group.propose(leader, text), group.run(100)])
+  const appendOf = async (index: number): Promise<Uint8Array> => {
+    const { term } = leader.server.status
+    const [first, prevIndex] = [logIndex(index), logIndex(index - 1)]
+    const head = {
+      term,
+      prevIndex,
+      prevTerm: term,
+      commitIndex: prevIndex,
+      round: 1,
+      first,
+      last: first,
+      mayOvertake: false,
+    }
+    return Buffer.concat([
+      encodeAppend({ type: 'append', ...head }, 1),
+      await leader.log.readRecords(first, first, 0),
+    ])
+  }
+  return { group, appendOf }
+}
+
+test.each([
+  ['repeats a stored entry', 1, 2],
+  ['follows a stored entry', 1, 3],
+  ['follows an entry of the same step', 0, 3],
+])(
+  'a record of another history that %s leaves the member running and out of the group',
+  async (_, count, index) => {
+    const [{ group }, own, other] = [await history('a', count), await history('a', 1), await history('b', 2)]
+    const leader = await group.leader()
+    const [follower] = group.members.filter((member) => member !== leader)
+    for (const body of [await own.appendOf(2), await other.appendOf(index)])
+      follower.server.received(leader.id, body)
+    await group.run(50)
+    expect(follower.failure).toBeNull()
+    expect(follower.server.refusal).toContain('DATA LOSS')
+  },
+)
