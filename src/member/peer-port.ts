@@ -1,7 +1,7 @@
 /** Opens the peer port, and connects its traffic and its TLS settings to the parts of a member. */
 import { nodeId } from '../base/brand.ts'
 import { OwnRefusals } from '../dledger/peers/own-refusals.ts'
-import { SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
+import { ECHO_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
 import { confMismatch } from './group-name.ts'
 
@@ -20,6 +20,8 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
   await rollbacks.start()
   await link.guardWith(rollbacks)
   const refusals = new OwnRefusals()
+  link.calls.serve(ECHO_CALL, (bytes) => bytes)
+  link.transport.links.observer = parts.probation
   link.attach({
     onRaft: (from, body) => {
       if (founding.admitsRaft() && rollbacks.admitsRaft) broker.log.received(from, body)

@@ -65,6 +65,17 @@ export const MEMBERS_CALL: Call<ConfigurationAt, void> = {
   isServedInRecovery: true,
 }
 
+/** The reply is the request. It tests what a link carries. */
+export const ECHO_CALL: Call<Uint8Array, Uint8Array> = {
+  ...TO_PEER,
+  name: 'echo',
+  address: { envelope: 'peer', id: 27 },
+  request: BYTES,
+  reply: BYTES,
+  timeoutMs: 1_000,
+  channel: 'bulk',
+}
+
 /** Reply: u64 milliseconds since 1970 by the member's clock. */
 export const CLOCK_CALL: Call<void, Millis> = {
   ...TO_PEER,
@@ -111,7 +122,7 @@ export const SPACE_CALL: Call<void, DiskSpace> = {
 export const TESTIMONY_CALL: Call<Uint8Array, void> = {
   ...TO_PEER,
   name: 'testimony',
-  address: { envelope: 'peer', id: 31 },
+  address: { envelope: 'peer', id: 26 },
   request: BYTES,
   reply: EMPTY,
   timeoutMs: 3_000,
