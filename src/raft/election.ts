@@ -108,11 +108,9 @@ export function onPreVoteReply(core: Core, from: NodeId, message: PreVoteReply):
 /** A vote counts only in its own term, but even after the election timeout. */
 export function onVoteReply(core: Core, from: NodeId, message: VoteReply): void {
   if (core.votes === null || message.term !== core.term) return
-  // The requests have not left yet, so this vote answers an election that the node has forgotten.
-  if (!core.hardStateDurable) return
   if (core.role === 'candidate') return countVote(core, from, message)
   core.votes.count(from, message.granted, message.inDoubt === true)
-  if (core.votes.tally !== 'won' || !core.mayCampaign) return
+  if (core.votes.tally !== 'won' || !core.mayCampaign || !core.hardStateDurable) return
   core.role = 'candidate'
   becomeLeader(core)
 }
@@ -180,5 +178,5 @@ function countVote(core: Core, voter: NodeId, vote: Pick<VoteReply, 'granted' | 
   if (ballot.tally === 'open') return
   if (ballot.tally === 'lost') core.becomeFollower(core.term, 0, 'electionLost')
   else if (core.role === 'preCandidate') startVote(core, false, 'preVoteWon')
-  else becomeLeader(core)
+  else if (core.hardStateDurable) becomeLeader(core)
 }

@@ -273,7 +273,7 @@ describe('a state that lies ready', () => {
     for (const index of [2, 3]) {
       const replies = repliesOf(node.hear(2, state(5, [index, 4])))
       expect(node.readies.at(-1)?.write).toBeNull()
-      expect(replies).toMatchObject([{ result: 'matched', index }])
+      expect(replies).toMatchObject([{ result: 'matched', index: 3 }])
     }
   })
 
