@@ -6,6 +6,7 @@ import type { NameServerProcess } from '../../harness/name-server.ts'
 import { sleep } from '../../harness/wait.ts'
 import type { ImageDisks } from '../cluster/image-disks.ts'
 import type { Programs } from '../cluster/programs.ts'
+import { checkSingleHistory } from '../cluster/single-history.ts'
 import type { Throttle } from '../cluster/throttle.ts'
 import { runScript } from '../scripts.ts'
 import { HANG_MS } from '../verdict.ts'
@@ -66,11 +67,13 @@ export class FaultContext {
    */
   async settled(): Promise<number> {
     const end = performance.now() + HANG_MS
+    checkSingleHistory(this.cluster.members)
     let answeredMs = Number.POSITIVE_INFINITY
     for (;;) {
       const ended = this.ended().map((member) => `member ${member.id}`)
       if (ended.length > 0) throw new Error(`${ended.join(', ')} ended by itself\n${this.cluster.tails()}`)
       const states = await this.states()
+      if (states.some((state) => state?.role === 'refused')) checkSingleHistory(this.cluster.members)
       if (!states.includes(undefined)) answeredMs = Math.min(answeredMs, performance.now())
       const leaders = new Set(states.map((state) => state?.leaderId ?? 0))
       if (leaders.size === 1 && !leaders.has(0)) return Math.round(performance.now() - answeredMs)

@@ -6,7 +6,6 @@
 import { assert } from '../base/assert.ts'
 import { logIndex, term, type LogIndex, type NodeId, type Term } from '../base/brand.ts'
 import { Prng } from '../base/prng.ts'
-import type { Conflict } from './divergence.ts'
 import { Durability } from './durability.ts'
 import { Log } from './log.ts'
 import { founding, isVoterOf, Membership } from './membership.ts'
@@ -17,6 +16,7 @@ import { ROLE_REASONS, type RoleCause } from './role-causes.ts'
 import type { Rounds } from './rounds.ts'
 import type {
   ConfigurationAt,
+  Conflict,
   LinkVerdicts,
   Payload,
   RaftOptions,

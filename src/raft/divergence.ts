@@ -7,12 +7,6 @@ import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 import type { Core } from './core.ts'
 import type { AppendIn } from './types.ts'
 
-/** The log of `leader` (0 if unknown) differs from the local one at or before `index`. */
-export interface Conflict {
-  readonly leader: NodeId | 0
-  readonly index: LogIndex
-}
-
 /** Whether no log with an entry of `term` at `index` can contain the local entries up to `prefixIndex`. */
 export function contradicts({ log }: Core, prefixIndex: LogIndex, index: LogIndex, term: Term): boolean {
   if (index < log.base.index) return term > log.base.term

@@ -11,7 +11,6 @@ export {
 export { configurationRecordBytes, isJoint, votersOf } from './membership.ts'
 export { NOOP, NOOP_RECORD_BYTES, isNoop } from './noop.ts'
 export { Raft, TERM_MAX } from './raft.ts'
-export type { Conflict } from './divergence.ts'
 export type {
   AppendIn,
   AppendOut,
@@ -19,6 +18,7 @@ export type {
   ChangeOutcome,
   Configuration,
   ConfigurationAt,
+  Conflict,
   Entry,
   EntryMark,
   Envelope,

@@ -11,7 +11,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import type { LogIndex, NodeId } from '../base/brand.ts'
 import { abandonChange, endChange, leaveJoint, onChangeMembers } from './change.ts'
 import { Core } from './core.ts'
-import { type Conflict, contradicts } from './divergence.ts'
+import { contradicts } from './divergence.ts'
 import { onDoubt, settleDoubt } from './doubt.ts'
 import {
   isInContact,
@@ -32,6 +32,7 @@ import { isPossible, onInstallSnapshot, onSnapshotReported } from './snapshot.ts
 import { advanceTransfer, onTimeoutNow, onTransfer, tickTransfer } from './transfer.ts'
 import type {
   Configuration,
+  Conflict,
   EntryMark,
   InMessage,
   Input,

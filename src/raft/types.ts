@@ -318,6 +318,12 @@ export interface Ready {
   readonly readsRefused: readonly number[]
 }
 
+/** The log of `leader` (0 if unknown) differs from the local one at or before `index`. */
+export interface Conflict {
+  readonly leader: NodeId | 0
+  readonly index: LogIndex
+}
+
 /** A peer that lost acknowledged entries after the index `after`. */
 export interface PeerLoss {
   readonly peer: NodeId

@@ -37,6 +37,7 @@ import { isLazy } from './member.ts'
 import type { MemberClock } from './member-clock.ts'
 import type { Serve, MemberEnvironment } from './member-environment.ts'
 import { examineRows, machineIn, ownedBy, watched, watchedMachine } from './node-parts.ts'
+import { checkSingleHistory } from './single-history.ts'
 
 /** The time allowed for answering entries already in the log before leadership is transferred. */
 const HAND_OVER_MS = 1_000
@@ -393,7 +394,7 @@ export class NodeMember implements Watched {
         snapshotReceived: () => {
           if (this.#incarnation === incarnation) this.#world.renewed(this)
         },
-        roleChanged: () => undefined,
+        roleChanged: checkSingleHistory,
         leadingChanged: () => undefined,
         applied: () => undefined,
         failed: (error) => this.#failed(incarnation, error),

@@ -27,6 +27,7 @@ import type { Settings } from './settings.ts'
 import { Tally } from './tally.ts'
 import type { Trace } from './trace.ts'
 import type { ContactedMember, Workload } from './workload.ts'
+import { checkSingleHistory } from './single-history.ts'
 
 /** Milliseconds per time unit. */
 export const UNIT_MS = 10
@@ -250,6 +251,7 @@ export class World<Reply, Machine extends StateMachine<Reply>> {
     if (ready.reads.length > 0) this.marks.hit('read')
     if (ready.readsRefused.length > 0) this.marks.hit('read refused')
     // These disks lose confirmed writes only detectably, which puts the node in doubt.
+    checkSingleHistory(ready.roleChange)
     assert(ready.losses.length === 0, 'no peer is thought to have lost what it has', { losses: ready.losses })
     for (const { type } of transfers) if (type === 'givenUp') this.marks.hit('transfer given up')
     if (roleChange?.reason === 'the leader hands over to this node') this.marks.hit('transfer done')
