@@ -13,7 +13,11 @@ const LISTENER_KEYS = ['mqtt', 'amqp', 'remoting', 'metrics', 'console']
 export async function takeSnapshot(member: Member): Promise<string> {
   const snapshot = mkdtempSync(join(member.folder, 'snapshot-'))
   await member.signal('SIGSTOP')
-  await copy(member.dataFolder, snapshot).finally(() => member.signal('SIGCONT'))
+  try {
+    await copy(member.dataFolder, snapshot)
+  } finally {
+    await member.signal('SIGCONT')
+  }
   // On another machine, the lock would name a process of another boot.
   for (const name of readdirSync(snapshot)) if (/^lock\.\d/.test(name)) rmSync(join(snapshot, name))
   return snapshot

@@ -18,7 +18,12 @@ export interface MemberStatus {
   readonly formatLevel: number
   readonly formatLevelKnown: number
   readonly digests: readonly { readonly index: number; readonly digest: string }[]
-  readonly peers: readonly { readonly id: number; readonly connected: boolean; readonly refusal: string }[]
+  readonly peers: readonly {
+    readonly id: number
+    readonly connected: boolean
+    readonly refusal: string
+    readonly refusalCode?: { readonly code: string } | null
+  }[]
   readonly problems: readonly string[]
   readonly holdsFloatingAddress?: boolean
   readonly dedupeConflicts: number

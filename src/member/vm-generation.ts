@@ -11,11 +11,7 @@ const VMCLOCK = { magic: 'VCLK', flagsAt: 24, hasCounter: 1 << 8, counterAt: 104
 /** Throws CONFIG_INVALID. */
 export async function readVmGeneration(path: string): Promise<string> {
   try {
-    const file = await open(path, 'r')
-    const { buffer, bytesRead } = await file
-      .read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, null)
-      .finally(() => file.close())
-    if (bytesRead === 0) throw new Error('it is empty')
+    const buffer = await readHead(path)
     if (buffer.toString('latin1', 0, 4) !== VMCLOCK.magic)
       return createHash('sha256').update(buffer).digest('hex')
     if ((buffer.readUInt32LE(VMCLOCK.flagsAt) & VMCLOCK.hasCounter) === 0)
@@ -25,5 +21,16 @@ export async function readVmGeneration(path: string): Promise<string> {
     throw new BrokerError('CONFIG_INVALID', `vmGenerationFile ${path} is unusable: ${messageOf(cause)}`, {
       cause,
     })
+  }
+}
+
+async function readHead(path: string): Promise<Buffer> {
+  const file = await open(path, 'r')
+  try {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, null)
+    if (bytesRead === 0) throw new Error('it is empty')
+    return buffer
+  } finally {
+    await file.close()
   }
 }

@@ -204,9 +204,7 @@ export class Machine {
     }
     const vmGeneration = this.generation === undefined ? undefined : async () => String(this.generation)
     openProcess(stub(this.#host(failed)), ports, { sockets, checkTransaction: ignore, vmGeneration }).then(
-      (service) => {
-        if (!isOver) this.service = service
-      },
+      (service) => isOver || (this.service = service),
       failed,
     )
   }
