@@ -77,6 +77,9 @@ const HTTP = ['test/interop/http/*.test.ts']
 /** Backups in SeaweedFS. Only `.ci/run --full` runs them. */
 const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
 
+/** Separate, frozen and missing disks, and blocked log output. Only `.ci/run --full` runs them. */
+const HOST_FAULTS = ['test/host-faults/*.test.ts']
+
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
 
@@ -113,6 +116,7 @@ export default defineConfig({
           ...KUBERNETES,
           ...HTTP,
           ...OBJECT_STORAGE,
+          ...HOST_FAULTS,
           ...MIGRATION,
           ...DIFFERENTIAL,
           ...PROGRAMS,
@@ -133,6 +137,7 @@ export default defineConfig({
       project('kubernetes', 5, 1, { include: KUBERNETES }),
       project('http', 5, 1, { include: HTTP }),
       project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
+      project('host-faults', 5, 1, { include: HOST_FAULTS }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),

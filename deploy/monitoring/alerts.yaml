@@ -99,7 +99,9 @@ groups:
   - name: dledger-storage
     rules:
       - alert: DledgerDiskSpaceLow
-        expr: rocketmq_dledger_disk_free_bytes / rocketmq_dledger_disk_total_bytes < 0.1
+        expr: >-
+          rocketmq_dledger_disk_free_bytes / rocketmq_dledger_disk_total_bytes < 0.1
+          or min without (directory) (rocketmq_dledger_file_system_free_bytes / rocketmq_dledger_file_system_total_bytes) < 0.1
         for: 5m
         labels: { severity: warning }
         annotations:

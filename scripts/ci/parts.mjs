@@ -118,6 +118,7 @@ function campaigns() {
     part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
     part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
     part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
+    part('host-faults', 1800, `${LTS} ${VITEST} host-faults`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),
     part('differential', 1800, `${LTS} ${VITEST} differential`),
     part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),

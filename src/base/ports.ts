@@ -3,6 +3,7 @@
  * their own implementations and share all other code.
  */
 import type { Millis } from './brand.ts'
+import type { DirectorySpace } from './file-systems.ts'
 import type { Signal } from './signal.ts'
 
 /** `mono` measures durations; `wall` is the time of day. */
@@ -50,8 +51,8 @@ export interface Disk {
   rename(from: string, to: string): Promise<void>
   /** Makes creations, renames and removals in a directory durable (fsync of the directory). */
   syncFolder(folder: string): Promise<void>
-  /** Bytes that can still be written, and the size of the file system. */
-  space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>
+  /** Bytes that can still be written, and the size, of the log's file system and of any other one. */
+  space(): Promise<DirectorySpace>
 }
 
 /** A `Disk` that shows its subdirectories. Its `rename` also moves a directory, and fails with EXDEV between two mounts. */

@@ -29,7 +29,7 @@ export class AccessSetup {
   /** Called after a reload has changed `settings`. */
   onReload: (() => void) | undefined
   readonly #logger: Logger
-  readonly #auditFile: { readonly path: string; readonly log: OpenLogger } | undefined
+  readonly #auditFile: OpenLogger | undefined
 
   /** Throws CONFIG_INVALID if the recovery user or the audit file cannot be opened. */
   constructor({ auth, id, group }: BrokerConfig, clock: Clock, logger: Logger) {
@@ -38,9 +38,9 @@ export class AccessSetup {
     const path = auth.auditFile
     if (path !== undefined) {
       createPrivateFile(path)
-      this.#auditFile = { path, log: openLogger({ level: 'info', file: path, fields: { node: id, group } }) }
+      this.#auditFile = openLogger({ level: 'info', file: path, fields: { node: id, group } })
     }
-    this.audit = new AuditLog(clock, (this.#auditFile?.log.logger ?? logger).child({ part: 'audit' }))
+    this.audit = new AuditLog(clock, (this.#auditFile?.logger ?? logger).child({ part: 'audit' }))
   }
 
   /** A reload hook. The audit file is reopened at once, because rotation must not depend on the rest of the reload. */
@@ -58,13 +58,9 @@ export class AccessSetup {
   }
 
   #reopenAuditFile(): void {
-    if (this.#auditFile === undefined) return
-    try {
-      createPrivateFile(this.#auditFile.path)
-      this.#auditFile.log.reopen()
-    } catch (error) {
-      this.#logger.error({ error: messageOf(error) }, 'cannot reopen the audit file')
-    }
+    this.#auditFile?.reopen((error) =>
+      this.#logger.error({ error: messageOf(error) }, 'cannot reopen the audit file'),
+    )
   }
 }
 

@@ -83,7 +83,7 @@ export interface MemberParts extends Core {
   readonly groups: MemberBrokerGroups
   readonly connections: ConnectionMonitor
   readonly founding: FoundingGuard
-  readonly events: Pick<MemberEvents, 'groupNameDisputed'>
+  readonly events: Pick<MemberEvents, 'groupNameDisputed' | 'failed'>
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
   readonly setAside: SetAsideWatch

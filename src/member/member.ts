@@ -15,6 +15,7 @@ import { restFrontEnd } from '../frontends/http/front-end.ts'
 import type { RpcServer } from '../rpc/transport/server.ts'
 import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
+import { directoryWatch } from './directory-watch.ts'
 import { openPeerPort } from './peer-port.ts'
 import { hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
@@ -83,6 +84,7 @@ class Member implements RunningMember {
   #scrubbing: Promise<void> | undefined
   #background: Promise<unknown> | undefined
   #dismissal: Repeater | undefined
+  #directoryWatch: Repeater | undefined
   #isLeaving = false
 
   constructor(parts: MemberParts) {
@@ -95,6 +97,10 @@ class Member implements RunningMember {
     const stop = this.#stop.signal
     for (const open of entryPoints) frontEnds.add(open(parts))
     parts.memoryLimit.guard.start()
+    this.#directoryWatch = directoryWatch(parts.config.dataFolder, clock, (error) =>
+      parts.events.failed(error),
+    )
+    this.#directoryWatch.startNow()
 
     await openPeerPort(parts, stop)
     const { server, methods } = await openClientPort(parts)
@@ -195,6 +201,7 @@ class Member implements RunningMember {
     parts.setAside.rounds.stop()
     parts.recoveryPoint.rounds.stop()
     this.#dismissal?.stop()
+    this.#directoryWatch?.stop()
     link.stopRepairs()
     await this.#scrubbing
     await this.#handOver()

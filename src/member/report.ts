@@ -9,6 +9,7 @@ import { sizeLimitWarnings } from '../health/status/directory-size.ts'
 import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
+import { logOutputWarnings } from '../observe/logger.ts'
 import type { MemberParts } from './assemble.ts'
 import { standbyNotice } from '../routing/standby-clients.ts'
 
@@ -50,6 +51,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...problemsWith('messages-unreadable', broker.unreadable.warnings),
       ...problemsWith('memory-budget', budgetWarnings(broker.machine)),
       ...problemsWith('disk-forecast', parts.forecaster.warnings()),
+      ...problemsWith('log-output', logOutputWarnings()),
       ...problemsWith('size-limit', sizeLimitWarnings(broker)),
       ...problemsWith('defect', parts.monitoring.defects.warnings()),
       ...problemsWith('quota', quotaWarnings(parts.quotas, access.mode !== 'off')),

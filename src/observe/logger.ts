@@ -2,14 +2,13 @@
  * The `Logger` port over pino: one line of JSON for each event, in a file or on standard error. Lines are
  * written without waiting; what is still in memory is written when the process exits.
  */
-import { mkdirSync, openSync } from 'node:fs'
-import { dirname } from 'node:path'
-import { destination, pino, stdSerializers, stdTimeFunctions } from 'pino'
+import { pino, stdSerializers, stdTimeFunctions } from 'pino'
 import type { LogLevel } from '../config/config.ts'
 import type { Logger } from '../base/ports.ts'
+import { LogOutput } from './log-output.ts'
 import { isJournalConnected, withPriority } from './systemd-journal.ts'
 
-const STANDARD_ERROR = 2
+const outputs: LogOutput[] = []
 /**
  * What JSON leaves unescaped although it can forge or hide text in a terminal: DEL, the C1 controls, the bidirectional
  * controls and the Unicode line separators. They can occur only inside strings, so escaping keeps a line valid JSON.
@@ -31,27 +30,24 @@ export interface OpenLogger {
   readonly flush: () => void
   /** Which lines are written from now on, of this logger and of all its children. */
   readonly setLevel: (level: LogLevel) => void
-  /** Opens the file again by its path, after log rotation. If that fails, it throws and the old file stays in use. */
-  readonly reopen: () => void
+  /** Opens the file again by its path, after log rotation. If that fails, the old file stays in use. */
+  readonly reopen: (onFailure: (error: unknown) => void) => void
+  /** Ends all logs of this process. Resolves with false if a write still hangs after `msMax`. */
+  readonly sealAll: (msMax: number) => Promise<boolean>
 }
 
 /** Opens a log. Throws the error of the operating system when the file cannot be opened. */
 export function openLogger(options: LoggerOptions): OpenLogger {
   const { level, file, fields } = options
-  let target = openTarget(file)
-  const flush = (): void => {
-    try {
-      target.flushSync()
-    } catch {
-      // Rule: a log that cannot be written never stops the program; the disk guard tells of a full disk.
-    }
-  }
+  const output = new LogOutput(file, (lines) => logger.error({ lines }, 'log lines dropped'))
+  outputs.push(output)
+  const flush = (): void => output.flush()
   process.once('exit', flush)
   let least = LEVELS[level]
   const isJournal = file === undefined && isJournalConnected()
   const write = (line: string): void => {
     const text = line.replace(TERMINAL_CONTROLS, escaped)
-    target.write(isJournal ? withPriority(levelOf(text), text) : text)
+    output.write(isJournal ? withPriority(levelOf(text), text) : text)
   }
   const logger = pino(
     {
@@ -72,21 +68,20 @@ export function openLogger(options: LoggerOptions): OpenLogger {
   const setLevel = (to: LogLevel): void => {
     least = LEVELS[to]
   }
-  const reopen = (): void => {
-    if (file === undefined) return
-    const previous = target
-    target = openTarget(file)
-    // Ending writes the buffered lines and then closes the descriptor.
-    previous.end()
-  }
-  return { logger, flush, setLevel, reopen }
+  return { logger, flush, setLevel, sealAll, reopen: (onFailure) => output.reopen(onFailure) }
 }
 
-function openTarget(file: string | undefined): ReturnType<typeof destination> {
-  const target = destination({ dest: descriptorOf(file), sync: false })
-  // A full disk or a closed terminal must not end the process.
-  target.on('error', () => {})
-  return target
+/** One sentence for each log of this process that cannot be written. */
+export function logOutputWarnings(): string[] {
+  return outputs.flatMap(({ warning }) => warning ?? [])
+}
+
+export function droppedLogLines(): number {
+  return outputs.reduce((sum, { droppedLines }) => sum + droppedLines, 0)
+}
+
+async function sealAll(msMax: number): Promise<boolean> {
+  return !(await Promise.all(outputs.map((output) => output.seal(msMax)))).includes(false)
 }
 
 /** As pino numbers them. */
@@ -97,12 +92,6 @@ function levelOf(line: string): LogLevel {
   return (
     (['debug', 'warn', 'error'] as const).find((level) => line.startsWith(`{"level":"${level}"`)) ?? 'info'
   )
-}
-
-function descriptorOf(file: string | undefined): number {
-  if (file === undefined) return STANDARD_ERROR
-  mkdirSync(dirname(file), { recursive: true })
-  return openSync(file, 'a', 0o600)
 }
 
 /** Errors in the field `error` keep their stack; texts stay texts. */

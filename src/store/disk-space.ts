@@ -6,20 +6,23 @@
 import { execFile } from 'node:child_process'
 import { statfs } from 'node:fs/promises'
 import { promisify } from 'node:util'
+import type { FileSystemSpace } from '../base/file-systems.ts'
 
 const STAT_MS_MAX = 5_000
 /** A file system with blocks up to this size is taken to have no smaller fragments, which saves a child process. */
 const PLAIN_BLOCK_BYTES_MAX = 4096
 
-export interface DiskSpace {
-  /** Available to an unprivileged process. */
-  readonly freeBytes: number
-  readonly totalBytes: number
-}
+export type DiskSpace = FileSystemSpace
 
 /** The system queries about the file system of a path. */
 export interface SpaceSource {
-  statfs(path: string): Promise<{ readonly bavail: number; readonly blocks: number; readonly bsize: number }>
+  statfs(path: string): Promise<{
+    readonly bavail: number
+    readonly blocks: number
+    readonly bsize: number
+    readonly files?: number
+    readonly ffree?: number
+  }>
   /** `undefined` if the size cannot be determined. Rejects if the failure may be transient. */
   fragmentBytes(path: string): Promise<number | undefined>
 }
@@ -41,9 +44,13 @@ export function spaceReader(source: SpaceSource): (path: string) => Promise<Disk
     return fragment
   }
   return async (path) => {
-    const { bavail, blocks, bsize } = await source.statfs(path)
+    const { bavail, blocks, bsize, files = 0, ffree = 0 } = await source.statfs(path)
     const unitBytes = bsize <= PLAIN_BLOCK_BYTES_MAX ? bsize : ((await fragmentOf(path)) ?? bsize)
-    return { freeBytes: bavail * unitBytes, totalBytes: blocks * unitBytes }
+    return {
+      freeBytes: bavail * unitBytes,
+      totalBytes: blocks * unitBytes,
+      ...(files > 0 && { freeInodes: ffree }),
+    }
   }
 }
 

@@ -9,8 +9,9 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, rmdir, stat } from '
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { assert } from '../base/assert.ts'
+import type { DirectorySpace } from '../base/file-systems.ts'
 import type { DiskFile, FileSize, FolderDisk, OpenOptions } from '../base/ports.ts'
-import { diskSpace } from './disk-space.ts'
+import { directorySpace } from './directory-space.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { hasCode, ignoreMissing } from './has-code.ts'
 import { Semaphore } from './semaphore.ts'
@@ -117,8 +118,8 @@ export class NodeDisk implements FolderDisk {
     }
   }
 
-  async space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    return diskSpace(this.#root)
+  async space(): Promise<DirectorySpace> {
+    return directorySpace(this.#root)
   }
 
   #path(path: string): string {

@@ -41,6 +41,7 @@ export const PROBLEMS = {
   'job-failing': 'The background job `job` has failed `failures` times in a row',
   'memory-budget': 'A memory budget of the state machine is nearly used up',
   'disk-forecast': 'The disk is forecast to fill up',
+  'log-output': 'The log output or the audit file cannot be written',
   'size-limit': 'Other files keep the data directory above `retention.bytes`, or sends are slowed to keep it',
   defect: 'A request hit an internal error',
   quota: 'A quota needs attention',

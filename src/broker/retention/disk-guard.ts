@@ -4,8 +4,10 @@
  * free space, because a failed write stops the member.
  *
  * Members on one file system each count an equal share of its size and free space, so their reserves and quotas add up.
+ * If the data directory spans several file systems, each has the reserve, and the one with the least room decides.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { type FileSystem, fileSystemsOf, type FileSystemSpace } from '../../base/file-systems.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
@@ -16,6 +18,10 @@ const CHECK_EVERY_MS = 1_000
 export const LAST_SHARE = 1 / 16
 /** A member with less than this share of its reserve free gets no entries while the others form a majority. */
 export const SPARED_SHARE = 1 / 4
+/** Enough for the files that the tables, the index and the log create before sends have stopped. */
+const FREE_INODES_MIN = 64
+/** With fewer inodes, only this share of the reserve counts as free: the member is spared, and consumers continue. */
+const NO_INODES_SHARE = 3 / 16
 
 /**
  * What copies may take of a disk: all but the last reserve. Of a disk that something else has filled beyond that, they
@@ -48,6 +54,8 @@ export class DiskGuard {
   #freeBytes = Number.POSITIVE_INFINITY
   #refusedMono = Number.NEGATIVE_INFINITY
   #totalBytes = 0
+  #fileSystems: readonly FileSystem[] = []
+  #fullest: FileSystem | undefined
   readonly #checks: Repeater
 
   /** `unwrittenBytes` returns the size of the log entries that are still only in memory. */
@@ -69,6 +77,7 @@ export class DiskGuard {
     this.#checks = repeat(clock, CHECK_EVERY_MS, () => this.#check())
   }
 
+  /** The space of the file system with the least room. */
   get space(): { readonly freeBytes: number; readonly totalBytes: number; readonly reserveBytes: number } {
     return { freeBytes: this.#freeBytes, totalBytes: this.#totalBytes, reserveBytes: this.#reserveBytes }
   }
@@ -85,9 +94,29 @@ export class DiskGuard {
     return this.space
   }
 
-  /** The size of the disk; Infinity until it has been measured. */
+  /** This member's share of each file system, as last measured. */
+  get fileSystems(): readonly FileSystem[] {
+    return this.#fileSystems
+  }
+
+  get logSpace(): FileSystemSpace {
+    return this.#fileSystems.find(({ folders }) => folders.includes('log')) ?? this.space
+  }
+
+  /** A suffix for a sentence about `space`: which of several disks is meant, and whether it lacks inodes. Usually empty. */
+  get detail(): string {
+    const fullest = this.#fullest
+    if (fullest === undefined) return ''
+    const [folder] = fullest.folders
+    const name = folder === '.' ? 'the data directory' : `${folder}/`
+    if (this.#usableBytes(fullest) < fullest.freeBytes)
+      return ` (the disk of ${name} is out of inodes: see df -i)`
+    return this.#fileSystems.length > 1 ? ` (the disk of ${name})` : ''
+  }
+
+  /** The size of the log's disk; Infinity until it has been measured. */
   get totalBytes(): number {
-    return this.#totalBytes === 0 ? Number.POSITIVE_INFINITY : this.#totalBytes
+    return this.#totalBytes === 0 ? Number.POSITIVE_INFINITY : this.logSpace.totalBytes
   }
 
   get low(): boolean {
@@ -134,22 +163,45 @@ export class DiskGuard {
     if (!this.low) return
     const free = Math.floor(this.#freeBytes / 1048576)
     const reserve = Math.floor(this.#reserveBytes / 1048576)
-    throw new BrokerError('DISK_FULL', `the leader's disk has ${free} MiB left and keeps ${reserve} MiB`)
+    throw new BrokerError(
+      'DISK_FULL',
+      `the leader's disk has ${free} MiB left and keeps ${reserve} MiB${this.detail}`,
+    )
+  }
+
+  #usableBytes({ freeBytes, freeInodes = Number.POSITIVE_INFINITY }: FileSystem): number {
+    if (freeInodes >= FREE_INODES_MIN || this.#reserveBytes === 0) return freeBytes
+    return Math.min(freeBytes, Math.floor(NO_INODES_SHARE * this.#reserveBytes))
   }
 
   async #check(): Promise<void> {
     const wasLow = this.#measuredBytes < this.#reserveBytes
     const writtenBytesTotal = this.#appendedBytesTotal - this.#unwrittenBytes()
     try {
-      const { freeBytes, totalBytes } = await this.#disk.space()
-      this.#measuredBytes = Math.floor(freeBytes / this.#sharedBy)
+      this.#fileSystems = fileSystemsOf(await this.#disk.space()).map((one) => ({
+        ...one,
+        freeBytes: Math.floor(one.freeBytes / this.#sharedBy),
+        totalBytes: Math.floor(one.totalBytes / this.#sharedBy),
+      }))
+      this.#fullest = this.#fileSystems.reduce((least, one) =>
+        this.#usableBytes(one) < this.#usableBytes(least) ? one : least,
+      )
+      this.#measuredBytes = this.#usableBytes(this.#fullest)
       this.#freeBytes = Math.max(0, this.#measuredBytes - (this.#appendedBytesTotal - writtenBytesTotal))
-      this.#totalBytes = Math.floor(totalBytes / this.#sharedBy)
+      this.#totalBytes = this.#fullest.totalBytes
       this.health.clear()
     } catch (error) {
       this.health.failed(error)
     }
-    if (this.low && !wasLow) this.#logger.warn({ freeBytes: this.#freeBytes }, PHRASES.diskLow)
+    if (this.low && !wasLow)
+      this.#logger.warn(
+        {
+          freeBytes: this.#freeBytes,
+          directory: this.#fullest?.folders[0],
+          freeInodes: this.#fullest?.freeInodes,
+        },
+        PHRASES.diskLow,
+      )
     if (!this.low && wasLow) this.#logger.info({ freeBytes: this.#freeBytes }, PHRASES.diskFreed)
   }
 }

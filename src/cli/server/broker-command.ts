@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { processUser } from '../../store/file-owners.ts'
+import { refuseMissingDisks } from '../../store/missing-disks.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { detectMemoryLimit } from '../../store/memory-limit.ts'
 import { planMemory } from '../../base/memory/memory-plan.ts'
@@ -113,6 +114,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   }
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load: reload })
   await runServer(log, reloader, async (failed) => {
+    await refuseMissingDisks(config.dataFolder)
     const fault = ownershipFault(config.dataFolder, processUser())
     if (fault !== undefined) {
       logger.error(

@@ -58,11 +58,7 @@ export class Reloader<Config extends { readonly logLevel: LogLevel }> {
     const { log, keys, started, load } = this.#options
     const { logger } = log
     // Log rotation must work even while the configuration is invalid.
-    try {
-      log.reopen()
-    } catch (error) {
-      logger.error({ error: messageOf(error) }, 'cannot reopen the log file')
-    }
+    log.reopen((error) => logger.error({ error: messageOf(error) }, 'cannot reopen the log file'))
     let next: Loaded<Config>
     const steps: (() => void)[] = []
     try {

@@ -6,7 +6,6 @@
 import { setFlagsFromString } from 'node:v8'
 import type { ChildMessage } from '../../config/config.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/ports.ts'
 import { IdleRelease } from '../../member/memory/idle-release.ts'
 import { PROCESS_MEMORY } from '../../member/memory/process-memory.ts'
 import type { OpenLogger } from '../../observe/logger.ts'
@@ -22,6 +21,8 @@ import { reportResult } from '../../observe/result-file.ts'
 const STOP_MS_MAX = 4_000
 /** Time for the last message to reach the parent. */
 const PARENT_MS = 50
+/** How long an exit waits for a write to a log file. A process that has failed must not run for long. */
+const LOG_WAIT_MS = { stopped: 3_000, failed: 1_000 }
 /** A wrapper such as npm passes on its own copy of a Ctrl-C. */
 const SAME_SIGNAL_MS = 1_000
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
@@ -45,31 +46,33 @@ export function tellParent(message: ChildMessage): void {
 
 /** Starts the work, stays until it is told to stop, and ends the process. Never returns while it runs. */
 export async function runServer(
-  { logger, flush }: OpenLogger,
+  log: OpenLogger,
   reloader: { reload(): Promise<boolean> },
   start: (failed: (error: unknown) => void) => Promise<Running>,
 ): Promise<void> {
+  const { logger } = log
   tuneCollector()
   const failed = (error: unknown): void => {
     logger.error({ error }, 'the process cannot continue')
-    giveUp(error, flush)
+    giveUp(error, log)
   }
   process.on('uncaughtException', failed)
   process.on('unhandledRejection', failed)
   const reload = async (): Promise<void> =>
     reportResult((await reloader.reload()) ? EXIT.ok : EXIT.failed, logger)
-  process.on('SIGHUP', () => void reload().catch(failed))
+  // Log rotation scripts often send SIGUSR1, at which Node would open its debugger to every local user.
+  for (const signal of ['SIGHUP', 'SIGUSR1']) process.on(signal, () => void reload().catch(failed))
   let stop: (cutOff: NodeJS.Timeout) => void = () => undefined
   const stopped = new Promise<NodeJS.Timeout>((resolve) => {
     stop = resolve
   })
   const hurry = whenTold((reason) => {
     logger.info({ reason }, 'stopping')
-    stop(cutOffLater(logger, flush))
+    stop(cutOffLater(log))
   })
   const running = await start(failed).catch((error: unknown) => {
     note(`error: ${sentenceOf(error)}`)
-    giveUp(error, flush)
+    giveUp(error, log)
   })
   if (running === undefined) return
   new IdleRelease({
@@ -84,10 +87,11 @@ export async function runServer(
   reportResult(EXIT.ok, logger)
   clearTimeout(await stopped)
   await running.drain?.(hurry)
-  cutOffLater(logger, flush)
+  const cutOff = cutOffLater(log)
   await running.close()
+  clearTimeout(cutOff)
   logger.info({}, 'stopped')
-  leave(0, flush)
+  await leave(0, log)
 }
 
 /** Call it after the code has loaded: once a flag changes, V8 rejects the precompiled code of Node's own modules. */
@@ -120,19 +124,19 @@ function whenTold(told: (reason: string) => void): AbortSignal {
 }
 
 /** Ends the process after `STOP_MS_MAX`, unless the timer is cleared. */
-function cutOffLater(logger: Logger, flush: () => void): NodeJS.Timeout {
+function cutOffLater(log: OpenLogger): NodeJS.Timeout {
   return setTimeout(() => {
-    logger.error({}, 'stopping took too long')
-    leave(1, flush)
+    log.logger.error({}, 'stopping took too long')
+    void leave(1, log)
   }, STOP_MS_MAX).unref()
 }
 
 /** Tells the parent why and ends the process. */
-function giveUp(error: unknown, flush: () => void): void {
+function giveUp(error: unknown, log: OpenLogger): void {
   const code = error instanceof BrokerError ? error.code : 'FAILED'
   tellParent({ type: 'failed', code, message: messageOf(error) })
   // The message to the parent is written by then.
-  setTimeout(() => leave(serverExitCodeOf(error), flush), PARENT_MS)
+  setTimeout(() => void leave(serverExitCodeOf(error), log), PARENT_MS)
 }
 
 /** systemd must retry a member whose directory is locked, for example by a backup. Elsewhere that refusal is final. */
@@ -141,7 +145,11 @@ function serverExitCodeOf(error: unknown): number {
   return isLocked && isJournalConnected() ? EXIT.failed : exitCodeOf(error)
 }
 
-function leave(code: number, flush: () => void): never {
-  flush()
-  process.exit(code)
+async function leave(code: number, log: OpenLogger): Promise<never> {
+  // A later failure is usually a consequence of the first one.
+  process.exitCode ??= code
+  const isSettled = await log.sealAll(code === EXIT.ok ? LOG_WAIT_MS.stopped : LOG_WAIT_MS.failed)
+  // `process.exit` would wait for the thread whose write hangs.
+  if (!isSettled) process.kill(process.pid, 'SIGKILL')
+  process.exit()
 }

@@ -1,10 +1,12 @@
 /**
  * The disk space that a start needs, for the lock and for LevelDB's recovery. A running member sets it aside in the file
- * `ballast`. A start on a full disk deletes that file, and then, as far as necessary, files that hold no data of their own.
+ * `ballast`, on each of its file systems. A start on a full disk deletes that file, and then, as far as necessary, the files
+ * on that disk that hold no data of their own.
  */
 import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
 import { messageOf } from '../../base/errors.ts'
+import { fileSystemsOf, spaceOf, STORE_FOLDERS } from '../../base/file-systems.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { FailStop } from './fail-stop.ts'
@@ -33,7 +35,10 @@ export async function keepBallast(options: BallastOptions, signal: AbortSignal):
   const { disk, reserveBytes, clock, logger } = options
   while (!signal.aborted) {
     try {
-      if (!(await lacks(disk, reserveBytes + 2 * BALLAST_BYTES))) return await writeBallast(disk)
+      const all = fileSystemsOf(await disk.space())
+      const roomy = all.filter(({ freeBytes }) => freeBytes >= reserveBytes + 2 * BALLAST_BYTES)
+      for (const { folders } of roomy) await writeBallast(disk, folders[0])
+      if (roomy.length === all.length) return
     } catch (error) {
       rethrowInvariant(error)
       logger.warn({ error: messageOf(error) }, 'ballast not written')
@@ -45,7 +50,10 @@ export async function keepBallast(options: BallastOptions, signal: AbortSignal):
 /** Runs before the directory is locked, so it deletes only files that a running member can lose. */
 export async function makeRoomForLock(disk: Disk): Promise<void> {
   if (!(await isFullDirectory(disk, BALLAST_BYTES))) return
-  if ((await disk.list('.')).includes(BALLAST)) await disk.remove(BALLAST)
+  for (const folder of ['.', ...STORE_FOLDERS]) {
+    if ((await disk.list(folder)).includes(BALLAST) && (await lacks(disk, folder, BALLAST_BYTES)))
+      await disk.remove(ballastPath(folder))
+  }
   await removeSegmentIndexes(disk, LOCK_BYTES)
 }
 
@@ -55,7 +63,7 @@ export async function makeRoomForStart(
   removeMessageIndex: () => Promise<void>,
 ): Promise<void> {
   if (!(await isFullDirectory(disk, START_BYTES))) return
-  await removeMessageIndex()
+  if (await lacks(disk, 'index', START_BYTES)) await removeMessageIndex()
   await cutUnfinishedRecord(disk, clock)
   await removeSegmentIndexes(disk, START_BYTES)
   logger.warn({ ...(await disk.space()) }, 'the disk is full: indexes were deleted and will be rebuilt')
@@ -63,15 +71,20 @@ export async function makeRoomForStart(
 
 /** Nothing is deleted from a directory that no member has used. */
 async function isFullDirectory(disk: Disk, neededBytes: number): Promise<boolean> {
-  return (await disk.list('.')).includes(META_PATH) && lacks(disk, neededBytes)
+  if (!(await disk.list('.')).includes(META_PATH)) return false
+  return fileSystemsOf(await disk.space()).some(({ freeBytes }) => freeBytes < neededBytes)
 }
 
-async function lacks(disk: Disk, bytes: number): Promise<boolean> {
-  return (await disk.space()).freeBytes < bytes
+async function lacks(disk: Disk, folder: string, bytes: number): Promise<boolean> {
+  return spaceOf(await disk.space(), folder).freeBytes < bytes
 }
 
-async function writeBallast(disk: Disk): Promise<void> {
-  const file = await disk.open(BALLAST, { create: true })
+function ballastPath(folder: string): string {
+  return folder === '.' ? BALLAST : `${folder}/${BALLAST}`
+}
+
+async function writeBallast(disk: Disk, folder: string): Promise<void> {
+  const file = await disk.open(ballastPath(folder), { create: true })
   try {
     // Random bytes take their full size on a file system that compresses.
     if ((await file.size()) < BALLAST_BYTES) await file.write([randomBytes(BALLAST_BYTES)], 0)
@@ -84,7 +97,7 @@ async function writeBallast(disk: Disk): Promise<void> {
 async function removeSegmentIndexes(disk: Disk, neededBytes: number): Promise<void> {
   for (const name of await disk.list(LOG_FOLDER)) {
     if (!name.endsWith('.index')) continue
-    if (!(await lacks(disk, neededBytes))) return
+    if (!(await lacks(disk, LOG_FOLDER, neededBytes))) return
     await disk.remove(`${LOG_FOLDER}/${name}`)
   }
 }

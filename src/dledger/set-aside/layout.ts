@@ -6,8 +6,8 @@
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { FolderDisk } from '../../base/ports.ts'
 
-/** Each may be a link or a mount point. `tls` is not among them, because clients trust its certificate. */
-export const STORE_FOLDERS: readonly string[] = ['log', 'tables', 'index']
+export { STORE_FOLDERS } from '../../base/file-systems.ts'
+
 /** The suffix of a copy into which a whole directory is being moved. Release 0.3.0 uses it too. */
 export const PART_SUFFIX = '.part'
 /** The suffix of a copy into which the end of a log is being moved. */

@@ -14,6 +14,7 @@ import { z } from 'zod'
 import { type LogIndex, logPosition } from '../../base/brand.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { spaceOf } from '../../base/file-systems.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { Clock, Disk, FolderDisk, Logger } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
@@ -145,7 +146,7 @@ async function planCut(member: CutMember, log: OfflineLog, last: LogIndex): Prom
     shared.push(segmentPath(start))
   let bytes = 0
   for (const path of shared) bytes += await sizeOf(disk, path)
-  if ((await disk.space()).freeBytes >= ROOM_FACTOR * bytes) {
+  if (spaceOf(await disk.space(), '.').freeBytes >= ROOM_FACTOR * bytes) {
     const movedPosition = Math.ceil(forkPosition / segmentBytes) * segmentBytes
     const cut = { keptPosition: forkPosition, movedPosition, movesCheckpoint: isCheckpointCut }
     return { cut: { version: 1, ...cut }, base, shared }

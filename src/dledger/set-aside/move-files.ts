@@ -7,8 +7,9 @@ const MISSING_FILE = 'no-such-file'
 /** Files that hold no data of their own, by directory, in the order in which a full disk loses them. */
 const EXPENDABLE: readonly (readonly [folder: string, name: RegExp])[] = [
   ['.', /^ballast$/],
+  ['log', /^ballast$/],
   ['index', /^/],
-  ['tables', /^LOG(?:\.old)?$/],
+  ['tables', /^(?:ballast|LOG(?:\.old)?)$/],
   ['log', /^scrub$|\.index$/],
 ]
 

@@ -47,7 +47,7 @@ export class StorageGauges {
       gauge(
         'size_bytes',
         'Used space of the file system.',
-        diskGuard.space.totalBytes - diskGuard.space.freeBytes,
+        diskGuard.logSpace.totalBytes - diskGuard.logSpace.freeBytes,
       ),
       gauge('flush_behind_bytes', 'Log bytes that are not yet durable.', behind(durableIndex)),
       gauge('dispatch_behind_bytes', 'Log bytes that are not yet applied.', behind(machine.appliedIndex)),

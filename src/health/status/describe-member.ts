@@ -109,7 +109,7 @@ export function describeMember(
   const members = memberAddresses(facts)
   const peers = peerStates(facts)
   const sendRefusal = broker.diskGuard.low
-    ? "the leader's disk is nearly full"
+    ? `the leader's disk is nearly full${broker.diskGuard.detail}`
     : (broker.groupSpace.refusal ?? facts.memoryRefusal)
   const backupMs = lastBackupMs(broker.machine)
   const brokerGroups = recordedGroups(facts.links)
@@ -296,12 +296,18 @@ function diskProblems({ broker, members }: MemberFacts): Problem[] {
   if (!log.leading) {
     if (!diskGuard.low) return []
     return [
-      { code: 'disk-low', text: 'the disk is nearly full: this member stops replicating before it fills up' },
+      {
+        code: 'disk-low',
+        text: `the disk is nearly full: this member stops replicating before it fills up${diskGuard.detail}`,
+      },
     ]
   }
   const problems: Problem[] = []
   if (diskGuard.low)
-    problems.push({ code: 'disk-refuses-sends', text: 'the disk is nearly full: sends are refused' })
+    problems.push({
+      code: 'disk-refuses-sends',
+      text: `the disk is nearly full: sends are refused${diskGuard.detail}`,
+    })
   if (groupSpace.refusal !== null)
     problems.push({ code: 'disk-refuses-sends', text: `sends are refused: ${groupSpace.refusal}` })
   if (problems.length > 0) {

@@ -77,14 +77,23 @@ export class DiskForecaster {
     if (first === undefined || last === undefined || this.#samples.length < SAMPLES_MIN) return undefined
     const bytesPerMs = (last.end - first.end) / (last.mono - first.mono)
     const { start, end, segmentBytes } = broker.log.retained.span
-    const { freeBytes, reserveBytes } = broker.diskGuard.space
+    const { space, fileSystems, low } = broker.diskGuard
     const { hours, bytes } = retention()
     const { tableBytes, indexBytes, checkpointBytes } = broker.directory.parts
     // The tables, the index and the checkpoint are assumed to grow with the log, so the log gets only its share of the room.
     const logBytes = Math.max(end - start, segmentBytes)
     const share = logBytes / (logBytes + tableBytes + indexBytes + checkpointBytes)
+    const sizes: Record<string, number> = {
+      log: logBytes + checkpointBytes,
+      tables: tableBytes,
+      index: indexBytes,
+    }
+    const rooms = fileSystems.map(({ folders, freeBytes }) => {
+      const growingBytes = folders.reduce((sum, folder) => sum + (sizes[folder] ?? 0), 0)
+      return (logBytes / Math.max(1, growingBytes)) * (freeBytes - space.reserveBytes)
+    })
     const fullInMs = timeUntilFull({
-      roomBytes: share * (freeBytes - reserveBytes),
+      roomBytes: low ? 0 : Math.min(...rooms),
       logBytes: end - start,
       segmentBytes,
       bytesPerMs,

@@ -1,4 +1,5 @@
 /** A member's own metrics, with the prefix `rocketmq_dledger_`. */
+import { droppedLogLines } from '../../observe/logger.ts'
 import { logIndex } from '../../base/brand.ts'
 import type { Counter } from '../../base/health/metrics.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/api/state.ts'
@@ -326,10 +327,27 @@ function backupOverdue({ broker, clock }: MemberFacts): Family {
 
 function processGauges({ broker, clock, startedMono, indexBehind }: MemberFacts): readonly Family[] {
   const { freeBytes, totalBytes } = broker.diskGuard.space
+  const byDirectory = (field: 'freeBytes' | 'totalBytes'): Sample<number>[] =>
+    broker.diskGuard.fileSystems.map((one) => ({ labels: { directory: one.folders[0] }, value: one[field] }))
   return [
     gauge('index_behind_messages', 'Messages that are not yet in the message index.', indexBehind()),
-    gauge('disk_free_bytes', 'Free space on the disk of the data directory.', freeBytes),
-    gauge('disk_total_bytes', 'The size of the disk of the data directory.', totalBytes),
+    gauge('disk_free_bytes', 'Free space on the fullest disk of the data directory.', freeBytes),
+    gauge('disk_total_bytes', 'The size of the fullest disk of the data directory.', totalBytes),
+    gauge(
+      'file_system_free_bytes',
+      'Free space on each disk of the data directory.',
+      byDirectory('freeBytes'),
+    ),
+    gauge(
+      'file_system_total_bytes',
+      'The size of each disk of the data directory.',
+      byDirectory('totalBytes'),
+    ),
+    counter(
+      'log_lines_dropped_total',
+      'Log and audit lines that a blocked output has lost.',
+      droppedLogLines(),
+    ),
     gauge('uptime_seconds', 'Uptime of this process.', (clock.mono() - startedMono) / 1000),
     {
       type: 'gauge',

@@ -1,19 +1,20 @@
 /** `data set-aside`: empties the data directory of a stopped member, and keeps its contents in a copy. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, lstatSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { symlink } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { rethrowInvariant } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { spaceOf } from '../../base/file-systems.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import { META_PATH } from '../../dledger/log/files/meta-store.ts'
 import { SYNCED_MARK_PATH } from '../../dledger/log/files/synced-mark.ts'
 import { readIdentity } from '../../dledger/membership/identity-store.ts'
 import { describeCopy, partsOnOtherDisks } from '../../dledger/set-aside/copy-list.ts'
-import { STORE_FOLDERS } from '../../dledger/set-aside/layout.ts'
 import { isDiskFull } from '../../dledger/set-aside/move-files.ts'
 import { setAside } from '../../dledger/set-aside/set-aside.ts'
 import { FolderLock, KERNEL_LOCK, refuseInUse } from '../../store/folder-lock.ts'
+import { refuseMissingDisks } from '../../store/missing-disks.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -43,7 +44,8 @@ export async function setAsideDirectory(
   options: SetAsideOptions = {},
 ): Promise<SetAsideResult> {
   const directory = resolve(given)
-  for (const folder of ['.', ...STORE_FOLDERS]) refuseBrokenLink(join(directory, folder))
+  // The data on a missing disk would meet the next member when the disk is mounted again.
+  await refuseMissingDisks(directory)
   if (!existsSync(directory)) return NOTHING
   createPrivateFiles()
   using _ownership = keepOwnership(directory)
@@ -59,17 +61,12 @@ export async function setAsideDirectory(
   return { path, bytes: (await describeCopy(path)).bytes }
 }
 
-/** The data behind such a link would meet the next member when its disk is mounted again. */
-function refuseBrokenLink(path: string): void {
-  if (existsSync(path) || lstatSync(path, { throwIfNoEntry: false }) === undefined) return
-  throw new BrokerError('FOLDER_REFUSED', `${path} is a link to nothing: mount its disk, or remove the link.`)
-}
-
 /** The lock needs disk space. Where it cannot be taken for that reason, no member can start either. */
 async function lockIfRoom(directory: string, disk: NodeDisk): Promise<AsyncDisposable | undefined> {
   const unlessFull = async (error: unknown): Promise<undefined> => {
     const isRefused = error instanceof BrokerError && error.code === 'FOLDER_REFUSED'
-    if (isRefused || !(isDiskFull(error) || (await disk.space()).freeBytes < LOCK_BYTES)) throw error
+    if (isRefused || !(isDiskFull(error) || spaceOf(await disk.space(), '.').freeBytes < LOCK_BYTES))
+      throw error
     return undefined
   }
   const lock = await FolderLock.take(directory).catch(unlessFull)

@@ -1,6 +1,7 @@
 /** Reads the state of the hosts. It changes nothing, and no private key leaves a host. */
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
+import { STORE_FOLDERS } from '../../base/file-systems.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import {
   BACKUP_UNIT,
@@ -51,8 +52,10 @@ export interface HostFacts {
   readonly identities: ReadonlyMap<string, MemberIdentity>
   /** The groups whose identity file is unreadable. */
   readonly damaged: ReadonlySet<string>
-  /** By data directory, the mount point of its file system. The directory need not exist. */
+  /** By data directory and store directory, the mount point of its file system. The directory need not exist. */
   readonly mounts: ReadonlyMap<string, string>
+  /** By store directory that is a symbolic link, its absolute target. */
+  readonly links?: ReadonlyMap<string, string>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
   readonly lacksGroupsDisk: boolean
   /** Missing for a host that was not observed. */
@@ -115,6 +118,12 @@ ${set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, nam
 for data in ${set.groups.map(({ name }) => dataDirectoryOf(set, name)).join(' ')}; do
   path=$data; until [ -e "$path" ]; do path=$(dirname "$path"); done
   mount=$(findmnt --noheadings --output TARGET --target "$path/" | tail -n 1 | base64 -w0); echo "mount $data $mount"
+  for store in $data/{${STORE_FOLDERS.join(',')}}; do
+    path=$(readlink -m $store)
+    if [ -L $store ]; then echo "link $store $(printf %s "$path" | base64 -w0)"; fi
+    until [ -e "$path" ]; do path=$(dirname "$path"); done
+    mount=$(findmnt --noheadings --output TARGET --target "$path/" | tail -n 1 | base64 -w0); echo "mount $store $mount"
+  done
 done
 ${floatingAddressScript(set, host)}
 echo end facts`
@@ -143,6 +152,7 @@ export function parseFacts(set: HostSet, host: string, output: string): HostFact
     identities: new Map(identities.flatMap(([group, identity]) => (identity ? [[group, identity]] : []))),
     damaged: new Set(identities.flatMap(([group, identity]) => (identity ? [] : group))),
     mounts: new Map(entries('mount').map(([data, mount]) => [data, mount.trimEnd()])),
+    links: new Map(entries('link')),
     lacksGroupsDisk: names('lacks').includes('groups-disk'),
     fitness: parseFitness(output),
     failoverFaults: floatingAddressFaults(set, host, output),

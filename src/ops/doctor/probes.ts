@@ -17,6 +17,8 @@ import type { NameServerCalls } from '../../rpc/generated/namesrv-types.ts'
 import { processDescriptors } from '../../rpc/limits/file-descriptors.ts'
 import { interfaceFor } from '../../frontends/classic/failover/address-movers.ts'
 import { type DiskSpace, diskSpace } from '../../store/disk-space.ts'
+import { directorySpace } from '../../store/directory-space.ts'
+import { refuseMissingDisks } from '../../store/missing-disks.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { portOwner } from '../dev/port-check.ts'
 import { memberUser, ownershipFault } from '../member/member-user.ts'
@@ -75,6 +77,8 @@ export interface Probes {
   existingDirectory(path: string): Promise<Probed<string>>
   /** Describes the files in a data directory that the member's user cannot use, if there are any. */
   ownership(directory: string): Promise<Probed<ReturnType<typeof ownershipFault>>>
+  /** The store directories that are on other file systems, one for each. Fails if a disk is not mounted. */
+  otherDisks(directory: string): Promise<Probed<readonly string[]>>
   /** The durations of appends with fdatasync, in milliseconds and ascending. */
   syncTimes(directory: string): Promise<Probed<readonly number[]>>
   space(directory: string): Promise<Probed<DiskSpace & { readonly isInMemory: boolean }>>
@@ -108,6 +112,12 @@ export const SYSTEM_PROBES: Probes = {
   nameServer: (address) => bounded((signal) => askNameServer(address, signal)),
   existingDirectory: (path) => bounded(() => existingDirectory(path)),
   ownership: (directory) => bounded(async () => ownershipFault(directory, memberUser(directory))),
+  otherDisks: (directory) =>
+    bounded(async () => {
+      await refuseMissingDisks(directory)
+      const { fileSystems = [] } = (await directorySpace(directory).catch(() => undefined)) ?? {}
+      return fileSystems.flatMap(({ folders: [folder] }) => (folder === '.' ? [] : join(directory, folder)))
+    }),
   syncTimes: (directory) => bounded(() => syncTimes(directory)),
   space: (directory) =>
     bounded(async () => ({

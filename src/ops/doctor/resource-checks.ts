@@ -30,19 +30,33 @@ export async function checkDisk(config: BrokerConfig, probes: Probes): Promise<F
   if (ownership.ok && ownership.value !== undefined) {
     findings.push(about('directory', dataFolder).failure(ownership.value.message, ownership.value.advice))
   }
-  const space = await probes.space(directory.value)
-  if (!space.ok)
-    return [...findings, about('space', dataFolder).warning(space.reason, 'check the file system with df')]
-  if (space.value.isInMemory) {
-    findings.push(
-      about('directory', dataFolder).warning(
-        'the file system is in memory, so a reboot erases it',
-        'set "data" to a directory on a disk',
-      ),
-    )
+  findings.push(...(await checkFileSystem(config, dataFolder, directory.value, probes)))
+  const others = await probes.otherDisks(dataFolder)
+  if (!others.ok)
+    return [
+      ...findings,
+      about('directory', dataFolder).failure(others.reason, 'check the mounts with findmnt'),
+    ]
+  for (const path of others.value) {
+    findings.push(await checkSync({ ...config, dataFolder: path }, path, probes))
+    findings.push(...(await checkFileSystem(config, path, path, probes)))
   }
-  const shareBytes = Math.floor(space.value.freeBytes / (config.log.diskSharedBy ?? 1))
-  return [...findings, checkSpace(dataFolder, shareBytes, config.log)]
+  return findings
+}
+
+/** `directory` is `subject`, or its nearest ancestor that exists. */
+async function checkFileSystem(
+  { log }: BrokerConfig,
+  subject: string,
+  directory: string,
+  probes: Probes,
+): Promise<Finding[]> {
+  const space = await probes.space(directory)
+  if (!space.ok) return [about('space', subject).warning(space.reason, 'check the file system with df')]
+  const room = checkSpace(subject, Math.floor(space.value.freeBytes / (log.diskSharedBy ?? 1)), log)
+  if (!space.value.isInMemory) return [room]
+  const message = 'the file system is in memory, so a reboot erases it'
+  return [about('directory', subject).warning(message, 'set "data" to a directory on a disk'), room]
 }
 
 /** Compares free space with the reserve, below which a member refuses sends. */

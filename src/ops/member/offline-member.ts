@@ -21,6 +21,7 @@ import { openLogger } from '../../observe/logger.ts'
 import { processUser } from '../../store/file-owners.ts'
 import { FolderLock } from '../../store/folder-lock.ts'
 import { LevelKv } from '../../store/level-kv.ts'
+import { refuseMissingDisks } from '../../store/missing-disks.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { createPrivateFiles, restrictDataDirectory } from '../../store/private-files.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -48,6 +49,7 @@ export async function withDirectory<T>(
   config: BrokerConfig,
   use: (directory: LockedDirectory) => Promise<T>,
 ): Promise<T> {
+  await refuseMissingDisks(config.dataFolder)
   createPrivateFiles()
   using _ownership = keepOwnership(config.dataFolder)
   const lock = await FolderLock.take(config.dataFolder)

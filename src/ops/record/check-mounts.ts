@@ -1,4 +1,5 @@
 /** Distinguishes a data disk that is not mounted from one that is empty. Pure. */
+import { STORE_FOLDERS } from '../../base/file-systems.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { refuse } from '../deploy/plan/plan-group.ts'
 import { brokerUnitOf, dataDirectoryOf, type HostSet } from '../deployment/host-set.ts'
@@ -33,10 +34,20 @@ export function mountFault(
   recorded: Mounts,
 ): string | undefined {
   const data = dataDirectoryOf(set, group)
-  const found = facts.get(host)?.mounts.get(data)
-  const expected = recorded[host]?.[data] ?? presumedMount(set, group, host, facts)
-  if (found === undefined || expected === undefined || isWithin(found, expected)) return undefined
-  return `${host}: ${expected} is not mounted, so ${data} is on the file system ${found}`
+  const faultOf = (path: string, expected: string | undefined): string | undefined => {
+    const found = facts.get(host)?.mounts.get(path)
+    if (found === undefined || expected === undefined || isWithin(found, expected)) return undefined
+    return `${host}: ${expected} is not mounted, so ${path} is on the file system ${found}`
+  }
+  const own = recorded[host] ?? {}
+  // A store directory that was on the data disk may move to any other one.
+  const separate = STORE_FOLDERS.map((folder) => `${data}/${folder}`).filter(
+    (path) => own[path] !== own[data],
+  )
+  return (
+    faultOf(data, own[data] ?? presumedMount(set, group, host, facts)) ??
+    separate.flatMap((path) => faultOf(path, own[path]) ?? [])[0]
+  )
 }
 
 /** The mounts of `hosts`. A host that was not observed keeps those of `recorded`. */

@@ -35,7 +35,7 @@ const RECORD = z.object({
   groups: z.record(z.string(), z.object({ clusterId: ID, state: z.enum(['joining', 'founded']) })),
   /** The root ids of the clusters that a restore has replaced. */
   replacedClusterIds: z.array(ID),
-  /** By host and data directory, the mount point of the directory. */
+  /** By host and data or store directory, the mount point of the directory. */
   mounts: z.record(z.string(), z.record(z.string(), z.string())),
   unfinished: z.object({
     deploy: z.literal(true).optional(),

@@ -18,7 +18,7 @@ export type Copy = z.output<typeof COPY>
 export interface Room {
   /** Free on the disk of the log. */
   readonly freeBytes: number
-  /** The present data, without the copies. */
+  /** The present data on that disk, without the copies. Above 0 if any disk has data. */
   readonly usedBytes: number
   readonly copies: readonly Copy[]
 }
@@ -27,15 +27,16 @@ export interface Room {
 export function roomScript(data: string): string {
   return `\
 data=${shellWord(data)} used=0
+log=$data/log; until [ -e "$log" ]; do log=$(dirname "$log"); done
 for name in log tables index; do
   [ -d "$data/$name" ] && ls -A "$data/$name/" | grep -vxE 'lost.found|before-.*' >/dev/null || continue
+  if [ "$(stat -c %d "$data/$name/")" != "$(stat -c %d "$log/")" ]; then used=$((used + 1)); continue; fi
   used=$((used + $(du -sk --exclude='before-*' "$data/$name/" 2>/dev/null | cut -f 1 || true)))
 done
 for path in "$data"/before-*; do
   [ ! -d "$path" ] || echo "copy $(du -skL "$path" 2>/dev/null | cut -f 1 || true) \${path##*/}"
 done
-path=$data/log; until [ -e "$path" ]; do path=$(dirname "$path"); done
-echo "$(df -Pk "$path/" | awk 'NR == 2 { print $4 }') $used"`
+echo "$(df -Pk "$log/" | awk 'NR == 2 { print $4 }') $used"`
 }
 
 export function parseRoom(output: string): Room {

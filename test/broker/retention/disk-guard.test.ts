@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { DiskGuard } from '../../../src/broker/retention/disk-guard.ts'
+import { withLogDisk } from '../../support/log-disk.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
 
@@ -76,3 +77,22 @@ test('a measurement does not free the space of appends that have not reached the
   expect(await measuring).toMatchObject({ freeBytes: 1_000 })
   expect(guard.admit(4_000, 4_000)).toBe(false)
 })
+
+test.each([
+  [{}, { freeBytes: 900 }, [900, 50_000, ' (the disk of log/)']],
+  [{ freeBytes: 900 }, {}, [900, 9_000, ' (the disk of the data directory)']],
+  [{}, { freeInodes: 63 }, [300, 50_000, ' (the disk of log/ is out of inodes: see df -i)']],
+])(
+  'the disk with the least room decides, and quotas use the log disk: data %j, log %j',
+  async (data, log, expected) => {
+    const disk = withLogDisk(
+      new SimDisk(),
+      { freeBytes: 8_000, totalBytes: 9_000, ...data },
+      { freeBytes: 40_000, totalBytes: 50_000, ...log },
+    )
+    const guard = new DiskGuard(disk, 1_600, new ManualClock(), new QuietLogger())
+    const { freeBytes, totalBytes } = await guard.currentSpace()
+    expect([freeBytes, totalBytes, guard.detail]).toEqual(expected)
+    expect([guard.low, guard.totalBytes]).toEqual([true, 50_000])
+  },
+)

@@ -3,6 +3,7 @@ import { DiskForecaster, type LogOutlook, timeUntilFull } from '../../../src/hea
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { exposition } from '../../../src/observe/prometheus.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
+import { withLogDisk } from '../../support/log-disk.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 
 /** A log at its steady size: 1,000 ms of 1 byte per ms. */
@@ -66,6 +67,16 @@ test('a member warns once it knows that its disk fills soon, until retention pre
     folder === 'index' ? [{ name: 'run', bytes: broker.directory.parts.logBytes, identity: 'run' }] : []
   await broker.directory.measure()
   expect((forecaster.forecast?.fullInMs ?? 0) / fullInMs).toBeCloseTo(0.5, 2)
+  // An index on another disk takes no room from the log, but can fill that disk first.
+  const spaceOf = (bytes: number) => ({ freeBytes: reserveBytes + bytes, totalBytes: 2 ** 40 })
+  for (const [dataBytes, share] of [
+    [roomBytes / 4, 0.25],
+    [9 * roomBytes, 1],
+  ] as const) {
+    withLogDisk(sim.disk, spaceOf(dataBytes), spaceOf(roomBytes))
+    await broker.diskGuard.currentSpace()
+    expect((forecaster.forecast?.fullInMs ?? 0) / fullInMs).toBeCloseTo(share, 2)
+  }
   retention = { ...retention, bytes: 500_000 }
   expect(forecaster.warnings()).toEqual([])
   expect(await exposition(forecaster.metrics(), {})).toMatch(/until_full_seconds\S* \+Inf$/m)

@@ -42,6 +42,8 @@ export class Workstation {
   readonly model = new DeploymentModel()
   /** The hosts whose data disk is not mounted. */
   readonly unmounted = new Set<string>()
+  /** By host, the mount point of a log on another disk, and the target of its link. */
+  readonly logDisks = new Map<string, { mount: string; target?: string }>()
   /** For each directory that was set aside, its host and its cluster id. */
   readonly setAside: string[] = []
   readonly deleted: string[] = []
@@ -126,12 +128,15 @@ export class Workstation {
     const { processes: _, ...facts } = this.model.host(host)
     const isMounted = !this.unmounted.has(host)
     const mounts = new Map(set.groups.map(({ name }) => [dataDirectoryOf(set, name), isMounted ? DATA : '/']))
+    const { mount = mounts.get(DATA), target } = this.logDisks.get(host) ?? {}
+    if (mount !== undefined) mounts.set(`${DATA}/log`, mount)
     const firstUser = facts.files.get('/etc/dledger/secrets/first-user.yaml')
     return structuredClone({
       ...facts,
       firstUserHash: firstUser && createHash('sha256').update(firstUser).digest('hex'),
       version: facts.program && '1.0.0',
       mounts,
+      links: new Map(target === undefined ? [] : [[`${DATA}/log`, target]]),
       ...(!isMounted && { identities: new Map() }),
     })
   }

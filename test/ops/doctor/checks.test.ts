@@ -60,6 +60,7 @@ const HEALTHY: Probes = {
   nameServer: () => ok(undefined),
   existingDirectory: (path) => ok(path),
   ownership: () => ok(undefined),
+  otherDisks: () => ok([]),
   syncTimes: () => ok([1, 2, 3]),
   space: () => ok({ freeBytes: 50 * GIB, totalBytes: 100 * GIB, isInMemory: false }),
   descriptorLimit: () => 65_536,

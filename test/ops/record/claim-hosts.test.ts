@@ -75,6 +75,23 @@ test('a unit is tied to its disk without a restart, and is released with --allow
   expect(station.recordOn('a').mounts).toMatchObject({ b: { [DATA]: DATA }, c: { [DATA]: '/' } })
 })
 
+test.each([
+  [{ mount: '/mnt/fast', target: '/mnt/fast/log' }, '/', '[Service]\nReadWritePaths=/mnt/fast/log\n'],
+  [{ mount: `${DATA}/log` }, DATA, ''],
+])('a unit is tied to the log disk %j, without which the host is refused', async (disk, below, grant) => {
+  const { station, conf } = await deployed()
+  station.logDisks.set('c', disk)
+  await station.deploy(conf)
+  expect(
+    station.model.host('c').files.get('/etc/systemd/system/dledger-broker.service.d/dledger-mount.conf'),
+  ).toContain(`RequiresMountsFor=${disk.mount}\nAssertPathIsMountPoint=${disk.mount}\n${grant}`)
+  station.logDisks.set('c', { ...disk, mount: below })
+  for (const command of COMMANDS)
+    await expect(station[command](conf)).rejects.toThrow(`c: ${disk.mount} is not mounted`)
+  station.logDisks.set('c', { ...disk, target: '/mnt/two\nlines' })
+  await expect(station.deploy(conf)).rejects.toThrow('Use a path of letters')
+})
+
 test('a disk that is unmounted while the question is open stops the deploy', async () => {
   const { station, conf } = await deployed()
   edit(conf, 'info', 'error')

@@ -44,7 +44,7 @@ async function runtimeValues(context: AdminContext): Promise<Record<string, stri
   const earliestTime = await earliestStoreTime(context)
   const { storage, startedMono } = context.facts()
   const { role, term, commitIndex, durableIndex } = broker.log.status
-  const { freeBytes, totalBytes } = broker.diskGuard.space
+  const { freeBytes, totalBytes } = broker.diskGuard.logSpace
   const uptimeMs = Math.round(clock.mono() - startedMono)
   const tps = (key: string): string =>
     TPS_WINDOWS.map((window) => rates.over(window, key).tps.toFixed(2)).join(' ')

@@ -1,5 +1,6 @@
 /** Compares one host with its desired files, program and units. */
 import { isDeepStrictEqual } from 'node:util'
+import { STORE_FOLDERS } from '../../../base/file-systems.ts'
 import {
   BROKER_UNIT,
   brokerUnitOf,
@@ -25,7 +26,7 @@ export function planHost(
   program: string,
   groups: readonly string[],
 ): Update {
-  const files = [...configurationFiles(set, host), ...mountDropIns(set, facts)]
+  const files = [...configurationFiles(set, host), ...mountDropIns(set, host, facts)]
     .map((file) => ({ ...file, before: facts.files.get(file.path) }))
     .filter(({ text, before }) => text !== before)
   const significant = files.filter(({ text, before }) => !isEquivalent(text, before)).map(({ path }) => path)
@@ -98,14 +99,32 @@ export function checkHost(
 }
 
 /** A unit's own `RequiresMountsFor` covers only the disks that /etc/fstab lists. A drop-in needs no restart. */
-function mountDropIns(set: HostSet, { mounts, files }: HostFacts): HostFile[] {
+function mountDropIns(set: HostSet, host: string, facts: HostFacts): HostFile[] {
+  const { mounts, files } = facts
   return set.groups.flatMap(({ name }): HostFile[] => {
     const path = `/etc/systemd/system/${brokerUnitOf(set, name)}.service.d/${MOUNT_DROP_IN}`
     const mount = mounts.get(dataDirectoryOf(set, name)) ?? '/'
-    if (mount === '/' && !files.has(path)) return []
-    const text = `# The member starts only with its data disk.\n[Unit]\nAssertPathIsMountPoint=${mount.replaceAll('%', '%%')}\n`
+    const stores = storeDiskLines(dataDirectoryOf(set, name), host, facts)
+    if (mount === '/' && stores === '' && !files.has(path)) return []
+    const text = `# The member starts only with its data disk.\n[Unit]\nAssertPathIsMountPoint=${mount.replaceAll('%', '%%')}\n${stores}`
     return [{ path, text, access: 'public' }]
   })
+}
+
+/** Makes a unit wait for the store directories that are on other disks, and lets it write behind their links. */
+function storeDiskLines(data: string, host: string, { mounts, links }: HostFacts): string {
+  return STORE_FOLDERS.map((folder) => {
+    const store = `${data}/${folder}`
+    const [mount, target] = [mounts.get(store), links?.get(store)]
+    if (mount === undefined || (target === undefined && mount === mounts.get(data))) return ''
+    // The service user can change a link, and must not be able to add a line to its own unit.
+    if (![mount, target ?? mount].every((path) => /^[\w./@+-]+$/.test(path)))
+      refuse(
+        `${store} on ${host} leads to ${JSON.stringify(target ?? mount)}. Use a path of letters, digits and . _ @ + - only.`,
+      )
+    const writable = target === undefined ? '' : `[Service]\nReadWritePaths=${target}\n`
+    return `[Unit]\nRequiresMountsFor=${mount}\nAssertPathIsMountPoint=${mount}\n${writable}`
+  }).join('')
 }
 
 /** A running member takes the membership from its log, so `members` and `join` need no restart. */
