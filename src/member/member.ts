@@ -8,7 +8,7 @@ import { ledgerFrontEnd } from '../frontends/ledger/front-end.ts'
 import { mqttFrontEnd } from '../frontends/mqtt/front-end.ts'
 import { proxyFrontEnd } from '../frontends/grpc/front-end.ts'
 import { remotingFrontEnd } from '../frontends/classic/front-end.ts'
-import { drainClients } from '../routing/drain.ts'
+import { drainClients, drainOnBadLink } from '../routing/drain.ts'
 import { keepBallast } from '../dledger/log/start-space.ts'
 import { PeerLink } from '../routing/peer-link.ts'
 import { restFrontEnd } from '../frontends/http/front-end.ts'
@@ -17,7 +17,7 @@ import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
 import { directoryWatch } from './directory-watch.ts'
 import { openPeerPort } from './peer-port.ts'
-import { hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
+import { hasBadLinkToLeader, hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
 import { standbyDismissal, standbyNotice } from '../routing/standby-clients.ts'
 
@@ -85,6 +85,7 @@ class Member implements RunningMember {
   #background: Promise<unknown> | undefined
   #dismissal: Repeater | undefined
   #directoryWatch: Repeater | undefined
+  #linkDrain: Repeater | undefined
   #isLeaving = false
 
   constructor(parts: MemberParts) {
@@ -138,6 +139,12 @@ class Member implements RunningMember {
       frontEnds.tell((frontEnd) => frontEnd.dismissClients?.())
     })
     this.#dismissal.start()
+    this.#linkDrain = drainOnBadLink(
+      clock,
+      () => hasBadLinkToLeader(parts),
+      () => server.startDraining(),
+    )
+    this.#linkDrain.start()
     this.#background = Promise.all([
       frontEnds.together((frontEnd) => frontEnd.run?.(stop)),
       registrar.run(stop),
@@ -202,6 +209,7 @@ class Member implements RunningMember {
     parts.recoveryPoint.rounds.stop()
     this.#dismissal?.stop()
     this.#directoryWatch?.stop()
+    this.#linkDrain?.stop()
     link.stopRepairs()
     await this.#scrubbing
     await this.#handOver()

@@ -38,7 +38,9 @@ describe.each(['link', 'mount point'])('log is a %s', (kind) => {
     expect(answer).toContain('keeps 16 MiB (the disk of log/)')
     // A measurement may count a write in progress twice, so the first refusal can come one message early.
     fill(disk, 12 * MIB)
-    await expect.poll(async () => (await member.admin.describeMember())?.diskFreeBytes, SOON).toBeLessThan(13 * MIB)
+    await expect
+      .poll(async () => (await member.admin.describeMember())?.diskFreeBytes, SOON)
+      .toBeLessThan(13 * MIB)
     expect((await cli('status', '-e', member.endpoint)).text).toContain('(the disk of log/)')
     expect((await cli('doctor', '-c', member.configFile)).text).toMatch(new RegExp(`${log}\\b.*free`))
     const page = await (await fetch(`http://${metrics}/metrics`)).text()

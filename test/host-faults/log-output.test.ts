@@ -131,7 +131,7 @@ test('a member whose logFile is frozen serves through a rotation, and stops runn
 
 test('a full audit disk stops no request, is reported, and gets its lines when the file is truncated', async () => {
   const auditFile = fullFile()
-  const { member } = await startGroup({ config: { auth: { auditFile } } })
+  const { member } = await startGroup({ config: { auth: { auditFile, mode: 'log' } } })
   await expect.poll(() => reportOf(member), SOON).toContain(`${auditFile}: ENOSPC`)
   truncateSync(auditFile)
   await expect.poll(textOf(auditFile), SOON).toMatch(/^\{.*CreateTopic/s)
@@ -140,7 +140,7 @@ test('a full audit disk stops no request, is reported, and gets its lines when t
 
 test('a deleted audit file is created again', async () => {
   const auditFile = join(smallDisk(1), 'audit.log')
-  const { group } = await startGroup({ config: { auth: { auditFile } } })
+  const { group } = await startGroup({ config: { auth: { auditFile, mode: 'log' } } })
   rmSync(auditFile)
   await group.createTopic('afterwards')
   await expect.poll(textOf(auditFile), SOON).toContain('afterwards')
