@@ -57,7 +57,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     ['ops/record/check-mounts.ts', 'if (faults.length > 0)', 'if (faults.length < 0)'],
     [
       'ops/deploy/plan/plan-host.ts',
-      "if (mount === '/' && !files.has(path)) return []",
+      "if (mount === '/' && stores === '' && !files.has(path)) return []",
       'if (!files.has(path)) return []',
     ],
   ),

@@ -37,6 +37,8 @@ test.each([
 ])('a start with a full %s disk deletes nothing on the other one', async (name, expected) => {
   const world = await RetentionWorld.start()
   await world.fillTo(1)
+  await world.sim.send('t', ['after the full segment'])
+  expect(world.sim.disk.paths().join()).toContain('.index')
   const { clock, logger } = world.sim
   const spaceOf = (isFull: boolean) => ({ freeBytes: isFull ? 0 : 1 << 30, totalBytes: 1 << 30 })
   const disk = withLogDisk(world.sim.disk.copy(), spaceOf(false), spaceOf(false))
