@@ -90,7 +90,7 @@ export interface MemberParts extends Core {
   readonly groups: MemberBrokerGroups
   readonly connections: ConnectionMonitor
   readonly founding: FoundingGuard
-  readonly events: Pick<MemberEvents, 'groupNameDisputed' | 'refusalEnded'>
+  readonly events: Pick<MemberEvents, 'groupNameDisputed' | 'refusalEnded' | 'failed'>
   readonly rollbacks: RollbackGuard
   readonly countLimits: CountLimits
   readonly forecaster: DiskForecaster
