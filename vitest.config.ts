@@ -65,6 +65,9 @@ const PROMETHEUS = ['test/monitoring/prometheus/**/*.test.ts']
 /** Scenarios on hosts that run systemd. Only `.ci/run --full` runs them. */
 const LAB = ['test/lab/**/*.test.ts']
 
+/** Power cuts of a QEMU guest. Only `.ci/run --full` runs them. */
+const GUEST = ['test/machines/guest/*.test.ts']
+
 /** Tests of the archive, the Helm chart, zsh and fish, the Node versions, and kept messages in upgrades. Only `.ci/run --full` runs them. */
 const RELEASE = ['test/release/**/*.test.ts']
 
@@ -109,6 +112,7 @@ export default defineConfig({
           ...BROWSER,
           ...PROMETHEUS,
           ...LAB,
+          ...GUEST,
           ...RELEASE,
           ...KUBERNETES,
           ...HTTP,
@@ -129,6 +133,7 @@ export default defineConfig({
       project('browser', 2, 2, { include: BROWSER }),
       project('prometheus', 3, 1, { include: PROMETHEUS }),
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
+      project('guest', 4, 1, { testTimeout: 1_800_000, include: GUEST }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
       project('http', 5, 1, { include: HTTP }),

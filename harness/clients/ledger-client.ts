@@ -86,8 +86,8 @@ export class LedgerClient {
     })
   }
 
-  append(request: AppendRequest): Promise<Appended> {
-    return this.#unary('Append', request)
+  append(request: AppendRequest, timeoutMs?: number): Promise<Appended> {
+    return this.#unary('Append', request, timeoutMs)
   }
 
   appendStream(): AppendCall {

@@ -1,0 +1,57 @@
+/** A group of one member on a disk of its own in the guest. It has no peer to repair from, so every loss shows. */
+import type { Devices, FileSystem, Guest } from './guest.ts'
+
+export const SEGMENT_BYTES = 64 * 1024 * 1024
+/** Under emulation, compiling JavaScript to machine code costs more than it saves in one boot. */
+const NODE = '/opt/node --no-opt --no-sparkplug'
+/** At the default tick, an idle member takes much of the emulated CPU. */
+const TICK_MS = 200
+/** The periodic journal commit of ext4 would hide a missing sync. XFS has a sysctl for that. */
+const MOUNT_OPTIONS = { ext4: 'commit=7200', xfs: 'defaults' }
+
+export class GuestMember {
+  readonly fileSystem: FileSystem
+  readonly endpoint: string
+  readonly #guest: Guest
+  readonly #devices: Devices
+  #isFounded = false
+
+  constructor(guest: Guest, fileSystem: FileSystem, devices: Devices) {
+    this.fileSystem = fileSystem
+    this.endpoint = `127.0.0.1:${devices.port}`
+    this.#guest = guest
+    this.#devices = devices
+  }
+
+  /**
+   * Mounts the disk at /ext4 or /xfs, and starts the member. Rejects with the member's log if it exits instead.
+   * Without `syncs`, libeatmydata removes the member's fsync, fdatasync and O_DSYNC.
+   */
+  async start({ syncs }: { readonly syncs: boolean }): Promise<void> {
+    const { disk, terminal, logFile } = this.#devices
+    const name = this.fileSystem
+    await this.#guest.run(`mkdir /${name}; mount -t ${name} -o ${MOUNT_OPTIONS[name]} ${disk} /${name}`)
+    await this.#guest.run(`echo '${JSON.stringify(this.#config())}' >/etc/${name}.yaml`)
+    const preload = syncs ? '' : 'LD_PRELOAD=/lib/libeatmydata.so'
+    const broker = `${preload} ${NODE} /opt/dledger/bin/dledger.cjs broker -c /etc/${name}.yaml`
+    const [outcome] = await Promise.all([
+      this.#guest.nextOutput(`the start on ${name}`, logFile, /boot success|\[exit \d+]/),
+      this.#guest.run(`(${broker} || echo "[exit $?]") 2>&1 | cat >${terminal} &`),
+    ])
+    if (outcome[0] !== 'boot success')
+      throw new Error(`the member on ${name} did not start\n${outcome.input}`)
+    this.#isFounded = true
+  }
+
+  #config(): object {
+    const { port } = this.#devices
+    return {
+      id: 1,
+      data: `/${this.fileSystem}/data`,
+      members: [{ id: 1, client: `10.0.2.15:${port}`, peer: `127.0.0.1:${port}` }],
+      raft: { tickMs: TICK_MS },
+      log: { segmentBytes: SEGMENT_BYTES },
+      ...(this.#isFounded ? {} : { bootstrap: 'guest' }),
+    }
+  }
+}
