@@ -42,6 +42,7 @@ export function addDrillCommand(program: Command): void {
 
 Faults: ${FAULT_NAMES.filter(isCut).join(', ')}.
 With nftables also black-hole-PLACE, lossy-PLACE, trickle-PLACE and stall-PLACE, where PLACE is leader, follower or clients.
+The name half-working stands for these twelve.
 Only the client and peer ports of the members are affected, and each host heals itself by a timer.
 The scripts for single faults are in ${PARTITION_SCRIPTS_PATH}.
 
@@ -49,7 +50,11 @@ Exit codes: 0 pass, 1 fail, 2 inconclusive (the drill could not start, was inter
 `
   withCommonOptions(program.command('drill'))
     .description('partition the hosts of a broker group over ssh under checked traffic, and print a verdict')
-    .option('--faults <NAME,...>', 'the partitions to inject, in this order (default: all)', faultNames)
+    .option(
+      '--faults <NAME,...>',
+      'the partitions to inject, in this order (default: the six clean cuts)',
+      faultNames,
+    )
     .option(
       '--hold <DURATION>',
       'how long each partition lasts, in seconds',
@@ -67,7 +72,11 @@ Exit codes: 0 pass, 1 fail, 2 inconclusive (the drill could not start, was inter
 }
 
 async function drill(options: DrillOptions): Promise<void> {
-  const plan = { faults: options.faults ?? FAULT_NAMES, holdSeconds: options.hold, rate: options.rate }
+  const plan = {
+    faults: options.faults ?? FAULT_NAMES.filter(isCut),
+    holdSeconds: options.hold,
+    rate: options.rate,
+  }
   checkLimits(plan)
   const { addresses, given } = endpointsOf(options)
   if (!given)
@@ -83,11 +92,7 @@ async function drill(options: DrillOptions): Promise<void> {
   process.exitCode = EXIT_CODES.inconclusive
   const status = (): Promise<GroupVerdict> => drilledGroup(ask, addresses, group.group)
   const io = { ...terminalOperator(options), onCoverage: noteCoverage, watchSignals: watchDrillSignals }
-  const report = await runDrill(
-    { ...plan, group, hosts, hasDefaultFaults: options.faults === undefined },
-    status,
-    io,
-  )
+  const report = await runDrill({ ...plan, group, hosts }, status, io)
   say(options.json === true ? JSON.stringify(report) : drillText(report))
   process.exitCode = EXIT_CODES[report.verdict]
 }
@@ -100,7 +105,9 @@ function watchDrillSignals(): RunSignals {
 }
 
 function faultNames(text: string): FaultName[] {
-  const names = parseList(text)
+  const names = parseList(text).flatMap((name) =>
+    name === 'half-working' ? FAULT_NAMES.filter((fault) => !isCut(fault)) : [name],
+  )
   if (names.length > 0 && names.length <= FAULTS_MAX && names.every(isFaultName)) return names
   throw new InvalidArgumentError(`give 1 to ${FAULTS_MAX} of ${FAULT_NAMES.join(', ')}.`)
 }

@@ -1,5 +1,4 @@
 /** The verdict of a drill, and the line that reports each step. Pure. */
-import type { FaultName } from './drill-faults.ts'
 import type { Outcome, StepResult } from './drill-steps.ts'
 import { verdictText } from '../verify/verdict-text.ts'
 import type { VerifyResult } from '../verify/verify-run.ts'
@@ -10,8 +9,6 @@ export interface DrillReport extends Outcome {
   /** Whether every host that was partitioned confirmed that it is healed. */
   readonly healed: boolean
   readonly steps: readonly StepResult[]
-  /** The default faults that were not injected, because a host lacks nftables. */
-  readonly leftOut?: readonly FaultName[]
   /** `null` if the drill did not start. */
   readonly verify: VerifyResult | null
 }

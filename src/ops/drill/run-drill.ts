@@ -45,8 +45,6 @@ export interface DrillRequest extends DrillPlan {
   readonly group: GroupVerdict
   /** The result of `hostsText`. */
   readonly hosts: string
-  /** The operator named no faults, so those that the hosts cannot inject are left out. */
-  readonly hasDefaultFaults?: boolean
 }
 
 export interface DrillIo extends VerifyIo, Pick<Operator, 'report'> {
@@ -55,7 +53,7 @@ export interface DrillIo extends VerifyIo, Pick<Operator, 'report'> {
 }
 
 export async function runDrill(
-  { group, hosts, faults: requested, hasDefaultFaults, holdSeconds, rate }: DrillRequest,
+  { group, hosts, faults, holdSeconds, rate }: DrillRequest,
   status: DrillTarget['status'],
   io: DrillIo,
 ): Promise<DrillReport> {
@@ -64,7 +62,7 @@ export async function runDrill(
   if (group.members.length < MEMBERS_MIN)
     return notStarted(group.group, `it needs at least ${MEMBERS_MIN} members`)
   const { stop, abandon } = io.watchSignals()
-  const lastSendSeconds = requested.every(isCut) ? 0 : REACTION_MS_MAX / 1_000
+  const lastSendSeconds = faults.every(isCut) ? 0 : REACTION_MS_MAX / 1_000
   const healAfterSeconds = partitionSecondsMax(holdSeconds + lastSendSeconds) + TIMER_MARGIN_SECONDS
   const scripts = new PartitionScripts(hosts, healAfterSeconds)
   try {
@@ -77,16 +75,12 @@ export async function runDrill(
       `it needs a root shell without a prompt on every host (see --ssh): ${error.message}`,
     )
   }
-  let leftOut: readonly FaultName[] = []
   try {
-    if (!requested.every(isCut)) await scripts.droppedPackets()
+    if (!faults.every(isCut)) await scripts.droppedPackets()
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
-    if (hasDefaultFaults !== true) return notStarted(group.group, error.message)
-    leftOut = requested.filter((fault) => !isCut(fault))
-    io.note(`warning: ${leftOut.length} faults are left out: ${error.message}`)
+    return notStarted(group.group, error.message)
   }
-  const faults = requested.filter((fault) => !leftOut.includes(fault))
   io.note(
     `Partitioning group ${group.group} under ${rate} messages per second. If this command is lost, each host heals itself within ${healAfterSeconds} s.`,
   )
@@ -126,7 +120,7 @@ export async function runDrill(
     ])
     return observed
   })
-  return { ...drillReport(group.group, steps, verified), leftOut }
+  return drillReport(group.group, steps, verified)
 }
 
 /** The state of the group that `name` or `addresses` select, with its active members only. */
