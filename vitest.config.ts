@@ -71,6 +71,10 @@ const RELEASE = ['test/release/**/*.test.ts']
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
 
+/** deploy/ on a Docker engine, and on three kubelets. Only `.ci/run --full` runs them. */
+const COMPOSE = [testFile('machines/containers/compose')]
+const KUBELET = [testFile('machines/containers/kubelet')]
+
 /** The HTTP API with schemathesis, curl, PHP and HAProxy. Only `.ci/run --full` runs them. */
 const HTTP = ['test/interop/http/*.test.ts']
 
@@ -111,6 +115,8 @@ export default defineConfig({
           ...LAB,
           ...RELEASE,
           ...KUBERNETES,
+          ...COMPOSE,
+          ...KUBELET,
           ...HTTP,
           ...OBJECT_STORAGE,
           ...MIGRATION,
@@ -131,6 +137,8 @@ export default defineConfig({
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
+      project('compose', 5, 1, { hookTimeout: 1_200_000, include: COMPOSE }),
+      project('kubelet', 5, 1, { hookTimeout: 1_200_000, include: KUBELET }),
       project('http', 5, 1, { include: HTTP }),
       project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
       project('migration', 6, 1, { include: MIGRATION }),

@@ -1,4 +1,5 @@
 # Three members and a name server on one Docker host. Generate the secrets and found the group before the first start: docs/operating/containers.md.
+# The project is named in .env, because a name here would detach an existing group from its volumes.
 x-member: &member
   image: dledger:local
   restart: unless-stopped
@@ -6,8 +7,6 @@ x-member: &member
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
-  ulimits:
-    nofile: 65536
   environment:
     DLEDGER_PROFILE: /etc/dledger-secrets/admin.yaml
     # Uncomment to serve MQTT over TLS and secure WebSocket.

@@ -117,6 +117,8 @@ function campaigns() {
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
     part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
     part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
+    part('compose', 2400, `.ci/with-tools compose ${VITEST} compose`),
+    part('kubelet', 3000, `.ci/with-tools kubelet ${VITEST} kubelet`),
     part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
     part('migration', 1200, `${LTS} ${VITEST} migration`),
     part('differential', 1800, `${LTS} ${VITEST} differential`),

@@ -12,6 +12,7 @@ image:
 members: 3
 
 # Pods that join the running group under a new member id, such as: dledger-2: { id: 4, join: prod-1 }
+# For a restore, keep the id and set join to ''.
 joining: {}
 
 # Under a ResourceQuota on limits.cpu, set that limit in all three.

@@ -54,6 +54,10 @@ spec:
               until [ -e /var/lib/dledger/data/identity.json ] || grep -q '^join:' /etc/dledger/$POD_NAME.yaml; do
                 sleep 1
               done
+              # The end of this container would kill the command that has created the directory.
+              while grep -aqs "dledger-cli.*$POD_NAME[.]yaml" /proc/[0-9]*/cmdline; do
+                sleep 1
+              done
           env:
             - name: POD_NAME
               valueFrom:
@@ -104,12 +108,17 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
             {{- include "dledger.serverMounts" . | nindent 12 }}
-        # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
+        # Classic clients find the members here. Once the name server listens, the member decides whether the pod is ready.
         - name: namesrv
           {{- include "dledger.container" . | nindent 10 }}
           command: [sh, /etc/dledger/start.sh, namesrv, /etc/dledger/namesrv.yaml]
           ports:
             - { name: namesrv, containerPort: 9876 }
+          startupProbe:
+            tcpSocket: { port: namesrv }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
           resources: {{- toYaml .Values.resources.namesrv | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/dledger }
