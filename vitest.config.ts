@@ -36,11 +36,11 @@ const SLOW = [
   'jepsen-like/scripts',
   'member/{old-folder,own-certificate}',
   'mutate/tester',
-  'namesrv/security',
+  'namesrv/{security,server}',
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
-  'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
+  'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)

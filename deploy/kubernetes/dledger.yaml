@@ -1,6 +1,6 @@
 # One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.
 # Web console: kubectl -n dledger port-forward dledger-0 5557, then https://localhost:5557
-# Rendered by "npm run manifest" from deploy/helm/dledger (4affe3d596db867f).
+# Rendered by "npm run manifest" from deploy/helm/dledger (5793f09f1900796d).
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -373,6 +373,10 @@ spec:
               until [ -e /var/lib/dledger/data/identity.json ] || grep -q '^join:' /etc/dledger/$POD_NAME.yaml; do
                 sleep 1
               done
+              # The end of this container would kill the command that has created the directory.
+              while grep -aqs "dledger-cli.*$POD_NAME[.]yaml" /proc/[0-9]*/cmdline; do
+                sleep 1
+              done
           env:
             - name: POD_NAME
               valueFrom:
@@ -432,7 +436,7 @@ spec:
             - { name: data, mountPath: /var/lib/dledger }
             - { name: config, mountPath: /etc/dledger, readOnly: true }
             - { name: secrets, mountPath: /etc/dledger-secrets, readOnly: true }
-        # Classic clients find the members here. It has no readiness probe, so the member's decides for the pod.
+        # Classic clients find the members here. Once the name server listens, the member decides whether the pod is ready.
         - name: namesrv
           image: "dledger:local"
           securityContext:
@@ -442,6 +446,11 @@ spec:
           command: [sh, /etc/dledger/start.sh, namesrv, /etc/dledger/namesrv.yaml]
           ports:
             - { name: namesrv, containerPort: 9876 }
+          startupProbe:
+            tcpSocket: { port: namesrv }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
           resources:
             limits:
               memory: 1Gi

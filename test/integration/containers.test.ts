@@ -134,11 +134,11 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     const launch = (pod: string, { command }: Container): Job =>
       exec(pod, shellWords(command.map((word) => word.replaceAll('$(POD_NAME)', pod))))
     /** Starts the init container, lets `release` end its wait, and starts the member. */
-    const startPod = async (pod: string, release: () => unknown): Promise<Job> => {
+    const startPod = async (pod: string, release: (waiting: Job) => unknown): Promise<Job> => {
       const waiting = launch(pod, waiter)
       await vi.waitFor(() => expect(waiting.output()).toContain('Waiting'), WAIT)
       expect(waiting.process.exitCode).toBeNull()
-      await release()
+      await release(waiting)
       await waiting.done
       return launch(pod, member)
     }
@@ -152,7 +152,13 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
         mount(machines, pod, `/etc/dledger/${name}`, text)
       launch(pod, namesrv)
       const init = matched(found, /wait-for-data -- (.*)/).replaceAll('$n', String(n))
-      running.push(await startPod(pod, () => exec(pod, init).done))
+      // The first command is slow to exit. The end of the init container would kill it.
+      const initialize = async (waiting: Job): Promise<void> => {
+        const job = exec(pod, shellWords(['sh', '-ec', `${init}; sleep ${n === 0 ? 2 : 0}; echo ending`]))
+        await Promise.race([job.done, waiting.done])
+        expect(job.output()).toContain('ending')
+      }
+      running.push(await startPod(pod, initialize))
     }
     const healthy = matched(found, /-c member -- (.*)/)
     await exec('dledger-0', healthy).done

@@ -1,5 +1,8 @@
 /** A name server on a port of its own. */
-import { expect, test } from 'vitest'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
+import { expect, onTestFinished, test } from 'vitest'
 import { NameServerClients } from '../../src/namesrv/client.ts'
 import { startNameServer } from '../../src/namesrv/server.ts'
 import { RealClock } from '../../src/store/real-clock.ts'
@@ -47,6 +50,32 @@ test('a broker hears when a name server that it told has ended, and not when it 
   expect(heard).toEqual(['the one that stayed'])
   staying.close()
 })
+
+test.each(['query', 'registration'])(
+  'a %s that gets no answer is repeated on a new connection',
+  async (kind) => {
+    const dependencies = { clock: new RealClock(), logger: silentLogger }
+    await using server = await startNameServer({ listen: '127.0.0.1:0' }, dependencies)
+    // The first connection leads nowhere, as one to the address of a deleted pod does.
+    let connections = 0
+    const relay = createServer((socket) => {
+      onTestFinished(() => void socket.destroy())
+      if (++connections > 1) pipeline(socket, connect(server.port, '127.0.0.1'), socket, () => {})
+    })
+    await once(relay.listen(0, '127.0.0.1'), 'listening')
+    const address = `127.0.0.1:${(relay.address() as AddressInfo).port}`
+    const clients = new NameServerClients()
+    onTestFinished(() => {
+      clients.close()
+      relay.close()
+    })
+    const query = (timeoutMs: number) => clients.call(address, 'DescribeCluster', {}, { timeoutMs })
+    const first =
+      kind === 'query' ? query(500) : clients.register(address, registration(1), new AbortController().signal)
+    await expect(first).rejects.toMatchObject({ code: 'TIMEOUT' })
+    expect(await query(10_000)).toMatchObject({ groups: [] })
+  },
+)
 
 test('an address that is none is refused in one sentence', async () => {
   const dependencies = { clock: new RealClock(), logger: silentLogger }

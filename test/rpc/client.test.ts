@@ -1,10 +1,11 @@
+import { promises as dns } from 'node:dns'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { constants, createServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { MessagingServiceCalls, ReceiveMessageResponse } from '../../src/rpc/generated/apache-service.ts'
 import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
 import { openClient, type ServiceClient } from '../../src/rpc/client.ts'
@@ -111,6 +112,20 @@ test('a member that is not there is CLOSED, and found again when it is', async (
     )
     await new Promise((resolve) => setTimeout(resolve, 20))
   }
+  expect(server.connections).toBe(1)
+})
+
+test('a member is found at the new address of its name', async () => {
+  await using server = await serve([unaryMethod('Heartbeat', () => Promise.resolve(Buffer.alloc(0)))])
+  const answer = (address: string) => [{ address, family: 4 }] as never
+  const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue(answer('127.0.0.2'))
+  onTestFinished(() => lookup.mockRestore())
+  await using client = openClient<MessagingServiceCalls>({ service, address: `localhost:${server.port}` })
+  const call = () => client.call('Heartbeat', {}, { timeoutMs: 60_000 })
+  await expect(call()).rejects.toMatchObject({ code: 'CLOSED' })
+  lookup.mockResolvedValue(answer('127.0.0.1'))
+  // By default, gRPC keeps an address for 30 s.
+  await vi.waitFor(call, 20_000)
   expect(server.connections).toBe(1)
 })
 

@@ -6,6 +6,7 @@ import { WAIT } from './hosts.ts'
 
 /** Below the 30 s of a DNS cache or a stale neighbor entry, so that no client may wait for either. */
 const PAUSE_MS_MAX = 15_000
+const FLOOD_MS = 20_000
 const BATCH_MESSAGES = 100
 
 export class Application {
@@ -29,20 +30,25 @@ export class Application {
   /** Adds messages to a backlog that nothing consumes before `expectBacklog`. */
   async store(): Promise<void> {
     const bodies = Array.from({ length: BATCH_MESSAGES }, (_, n) => `stored-${this.#stored.length + n}`)
-    await this.#start(`printf "%s\\n" ${bodies.join(' ')} | dledger-cli produce backlog --create --lines`).done
+    await this.#start(`printf "%s\\n" ${bodies.join(' ')} | dledger-cli produce backlog --create --lines`)
+      .done
     this.#stored.push(...bodies)
   }
 
   /** Reads all that `store` has ever sent, as a new consumer group. */
   async expectBacklog(): Promise<void> {
-    const read = await this.cli(`consume backlog -g reader${this.#readers++} -n ${this.#stored.length} --timeout 2m`)
+    const read = await this.cli(
+      `consume backlog -g reader${this.#readers++} -n ${this.#stored.length} --timeout 2m`,
+    )
     expect(read.match(/stored-\d+/g)?.toSorted()).toEqual(this.#stored.toSorted())
   }
 
   /** Runs `fault` under numbered traffic, until the group is healthy again. */
   async survives(fault: () => Promise<unknown>, pauseMsMax: number = PAUSE_MS_MAX): Promise<void> {
     await this.store()
-    const traffic = this.#start('echo $$ >/tmp/pid; exec dledger-cli verify --json --rate 20 --duration 30m --max-outage 5m')
+    const traffic = this.#start(
+      'echo $$ >/tmp/pid; exec dledger-cli verify --json --rate 20 --duration 30m --max-outage 5m',
+    )
     try {
       await vi.waitFor(async () => expect(await this.cli('group list')).toContain('dledger-verify-'), WAIT)
       await fault()
@@ -58,8 +64,11 @@ export class Application {
     expect(report.longestOutageMs, traffic.output()).toBeLessThan(pauseMsMax)
   }
 
-  /** Sends more than a member's lowest memory limit holds, as fast as the group takes it. */
+  /** Keeps more in flight than the lowest memory limit admits. Meanwhile the group may refuse other sends too. */
   async survivesFlood(): Promise<void> {
-    await this.survives(() => this.cli('bench both --size 16KiB --batch 16 --max-bytes 512MiB --duration 3m'))
+    await this.survives(
+      () => this.cli(`bench both --size 16KiB --batch 16 --max-bytes 512MiB --duration ${FLOOD_MS / 1_000}s`),
+      FLOOD_MS + 2 * PAUSE_MS_MAX,
+    )
   }
 }

@@ -10,11 +10,12 @@ spec:
     - name: application
       image: dledger:local
       command: [sleep, infinity]
+      # Without a request, the pod gets almost no CPU time while a member starts on its node.
       resources: { requests: { cpu: 500m } }
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
       env:
         - { name: DLEDGER_PROFILE, value: /etc/dledger-secrets/admin.yaml }
-        - { name: DLEDGER_ENDPOINTS, value: 'dledger.dledger.svc.cluster.local:8081' }
+        - { name: DLEDGER_ENDPOINTS, value: "dledger.dledger.svc.cluster.local:8081" }
       volumeMounts:
         - { name: secrets, mountPath: /etc/dledger-secrets }
         - { name: backups, mountPath: /var/lib/dledger }

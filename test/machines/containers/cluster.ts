@@ -132,7 +132,10 @@ async function startControlPlane(hosts: Hosts): Promise<void> {
   )
   await hosts.until(CONTROL, 'kubectl get --raw /readyz')
   const common = '--kubeconfig $KUBECONFIG --leader-elect=false --secure-port 0'
-  hosts.serve(CONTROL, `kube-controller-manager ${common} --root-ca-file /share/api.crt --service-account-private-key-file key`)
+  hosts.serve(
+    CONTROL,
+    `kube-controller-manager ${common} --root-ca-file /share/api.crt --service-account-private-key-file key`,
+  )
   hosts.serve(CONTROL, `kube-scheduler ${common}`)
   // Many clusters cache answers for 30 s, including the answer that a pod does not exist.
   const corefile = `. {

@@ -12,7 +12,9 @@ const [FOUND = ''] = blocksUnder(GUIDE, 'Compose')
 const RESTART_PAUSE_MS_MAX = 25_000
 
 const hosts = new Hosts([HOST])
-const application = new Application((script) => hosts.start(HOST, `docker exec application sh -c '${script}'`))
+const application = new Application((script) =>
+  hosts.start(HOST, `docker exec application sh -c '${script}'`),
+)
 
 afterAll(async () => {
   await Promise.allSettled([run('docker compose logs >/var/log/compose.log')])
@@ -37,12 +39,15 @@ test('the name server and the console answer where the guide says', async () => 
 
 test('a member may open as many files as the engine grants', async () => {
   const granted = await run('docker exec application sh -c "ulimit -Hn"')
-  expect(await run('docker compose exec member1 cat /proc/1/limits')).toMatch(new RegExp(`open files +${granted} `))
+  expect(await run('docker compose exec member1 cat /proc/1/limits')).toMatch(
+    new RegExp(`open files +${granted} `),
+  )
 })
 
 test('a group that was founded without a project name keeps the volumes of its directory', async () => {
   const config = await run('docker compose --env-file /dev/null config')
-  for (const volume of ['secrets', 'data1', 'data2', 'data3']) expect(config).toContain(`name: compose_${volume}`)
+  for (const volume of ['secrets', 'data1', 'data2', 'data3'])
+    expect(config).toContain(`name: compose_${volume}`)
 })
 
 test('a killed leader is restarted', async () => {
@@ -64,7 +69,9 @@ test('members and clients find each other after all members get new addresses', 
 
 test('a rollout gives every member a memory limit', async () => {
   const limit = { mem_limit: '384m', memswap_limit: '384m' }
-  await run(`cp ${hosts.share('compose.override.yaml', { services: { member1: limit, member2: limit, member3: limit } })} .`)
+  await run(
+    `cp ${hosts.share('compose.override.yaml', { services: { member1: limit, member2: limit, member3: limit } })} .`,
+  )
   await application.survives(() => run(blocksUnder(GUIDE, 'Changes and recovery').join('')))
   expect(await inspect('{{.HostConfig.Memory}}')).toEqual(Array(3).fill(String(384 * 2 ** 20)))
 })
@@ -84,7 +91,12 @@ test('a backup restores the group after the loss of all data volumes', async () 
     docker compose rm -sf ${MEMBERS}
     docker volume rm dledger_data{1,2,3}`)
   const found = FOUND.slice(FOUND.indexOf('for n'))
-  await run(found.replace('--rm', '--rm -T').replace('member init', 'snapshot restore -').replace('local-1', 'local-2 <backup.dls'))
+  await run(
+    found
+      .replace('--rm', '--rm -T')
+      .replace('member init', 'snapshot restore -')
+      .replace('local-1', 'local-2 <backup.dls'),
+  )
   await application.expectBacklog()
 })
 

@@ -61,10 +61,10 @@ boot() {
   printf '%s\n' 'link set lo up' 'link set eth0 up' "address add $2/24 dev eth0" | ip -n "$network" -batch -
   create_cgroup "$1"
   join_cgroup "$1"
-  exec nsenter --net="/run/netns/$network" unshare --mount --pid --uts --ipc --cgroup --fork "$0" start "$directory" "$1"
+  exec nsenter --net="/run/netns/$network" unshare --mount --pid --uts --ipc --cgroup --fork "$0" start "$directory" "$@"
 }
 
-# start HOST: the first process of the host.
+# start HOST ADDRESS: the first process of the host.
 start() {
   local files=$directory/$1
   # This is still the caller's /proc, so the caller can use the pid.
@@ -74,8 +74,8 @@ start() {
   cd "$files/tree"
   hostname "$1"
   echo "127.0.0.1 localhost $1" >etc/hosts
-  # Without a name server, Docker falls back to public ones.
-  echo 'nameserver 127.0.0.1' >etc/resolv.conf
+  # Docker would replace a missing or loopback name server with public ones.
+  echo "nameserver $2" >etc/resolv.conf
   mkdir -p opt/{base,tools,checkout} share
   mount -o bind,ro "$roots/base" opt/base
   mount -o bind,ro "$tools" opt/tools

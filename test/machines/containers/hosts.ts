@@ -25,7 +25,8 @@ export class Hosts {
     const { DLEDGER_CONTAINER_ROOTS: roots, DLEDGER_CONTAINER_TOOLS: tools } = process.env
     if (roots === undefined || tools === undefined)
       throw new Error('run these tests through ".ci/with-tools compose" or ".ci/with-tools kubelet"')
-    if (!existsSync('/sys/fs/cgroup/memory/tasks')) throw new Error('these tests need a machine with cgroup v1')
+    if (!existsSync('/sys/fs/cgroup/memory/tasks'))
+      throw new Error('these tests need a machine with cgroup v1')
     this.#names = names
     this.#directory = mkdtempSync(join(tmpdir(), 'dledger-hosts-'))
     mkdirSync(join(this.#directory, 'share'))
@@ -40,9 +41,11 @@ export class Hosts {
 
   async boot(host: string): Promise<void> {
     this.#supervisor.process.stdin?.write(`${host} ${this.addressOf(host)}\n`)
-    await vi.waitFor(() => this.run(host, 'true'), { timeout: 60_000, interval: 200 }).catch((cause: unknown) => {
-      throw new Error(`${host} did not boot:\n${this.#supervisor.output()}`, { cause })
-    })
+    await vi
+      .waitFor(() => this.run(host, 'true'), { timeout: 60_000, interval: 200 })
+      .catch((cause: unknown) => {
+        throw new Error(`${host} did not boot:\n${this.#supervisor.output()}`, { cause })
+      })
   }
 
   /** The link ends first, so that no peer sees a connection close. The page cache survives, with unsynced writes. */

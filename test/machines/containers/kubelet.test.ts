@@ -11,18 +11,25 @@ const MEMBERS = '-l app.kubernetes.io/name=dledger'
 const PODS = ['dledger-0', 'dledger-1', 'dledger-2']
 const [PREPARE = '', FOUND = ''] = blocksUnder(GUIDE, 'Kubernetes')
 /** Kubernetes keeps a lost node's pod in the Service for about a minute, so a new connection can reach it again. */
-const LOST_NODE_PAUSE_MS_MAX = 60_000
+const LOST_NODE_PAUSE_MS_MAX = 30_000
 
 const hosts = new Hosts([...NODES, CONTROL])
-const application = new Application((script) => hosts.start(CONTROL, `${KUBECTL} exec application -- sh -c '${script}'`))
+const application = new Application((script) =>
+  hosts.start(CONTROL, `${KUBECTL} exec application -- sh -c '${script}'`),
+)
 
 afterAll(() => hosts.close())
 
 beforeAll(async () => {
   await startCluster(hosts)
   await run('ln -s /opt/checkout/deploy .')
-  const install = blocksUnder(GUIDE, 'Helm').join('').replace('REGISTRY/', '').replace(/tag=\S+/, 'tag=local')
-  await run(PREPARE.replace(/^kubectl apply .*/m, install).replace(/^dledger/m, 'node /opt/checkout/bin/dledger.cjs'))
+  const install = blocksUnder(GUIDE, 'Helm')
+    .join('')
+    .replace('REGISTRY/', '')
+    .replace(/tag=\S+/, 'tag=local')
+  await run(
+    PREPARE.replace(/^kubectl apply .*/m, install).replace(/^dledger/m, 'node /opt/checkout/bin/dledger.cjs'),
+  )
   await kubectl('label namespace dledger pod-security.kubernetes.io/enforce=restricted')
   await awaitEmpty(PODS)
   await kubectl('create -f /opt/checkout/test/machines/containers/application.yaml')
@@ -31,24 +38,33 @@ beforeAll(async () => {
 })
 
 test('the name servers and the console answer where the guide says', async () => {
-  expect(await application.cli('status --wait healthy -n dledger.dledger.svc.cluster.local:9876')).toContain(':10911')
+  expect(await application.cli('status --wait healthy -n dledger.dledger.svc.cluster.local:9876')).toContain(
+    ':10911',
+  )
   hosts.serve(CONTROL, `${KUBECTL} port-forward dledger-0 5557`)
-  expect(await hosts.until(CONTROL, 'curl -fsS --cacert secrets/ca.crt https://localhost:5557')).toContain('<html')
+  expect(await hosts.until(CONTROL, 'curl -fsS --cacert secrets/ca.crt https://localhost:5557')).toContain(
+    '<html',
+  )
 })
 
 test('a killed leader is restarted', async () => {
   await application.cli('member transfer 1')
   const node = await fieldOf('dledger-0', '.spec.nodeName')
   const container = await fieldOf('dledger-0', '.status.containerStatuses[0].containerID')
-  await application.survives(() => hosts.run(node, `ctr -n k8s.io tasks kill -s KILL ${container.replace('containerd://', '')}`))
+  await application.survives(() =>
+    hosts.run(node, `ctr -n k8s.io tasks kill -s KILL ${container.replace('containerd://', '')}`),
+  )
   expect(await fieldOf('dledger-0', '.status.containerStatuses[0].lastState.terminated.exitCode')).toBe('137')
 })
 
 test('an upgrade replaces every pod, each at a new address', async () => {
   const before = await fieldOfAll('.status.podIP')
   await application.survives(async () => {
-    await upgrade('image.tag=next,resources.member.limits.memory=384Mi,resources.member.requests.memory=384Mi')
-    for (const pod of PODS.toReversed()) await awaitPods([pod], 'jsonpath={.spec.containers[0].image}=dledger:next')
+    await upgrade(
+      'image.tag=next,resources.member.limits.memory=384Mi,resources.member.requests.memory=384Mi',
+    )
+    for (const pod of PODS.toReversed())
+      await awaitPods([pod], 'jsonpath={.spec.containers[0].image}=dledger:next')
     await awaitReady(PODS)
   })
   expect(await kubectl('logs deployment/dledger-rollout')).toMatch(/no pod is outdated$/)
@@ -91,12 +107,18 @@ test("the CronJob's backup restores the group after the loss of all volumes", as
   await kubectl(`delete pvc,pod ${MEMBERS}`)
   await awaitEmpty(PODS)
   await kubectl('exec application -- dledger-cli snapshot export /var/lib/dledger/backups - >backup.dls')
-  await run(FOUND.replace('exec', 'exec -i').replace('member init', 'snapshot restore -').replace('prod-1', 'prod-2 <backup.dls'))
+  await run(
+    FOUND.replace('exec', 'exec -i')
+      .replace('member init', 'snapshot restore -')
+      .replace('prod-1', 'prod-2 <backup.dls'),
+  )
   await application.expectBacklog()
 })
 
 test('a flood kills no member at the lowest memory limit', async () => {
-  expect(await kubectl('exec dledger-0 -c member -- cat /sys/fs/cgroup/memory/memory.limit_in_bytes')).toBe(String(384 * 2 ** 20))
+  expect(await kubectl('exec dledger-0 -c member -- cat /sys/fs/cgroup/memory/memory.limit_in_bytes')).toBe(
+    String(384 * 2 ** 20),
+  )
   await application.survivesFlood()
   expect(await fieldOfAll('.status.containerStatuses[0].restartCount')).toEqual(['0', '0', '0'])
 })
