@@ -8,6 +8,7 @@ import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { PeerTlsMode } from '../config/config.ts'
 import { openClient, type StreamingClient } from '../rpc/client.ts'
+import type { ClientTls } from '../rpc/client-security.ts'
 import type { Draft } from '../rpc/draft.ts'
 import type { NameServerCalls, RegisterRequest } from '../rpc/generated/namesrv-types.ts'
 import type { TlsMaterial } from '../rpc/tls/tls-material.ts'
@@ -264,17 +265,23 @@ export class NameServerClients {
   }
 
   #client(address: string): Client {
-    const client = this.#plaintext.get(address) ?? openClient<NameServerCalls>({ service: SERVICE, address })
-    this.#plaintext.set(address, client)
-    return client
+    return this.#plaintext.get(address) ?? this.#open(this.#plaintext, address)
   }
 
   #secureClient(address: string, credentials: TlsMaterial): Client {
     const known = this.#secure.get(address)
     if (known !== undefined) return known
     const context = createSecureContext({ ...HARDENED_TLS_OPTIONS, ...credentials })
-    const client = openClient<NameServerCalls>({ service: SERVICE, address, tls: { context } })
-    this.#secure.set(address, client)
+    return this.#open(this.#secure, address, { context })
+  }
+
+  /** A timeout drops the client, which would otherwise wait at the name server's former address until TCP gives up. */
+  #open(clients: Map<string, Client>, address: string, tls?: ClientTls): Client {
+    const onError = ({ code }: BrokerError): void => {
+      if (code === 'TIMEOUT' && clients.get(address) === client) this.#drop(clients, address)
+    }
+    const client: Client = openClient<NameServerCalls>({ service: SERVICE, address, tls, onError })
+    clients.set(address, client)
     return client
   }
 }

@@ -105,6 +105,8 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
       'grpc.max_send_message_length': -1,
       'grpc.initial_reconnect_backoff_ms': 100,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
+      // A container can return at another address, which the default would not look up for 30 s.
+      'grpc.dns_min_time_between_resolutions_ms': RECONNECT_MS_MAX,
       // Without a service config, gRPC repeats only a call that the server never began, such as one that a GOAWAY overtook.
       'grpc.service_config_disable_resolution': 1,
       // Cluster traffic is direct: `https_proxy` and its relatives are set for access to the internet.

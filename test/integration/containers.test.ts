@@ -171,6 +171,7 @@ describe.runIf(why === '')('the files in deploy/', { timeout: TEST_MS_MAX }, () 
     }
     for (const probe of [member.startupProbe, member.livenessProbe, member.readinessProbe])
       await passes('dledger-1', probe)
+    expect(namesrv.startupProbe).toMatchObject({ tcpSocket: { port: namesrv.ports[0]?.name } })
 
     const [backupTool] = backup.spec.jobTemplate.spec.template.spec.containers
     await start(machines, 'dledger-0', variablesOf(backupTool), shellWords(backupTool.command)).done
