@@ -36,12 +36,12 @@ const SLOW = [
   'jepsen-like/scripts',
   'member/{old-folder,own-certificate}',
   'mutate/tester',
-  'namesrv/security',
+  'namesrv/{security,server}',
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
   '{raft/arbitrary-messages,sim/machines/*}',
-  'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
+  'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
@@ -74,6 +74,10 @@ const RELEASE = ['test/release/**/*.test.ts']
 
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
+
+/** deploy/ on a Docker engine, and on three kubelets. Only `.ci/run --full` runs them. */
+const COMPOSE = [testFile('machines/containers/compose')]
+const KUBELET = [testFile('machines/containers/kubelet')]
 
 /** The HTTP API with schemathesis, curl, PHP and HAProxy. Only `.ci/run --full` runs them. */
 const HTTP = ['test/interop/http/*.test.ts']
@@ -119,6 +123,8 @@ export default defineConfig({
           ...GUEST,
           ...RELEASE,
           ...KUBERNETES,
+          ...COMPOSE,
+          ...KUBELET,
           ...HTTP,
           ...OBJECT_STORAGE,
           ...HOST_FAULTS,
@@ -141,6 +147,8 @@ export default defineConfig({
       project('guest', 4, 1, { testTimeout: 900_000, include: GUEST }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
+      project('compose', 5, 1, { hookTimeout: 1_200_000, include: COMPOSE }),
+      project('kubelet', 5, 1, { hookTimeout: 1_200_000, include: KUBELET }),
       project('http', 5, 1, { include: HTTP }),
       project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
       project('host-faults', 5, 1, { include: HOST_FAULTS }),
