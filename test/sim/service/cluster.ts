@@ -12,6 +12,7 @@ import { Links } from '../links.ts'
 import { MemberClock } from '../member-clock.ts'
 import { PeerCalls } from '../peer-calls.ts'
 import { Scheduler } from '../scheduler.ts'
+import { checkLoggedHistory } from '../single-history.ts'
 import { Tally } from '../tally.ts'
 import type { Trace } from '../trace.ts'
 import { Accounts } from './accounts/accounts.ts'
@@ -219,6 +220,12 @@ export class Cluster implements MemberEnvironment {
       const line = (): string =>
         `${(this.nowMs / 1000).toFixed(3)} s ${name}: ${phrase} ${JSON.stringify(facts)}`
       this.#trace.note([this.scheduler.now, id, phrase.length], line)
+      try {
+        checkLoggedHistory(facts, phrase)
+      } catch (error) {
+        // The code that logs might swallow the error.
+        this.scheduler.fail(error)
+      }
     }
     const logger: Logger = { debug: () => undefined, info: log, warn: log, error: log, child: () => logger }
     return logger
