@@ -47,5 +47,15 @@ test.each([
     await group.run(50)
     expect(follower.failure).toBeNull()
     expect(follower.server.refusal).toContain('DATA LOSS')
+    expect(follower.server.refusal).toMatch(/at or before index [23]\)/)
   },
 )
+
+test('a repeated record of the same history is no divergence', async () => {
+  const { group, appendOf } = await history('a', 1)
+  const leader = await group.leader()
+  const [follower] = group.members.filter((member) => member !== leader)
+  follower.server.received(leader.id, await appendOf(2))
+  await group.run(50)
+  expect(follower.server.refusal).toBeNull()
+})

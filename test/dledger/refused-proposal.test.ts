@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest'
+import { logIndex, term } from '../../src/base/brand.ts'
+import { encodeAppend } from '../../src/dledger/peers/index.ts'
+import { SimGroup } from '../support/sim-group.ts'
+
+test('a proposal in the step that deposes the leader fails with a known outcome', async () => {
+  const group = await SimGroup.start(3)
+  const leader = await group.leader()
+  await group.run(100)
+  const [successor] = group.members.filter((member) => member !== leader)
+  const { term: prevTerm, commitIndex } = leader.server.status
+  const head = { term: term(prevTerm + 1), prevIndex: commitIndex, prevTerm, commitIndex, round: 1 }
+  const range = { first: logIndex(commitIndex + 1), last: commitIndex, mayOvertake: false }
+  leader.server.received(successor.id, encodeAppend({ type: 'append', ...head, ...range }, 0))
+  const result = group.propose(leader, 'late').catch((error: unknown) => error)
+  await group.run(50)
+  expect(await result).toMatchObject({ outcome: 'none' })
+  expect(leader.failure).toBeNull()
+})

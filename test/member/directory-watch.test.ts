@@ -1,0 +1,44 @@
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { META_PATH } from '../../src/dledger/log/files/meta-store.ts'
+import { SYNCED_MARK_PATH } from '../../src/dledger/log/files/synced-mark.ts'
+import { directoryWatch } from '../../src/member/directory-watch.ts'
+import { ManualClock } from '../support/manual-clock.ts'
+
+/** The codes of the failures in the round after `change`. */
+async function failuresAfter(name: string, change: (path: string) => void, stops = false): Promise<string[]> {
+  const directory = mkdtempSync(join(tmpdir(), 'dledger-watch-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  mkdirSync(join(directory, 'log'))
+  for (const file of [META_PATH, SYNCED_MARK_PATH]) writeFileSync(join(directory, file), '')
+  const codes: string[] = []
+  const watch = directoryWatch(directory, new ManualClock(), ({ code }) => codes.push(code))
+  watch.startNow()
+  await watch.settled()
+  change(join(directory, name))
+  watch.poke()
+  if (stops) watch.stop()
+  await watch.settled()
+  return codes
+}
+
+test.each([META_PATH, SYNCED_MARK_PATH])('a member fails when %s is deleted or replaced', async (name) => {
+  const replace = (path: string): void => {
+    renameSync(path, `${path}.old`)
+    writeFileSync(path, '')
+  }
+  expect(await failuresAfter(name, rmSync)).toEqual(['STORAGE_FAILED'])
+  expect(await failuresAfter(name, replace)).toEqual(['STORAGE_FAILED'])
+})
+
+test('a write, another error of stat, and a deletion during the stop are no failures', async () => {
+  const linkToItself = (path: string): void => {
+    rmSync(path)
+    symlinkSync(path, path)
+  }
+  expect(await failuresAfter(META_PATH, (path) => writeFileSync(path, 'vote'))).toEqual([])
+  expect(await failuresAfter(META_PATH, linkToItself)).toEqual([])
+  expect(await failuresAfter(META_PATH, rmSync, true)).toEqual([])
+})
