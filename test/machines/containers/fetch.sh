@@ -6,6 +6,7 @@
 set -euo pipefail
 umask 022
 cache=$1 node=$2
+base_home=$cache/base/root
 
 # once STEP VERSION: runs STEP unless it has succeeded for this VERSION.
 once() {
@@ -37,12 +38,12 @@ base() {
   cp -a "$node"/bin/{node,npm,npx} "$cache/base/usr/local/bin"
   find "$node/lib" -maxdepth 1 \( -name node_modules -o -name '*.so*' ! -name '*san.so*' \) -exec cp -a -t "$cache/base/usr/local/lib" {} +
   sed -i '1c #!/usr/bin/env node' "$cache"/base/usr/local/lib/node_modules/npm/bin/np[mx]-cli.js
-  printf '%s\n' offline=true update-notifier=false >"$cache/base/root/.npmrc"
+  printf '%s\n' offline=true update-notifier=false >"$base_home/.npmrc"
 }
 
 # The Dockerfile installs the lock file's packages, and then the packed package, which fetches LZ4 for all platforms.
 packages() {
-  export PATH=$node/bin:$PATH npm_config_cache=$cache/base/root/.npm
+  export PATH=$node/bin:$PATH npm_config_cache=$base_home/.npm
   rm -rf "$npm_config_cache" "$cache/project"
   install -D -t "$cache/project" package.json package-lock.json .npmrc
   cd "$cache/project"
