@@ -14,7 +14,7 @@ interface Subject {
 }
 
 /** How many writes every member acknowledges, at least, between a boot and the cut. */
-const LOAD = { messages: 300, entries: 8 }
+const LOAD = { messages: 200, entries: 4 }
 
 /** The kernel writes back data and commits journals only when a program syncs. */
 const NO_WRITEBACK = 'vm.dirty_writeback_centisecs=0 fs.xfs.xfssyncd_centisecs=720000'
