@@ -36,11 +36,12 @@ const SLOW = [
   'jepsen-like/scripts',
   'member/{old-folder,own-certificate}',
   'mutate/tester',
-  'namesrv/security',
+  'namesrv/{security,server}',
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
-  'rpc/{streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
+  '{raft/arbitrary-messages,sim/machines/*}',
+  'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
   'setup',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
@@ -48,7 +49,7 @@ const SLOW = [
 /** Fuzzers and whole simulator runs. They watch the heap and the defects of their process, so each gets its own. */
 const FUZZ = [
   'fuzz/*',
-  'sim/{sim,faults,long/*,service/{conditions/*,sites/*,disk-space,planned-stop,renew,seed,status}}',
+  'sim/{sim,faults,long/*,service/{conditions/*,network/*,sites/*,disk-space,planned-stop,renew,seed,status}}',
 ].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
@@ -74,11 +75,18 @@ const RELEASE = ['test/release/**/*.test.ts']
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
 
+/** deploy/ on a Docker engine, and on three kubelets. Only `.ci/run --full` runs them. */
+const COMPOSE = [testFile('machines/containers/compose')]
+const KUBELET = [testFile('machines/containers/kubelet')]
+
 /** The HTTP API with schemathesis, curl, PHP and HAProxy. Only `.ci/run --full` runs them. */
 const HTTP = ['test/interop/http/*.test.ts']
 
 /** Backups in SeaweedFS. Only `.ci/run --full` runs them. */
 const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
+
+/** Separate, frozen and missing disks, and blocked log output. Only `.ci/run --full` runs them. */
+const HOST_FAULTS = ['test/host-faults/*.test.ts']
 
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
@@ -115,8 +123,11 @@ export default defineConfig({
           ...GUEST,
           ...RELEASE,
           ...KUBERNETES,
+          ...COMPOSE,
+          ...KUBELET,
           ...HTTP,
           ...OBJECT_STORAGE,
+          ...HOST_FAULTS,
           ...MIGRATION,
           ...DIFFERENTIAL,
           ...PROGRAMS,
@@ -136,8 +147,11 @@ export default defineConfig({
       project('guest', 4, 1, { testTimeout: 900_000, include: GUEST }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
+      project('compose', 5, 1, { hookTimeout: 1_200_000, include: COMPOSE }),
+      project('kubelet', 5, 1, { hookTimeout: 1_200_000, include: KUBELET }),
       project('http', 5, 1, { include: HTTP }),
       project('object-storage', 5, 1, { include: OBJECT_STORAGE }),
+      project('host-faults', 5, 1, { include: HOST_FAULTS }),
       project('migration', 6, 1, { include: MIGRATION }),
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),

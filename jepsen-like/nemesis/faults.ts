@@ -3,8 +3,10 @@
  * then recovers. Faults with the same `group` field affect the same resource and are never active together.
  */
 import { CLOCK_FAULTS } from './clock-faults.ts'
+import { COPY_FAULTS } from './copy-faults.ts'
 import { DISK_FAULTS } from './disk-faults.ts'
 import type { Fault } from './fault.ts'
+import { HALF_WORKING_FAULTS } from './half-working-faults.ts'
 import { MEMBER_FAULTS } from './member-faults.ts'
 import { NETWORK_FAULTS } from './network-faults.ts'
 import { PROCESS_FAULTS } from './process-faults.ts'
@@ -20,7 +22,9 @@ export const CAMPAIGN_FAULTS: readonly Fault[] = [
   ...MEMBER_FAULTS,
   ...CLOCK_FAULTS,
   ...VOTE_FAULTS,
+  ...COPY_FAULTS,
   ...STORAGE_FAULTS,
+  ...HALF_WORKING_FAULTS,
 ]
 
 export const FAULTS: readonly Fault[] = [...CAMPAIGN_FAULTS, ...SPACE_FAULTS]

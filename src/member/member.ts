@@ -15,6 +15,7 @@ import { restFrontEnd } from '../frontends/http/front-end.ts'
 import type { RpcServer } from '../rpc/transport/server.ts'
 import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
+import { directoryWatch } from './directory-watch.ts'
 import { openPeerPort } from './peer-port.ts'
 import { hasBadLinkToLeader, hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
@@ -83,6 +84,7 @@ class Member implements RunningMember {
   #scrubbing: Promise<void> | undefined
   #background: Promise<unknown> | undefined
   #dismissal: Repeater | undefined
+  #directoryWatch: Repeater | undefined
   #linkDrain: Repeater | undefined
   #isLeaving = false
 
@@ -96,6 +98,10 @@ class Member implements RunningMember {
     const stop = this.#stop.signal
     for (const open of entryPoints) frontEnds.add(open(parts))
     parts.memoryLimit.guard.start()
+    this.#directoryWatch = directoryWatch(parts.config.dataFolder, clock, (error) =>
+      parts.events.failed(error),
+    )
+    this.#directoryWatch.startNow()
 
     await openPeerPort(parts, stop)
     const { server, methods } = await openClientPort(parts)
@@ -202,6 +208,7 @@ class Member implements RunningMember {
     parts.setAside.rounds.stop()
     parts.recoveryPoint.rounds.stop()
     this.#dismissal?.stop()
+    this.#directoryWatch?.stop()
     this.#linkDrain?.stop()
     link.stopRepairs()
     await this.#scrubbing
@@ -224,6 +231,7 @@ class Member implements RunningMember {
     memoryLimit.guard.stop()
     await groupsClosed
     await link.close()
+    await parts.rollbacks.close()
     await this.#background
     parts.nameServers.close()
     await parts.storage.lock.release()
@@ -232,6 +240,8 @@ class Member implements RunningMember {
   async #handOver(): Promise<void> {
     const { log } = this.#parts.broker
     log.requests.stopping()
+    // The followers' acknowledgements are forgotten with the leadership.
+    this.#parts.rollbacks.observe()
     await log.handOver(AbortSignal.timeout(HAND_OVER_MS))
   }
 }

@@ -9,6 +9,7 @@ import { sizeLimitWarnings } from '../health/status/directory-size.ts'
 import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
+import { logOutputWarnings } from '../observe/logger.ts'
 import type { MemberParts } from './assemble.ts'
 import { standbyNotice } from '../routing/standby-clients.ts'
 
@@ -41,15 +42,17 @@ export function memberFacts(parts: MemberParts): MemberFacts {
     links: parts.links,
     overload: parts.overload,
     refusalOf: (peer, isConnected) => parts.connections.refusalOf(peer, isConnected),
-    ownRefusalCode: parts.connections.ownRefusalCode,
+    ownRefusalCode: parts.rollbacks.hasDiverged ? 'history-diverged' : parts.connections.ownRefusalCode,
     memoryRefusal: parts.memoryLimit.group.exhaustion()?.message,
     memoryProblems: parts.memoryLimit.problems(),
     foundingProblems: parts.founding.problems(),
     clientWarnings: parts.admin.clients.warnings,
     warnings: [
+      ...parts.rollbacks.warnings(),
       ...problemsWith('messages-unreadable', broker.unreadable.warnings),
       ...problemsWith('memory-budget', budgetWarnings(broker.machine)),
       ...problemsWith('disk-forecast', parts.forecaster.warnings()),
+      ...problemsWith('log-output', logOutputWarnings()),
       ...problemsWith('size-limit', sizeLimitWarnings(broker)),
       ...problemsWith('defect', parts.monitoring.defects.warnings()),
       ...problemsWith('quota', quotaWarnings(parts.quotas, access.mode !== 'off')),

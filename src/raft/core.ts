@@ -16,6 +16,7 @@ import { ROLE_REASONS, type RoleCause } from './role-causes.ts'
 import type { Rounds } from './rounds.ts'
 import type {
   ConfigurationAt,
+  Conflict,
   LinkVerdicts,
   Payload,
   RaftOptions,
@@ -109,6 +110,8 @@ export class Core {
   leading: Leading | null = null
   /** Entries acknowledged in terms up to this one may be lost (doubt.ts); `null` if not in doubt. */
   doubtTerm: Term | null
+  /** Set once a leader has contradicted a committed entry (divergence.ts). */
+  conflict: Conflict | null = null
   /** The process is shutting down, so electing this node would only cause another election. */
   isStopping = false
   /** The state machine has an apply backlog, so this node could not serve yet. */

@@ -10,7 +10,7 @@ export {
 } from './describe.ts'
 export { configurationRecordBytes, isJoint, votersOf } from './membership.ts'
 export { NOOP, NOOP_RECORD_BYTES, isNoop } from './noop.ts'
-export { Raft } from './raft.ts'
+export { Raft, TERM_MAX } from './raft.ts'
 export type {
   AppendIn,
   AppendOut,
@@ -18,6 +18,7 @@ export type {
   ChangeOutcome,
   Configuration,
   ConfigurationAt,
+  Conflict,
   Entry,
   EntryMark,
   Envelope,

@@ -233,6 +233,8 @@ export type Input =
    * input. If the peer was the leader, an election starts without waiting for the timeout.
    */
   | { readonly type: 'gone'; readonly peer: NodeId }
+  /** Votes and entries of terms up to this one may be lost, and that doubt is durable (doubt.ts). */
+  | { readonly type: 'doubt'; readonly term: Term }
   /** This process is shutting down. The node still votes and follows, but no longer campaigns. */
   | { readonly type: 'stopping' }
 
@@ -314,6 +316,12 @@ export interface Ready {
   readonly losses: readonly PeerLoss[]
   /** The `readIndex` ids refused because this node is not, or is no longer, the leader. */
   readonly readsRefused: readonly number[]
+}
+
+/** The log of `leader` (0 if unknown) differs from the local one at or before `index`. */
+export interface Conflict {
+  readonly leader: NodeId | 0
+  readonly index: LogIndex
 }
 
 /** A peer that lost acknowledged entries after the index `after`. */

@@ -11,7 +11,7 @@ import { cliCommand, PARTITION_SCRIPTS_PATH } from '../../ops/program-path.ts'
 import { openStatusClient } from '../../ops/clients/status-client.ts'
 import { EXIT_CODES, watchSignals } from '../verify/run-ending.ts'
 import { RATE_MAX, type RunSignals } from '../../ops/verify/verify-run.ts'
-import { FAULT_NAMES, type FaultName, isFaultName } from '../../ops/drill/drill-faults.ts'
+import { FAULT_NAMES, type FaultName, isCut, isFaultName } from '../../ops/drill/drill-faults.ts'
 import { hostsText } from '../../ops/drill/drill-hosts.ts'
 import { HOST_PLACEHOLDER, SSH_DEFAULT } from '../../ops/hosts/ssh-template.ts'
 import { drillText } from './drill-text.ts'
@@ -40,15 +40,21 @@ export function addDrillCommand(program: Command): void {
   ${cliCommand()} drill --faults isolate-leader --hold 1m --json
   ${cliCommand()} drill --ssh "ssh root@${HOST_PLACEHOLDER}"
 
-Faults: ${FAULT_NAMES.join(', ')}.
-Only the client and peer ports between the members are cut, and each host heals itself by a timer.
+Faults: ${FAULT_NAMES.filter(isCut).join(', ')}.
+With nftables also black-hole-PLACE, lossy-PLACE, trickle-PLACE and stall-PLACE, where PLACE is leader, follower or clients.
+The name half-working stands for these twelve.
+Only the client and peer ports of the members are affected, and each host heals itself by a timer.
 The scripts for single faults are in ${PARTITION_SCRIPTS_PATH}.
 
 Exit codes: 0 pass, 1 fail, 2 inconclusive (the drill could not start, was interrupted, or a fault had no effect).
 `
   withCommonOptions(program.command('drill'))
     .description('partition the hosts of a broker group over ssh under checked traffic, and print a verdict')
-    .option('--faults <NAME,...>', 'the partitions to inject, in this order (default: all)', faultNames)
+    .option(
+      '--faults <NAME,...>',
+      'the partitions to inject, in this order (default: the six clean cuts)',
+      faultNames,
+    )
     .option(
       '--hold <DURATION>',
       'how long each partition lasts, in seconds',
@@ -66,7 +72,11 @@ Exit codes: 0 pass, 1 fail, 2 inconclusive (the drill could not start, was inter
 }
 
 async function drill(options: DrillOptions): Promise<void> {
-  const plan = { faults: options.faults ?? FAULT_NAMES, holdSeconds: options.hold, rate: options.rate }
+  const plan = {
+    faults: options.faults ?? FAULT_NAMES.filter(isCut),
+    holdSeconds: options.hold,
+    rate: options.rate,
+  }
   checkLimits(plan)
   const { addresses, given } = endpointsOf(options)
   if (!given)
@@ -95,7 +105,9 @@ function watchDrillSignals(): RunSignals {
 }
 
 function faultNames(text: string): FaultName[] {
-  const names = parseList(text)
+  const names = parseList(text).flatMap((name) =>
+    name === 'half-working' ? FAULT_NAMES.filter((fault) => !isCut(fault)) : [name],
+  )
   if (names.length > 0 && names.length <= FAULTS_MAX && names.every(isFaultName)) return names
   throw new InvalidArgumentError(`give 1 to ${FAULTS_MAX} of ${FAULT_NAMES.join(', ')}.`)
 }

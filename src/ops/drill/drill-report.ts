@@ -43,7 +43,8 @@ export function drillReport(
   }
 }
 
-export function stepText({ fault, script, verdict, recoveryMs }: StepResult): string {
+export function stepText({ fault, script, verdict, recoveryMs, sendWaitMs }: StepResult): string {
+  const wait = sendWaitMs === undefined ? '' : `, sends waited up to ${(sendWaitMs / 1_000).toFixed(1)} s`
   const recovery = recoveryMs === null ? '' : `, healthy ${(recoveryMs / 1_000).toFixed(1)} s after the heal`
-  return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${recovery}`
+  return `${fault.padEnd(21)}${verdict}${script === '' ? '' : ` (${script})`}${wait}${recovery}`
 }
