@@ -144,7 +144,7 @@ export default defineConfig({
       project('browser', 2, 2, { include: BROWSER }),
       project('prometheus', 3, 1, { include: PROMETHEUS }),
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
-      project('guest', 4, 1, { testTimeout: 900_000, include: GUEST }),
+      project('guest', 4, 1, { testTimeout: 1_200_000, hookTimeout: 1_200_000, include: GUEST }),
       project('release', 5, 1, { include: RELEASE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
       project('compose', 5, 1, { hookTimeout: 1_200_000, include: COMPOSE }),

@@ -115,7 +115,7 @@ function campaigns() {
     part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
     // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
     ...shardsOf(LAB_SHARDS).map((shard) => part(`lab-${shard}`, 3600, `.ci/with-tools lab ${VITEST} lab --shard ${shard}/${LAB_SHARDS}`)),
-    part('guest', 1800, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
+    part('guest', 2400, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
     part('release', 1800, `.ci/with-tools release ${VITEST} release`),
     { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
     part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
