@@ -26,6 +26,7 @@ import {
   decodeHelloReply,
   encodeHello,
   GREETING_BYTES_MAX,
+  GREETING_MS,
   type HelloReply,
   PEER_PROTOCOL_VERSION,
 } from './greeting-codec.ts'
@@ -47,6 +48,8 @@ const TLS_HANDSHAKE_TIMEOUTS = 5
 const BUSY_PEER_TIMEOUTS = 2 * (MEMBERS_MAX - 1) * PEER_CHANNELS.length
 /** TCP keepalive ends the wait for a busy peer if its host fails or restarts. */
 const KEEPALIVE_MS = 1_000
+/** A handshake that the peer closes this late has met the listener's time limit, which says nothing about TLS settings. */
+const HANDSHAKE_EXPIRED_MS = 0.8 * GREETING_MS
 const UNANSWERED = 'the peer did not answer in time'
 
 const HANDSHAKE_CLOSED =
@@ -233,11 +236,17 @@ export class Dialer {
 
   /** Must listen before the `Connection` does, which would report a failed handshake as a dead peer. */
   #watchHandshake(socket: Socket): void {
+    const { clock } = this.#options
     let isShaking = false
-    socket.once('connect', () => (isShaking = true))
+    let expiredMono = 0
+    socket.once('connect', () => {
+      isShaking = true
+      expiredMono = clock.mono() + HANDSHAKE_EXPIRED_MS
+    })
     socket.once('secureConnect', () => (isShaking = false))
     const closed = (): void => {
-      if (isShaking) this.#handshakeFailed('closed', HANDSHAKE_CLOSED)
+      if (isShaking && clock.mono() >= expiredMono) this.#attempt?.end('silent', UNANSWERED)
+      else if (isShaking) this.#handshakeFailed('closed', HANDSHAKE_CLOSED)
       isShaking = false
     }
     const isCurrent = (): boolean => this.#socket === socket

@@ -14,6 +14,8 @@ import { FrameError } from './frame-codec.ts'
 
 /** A larger greeting is refused unread. */
 export const GREETING_BYTES_MAX = 4096
+/** The time for an incoming socket to greet, or to close after a refusal. */
+export const GREETING_MS = 3000
 /** The version of the whole peer protocol, checked in the greeting. */
 export const PEER_PROTOCOL_VERSION = 1
 

@@ -21,11 +21,9 @@ import {
 import type { ClusterChannel } from './cluster-channel.ts'
 import { Connection } from './connection.ts'
 import { FrameError, FrameKind, linkHash } from './frame-codec.ts'
-import { checkHello, decodeHello, encodeHelloReply, type Hello } from './greeting-codec.ts'
+import { checkHello, decodeHello, encodeHelloReply, GREETING_MS, type Hello } from './greeting-codec.ts'
 import { clientFault, detectTls, TlsAcceptor } from './peer-tls.ts'
 
-/** The time for an incoming socket to greet, or to close after a refusal. */
-export const GREETING_MS = 3000
 /** The maximum number of sockets that have not been accepted yet. */
 export const PENDING_SOCKETS_MAX = 64
 const REFUSAL_LOGS_MAX = 64
@@ -122,8 +120,12 @@ export class Listener {
     }
     const pendingSocket: PendingSocket = { socket, serial: ++this.#serial, connection: null }
     this.#pendingSockets.add(pendingSocket)
+    let speaksTls = false
     const cancelTimer = this.#options.clock.timer(GREETING_MS, () => {
-      if (this.#pendingSockets.has(pendingSocket)) this.#drop(pendingSocket, 'the handshake timed out')
+      if (!this.#pendingSockets.has(pendingSocket)) return
+      // A FIN would queue behind a certificate that the path drops, so the dialer would wait for TCP's backoff.
+      if (speaksTls && pendingSocket.connection === null && !socket.destroyed) socket.resetAndDestroy()
+      this.#drop(pendingSocket, 'the handshake timed out')
     })
     socket.on('error', () => socket.destroy())
     socket.once('close', () => {
@@ -131,6 +133,7 @@ export class Listener {
       this.#pendingSockets.delete(pendingSocket)
     })
     detectTls(socket, (isTls) => {
+      speaksTls = isTls
       if (isTls) this.#secure(pendingSocket)
       else this.#awaitGreeting(pendingSocket, socket, () => this.#plaintextRefusal())
     })

@@ -7,10 +7,11 @@ import { FrameKind, FrameParser, linkHash } from '../../../src/dledger/peers/fra
 import {
   decodeHelloReply,
   encodeHello,
+  GREETING_MS,
   type Hello,
   type HelloReply,
 } from '../../../src/dledger/peers/greeting-codec.ts'
-import { GREETING_MS, PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
+import { PENDING_SOCKETS_MAX } from '../../../src/dledger/peers/listener.ts'
 import { A, B, identityOf, type Member, Net, until } from './harness.ts'
 import { elapse, steppedClock } from '../../support/stepped-clock.ts'
 

@@ -226,3 +226,23 @@ test('a TLS handshake may take several times as long as the TCP connection', asy
   await once(slow.close(), 'close')
   expect(longestMs).toBeGreaterThanOrEqual(400)
 })
+
+test('a handshake that a black hole has stalled is reset, and is not blamed on the TLS settings', async () => {
+  await using net = await Net.of(A, B)
+  const b = await start(net, B, 'required', 'member', { members: [] })
+  const endings: unknown[] = []
+  const hole = createServer((near) => {
+    const far = connect(b.transport.port, '127.0.0.1')
+    far.on('error', ({ code }: NodeJS.ErrnoException) => endings.push(code))
+    far.on('end', () => endings.push('FIN'))
+    far.on('close', () => near.destroy()).resume()
+    near.on('error', () => undefined).pipe(far)
+  })
+  await once(hole.listen(0, '127.0.0.1'), 'listening')
+  const members = [{ id: B, host: '127.0.0.1', port: (hole.address() as AddressInfo).port }]
+  const a = await start(net, A, 'required', 'member', { members })
+  await until(() => a.has('unreached', { channel: 'raft' }), 'the listener gives up')
+  hole.close()
+  expect([endings[0], a.transport.tlsFailure(B)]).toEqual(['ECONNRESET', ''])
+  expect(a.events[0]).toMatchObject({ type: 'unreached', ending: 'silent' })
+})
