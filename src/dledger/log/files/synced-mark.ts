@@ -89,7 +89,10 @@ export class SyncedMark {
   static async open(disk: Disk, clock: Clock, failStop: FailStop): Promise<SyncedMark> {
     const names = await disk.list(LOG_FOLDER)
     if (!names.includes('synced')) {
-      throw new BrokerError('DATA_DAMAGED', `The file ${SYNCED_MARK_PATH} of an existing log is missing.`)
+      throw new BrokerError(
+        'DATA_DAMAGED',
+        `The file ${SYNCED_MARK_PATH} of an existing log is missing. If the log was moved, link "${LOG_FOLDER}" to the directory that has this file (docs/operating/disks.md).`,
+      )
     }
     const file = await disk.open(SYNCED_MARK_PATH, { create: false })
     const found = await readSlots(file, SYNCED_MARK_MAGIC)

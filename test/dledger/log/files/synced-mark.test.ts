@@ -37,6 +37,10 @@ function countSyncs(disk: SimDisk): { writes: number; syncs: number } {
 }
 
 describe('the mark', () => {
+  test('that is missing points to a move of the log', async () => {
+    await expect(found(new SimDisk())).rejects.toThrow('If the log was moved, link "log"')
+  })
+
   test('is written at most every 50 ms and synced at most every second, however often it advances', async () => {
     const { disk, clock, mark } = await made()
     const counts = countSyncs(disk)
