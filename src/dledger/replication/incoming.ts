@@ -32,8 +32,10 @@ export function decodeIncoming(
   const accepted = log.acceptRecords(records, prevTerm)
   if (accepted.type === 'refused') {
     const first = parseHeader(records)
+    // A deposed leader can fill a queued append from its successor's log. A record of these two terms must still fit.
     const isForeign =
       first.type === 'ok' &&
+      (first.header.term === prevTerm || first.header.term === term) &&
       first.header.index === prevIndex + 1 &&
       log.differsAt(prevIndex, prevTerm, first.header.chain)
     return isForeign ? { type: 'foreign', term, index: prevIndex } : `an append: ${accepted.reason}`

@@ -89,11 +89,16 @@ export class PeerSender {
       return
     }
     if (this.#spares(to)) return
-    // The append was queued after a disk read, and meanwhile another leader truncated this log.
-    if (message.last > this.#log.lastIndex) return
+    if (this.#isTruncated(message)) return
     const records = this.#log.cachedRecords(message.first, message.last)
     if (records !== undefined) this.#sendAppend(to, message, records)
     else void this.#sendFromDisk(to, message)
+  }
+
+  /** Whether another leader has truncated this log while the append was queued behind a disk read. */
+  #isTruncated({ prevIndex, prevTerm, last }: AppendOut): boolean {
+    if (last > this.#log.lastIndex) return true
+    return this.#log.isIndexInMemory(prevIndex) && this.#log.termOf(prevIndex) !== prevTerm
   }
 
   /** Releases the records when they are sent. */

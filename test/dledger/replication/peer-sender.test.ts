@@ -109,6 +109,15 @@ describe('what goes to one peer', () => {
     expect(told).toEqual([])
   })
 
+  test('is no append whose previous entry was replaced while it waited', async () => {
+    const queued = appendOf(8, 8)
+    await log.write([{ cut: log.adopt([], logIndex(7)), records: [] }])
+    await append(log, 2, [bodyOf('a', 50), bodyOf('b', 50)])
+    sender.send(PEER, queued)
+    await settled()
+    expect(sent).toEqual([])
+  })
+
   test('is no entry while the peer is spared, but its heartbeats', () => {
     spared.add(PEER)
     for (const peer of [PEER, OTHER]) {

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
-import { logIndex } from '../../../src/base/brand.ts'
+import { logIndex, term as termOf } from '../../../src/base/brand.ts'
 import { encodeAppend } from '../../../src/dledger/peers/index.ts'
+import { decodeIncoming } from '../../../src/dledger/replication/incoming.ts'
+import { append, bodyOf, openLog } from '../../support/log-harness.ts'
+import { SimDisk } from '../../support/sim-disk.ts'
 import { SimGroup } from '../../support/sim-group.ts'
 
 /** Groups of one seed have the same leader and term, so only the bytes of their entries differ. */
@@ -47,5 +50,30 @@ test.each([
     await group.run(50)
     expect(follower.failure).toBeNull()
     expect(follower.server.refusal).toContain('DATA LOSS')
+  },
+)
+
+test.each([1, 3, 5])(
+  'the queued append of a deposed leader of 0.3.0, filled with records of term %i, is only refused',
+  async (replacing) => {
+    const [own, deposed] = [
+      await openLog(new SimDisk(), { create: true }),
+      await openLog(new SimDisk(), { create: true }),
+    ]
+    await append(own, 2, [bodyOf('a', 50)])
+    await append(deposed, replacing, [bodyOf('b', 50), bodyOf('c', 50)])
+    const first = logIndex(2)
+    const head = {
+      term: termOf(4),
+      prevIndex: logIndex(1),
+      prevTerm: termOf(2),
+      commitIndex: logIndex(0),
+      round: 1,
+    }
+    const body = Buffer.concat([
+      encodeAppend({ type: 'append', ...head, first, last: first, mayOvertake: false }, 1),
+      await deposed.readRecords(first, first, 0),
+    ])
+    expect(decodeIncoming(own, body)).toEqual(expect.stringContaining('an append'))
   },
 )
