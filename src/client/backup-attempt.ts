@@ -3,6 +3,8 @@
  * link from an election. A shorter timeout would leave a good member for the bad one; of two members, one is good.
  */
 import type { Clock } from '../base/ports.ts'
+import { BACKUP_HEADER } from '../rpc/backup-header.ts'
+import type { RequestOptions } from '../rpc/client.ts'
 
 /** The default of `attemptTimeoutMs`, which the two delays below scale with. */
 export const ATTEMPT_MS_DEFAULT = 5_000
@@ -31,4 +33,10 @@ export function withBackup<T>(
       reject(error)
     })
   })
+}
+
+/** The options of a backup that starts `afterMs` after the attempt with the options `first`. */
+export function backupOptions(first: RequestOptions, afterMs: number): RequestOptions {
+  const metadata = { ...first.metadata, [BACKUP_HEADER]: '1' }
+  return { ...first, metadata, timeoutMs: Math.ceil(first.timeoutMs - afterMs) }
 }

@@ -9,7 +9,7 @@ import type { Clock } from '../base/ports.ts'
 import type { RequestOptions, StreamingClient } from '../rpc/client.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
-import { ATTEMPT_MS_DEFAULT, BACKUP_AFTER_MS, withBackup } from './backup-attempt.ts'
+import { ATTEMPT_MS_DEFAULT, BACKUP_AFTER_MS, backupOptions, withBackup } from './backup-attempt.ts'
 import { DledgerError, type Outcome } from './dledger-error.ts'
 import type { AddressBook } from './endpoints.ts'
 import { describeError, moreInformative } from './error-description.ts'
@@ -97,8 +97,8 @@ export class Connection {
       // A timer can fire between `close` and the failure of the first attempt.
       if (scope.signal.aborted) throw this.interruption(outcome)
       try {
-        const timeoutMs = Math.ceil(request.timeoutMs - backupAfterMs)
-        const result = await attempt(this.#open(address, outcome), { ...request, timeoutMs }, address)
+        const backup = backupOptions(request, backupAfterMs)
+        const result = await attempt(this.#open(address, outcome), backup, address)
         if (scope.signal.aborted) return result
         this.avoid(slow)
         this.#drop(slow, slowChannels)

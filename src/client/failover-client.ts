@@ -8,7 +8,7 @@ import { openClient, type RequestOptions, type ServiceClient } from '../rpc/clie
 import type { Draft } from '../rpc/draft.ts'
 import type { CallTypes } from '../rpc/typed-service.ts'
 import { RealClock } from '../store/real-clock.ts'
-import { BACKUP_AFTER_MS, withBackup } from './backup-attempt.ts'
+import { BACKUP_AFTER_MS, backupOptions, withBackup } from './backup-attempt.ts'
 import { describeError, moreInformative } from './error-description.ts'
 import { publicError } from './error-mapping.ts'
 
@@ -95,15 +95,11 @@ export class FailoverClient<Calls extends CallTypes> {
     const start = this.#preferred
     let mayBackUp = options.allowsBackup === true && count > 1 && options.timeoutMs >= 2 * BACKUP_AFTER_MS
     const ended = mayBackUp ? new AbortController() : undefined
-    const ask = async (at: number, timeoutMs: number, refused: BrokerError[]): Promise<T> => {
+    const ask = async (at: number, own: RequestOptions, refused: BrokerError[]): Promise<T> => {
       const address = this.addresses[at] ?? ''
       const client = this.#client(address)
       try {
-        const answer = await attempt(client, {
-          ...(ended && { signal: ended.signal }),
-          ...options,
-          timeoutMs,
-        })
+        const answer = await attempt(client, { ...(ended && { signal: ended.signal }), ...own })
         const fault = faultOf(answer)
         if (fault?.outcome === 'none') refused.push(fault)
         if (fault !== undefined) throw fault
@@ -122,11 +118,11 @@ export class FailoverClient<Calls extends CallTypes> {
       for (let tried = 0; tried < count; tried++) {
         const at = (start + tried) % count
         try {
-          const first = ask(at, options.timeoutMs, refusals)
+          const first = ask(at, options, refusals)
           if (!mayBackUp) return await first
           return await withBackup(this.#clock, BACKUP_AFTER_MS, first, () => {
             mayBackUp = false
-            return ask((at + 1) % count, options.timeoutMs - BACKUP_AFTER_MS, [])
+            return ask((at + 1) % count, backupOptions(options, BACKUP_AFTER_MS), [])
           })
         } catch (error) {
           if (!(error instanceof BrokerError)) throw error

@@ -100,6 +100,11 @@ describe.each([
     expect([asked(), closed]).toEqual([[A, B, B], [A]])
   })
 
+  test('marks only the backup attempt', () => {
+    const marks = unanswered().calls.map(({ options }) => options.metadata?.['x-dledger-backup-attempt'])
+    expect(marks).toEqual([undefined, '1'])
+  })
+
   test('leaves no timer after a timely answer', async () => {
     const group = heldGroup()
     await Promise.all([senderOf(group)(), group.end(0, STORED)])

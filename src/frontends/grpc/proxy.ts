@@ -8,6 +8,7 @@ import { broken } from '../../base/assert.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { WriteQuotas } from '../../core/quotas/quotas.ts'
+import { BACKUP_HEADER } from '../../rpc/backup-header.ts'
 import type {
   CallContext,
   Method,
@@ -308,7 +309,8 @@ export class Proxy {
         // The transport joins a multi-frame request in pooled memory. An answered send has been copied into the log.
         const isRecycled = isSend && this.joined === undefined
         if (isRecycled) bufferPool.hold(request)
-        const reply = firstOf(await this.#ask(head, request, deadline))
+        const isBackup = this.joined !== undefined && context.metadata(BACKUP_HEADER) !== undefined
+        const reply = firstOf(await this.#ask(head, request, deadline, isBackup))
         if (isRecycled) bufferPool.release(request)
         return reply
       } catch (error) {
@@ -354,17 +356,17 @@ export class Proxy {
     return reply
   }
 
-  #ask(head: CallHead, request: Uint8Array, deadline: Deadline): Promise<readonly Uint8Array[]> {
+  #ask(
+    head: CallHead,
+    request: Uint8Array,
+    deadline: Deadline,
+    isBackup = false,
+  ): Promise<readonly Uint8Array[]> {
     const admission = this.#calls
-    return this.#route({
-      head,
-      request,
-      deadline,
-      admission,
-      reserveMs: 0,
-      repeatable: true,
-      abortable: false,
-    })
+    return this.#route(
+      { head, request, deadline, admission, reserveMs: 0, repeatable: true, abortable: false },
+      isBackup,
+    )
   }
 
   /** Sends after the earlier sends of the same message groups. Waiting sends count against the admission limits. */
@@ -397,12 +399,13 @@ export class Proxy {
   }
 
   /** Routes a call to the leader of each broker group that it concerns. */
-  #route(call: RoutedCall): Promise<readonly Uint8Array[]> {
+  #route(call: RoutedCall, isBackup = false): Promise<readonly Uint8Array[]> {
     const { joined } = this
     const cluster = this.#consumers
     if (call.head.method === 'sendMessage') {
       if (joined === undefined) return this.#mergerOf(this.#router).call(call)
-      return routeSend(joined, sendTargetOf(call.request), call, (group) =>
+      const target = sendTargetOf(call.request)
+      return routeSend(joined, isBackup ? { ...target, isBackup } : target, call, (group) =>
         this.#mergerOf(joined.routerOf(group)),
       )
     }

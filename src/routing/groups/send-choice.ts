@@ -17,6 +17,8 @@ export interface SendTarget {
   readonly orderedKeys: readonly bigint[]
   /** A 32-bit hash that is the same when a client repeats the send, so that the repeat is deduplicated. */
   readonly spread: number
+  /** The client's first attempt is still in progress, so a second group would store a duplicate. */
+  readonly isBackup?: boolean
 }
 
 /** The state of the groups, as far as the choice depends on it. */

@@ -55,7 +55,7 @@ async function sendToAny(
   routerOf: RouterOf,
 ): Promise<readonly Uint8Array[]> {
   const { head, request, deadline, admission, reserveMs, repeatable, abortable } = call
-  while (candidates.length > 1) {
+  while (candidates.length > 1 && target.isBackup !== true) {
     const group = takeCandidate(target, candidates)
     // Wait through an election, so that a client's retry is deduplicated. Half the time is kept for another group.
     const leaveAtMs = deadline.remainingMs() / 2

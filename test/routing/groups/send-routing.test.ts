@@ -22,7 +22,7 @@ function setUp(holders: readonly string[], answer = async (name: string) => [Buf
   const own = new Router({ cluster: world.leaderOf('a'), clock, runHere: () => expect.unreachable() })
   const groups = new GroupRouters(world.group('a'), own, clock)
   const admission = new Admission(2, 1_000)
-  const send = async (spread: number, clientId = 'client'): Promise<string> => {
+  const send = async (spread: number, clientId = 'client', isBackup = false): Promise<string> => {
     const deadline = new Deadline(clock, clock.mono() + 2_500)
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
     const call = {
@@ -31,7 +31,7 @@ function setUp(holders: readonly string[], answer = async (name: string) => [Buf
       deadline,
       ...how,
     }
-    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread }, call, (group) =>
+    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread, isBackup }, call, (group) =>
       groups.routerOf(group),
     ).finally(() => deadline.close())
     return Buffer.concat(reply).toString()
@@ -73,6 +73,17 @@ test('a send with an idempotency key never moves to another group', async () => 
   const restarted = setUp(['b', 'c'])
   restarted.world.group(owner).health = 'down'
   await expect(restarted.world.finish(restarted.send(1, keyed))).rejects.toMatchObject({ outcome: 'none' })
+})
+
+test('a backup attempt stays with the overloaded group, which may yet store the first attempt', async () => {
+  let overloaded = ''
+  const { send } = setUp(['b', 'c'], async (name) => {
+    if (name === overloaded) throw new BrokerError('BUSY', 'too much data is waiting')
+    return [Buffer.from(name)]
+  })
+  overloaded = await send(1)
+  expect(await send(1)).not.toBe(overloaded)
+  await expect(send(1, 'client', true)).rejects.toMatchObject({ code: 'BUSY' })
 })
 
 test('a group that was removed has no router', () => {
