@@ -24,7 +24,7 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
   link.transport.links.observer = parts.probation
   link.attach({
     onRaft: (from, body) => {
-      if (founding.admitsRaft() && rollbacks.admitsRaft) broker.log.received(from, body)
+      if (founding.admitsRaft() && rollbacks.admitsRaft(from)) broker.log.received(from, body)
     },
     onConnection: (event) => {
       const hadExited = parts.connections.hasExited(event.peer)

@@ -142,7 +142,7 @@ export class PeerLink {
         if (!verdict.accepted) return verdict
         const { fromId, testimony } = greeting
         this.#testimonies.set(fromId, testimony)
-        await this.#guard?.heard(fromId, testimony ?? NO_TESTIMONY, true)
+        await this.#guard?.heard(fromId, testimony, true)
         return verdict
       },
       testimonyFor: (peer) => this.#guard?.testimonyFor(peer) ?? NO_TESTIMONY,
@@ -175,8 +175,7 @@ export class PeerLink {
   async guardWith(guard: RollbackGuard): Promise<void> {
     this.#guard = guard
     this.calls.serve(TESTIMONY_CALL, (bytes, _signal, from) => guard.heard(nodeId(from.id), bytes, false))
-    for (const [peer, testimony] of this.#testimonies)
-      await guard.heard(peer, testimony ?? NO_TESTIMONY, true)
+    for (const [peer, testimony] of this.#testimonies) await guard.heard(peer, testimony, true)
   }
 
   /** The connected members that read testimonies. */

@@ -70,6 +70,10 @@ export class RollbackGuard {
   /** The last testimony that each peer was sent. */
   readonly #sent = new Map<NodeId, Uint8Array>()
   readonly #termStarts = new Map<NodeId, readonly EntryMark[]>()
+  /** The peers that greeted before they could testify, and have not testified since. */
+  readonly #awaited = new Set<NodeId>()
+  /** The latest term of any testimony. */
+  #heardTerm = 0
   /** While a rollback's doubt lasts: the peers whose terms it covers. */
   #covered: Set<NodeId> | undefined
   #conflict: Conflict | undefined
@@ -119,9 +123,12 @@ export class RollbackGuard {
     await this.#save()
   }
 
-  /** False while a doubt is being written, because a vote or an entry from before that could outlive a crash without it. */
-  get admitsRaft(): boolean {
-    return !this.#isEnteringDoubt
+  /**
+   * False while a doubt is being written, because a vote or an entry from before that could outlive a crash without it.
+   * Also false while the peer's first testimony, which may prove a rollback, is outstanding.
+   */
+  admitsRaft(from: NodeId): boolean {
+    return !this.#isEnteringDoubt && !this.#awaited.has(from)
   }
 
   get hasDiverged(): boolean {
@@ -156,17 +163,22 @@ export class RollbackGuard {
     })
   }
 
-  /** Resolves once any rollback that the testimony proves is a durable doubt. Never rejects. */
-  heard(peer: NodeId, bytes: Uint8Array, isGreeting: boolean): Promise<void> {
-    const testimony = decodeTestimony(bytes)
+  /** Resolves once any rollback that the testimony proves is a durable doubt. Version 0.3.0 sends no `bytes`. Never rejects. */
+  heard(peer: NodeId, bytes: Uint8Array | undefined, isGreeting: boolean): Promise<void> {
+    const testimony = bytes && decodeTestimony(bytes)
+    const isDeferred = bytes !== undefined && Buffer.compare(bytes, NO_TESTIMONY) === 0
     const check = async (): Promise<void> => {
       if (this.#isClosed || this.hasDiverged) return
       // A revert with memory breaks every connection, so a greeting precedes the next Raft message.
       if (isGreeting) await this.#checkGeneration(await this.#options.generation?.().catch(this.#warn))
-      if (testimony === undefined) return
-      await this.#checkOwnState(peer, testimony)
-      if (isGreeting) await this.#coverTermOf(peer, testimony)
-      await this.#record(peer, testimony)
+      if (testimony !== undefined) {
+        this.#heardTerm = Math.max(this.#heardTerm, testimony.currentTerm)
+        await this.#checkOwnState(peer, testimony)
+        if (isGreeting || this.#awaited.has(peer)) await this.#coverTermOf(peer, testimony)
+        await this.#record(peer, testimony)
+      }
+      if (isDeferred && !this.#termStarts.has(peer)) this.#awaited.add(peer)
+      else this.#awaited.delete(peer)
     }
     return this.#checks.run(check).catch(this.#options.failed)
   }
@@ -208,7 +220,7 @@ export class RollbackGuard {
 
   async #rolledBack(evidence: string, doubtTerm: Term | null): Promise<void> {
     this.#covered = new Set()
-    if (doubtTerm !== null) await this.#enterDoubt(doubtTerm)
+    if (doubtTerm !== null) await this.#enterDoubt(term(Math.max(doubtTerm, this.#heardTerm)))
     this.#note(`its data directory was rolled back to an older state: ${evidence}. It catches up by itself`)
   }
 
@@ -230,8 +242,9 @@ export class RollbackGuard {
   async #record(peer: NodeId, { own, termStarts }: Testimony): Promise<void> {
     const { link, storage } = this.#options
     this.#termStarts.set(peer, termStarts)
-    const known = storage.identity.identity.peers[peer]
-    if (known?.folderId !== own.folderId || !link.isReached(peer, own.processId)) return
+    // A member that connected as a newcomer has no record until its next greeting.
+    const known = storage.identity.identity.peers[peer] ?? own
+    if (known.folderId !== own.folderId || !link.isReached(peer, own.processId)) return
     if (own.startCount > known.startCount) await storage.identity.verifyPeer(peer, own)
     this.#file.saw(peer, own)
   }
@@ -254,7 +267,7 @@ export class RollbackGuard {
       term: head.term,
       lastIndex,
       lastTerm: storage.log.termOf(lastIndex),
-      doubtTerm: integrity.doubtTerm,
+      doubtTerm: integrity.doubtTerm ?? this.#file.content.clearedTerm ?? null,
       isLeader: head.role === 'leader',
     }
   }

@@ -43,6 +43,7 @@ export interface OwnState extends PeerStart {
   readonly term: number
   readonly lastIndex: number
   readonly lastTerm: number
+  /** The term of the present doubt, or else of one that an operator has cleared. */
   readonly doubtTerm: number | null
   readonly isLeader: boolean
 }

@@ -3,7 +3,7 @@
  * lazily. A file that is damaged or of another cluster id counts as empty, because a failover lowers terms and cuts logs.
  */
 import { z } from 'zod'
-import { logIndex, type NodeId, term } from '../../base/brand.ts'
+import { logIndex, type NodeId, term, type Term } from '../../base/brand.ts'
 import type { Disk } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import type { EntryMark, TermRun } from '../../raft/index.ts'
@@ -23,6 +23,8 @@ const SCHEMA = z.object({
     .array(z.object({ index: UINT.transform(logIndex), term: UINT.transform(term) }))
     .max(TERM_STARTS_MAX),
   generation: z.string().optional(),
+  /** An operator has accepted the loss of entries of terms up to this one. */
+  clearedTerm: UINT.optional(),
   /** The last rollback that this member found. */
   notice: z.object({ atMs: UINT, text: z.string() }).optional(),
 })
@@ -77,4 +79,11 @@ export class WitnessFile {
       this.#written = text
     })
   }
+}
+
+/** Keeps the peers' memory of the lost entries from renewing a doubt that an operator clears. The member must be stopped. */
+export async function recordClearedDoubt(disk: Disk, clusterId: string, doubtTerm: Term): Promise<void> {
+  const file = await WitnessFile.open(disk, clusterId)
+  file.content.clearedTerm = doubtTerm
+  await file.save()
 }

@@ -8,6 +8,7 @@ import { openOfflineLog } from '../../dledger/log/offline-log.ts'
 import { nextEpoch, successorOf } from '../../dledger/membership/cluster-lineage.ts'
 import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-recovery.ts'
 import { abandonDoubt, DOUBT_PATH, readDoubt } from '../../dledger/repair/doubt-file.ts'
+import { recordClearedDoubt } from '../../dledger/rollback/witness-file.ts'
 import type { Ask } from '../../health/status/status-gather.ts'
 import { LOG_LIMITS, type StoppedMember, withTables } from './offline-member.ts'
 import { recoveryRefusal } from './recovery-judge.ts'
@@ -84,7 +85,7 @@ export async function recoverMember(
 
 /** Lets the member vote as if it had lost nothing. Throws ILLEGAL_OPERATION unless it is in doubt. */
 export async function clearDoubt(
-  { config, disk, logger }: StoppedMember,
+  { config, disk, logger, identity }: StoppedMember,
   consent: Consent<DoubtPlan>,
 ): Promise<{ readonly plan: DoubtPlan; readonly isDone: boolean }> {
   const doubtTerm = await readDoubt(disk, logger)
@@ -93,6 +94,7 @@ export async function clearDoubt(
   }
   const plan = { id: config.id, doubtTerm }
   if (!consent(plan)) return { plan, isDone: false }
+  await recordClearedDoubt(disk, identity.clusterId, doubtTerm)
   await abandonDoubt(disk, logger)
   return { plan, isDone: true }
 }

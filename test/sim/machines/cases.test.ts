@@ -1,7 +1,16 @@
 /** Clones and reverts as operators have reported them. */
 import { expect, test } from 'vitest'
+import { DoubtFile } from '../../../src/dledger/repair/doubt-file.ts'
+import {
+  decodeTestimony,
+  encodeTestimony,
+  NO_TESTIMONY,
+  type Testimony,
+} from '../../../src/dledger/rollback/testimony.ts'
 import { encodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls.ts'
+import { clearDoubt } from '../../../src/ops/member/forced-repairs.ts'
 import { SNAPSHOT_CALL } from '../../../src/routing/replication-calls.ts'
+import { stub } from '../service/status.ts'
 import { type Machine, World } from './world.ts'
 
 /** A healthy group, with its leader first. */
@@ -95,6 +104,72 @@ test.each(['index', 'start', 'generation'])(
     await world.healthy()
   },
 )
+
+test('a witness that greeted during its recovery gets no vote before it has testified', async () => {
+  const [world, a, b, c] = await started()
+  const snapshot = b.snapshot()
+  await world.write(2)
+  await world.run(600)
+  a.stop()
+  b.revert(snapshot)
+  const { rollbacks } = c.parts
+  const testimonyFor = rollbacks.testimonyFor.bind(rollbacks)
+  rollbacks.testimonyFor = () => NO_TESTIMONY
+  b.start()
+  await world.run(3_000)
+  expect(world.leader?.id).toBeUndefined()
+  rollbacks.testimonyFor = testimonyFor
+  await world.until('the rollback is found', () => b.reportsRollback)
+  a.start()
+  await world.healthy()
+})
+
+test('a doubt covers the term of a peer that greeted before the witness', async () => {
+  const [world, a, b, c] = await started()
+  const [first, witness] = [a, c].map(
+    ({ parts }) => decodeTestimony(parts.rollbacks.testimonyFor(b.id)) as Testimony,
+  )
+  world.isolated.add(b.address)
+  void b.parts.rollbacks.heard(a.id, encodeTestimony({ ...first, currentTerm: 9 }), true)
+  void b.parts.rollbacks.heard(
+    c.id,
+    encodeTestimony({ ...witness, seen: { ...witness.seen, startCount: 7 } }),
+    true,
+  )
+  await world.run(100)
+  expect(b.parts.broker.log.status.doubtTerm).toBe(9)
+})
+
+test('a follower is a witness of a member that has been connected since it was a newcomer', async () => {
+  const [world, a, b, c] = await started()
+  await world.run(600)
+  Reflect.deleteProperty(c.parts.storage.identity.identity.peers, b.id)
+  const snapshot = b.snapshot()
+  await world.write(2)
+  await world.run(600)
+  a.stop()
+  b.revert(snapshot)
+  b.start()
+  await world.run(2_000)
+  expect(b.reportsRollback).toBe(true)
+})
+
+test('a damaged tail does not return as a rollback after its doubt is cleared', async () => {
+  const [world, a, b] = await started()
+  const { config, logger, storage, broker } = b.parts
+  const cut = b.snapshot()
+  await world.write(2)
+  await world.run(600)
+  a.stop()
+  const { term } = broker.log.role
+  await (await DoubtFile.open(cut.disk, term)).raise(term)
+  await clearDoubt(stub({ config, logger, disk: cut.disk, identity: storage.identity.identity }), () => true)
+  b.revert(cut)
+  b.start()
+  await world.run(1_000)
+  expect(b.reportsRollback).toBe(false)
+  await world.write(1)
+})
 
 test.each([0, 20])(
   'after a rollback without a witness and %i more writes, the last copy stays up and keeps its data',
