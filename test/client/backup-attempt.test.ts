@@ -5,6 +5,7 @@ import { BACKUP_AFTER_MS } from '../../src/client/backup-attempt.ts'
 import { GroupConsumer } from '../../src/client/consumer.ts'
 import { FailoverClient } from '../../src/client/failover-client.ts'
 import { prepareSend, transmit } from '../../src/client/send.ts'
+import { BACKUP_HEADER } from '../../src/rpc/backup-header.ts'
 import type { MessagingServiceCalls } from '../../src/rpc/generated/apache-service.ts'
 import { settle } from '../support/manual-clock.ts'
 import { ADDRESSES, dropped, fakeGroup, OK, refused } from './fake-group.ts'
@@ -101,7 +102,7 @@ describe.each([
   })
 
   test('marks only the backup attempt', () => {
-    const marks = unanswered().calls.map(({ options }) => options.metadata?.['x-dledger-backup-attempt'])
+    const marks = unanswered().calls.map(({ options }) => options.metadata?.[BACKUP_HEADER])
     expect(marks).toEqual([undefined, '1'])
   })
 
