@@ -5,6 +5,7 @@ import { BACKUP_AFTER_MS } from '../../src/client/backup-attempt.ts'
 import { GroupConsumer } from '../../src/client/consumer.ts'
 import { FailoverClient } from '../../src/client/failover-client.ts'
 import { prepareSend, transmit } from '../../src/client/send.ts'
+import { BACKUP_HEADER } from '../../src/rpc/backup-header.ts'
 import type { MessagingServiceCalls } from '../../src/rpc/generated/apache-service.ts'
 import { settle } from '../support/manual-clock.ts'
 import { ADDRESSES, dropped, fakeGroup, OK, refused } from './fake-group.ts'
@@ -98,6 +99,11 @@ describe.each([
     await end(1, dropped())
     timers.advance(10 * BACKUP_AFTER_MS)
     expect([asked(), closed]).toEqual([[A, B, B], [A]])
+  })
+
+  test('marks only the backup attempt', () => {
+    const marks = unanswered().calls.map(({ options }) => options.metadata?.[BACKUP_HEADER])
+    expect(marks).toEqual([undefined, '1'])
   })
 
   test('leaves no timer after a timely answer', async () => {
