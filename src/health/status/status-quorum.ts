@@ -60,7 +60,7 @@ export function quorumOf(members: readonly MemberFacts[]): Quorum {
   const claims = states.filter(({ leaderId }) => leaderId !== 0)
   const claim = claims.find((one) => hasMajority(one, voters, members))
   const impairedLinks = impairedLinksOf(members)
-  const stall = claim && commitStallOf(statusOf(claim.leaderId, members))
+  const stall = claim && commitStallOf(statusOf(claim.leaderId, members), voters)
   if (claim === undefined || stall !== undefined) {
     const missing = { ...whyNoLeader(claim ?? claims[0], voters, members), ...stall }
     return {
@@ -145,9 +145,17 @@ function marginOf(voters: readonly MemberFacts[], needed: number, broken: readon
 }
 
 /** Full disks also stop commits, but they have a verdict and a remedy of their own. */
-function commitStallOf(leader: MemberStatus | undefined): { commitStallMs: number } | undefined {
+function commitStallOf(
+  leader: MemberStatus | undefined,
+  voters: readonly MemberFacts[],
+): { commitStallMs: number } | undefined {
   const { commitStallMs = 0, sendRefusal } = leader ?? {}
-  return commitStallMs >= COMMIT_STALL_MS_MAX && sendRefusal === undefined ? { commitStallMs } : undefined
+  const roomy = voters.filter(({ status }) => status !== undefined && !isDiskFull(status))
+  const lacksRoom =
+    voters.some(({ status }) => isDiskFull(status)) && roomy.length < majorityOf(voters.length)
+  return commitStallMs >= COMMIT_STALL_MS_MAX && sendRefusal === undefined && !lacksRoom
+    ? { commitStallMs }
+    : undefined
 }
 
 function hasMajority(claim: Claim, voters: readonly MemberFacts[], members: readonly MemberFacts[]): boolean {

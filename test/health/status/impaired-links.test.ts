@@ -54,3 +54,9 @@ test('a leader that commits nothing for five seconds is none, whatever the heart
   const full = up(1, { commitStallMs: 5_000, sendRefusal: 'the disks are full' })
   expect(judge(full, up(2), up(3)).verdict).toBe('refusing sends')
 })
+
+test('full disks explain a stall only if no majority has room', () => {
+  const [leader, full] = [up(1, { commitStallMs: 5_000 }), { diskFreeBytes: 1, diskReserveBytes: 2 }]
+  expect(judge(leader, up(2, full), up(3, full)).verdict).toBe('refusing sends')
+  expect(judge(leader, up(2, full), up(3)).verdict).toBe('no leader')
+})
