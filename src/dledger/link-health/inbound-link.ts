@@ -59,7 +59,7 @@ export class InboundLink {
   }
 
   /** Each connection with the peer keeps its slot when it is redialed. A slot without a connection is `undefined`. */
-  tick(slots: readonly (Arrivals | undefined)[]): void {
+  tick(slots: readonly (Arrivals | undefined)[], wasPaused: boolean): void {
     const before = this.#newest
     let bytes = 0
     for (const [slot, arrivals] of slots.entries()) {
@@ -77,6 +77,8 @@ export class InboundLink {
       if (arrivals !== undefined && !this.#ticks.has(slot)) this.#ticks.set(slot, newest.tick)
     this.#lagTicks = newest.tick - Math.min(...this.#ticks.values())
     assert(this.#lagTicks >= 0, 'no connection is ahead of the newest keepalive')
+    // A process that lacks CPU time loses connections and redials them slowly, through no fault of the network.
+    if (wasPaused || newest.wasPaused) this.#score = -REDIAL_TICKS
     if (this.#lagTicks >= LATE_LAG_TICKS && bytes < BUSY_BYTES_PER_TICK) this.#countLate()
     else this.#countTimely()
   }

@@ -11,6 +11,9 @@ const PADDING = new Uint8Array(PADDING_BYTES)
 export const SUSPECT_PADDING_TICKS = 8
 /** The interval otherwise, so that an idle group finds a fault before its clients do. */
 const IDLE_PADDING_TICKS = 64
+/** A gap of this many ticks between two ticks is a pause of the process, in which peers may close its connections. */
+const PAUSE_TICKS = 3
+const PAUSE_NOTICE_TICKS = 8
 
 export interface MonitoredConnection {
   /** Whether the operating system has taken everything that was sent. */
@@ -52,6 +55,7 @@ export class LinkMonitor {
   readonly #logger: Logger
   readonly #links = new Map<NodeId, Link>()
   #tick = 0
+  #pausedTick = Number.NEGATIVE_INFINITY
 
   /** `sender` is as in `Keepalive`. */
   constructor(sender: number, tickMs: number, logger: Logger) {
@@ -78,14 +82,20 @@ export class LinkMonitor {
     return this.#links.get(peer)?.inbound.report?.isProbation === true && !this.isSound(peer)
   }
 
-  tick(peers: ReadonlyMap<NodeId, PeerConnections>): void {
+  /** `elapsedMs` is the time since the last tick. */
+  tick(peers: ReadonlyMap<NodeId, PeerConnections>, elapsedMs: number): void {
     this.#tick++
+    if (elapsedMs >= PAUSE_TICKS * this.tickMs) this.#pausedTick = this.#tick
     for (const peer of this.#links.keys()) if (!peers.has(peer)) this.#links.delete(peer)
     for (const [peer, connections] of peers) this.#receive(peer, connections)
     this.observer?.tick()
     // A fault of this member's own interface may have met the data of only one peer.
     const wantsPadding = [...this.#links.values()].some(({ inbound }) => inbound.isSuspect)
     for (const [peer, connections] of peers) this.#send(peer, connections, wantsPadding)
+  }
+
+  get #wasPaused(): boolean {
+    return this.#tick - this.#pausedTick < PAUSE_NOTICE_TICKS
   }
 
   #linkOf(peer: NodeId): Link {
@@ -101,7 +111,10 @@ export class LinkMonitor {
   #receive(peer: NodeId, { slots }: PeerConnections): void {
     const { inbound } = this.#linkOf(peer)
     const before = inbound.impairedBytesPerTick
-    inbound.tick(slots.map((connection) => connection?.takeArrivals()))
+    inbound.tick(
+      slots.map((connection) => connection?.takeArrivals()),
+      this.#wasPaused,
+    )
     const after = inbound.impairedBytesPerTick
     if (before === undefined && after !== undefined)
       this.#logger.warn({ peer, bytesPerSecond: this.perSecond(after) }, 'link from peer is impaired')
@@ -119,6 +132,7 @@ export class LinkMonitor {
       sender: this.#sender,
       tick: this.#tick,
       wantsPadding,
+      wasPaused: this.#wasPaused,
       impairedBytesPerTick: link.inbound.impairedBytesPerTick,
       isProbation: this.observer?.isOnProbation(peer) === true,
     })

@@ -4,7 +4,7 @@
  *
  *    0  u32  sender: random for each run of a member
  *    4  u64  the sender's tick
- *   12  u8   flags: 1 wants padding, 2 impaired, 4 probation
+ *   12  u8   flags: 1 wants padding, 2 impaired, 4 probation, 8 paused
  *   13  u32  with flag 2, the bytes that the impaired direction carries in a tick
  *   17       padding
  */
@@ -14,6 +14,7 @@ const HEAD_BYTES = 17
 const WANTS_PADDING = 1
 const IMPAIRED = 2
 const PROBATION = 4
+const PAUSED = 8
 
 export interface Keepalive {
   readonly sender: number
@@ -24,17 +25,20 @@ export interface Keepalive {
   readonly impairedBytesPerTick: number | undefined
   /** The sender has put the receiver on probation. */
   readonly isProbation: boolean
+  /** The sender's process was paused recently, so its connections may have timed out. */
+  readonly wasPaused: boolean
 }
 
 export function encodeKeepalive(keepalive: Keepalive): Uint8Array {
-  const { sender, tick, wantsPadding, impairedBytesPerTick, isProbation } = keepalive
+  const { sender, tick, wantsPadding, impairedBytesPerTick, isProbation, wasPaused } = keepalive
   const bytes = new Uint8Array(HEAD_BYTES)
   putUint32(bytes, 0, sender)
   putUint64(bytes, 4, tick)
   bytes[12] =
     (wantsPadding ? WANTS_PADDING : 0) |
     (impairedBytesPerTick === undefined ? 0 : IMPAIRED) |
-    (isProbation ? PROBATION : 0)
+    (isProbation ? PROBATION : 0) |
+    (wasPaused ? PAUSED : 0)
   putUint32(bytes, 13, impairedBytesPerTick ?? 0)
   return bytes
 }
@@ -49,5 +53,6 @@ export function decodeKeepalive(body: Uint8Array): Keepalive | undefined {
     wantsPadding: (flags & WANTS_PADDING) !== 0,
     impairedBytesPerTick: (flags & IMPAIRED) === 0 ? undefined : uint32At(body, 13),
     isProbation: (flags & PROBATION) !== 0,
+    wasPaused: (flags & PAUSED) !== 0,
   }
 }

@@ -317,10 +317,14 @@ export class PeerTransport {
 
   #tick(): void {
     const now = this.#options.clock.mono()
+    const elapsedMs = now - this.#lastTick
     // After a long pause of this process, received bytes may be unread, so silence is not counted.
-    const judge = now - this.#lastTick < 2 * this.#tickMs
+    const judge = elapsedMs < 2 * this.#tickMs
     this.#lastTick = now
-    this.links.tick(new Map(Array.from(this.#dialers.raft.keys(), (id) => [id, this.#connectionsWith(id)])))
+    this.links.tick(
+      new Map(Array.from(this.#dialers.raft.keys(), (id) => [id, this.#connectionsWith(id)])),
+      elapsedMs,
+    )
     for (const dialer of this.#allDialers()) dialer.tick(judge)
     for (const inbound of this.#allInbound()) inbound.connection.tick(judge)
     this.cluster.tick(judge)

@@ -10,7 +10,14 @@ import { decodeKeepalive, encodeKeepalive } from '../../../src/dledger/peers/kee
 import { QuietLogger } from '../../support/manual-clock.ts'
 
 const PEER = nodeId(2)
-const PLAIN = { sender: 7, tick: 0, wantsPadding: false, impairedBytesPerTick: undefined, isProbation: false }
+const PLAIN = {
+  sender: 7,
+  tick: 0,
+  wantsPadding: false,
+  impairedBytesPerTick: undefined,
+  isProbation: false,
+  wasPaused: false,
+}
 
 class Wire {
   isDrained = true
@@ -37,7 +44,10 @@ function member() {
   const monitor = new LinkMonitor(1, 250, logger)
   const wires = { beat: new Wire(), bulk: new Wire(), other: new Wire() }
   let tick = 2 ** 32 - 5
-  const run = (ticks: number, { lag = 0, isSilent = false, bytes = 100, hasBulk = true, says = {} } = {}) => {
+  const run = (
+    ticks: number,
+    { lag = 0, isSilent = false, bytes = 100, hasBulk = true, says = {}, elapsedMs = 749 } = {},
+  ) => {
     const { beat, bulk, other } = wires
     for (const end = tick + ticks; tick < end; tick++) {
       const body = (at: number) =>
@@ -47,7 +57,10 @@ function member() {
       other.body = encodeKeepalive({ ...PLAIN, tick })
       const own = hasBulk ? bulk : undefined
       const third = [nodeId(3), { slots: [other], bulk: other }] as const
-      monitor.tick(new Map<typeof PEER, PeerConnections>([[PEER, { slots: [beat, own], bulk: own }], third]))
+      monitor.tick(
+        new Map<typeof PEER, PeerConnections>([[PEER, { slots: [beat, own], bulk: own }], third]),
+        elapsedMs,
+      )
     }
     return monitor.impairmentOf(PEER)
   }
@@ -79,6 +92,7 @@ test.each([
   ['a short queue', { lag: 2 }],
   ['a long queue on a fast link', { lag: 20, bytes: BUSY_BYTES_PER_TICK }],
   ['a peer that does not number its keepalives', { isSilent: true }],
+  ['a peer that lacks CPU time', { lag: 20, says: { wasPaused: true } }],
   ['a connection that has never existed', { hasBulk: false }],
 ])('%s impairs no link', (_, traffic) => {
   expect(member().run(50, traffic)).toBeUndefined()
@@ -86,6 +100,14 @@ test.each([
 
 test('a connection that never delivers anything impairs its link', () => {
   expect(member().run(8, { lag: Infinity })).toBeDefined()
+})
+
+test('a paused member tells its peers, and gives its connections time to return', () => {
+  const { run, wires } = member()
+  run(1, { elapsedMs: 750 })
+  expect(run(18, { lag: 3 })).toBeUndefined()
+  expect(run(1, { lag: 3 })).toBeDefined()
+  expect(wires.beat.sent.filter((body) => decodeKeepalive(body)?.wasPaused)).toHaveLength(8)
 })
 
 test('occasional stalls do not add up, but frequent ones do', () => {
@@ -113,7 +135,7 @@ test('a restarted peer is judged anew, and a removed one is forgotten', () => {
   run(10, { lag: 3 })
   expect(run(1, { hasBulk: false, says: { sender: 8, tick: 1 } })).toBeUndefined()
   expect(run(10, { hasBulk: false, says: { sender: 8 } })).toBeUndefined()
-  monitor.tick(new Map())
+  monitor.tick(new Map(), 250)
   expect(monitor.isSound(PEER)).toBe(false)
 })
 
