@@ -7,6 +7,7 @@ const PLAIN = {
   wantsPadding: false,
   impairedBytesPerTick: undefined,
   isProbation: false,
+  wasPaused: false,
 }
 
 test.each([
@@ -15,6 +16,7 @@ test.each([
   [{ impairedBytesPerTick: 0 }, '0200000000'],
   [{ impairedBytesPerTick: 258 }, '0200000102'],
   [{ isProbation: true }, '0400000000'],
+  [{ wasPaused: true }, '0800000000'],
 ])('a keepalive with %o has the documented layout, and is ignored if cut short', (fields, tail) => {
   const keepalive = { ...PLAIN, ...fields }
   const bytes = encodeKeepalive(keepalive)
