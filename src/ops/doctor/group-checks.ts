@@ -13,6 +13,7 @@ import { checkGroupFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import { checkFrames } from './frame-checks.ts'
 import type { Probes } from './probes.ts'
+import { checkReportedProblems } from './reported-problems.ts'
 import { checkDescriptors, checkMemory, checkSpace } from './resource-checks.ts'
 
 /** Runs every check that is possible from another host. */
@@ -76,7 +77,7 @@ function checkMember(endpoint: string, status: MemberStatus, all: readonly Membe
       ? []
       : [finding.ok(`${name} serves classic clients at ${status.remotingEndpoint}`)]),
     ...checkEpoch(endpoint, status, all),
-    ...status.problems.map((problem) => finding.warning(problem, 'run status for the state of the group')),
+    ...checkReportedProblems(endpoint, status),
     ...status.peers.map((peer) => {
       const { id, connected, refusal } = peer
       const link = about('peer', `${name} to member ${id}`)

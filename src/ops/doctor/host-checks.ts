@@ -9,6 +9,7 @@ import { checkHostFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import { checkFrames } from './frame-checks.ts'
 import type { Failed, MemberAnswer, Probed, Probes } from './probes.ts'
+import { checkReportedProblems } from './reported-problems.ts'
 import { checkDescriptors, checkDisk, checkMemory } from './resource-checks.ts'
 
 /** Runs every check. */
@@ -63,9 +64,7 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
     ...checkNames(config, addresses),
     ...(await checkPorts(config, addresses, (running ?? refusal) !== undefined, probes)),
     ...(refusal === undefined ? [] : [unreachable('member', listen.client, `member ${config.id}`, refusal)]),
-    ...(running?.problems ?? []).map((problem) =>
-      about('member', listen.client).warning(problem, 'run status for the state of the group'),
-    ),
+    ...checkReportedProblems(listen.client, running),
     ...peers.flatMap(({ findings }) => findings),
     ...(await Promise.all(frames)).flat(),
     ...registries.map(({ address, answer }) => checkNameServer(address, answer, running, peerStates)),

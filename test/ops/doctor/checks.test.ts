@@ -273,6 +273,14 @@ test('a peer listener on loopback fails in a group that spans machines', async (
 
 test.each<[string, Partial<Probes>, string]>([
   ['a good group', member2({}), ''],
+  [
+    'lost messages',
+    member2({
+      problems: ['DATA LOSS'],
+      codes: { problems: [{ code: 'history-diverged' }], warnings: [], securityNotes: [] },
+    }),
+    'failure member',
+  ],
   ['a memory limit of 512 MiB', member2({ memoryLimitBytes: GIB / 2 }), ''],
   ['a memory limit of 256 MiB', member2({ memoryLimitBytes: GIB / 4 }), 'failure memory'],
   ['a member is down', {}, 'failure member'],
