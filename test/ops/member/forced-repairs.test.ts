@@ -12,7 +12,7 @@ test('a doubt is cleared only with consent, and only once', async () => {
   await (await MetaStore.open(disk, { create: true }, logger)).close()
   await (await DoubtFile.open(disk, term(0))).raise(term(5))
   const [member, plan] = [
-    { config: { id: 2 }, disk, logger },
+    { config: { id: 2 }, identity: { clusterId: 'c1' }, disk, logger },
     { id: 2, doubtTerm: 5 },
   ]
   expect(await clearDoubt(member, () => false)).toEqual({ plan, isDone: false })
