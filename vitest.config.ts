@@ -69,8 +69,8 @@ const LAB = ['test/lab/**/*.test.ts']
 /** Power cuts of a QEMU guest. Only `.ci/run --full` runs them. */
 const GUEST = ['test/machines/guest/*.test.ts']
 
-/** Tests of the archive, the Helm chart, zsh and fish, the Node versions, and kept messages in upgrades. Only `.ci/run --full` runs them. */
-const RELEASE = ['test/release/**/*.test.ts']
+/** Tests of the package, the archive, the Helm chart, zsh and fish, the Node versions, and kept messages in upgrades. Only `.ci/run --full` runs them. */
+const RELEASE = ['test/release/**/*.test.ts', testFile('integration/package')]
 
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
@@ -85,8 +85,8 @@ const HTTP = ['test/interop/http/*.test.ts']
 /** Backups in SeaweedFS. Only `.ci/run --full` runs them. */
 const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
 
-/** Separate, frozen and missing disks, and blocked log output. Only `.ci/run --full` runs them. */
-const HOST_FAULTS = ['test/host-faults/*.test.ts']
+/** Separate, frozen and missing disks, blocked log output, and a reverted disk. Only `.ci/run --full` runs them. */
+const HOST_FAULTS = ['test/host-faults/*.test.ts', testFile('integration/diverged-history')]
 
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
@@ -140,7 +140,10 @@ export default defineConfig({
       project('slow', 0, '100%', { include: SLOW, isolate: false }),
       project('fuzz', 0, '100%', { include: FUZZ }),
       project('smoke', 1, PROCESS_WORKERS, { include: SMOKE }),
-      project('integration', 1, PROCESS_WORKERS, { include: REAL_PROCESSES, exclude: SMOKE }),
+      project('integration', 1, PROCESS_WORKERS, {
+        include: REAL_PROCESSES,
+        exclude: [...SMOKE, ...RELEASE, ...HOST_FAULTS],
+      }),
       project('browser', 2, 2, { include: BROWSER }),
       project('prometheus', 3, 1, { include: PROMETHEUS }),
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
