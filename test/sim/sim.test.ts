@@ -36,6 +36,16 @@ test('these few seeds together reach everything that is rare', async () => {
   expect(MARKS.filter((mark) => reached.count(`reached: ${mark}`) === 0)).toEqual([])
 })
 
+test('false verdicts on links break no invariant', async () => {
+  const reached = new Tally()
+  for (const seed of SEEDS) {
+    const { failure, tally } = await runOne('log', 200 + seed)
+    expect(failure).toBeNull()
+    reached.join(tally)
+  }
+  expect(reached.count('fault: false verdict on a link')).toBeGreaterThan(0)
+})
+
 describe('seeds that failed once', () => {
   test('a node that asks for pre-votes votes for a candidate of its own term', async () => {
     expect((await runOne('log', 10)).failure).toBeNull()
