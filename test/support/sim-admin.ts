@@ -113,7 +113,8 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     address: '127.0.0.1:8081',
   })
   const process = { effectiveConfig: () => [], metrics: () => '' }
-  const core = { admin: administration, broker, queries: { admin: queryAdmin }, facts, process }
+  const group = { members: new KnownMembers(MEMBERS, []), calls, clock }
+  const core = { ...group, admin: administration, broker, queries: { admin: queryAdmin }, facts, process }
   return {
     methods: [
       ...service.methods(),
