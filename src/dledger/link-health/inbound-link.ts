@@ -16,7 +16,7 @@ const LATE_LAG_TICKS = 3
 /** A link is impaired once its late ticks outnumber the others by this. Redialing one stalled connection takes fewer. */
 const IMPAIRED_SCORE = 5
 /** An impairment ends after this many ticks in a row that are not late. They include two padded keepalives. */
-export const RECOVERY_TICKS = 16
+const RECOVERY_TICKS = 16
 /** A link that carries this much is busy, not impaired. */
 export const BUSY_BYTES_PER_TICK = 128 * 1024
 /** Throughput is averaged over this many ticks, all of which follow the start of a fault that is found. */

@@ -9,7 +9,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { LinkVerdicts } from '../../raft/types.ts'
-import { BUSY_BYTES_PER_TICK, RECOVERY_TICKS } from './inbound-link.ts'
+import { BUSY_BYTES_PER_TICK } from './inbound-link.ts'
 import { type LinkMonitor, type LinkObserver, PADDING_BYTES, SUSPECT_PADDING_TICKS } from './link-monitor.ts'
 
 /** A leader divides its bandwidth among followers and clients, so an idle link must be better by this factor. */
@@ -22,8 +22,8 @@ const ECHO_GROWTH = 4
 /** The pause after a failed trial doubles between these limits. */
 const RETRY_TICKS = { min: 2, max: 128 }
 /**
- * Clients can take so much of every leader's bandwidth that each trial succeeds. A member therefore puts only `count`
- * leaders on probation within `ticks` (ten minutes by default), unless the link does not even carry the padding.
+ * Clients can take so much of every leader's bandwidth that each trial succeeds. A member therefore helps to replace only
+ * `count` leaders within `ticks` (ten minutes by default), unless the link does not even carry the padding.
  */
 const LEADER_LIMIT = { count: 2, ticks: 2667 }
 const BLOCKED_BYTES_PER_TICK = PADDING_BYTES / SUSPECT_PADDING_TICKS
@@ -41,6 +41,8 @@ export interface ProbationOptions {
 /** A voter that is on probation, or whose link is impaired. */
 interface Suspect {
   isOnProbation: boolean
+  /** The voter leads, and its replacement counts towards `LEADER_LIMIT`. */
+  isLimitedLeader: boolean
   /** The size of the latest trial. */
   trialBytes: number
   isTrialRunning: boolean
@@ -51,7 +53,7 @@ interface Suspect {
 export class Probation implements LinkObserver {
   readonly #options: ProbationOptions
   readonly #suspects = new Map<NodeId, Suspect>()
-  /** When this member put leaders on probation, within `LEADER_LIMIT`. */
+  /** When leaders on probation were replaced, within `LEADER_LIMIT`. */
   #leaderTicks: number[] = []
   #verdicts: LinkVerdicts | undefined
   #tick = 0
@@ -91,6 +93,10 @@ export class Probation implements LinkObserver {
   #examine(peer: NodeId): void {
     const { links } = this.#options
     const known = this.#suspects.get(peer)
+    if (known?.isLimitedLeader === true && peer !== this.#options.leader()) {
+      known.isLimitedLeader = false
+      this.#leaderTicks.push(this.#tick)
+    }
     if (known?.isTrialRunning === true) return
     if (known?.isOnProbation === true) {
       if (links.isSound(peer) && this.#tick >= known.retryTick) void this.#tryOwnLink(peer, known)
@@ -100,11 +106,7 @@ export class Probation implements LinkObserver {
     if (impairment === undefined) return void this.#suspects.delete(peer)
     const suspect = known ?? newSuspect()
     this.#suspects.set(peer, suspect)
-    if (!this.#isMajority(this.#soundBesides(peer).length)) {
-      // The fault may be this member's own. Its links then recover one by one, and the last is not to blame.
-      suspect.retryTick = this.#tick + RECOVERY_TICKS
-      return
-    }
+    if (!this.#isMajority(this.#soundBesides(peer).length)) return
     const { inbound = Infinity, outbound = Infinity } = impairment
     const bytesPerTick = Math.min(inbound, outbound, BUSY_BYTES_PER_TICK)
     const trialBytes = Math.max(ECHO_BYTES_MIN, (BETTER_FACTOR * bytesPerTick * ECHO_TICKS) / 2)
@@ -119,7 +121,7 @@ export class Probation implements LinkObserver {
 
   async #tryOtherLinks(peer: NodeId, suspect: Suspect, isLimited: boolean): Promise<void> {
     if (!this.#isMajority(await this.#trial(suspect, this.#soundBesides(peer)))) return
-    if (isLimited) this.#leaderTicks.push(this.#tick)
+    suspect.isLimitedLeader = isLimited
     suspect.isOnProbation = true
     this.#options.logger.warn({ peer, trialBytes: suspect.trialBytes }, 'peer is on probation for its link')
   }
@@ -167,6 +169,7 @@ export class Probation implements LinkObserver {
 function newSuspect(): Suspect {
   return {
     isOnProbation: false,
+    isLimitedLeader: false,
     trialBytes: 0,
     isTrialRunning: false,
     retryTick: 0,

@@ -10,6 +10,7 @@ const KIB = 1024
 function member(voters = [1, 2, 3]) {
   const world = {
     voters,
+    leader: 2,
     impaired: new Map<number, number>(),
     silent: new Set([1]),
     echoBytesMax: new Map<number, number>(),
@@ -24,7 +25,7 @@ function member(voters = [1, 2, 3]) {
       isSound: (peer) => !world.impaired.has(peer) && !world.silent.has(peer),
     },
     voters: () => world.voters.map(nodeId),
-    leader: () => nodeId(2),
+    leader: () => nodeId(world.leader),
     echo: async (peer, bytes, timeoutMs) => {
       expect(timeoutMs).toBe(1000)
       world.echoes.push(`${peer}: ${bytes / KIB}`)
@@ -71,7 +72,6 @@ test('a probation needs a majority of sound links, and is suspended without one'
   expect(await run(5)).toMatchObject({ onProbation: [] })
   expect(world.echoes).toEqual([])
   world.silent.delete(4)
-  expect(await run(15)).toMatchObject({ onProbation: [] })
   expect(await run(2)).toMatchObject({ onProbation: [2] })
   world.silent.add(3)
   expect(await run(1)).toMatchObject({ onProbation: [] })
@@ -85,15 +85,18 @@ test.each([[[1, 3, 4]], [[2, 3, 4]]])('only voters judge, and only voters are ju
   expect(await run(1)).toBeUndefined()
 })
 
-test('at most two leaders are put on probation in ten minutes, unless their links are blocked', async () => {
+test('at most two leaders are replaced in ten minutes, unless their links are blocked', async () => {
   const { world, run } = member()
-  const isDemoted = async (peer: number, bytesPerTick: number) => {
+  const isDemoted = async (peer: number, bytesPerTick: number, successor = 3) => {
+    world.leader = 2
     world.impaired.set(peer, bytesPerTick)
     const verdicts = await run(2)
+    world.leader = successor
     world.impaired.clear()
     expect(await run(4)).toBeUndefined()
     return verdicts?.onProbation.length === 1
   }
+  expect(await isDemoted(2, 4 * KIB, 2)).toBe(true)
   for (const peer of [3, 3, 2, 2, 3]) expect(await isDemoted(peer, 4 * KIB)).toBe(true)
   expect(await isDemoted(2, 4 * KIB)).toBe(false)
   expect(await isDemoted(2, 200)).toBe(true)
