@@ -17,6 +17,8 @@ const LATE_LAG_TICKS = 3
 const IMPAIRED_SCORE = 5
 /** An impairment ends after this many ticks in a row that are not late. They include two padded keepalives. */
 const RECOVERY_TICKS = 16
+/** A blocked connection looks timely after a redial, but for fewer ticks than this. */
+const RECOVERING_TICKS = LATE_LAG_TICKS + 1
 /** A link that carries this much is busy, not impaired. */
 export const BUSY_BYTES_PER_TICK = 128 * 1024
 /** Throughput is averaged over this many ticks, all of which follow the start of a fault that is found. */
@@ -51,6 +53,11 @@ export class InboundLink {
   /** The throughput at which data had to wait; `undefined` unless the link is impaired. */
   get impairedBytesPerTick(): number | undefined {
     return this.#impairedBytesPerTick
+  }
+
+  /** Whether the link still counts as impaired, but its latest data was timely. */
+  get isRecovering(): boolean {
+    return this.#impairedBytesPerTick !== undefined && this.#timelyTicks >= RECOVERING_TICKS
   }
 
   get isSuspect(): boolean {

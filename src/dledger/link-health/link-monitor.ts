@@ -77,6 +77,13 @@ export class LinkMonitor {
     return this.#links.get(peer)?.inbound.report !== undefined && this.impairmentOf(peer) === undefined
   }
 
+  /** Whether the peer is heard, and each direction works or is recovering. */
+  isTimely(peer: NodeId): boolean {
+    const link = this.#links.get(peer)?.inbound
+    if (link?.report === undefined) return false
+    return [link, link.report].every((one) => one.impairedBytesPerTick === undefined || one.isRecovering)
+  }
+
   /** Whether the link is impaired, and the peer has found its links to a majority to be much better. */
   isBlamedBy(peer: NodeId): boolean {
     return this.#links.get(peer)?.inbound.report?.isProbation === true && !this.isSound(peer)
@@ -134,6 +141,7 @@ export class LinkMonitor {
       wantsPadding,
       wasPaused: this.#wasPaused,
       impairedBytesPerTick: link.inbound.impairedBytesPerTick,
+      isRecovering: link.inbound.isRecovering,
       isProbation: this.observer?.isOnProbation(peer) === true,
     })
     const isPadded = bulk?.isDrained === true && this.#isPaddingDue(link, bulk, wantsPadding)

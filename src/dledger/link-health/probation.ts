@@ -30,7 +30,7 @@ const BLOCKED_BYTES_PER_TICK = PADDING_BYTES / SUSPECT_PADDING_TICKS
 
 export interface ProbationOptions {
   readonly ownId: NodeId
-  readonly links: Pick<LinkMonitor, 'impairmentOf' | 'isSound' | 'tickMs'>
+  readonly links: Pick<LinkMonitor, 'impairmentOf' | 'isSound' | 'isTimely' | 'tickMs'>
   readonly voters: () => readonly NodeId[]
   readonly leader: () => NodeId | 0
   /** Sends the bytes to the peer and back. Rejects with a `BrokerError`. */
@@ -70,7 +70,7 @@ export class Probation implements LinkObserver {
   /** A probation is suspended while the group may need the voter for a majority. */
   isOnProbation(peer: NodeId): boolean {
     return (
-      this.#suspects.get(peer)?.isOnProbation === true && this.#isMajority(this.#soundBesides(peer).length)
+      this.#suspects.get(peer)?.isOnProbation === true && this.#isMajority(this.#alternativesTo(peer).length)
     )
   }
 
@@ -106,7 +106,7 @@ export class Probation implements LinkObserver {
     if (impairment === undefined) return void this.#suspects.delete(peer)
     const suspect = known ?? newSuspect()
     this.#suspects.set(peer, suspect)
-    if (!this.#isMajority(this.#soundBesides(peer).length)) return
+    if (links.isTimely(peer) || !this.#isMajority(this.#alternativesTo(peer).length)) return
     const { inbound = Infinity, outbound = Infinity } = impairment
     const bytesPerTick = Math.min(inbound, outbound, BUSY_BYTES_PER_TICK)
     const trialBytes = Math.max(ECHO_BYTES_MIN, (BETTER_FACTOR * bytesPerTick * ECHO_TICKS) / 2)
@@ -120,7 +120,7 @@ export class Probation implements LinkObserver {
   }
 
   async #tryOtherLinks(peer: NodeId, suspect: Suspect, isLimited: boolean): Promise<void> {
-    if (!this.#isMajority(await this.#trial(suspect, this.#soundBesides(peer)))) return
+    if (!this.#isMajority(await this.#trial(suspect, this.#alternativesTo(peer)))) return
     suspect.isLimitedLeader = isLimited
     suspect.isOnProbation = true
     this.#options.logger.warn({ peer, trialBytes: suspect.trialBytes }, 'peer is on probation for its link')
@@ -155,9 +155,10 @@ export class Probation implements LinkObserver {
     }
   }
 
-  #soundBesides(peer: NodeId): NodeId[] {
+  /** A recovering link counts, or a second fault would have no alternative for several seconds. The trial tests it. */
+  #alternativesTo(peer: NodeId): NodeId[] {
     const { voters, links } = this.#options
-    return voters().filter((voter) => voter !== peer && links.isSound(voter))
+    return voters().filter((voter) => voter !== peer && links.isTimely(voter))
   }
 
   /** Whether this member and so many others are a majority of the voters. */

@@ -4,7 +4,7 @@
  *
  *    0  u32  sender: random for each run of a member
  *    4  u64  the sender's tick
- *   12  u8   flags: 1 wants padding, 2 impaired, 4 probation, 8 paused
+ *   12  u8   flags: 1 wants padding, 2 impaired, 4 probation, 8 paused, 16 recovering
  *   13  u32  with flag 2, the bytes that the impaired direction carries in a tick
  *   17       padding
  */
@@ -15,6 +15,7 @@ const WANTS_PADDING = 1
 const IMPAIRED = 2
 const PROBATION = 4
 const PAUSED = 8
+const RECOVERING = 16
 
 export interface Keepalive {
   readonly sender: number
@@ -23,6 +24,8 @@ export interface Keepalive {
   readonly wantsPadding: boolean
   /** Present if the direction from the receiver to the sender is impaired. */
   readonly impairedBytesPerTick: number | undefined
+  /** The impaired direction has delivered its latest data in time. */
+  readonly isRecovering: boolean
   /** The sender has put the receiver on probation. */
   readonly isProbation: boolean
   /** The sender's process was paused recently, so its connections may have timed out. */
@@ -30,13 +33,14 @@ export interface Keepalive {
 }
 
 export function encodeKeepalive(keepalive: Keepalive): Uint8Array {
-  const { sender, tick, wantsPadding, impairedBytesPerTick, isProbation, wasPaused } = keepalive
+  const { sender, tick, wantsPadding, impairedBytesPerTick, isRecovering, isProbation, wasPaused } = keepalive
   const bytes = new Uint8Array(HEAD_BYTES)
   putUint32(bytes, 0, sender)
   putUint64(bytes, 4, tick)
   bytes[12] =
     (wantsPadding ? WANTS_PADDING : 0) |
     (impairedBytesPerTick === undefined ? 0 : IMPAIRED) |
+    (isRecovering ? RECOVERING : 0) |
     (isProbation ? PROBATION : 0) |
     (wasPaused ? PAUSED : 0)
   putUint32(bytes, 13, impairedBytesPerTick ?? 0)
@@ -52,6 +56,7 @@ export function decodeKeepalive(body: Uint8Array): Keepalive | undefined {
     tick: uint32At(body, 4) * 2 ** 32 + uint32At(body, 8),
     wantsPadding: (flags & WANTS_PADDING) !== 0,
     impairedBytesPerTick: (flags & IMPAIRED) === 0 ? undefined : uint32At(body, 13),
+    isRecovering: (flags & RECOVERING) !== 0,
     isProbation: (flags & PROBATION) !== 0,
     wasPaused: (flags & PAUSED) !== 0,
   }

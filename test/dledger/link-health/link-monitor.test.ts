@@ -17,6 +17,7 @@ const PLAIN = {
   impairedBytesPerTick: undefined,
   isProbation: false,
   wasPaused: false,
+  isRecovering: false,
 }
 
 class Wire {

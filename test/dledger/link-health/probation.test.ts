@@ -12,6 +12,7 @@ function member(voters = [1, 2, 3]) {
     voters,
     leader: 2,
     impaired: new Map<number, number>(),
+    recovering: new Set<number>(),
     silent: new Set([1]),
     echoBytesMax: new Map<number, number>(),
     echoes: [] as string[],
@@ -22,6 +23,8 @@ function member(voters = [1, 2, 3]) {
       tickMs: 250,
       impairmentOf: (peer) =>
         world.impaired.has(peer) ? { inbound: undefined, outbound: world.impaired.get(peer) } : undefined,
+      isTimely: (peer) =>
+        (!world.impaired.has(peer) || world.recovering.has(peer)) && !world.silent.has(peer),
       isSound: (peer) => !world.impaired.has(peer) && !world.silent.has(peer),
     },
     voters: () => world.voters.map(nodeId),
@@ -53,6 +56,15 @@ test('a voter is on probation from a trial of the other links until its own link
   expect(world.echoes).toEqual(['2: 32', '2: 128', '2: 320'])
   world.echoBytesMax.clear()
   expect(await run(2)).toBeUndefined()
+})
+
+test('a recovering link is tried as an alternative, and is not blamed itself', async () => {
+  const { world, run } = member()
+  world.impaired.set(2, 0).set(3, 0)
+  world.recovering.add(2).add(3)
+  expect(await run(5)).toMatchObject({ onProbation: [] })
+  world.recovering.delete(2)
+  expect(await run(2)).toMatchObject({ onProbation: [2] })
 })
 
 test('in a uniformly slow group, trials stop early and become rare, until a link gets much worse', async () => {

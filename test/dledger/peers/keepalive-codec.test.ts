@@ -8,6 +8,7 @@ const PLAIN = {
   impairedBytesPerTick: undefined,
   isProbation: false,
   wasPaused: false,
+  isRecovering: false,
 }
 
 test.each([
@@ -17,6 +18,7 @@ test.each([
   [{ impairedBytesPerTick: 258 }, '0200000102'],
   [{ isProbation: true }, '0400000000'],
   [{ wasPaused: true }, '0800000000'],
+  [{ isRecovering: true }, '1000000000'],
 ])('a keepalive with %o has the documented layout, and is ignored if cut short', (fields, tail) => {
   const keepalive = { ...PLAIN, ...fields }
   const bytes = encodeKeepalive(keepalive)

@@ -15,6 +15,8 @@ import { RemoteProducer } from './remote-producer.ts'
 import { type Defect, Tcp } from './tcp.ts'
 
 const RESUME_MS_MAX = 5000
+/** Less than a repaired link takes to count as sound, plus an election. */
+const BACK_TO_BACK_MS_MAX = 4000
 /** A fault lasts for two such phases. In the second, the group has adapted. */
 const PHASE_MS = 10_000
 const LIMIT_MS = 90_000
@@ -55,6 +57,7 @@ export class NetworkRun {
       if (faults.has(fault) && faults.has('atClients'))
         await this.#episode(`${fault} atClients`, () => this.#strikeClientPort(fault))
     }
+    if (faults.has('backToBack')) await this.#episode('backToBack', () => this.#backToBack())
     await this.#producers.drain(this.#leader)
   }
 
@@ -125,6 +128,21 @@ export class NetworkRun {
     // A follower sends too little to notice a lack of outgoing bandwidth.
     if (fault === 'blackHole' || (fault === 'trickle' && directions[0] === 'in'))
       await this.#checkReport(victim)
+  }
+
+  /** The leader's link fails just as that of a follower is repaired, while the follower is still on probation. */
+  async #backToBack(): Promise<void> {
+    const leader = this.#leader
+    const followers = this.#world.hosts.filter((host) => host !== leader)
+    const impair = ({ peer }: Host, defect: Defect): void => {
+      for (const direction of ['in', 'out'] as const) this.#tcp.impair(peer, direction, defect)
+    }
+    impair(this.#prng.pick(followers), { bytesPerSecond: SENT_BYTES_PER_SECOND * 0.05 })
+    await this.#producers.send([leader], PHASE_MS)
+    this.#tcp.heal()
+    impair(leader, { segmentBytesMax: 512 })
+    const pauseMs = await this.#producers.send(followers, PHASE_MS)
+    assert(pauseMs <= BACK_TO_BACK_MS_MAX, 'a repaired link is an alternative at once', { pauseMs })
   }
 
   async #strikeClientPort(fault: MemberFault): Promise<void> {

@@ -5,7 +5,14 @@ import { drawServiceSettings, type ServiceSettings } from '../settings.ts'
 
 /** Each strikes the leader, a follower and a client port. */
 export const MEMBER_FAULTS = ['blackHole', 'heavyLoss', 'trickle', 'stalledConnection'] as const
-const FEATURES = [...MEMBER_FAULTS, 'atLeader', 'atFollower', 'atClients', 'slowEverywhere'] as const
+const FEATURES = [
+  ...MEMBER_FAULTS,
+  'atLeader',
+  'atFollower',
+  'atClients',
+  'slowEverywhere',
+  'backToBack',
+] as const
 
 export type MemberFault = (typeof MEMBER_FAULTS)[number]
 export type NetworkFeature = (typeof FEATURES)[number]
