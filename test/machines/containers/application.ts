@@ -6,7 +6,6 @@ import { WAIT } from './hosts.ts'
 
 /** Below the 30 s of a DNS cache or a stale neighbor entry, so that no client may wait for either. */
 const PAUSE_MS_MAX = 15_000
-const FLOOD_MS = 20_000
 const BATCH_MESSAGES = 100
 
 export class Application {
@@ -64,11 +63,8 @@ export class Application {
     expect(report.longestOutageMs, traffic.output()).toBeLessThan(pauseMsMax)
   }
 
-  /** Keeps more in flight than the lowest memory limit admits. Meanwhile the group may refuse other sends too. */
+  /** Keeps more in flight than the lowest memory limit admits. */
   async survivesFlood(): Promise<void> {
-    await this.survives(
-      () => this.cli(`bench both --size 16KiB --batch 16 --max-bytes 512MiB --duration ${FLOOD_MS / 1_000}s`),
-      FLOOD_MS + 2 * PAUSE_MS_MAX,
-    )
+    await this.survives(() => this.cli('bench both --size 16KiB --batch 16 --max-bytes 512MiB --duration 3m'))
   }
 }
