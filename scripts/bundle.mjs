@@ -11,7 +11,8 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { rolldown } from 'rolldown'
 
 /** No process needs these packages to start. */
-const EXTERNAL = /^(?:@hono\/node-server|aws4|dns-packet|hono|lz4-napi|prom-client|ws|zstddec)(?:\/|$)/
+const EXTERNAL =
+  /^(?:@hono\/node-server|aws4|dns-packet|hono|https-proxy-agent|lz4-napi|prom-client|ws|zstddec)(?:\/|$)/
 
 /** Libraries find their .proto files and native addons through `__dirname`, so it must name the installed directory. */
 const installedDirname = {

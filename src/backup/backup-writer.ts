@@ -22,10 +22,11 @@ import {
   manifestName,
   stateName,
 } from './backup-manifest.ts'
+import { checkListed, extended, readBack, type WrittenFile, writtenFile } from './read-back.ts'
 import { follow, splitRawRecords } from './record-chain.ts'
 import type { Continuation } from './backup-online.ts'
 import { verifyBackup } from './backup-verify.ts'
-import { type BackupStore, type NewFile, putFile } from './storage/backup-store.ts'
+import { type BackupStore, type NewFile, putFile, StoreError } from './storage/backup-store.ts'
 import { storeAt } from './storage/directory-store.ts'
 
 /** The rows are stored again at this age even if the group writes little, because the log after them cannot be pruned. */
@@ -53,7 +54,7 @@ export interface AddOptions {
   readonly keepMs?: number | undefined
 }
 
-/** Resolves when the backup is durable. The caller holds the lock. */
+/** Resolves when the backup is durable, and its manifest, its rows and its largest log file have been read back. The caller holds the lock. */
 export async function addBackup(
   place: BackupStore | string,
   copy: CopySource,
@@ -138,7 +139,10 @@ class BackupWriter {
   readonly #base: LogPoint
   readonly #encoder = new BackupEncoder()
   #state: NewFile | undefined
-  #stateBytes = 0
+  #stateFile: WrittenFile
+  /** The log file to read back. The largest is the most likely to take several parts and ranges. */
+  #sample: WrittenFile | undefined
+  readonly #sizes = new Map<string, number>()
   #rows = 0
   #log:
     | { readonly chunks: Uint8Array[]; bytes: number; readonly first: number; readonly segment: number }
@@ -148,6 +152,7 @@ class BackupWriter {
   constructor(store: BackupStore, id: string, manifest: BackupManifest, previous: Backup | undefined) {
     this.#store = store
     this.#id = id
+    this.#stateFile = writtenFile(stateName(id))
     this.#manifest = manifest
     this.#previous = previous
     const { position: end, ...entry } = manifest.base
@@ -182,7 +187,7 @@ class BackupWriter {
     this.#log.bytes += bytes.byteLength
   }
 
-  /** Makes the data durable, and then writes the manifest. */
+  /** Makes the data durable, reads it back, and then writes the manifest. */
   async finish(peers: Backup['peers']): Promise<Backup> {
     const { clusterId, group, members, savedAtMs, segmentBytes, appliedIndex, digest } = this.#manifest
     if (this.#last.index !== appliedIndex) {
@@ -195,7 +200,8 @@ class BackupWriter {
     const { base, state } = stored
     const names = { id: this.#id, chain: this.#chain, clusterId, group, members, peers }
     const backup = { ...names, savedAtMs, segmentBytes, base, state, last }
-    await putFile(this.#store, manifestName(this.#id), [encodeBackup(backup)])
+    if (this.#sample !== undefined) await readBack(this.#store, this.#sample)
+    await this.#writeManifest(backup)
     return backup
   }
 
@@ -203,25 +209,48 @@ class BackupWriter {
     await this.#state?.close()
   }
 
+  async #writeManifest(backup: Backup): Promise<void> {
+    const chunks = [encodeBackup(backup)]
+    const file = writtenFile(manifestName(this.#id), chunks)
+    await putFile(this.#store, file.name, chunks)
+    try {
+      await readBack(this.#store, file)
+      await checkListed(this.#store, this.#sizes.set(file.name, file.bytes))
+    } catch (error) {
+      // An unreadable manifest would prevent all pruning. A failure to delete it must not hide the original error.
+      await this.#store.remove([file.name]).catch(() => undefined)
+      throw error
+    }
+  }
+
   async #writeState(file: NewFile, chunks: readonly Uint8Array[]): Promise<void> {
     const bytes = Buffer.concat(chunks)
     await file.write(bytes)
-    this.#stateBytes += bytes.byteLength
+    this.#stateFile = extended(this.#stateFile, bytes)
   }
 
   async #finishState(file: NewFile, last: Backup['last']): Promise<Pick<Backup, 'base' | 'state'>> {
     await this.#writeState(file, this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
     await file.publish()
-    await verifyBackup(readBackup(this.#store.read(stateName(this.#id))))
-    this.bytes += this.#stateBytes
+    const { name, bytes } = this.#stateFile
+    await verifyBackup(readBackup(this.#store.read(name))).catch(async (error: unknown) => {
+      // The member is at fault only if the store returns what was written.
+      if (!(error instanceof StoreError)) await readBack(this.#store, this.#stateFile)
+      throw error
+    })
+    this.#sizes.set(name, bytes)
+    this.bytes += bytes
     const { savedAtMs } = this.#manifest
-    return { base: this.#base, state: { ...last, id: this.#id, savedAtMs, bytes: this.#stateBytes } }
+    return { base: this.#base, state: { ...last, id: this.#id, savedAtMs, bytes } }
   }
 
   async #finishLogFile(): Promise<void> {
     if (this.#log === undefined) return
     const { chunks, first, bytes } = this.#log
-    await putFile(this.#store, logName({ chain: this.#chain, first, last: this.#last.index, bytes }), chunks)
+    const name = logName({ chain: this.#chain, first, last: this.#last.index, bytes })
+    if (bytes > (this.#sample?.bytes ?? 0)) this.#sample = writtenFile(name, chunks)
+    await putFile(this.#store, name, chunks)
+    this.#sizes.set(name, bytes)
     this.bytes += bytes
     this.#log = undefined
   }

@@ -27,6 +27,7 @@ import { changeBackups } from '../../src/ops/backup/backup-io.ts'
 import { readRestoredStateTime } from '../../src/dledger/membership/restore-record.ts'
 import { readBackup } from '../../src/dledger/snapshot/backup-frames.ts'
 import { ManualClock, QuietLogger } from '../support/manual-clock.ts'
+import { MockBucket, STORES } from '../support/mock-bucket.ts'
 import { bodyText, groupRequest, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 import { SimKv } from '../support/sim-kv.ts'
@@ -202,7 +203,8 @@ test('a backup reads few manifests, and prunes exactly what a reader of all woul
     await sim.run(3_000, 500)
     reads.mockClear()
     await addBackup(store, sourceOf(sim), { keepMs, isFull: [9, 22, 24].includes(round) })
-    expect(reads.mock.calls.length).toBeLessThan(14)
+    // Up to three of these read the new backup back.
+    expect(reads.mock.calls.length).toBeLessThan(16)
     await (await BackupDirectory.readEnds(store, keepMs)).prune(keepMs)
     const whole = await BackupDirectory.read(path)
     expect(whole.complete).toHaveLength(whole.listed.length)
@@ -404,4 +406,61 @@ test('the encrypted fixture restores, and is continued only with its key', async
   await sim.send('t', ['new'])
   expect((await addBackup(store, sourceOf(sim))).fullReason).toBeUndefined()
   expect(await delivered({}, store)).toEqual([...names(20), 'new'])
+})
+
+test.each(Object.entries(STORES))(
+  'encrypted backups are added, pruned and restored by the rules of %s',
+  async (_, dialects) => {
+    const bucket = await MockBucket.start(dialects)
+    const open = (): BackupStore => encryptedStore(bucket.open(), Buffer.alloc(32))
+    for (const body of ['a', 'b']) {
+      await sim.send('t', [body])
+      const store = open()
+      await store.withLock(async () => {
+        await addBackup(store, sourceOf(sim))
+        // The data files are now listed in any case, and would seem unneeded without their manifest.
+        await bucket.clock.sleep(1)
+        await (await BackupDirectory.readEnds(store, 0)).prune(0)
+      })
+    }
+    expect(await delivered({}, open())).toHaveLength(22)
+  },
+)
+
+test.each(
+  ['records', 'state', 'json'].flatMap((kind) => [
+    [kind, 'plain'],
+    [kind, 'encrypted'],
+  ]),
+)(
+  'a backup whose %s file (%s) reads back wrongly fails, and the earlier backup stays',
+  async (kind, form) => {
+    const bucket = await MockBucket.start()
+    const store = form === 'plain' ? bucket.open() : encryptedStore(bucket.open(), Buffer.alloc(32))
+    const add = () => store.withLock(() => addBackup(store, sourceOf(sim), { isFull: true, keepMs: 0 }))
+    await add()
+    const earlier = [...bucket.objects.keys()]
+    bucket.fault = ({ method, key, body }, serve) => {
+      if (method === 'PUT' && key.endsWith(kind)) body[body.length - 3] ^= 1
+      return serve()
+    }
+    await expect(add()).rejects.toMatchObject({
+      kind: 'refused',
+      message: expect.stringContaining(`.${kind} could not be read back`),
+    })
+    expect([...bucket.objects.keys()]).toEqual(earlier)
+  },
+)
+
+test('a backup fails if the store has truncated a log file that is not read back', async () => {
+  for (let n = 0; n < 3; n++) await fill()
+  const bucket = await MockBucket.start()
+  const store = bucket.open()
+  bucket.fault = ({ method, key, body }, serve) => {
+    if (method !== 'PUT' || !key.endsWith('records') || key.includes('.1-')) return serve()
+    bucket.objects.set(key, { body: body.subarray(1), atMs: 0 })
+    return [200]
+  }
+  await expect(store.withLock(() => addBackup(store, sourceOf(sim)))).rejects.toThrow('is listed with')
+  expect(bucket.objects.size).toBe(0)
 })

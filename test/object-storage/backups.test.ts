@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { finished } from 'node:stream/promises'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { cliProgram } from '../../harness/clients/cli.ts'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group, GROUP_NAME } from '../../harness/group.ts'
@@ -33,6 +33,7 @@ let group: Group
 let call: S3Call
 
 beforeAll(async () => {
+  vi.stubEnv('no_proxy', '*')
   seaweed = await startSeaweed(folder)
   call = s3Client(seaweed.settings, 'backups', clock)
   configure()

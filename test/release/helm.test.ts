@@ -119,11 +119,12 @@ test('each value reaches its place', () => {
 })
 
 test('a backup to a bucket mounts its secrets and no claim', () => {
-  const backup = { url: 's3://b/prod', s3SecretName: 'store', keySecretName: 'key' }
+  const backup = { url: 's3://b/prod', s3SecretName: 'store', keySecretName: 'key', proxySecretName: 'proxy' }
   const { containers, volumes } = render({ backup })['CronJob/dledger-backup'].spec.jobTemplate.spec.template
     .spec
   const [{ command, env, volumeMounts }] = containers
   expect(command[3]).toBe(backup.url)
+  expect(containers[0].envFrom).toEqual([{ secretRef: { name: 'proxy' } }])
   expect(env.slice(-2)).toEqual([
     { name: 'DLEDGER_S3_CONFIG', value: `${volumeMounts[0].mountPath}/s3.yaml` },
     { name: 'DLEDGER_BACKUP_KEY_FILE', value: `${volumeMounts[1].mountPath}/backup.key` },

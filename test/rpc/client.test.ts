@@ -1,10 +1,12 @@
 import { promises as dns } from 'node:dns'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { createServer as createHttpServer } from 'node:http'
 import { constants, createServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ChannelCredentials, Client } from '@grpc/grpc-js'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import type { MessagingServiceCalls, ReceiveMessageResponse } from '../../src/rpc/generated/apache-service.ts'
 import { loadOrCreateCertificate } from '../../src/rpc/tls/certificate.ts'
@@ -185,3 +187,31 @@ test('calls with different metadata on one connection have different metadata ke
     await client.call('Heartbeat', {}, { timeoutMs: 60_000, metadata: { authorization } })
   expect(keys.size).toBe(2)
 })
+
+test.each(['grpc_proxy', 'https_proxy', 'http_proxy'])(
+  '%s diverts a plain grpc-js client, but not the client of members and name servers',
+  async (name) => {
+    let tunnels = 0
+    const proxy = createHttpServer().on('connect', (_, socket) => {
+      tunnels++
+      socket.destroy()
+    })
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => {
+      proxy.close()
+      vi.unstubAllEnvs()
+    })
+    for (const other of ['grpc', 'https', 'http', 'no', 'no_grpc']) vi.stubEnv(`${other}_proxy`, '')
+    vi.stubEnv(name, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
+    const path = `/${service}/ReceiveMessage`
+    await using server = await serve([
+      { type: 'serverStream', path, handle: () => Promise.resolve({ items: [] }) },
+    ])
+    await using client = open(server.port)
+    expect([await client.collect('ReceiveMessage', {}, { timeoutMs: 60_000 }), tunnels]).toEqual([[], 0])
+    const plain = new Client(`127.0.0.1:${server.port}`, ChannelCredentials.createInsecure())
+    plain.getChannel().getConnectivityState(true)
+    await once(proxy, 'connect')
+    plain.close()
+  },
+)

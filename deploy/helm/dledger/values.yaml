@@ -66,6 +66,8 @@ backup:
   # Instead of the claim: s3://BUCKET/PREFIX, and a Secret with s3.yaml and the CA file that it names, if any.
   url: ''
   s3SecretName: ''
+  # A Secret with HTTPS_PROXY, HTTP_PROXY or NO_PROXY for the bucket.
+  proxySecretName: ''
   # A Secret with backup.key, which encrypts the backups.
   keySecretName: ''
   schedule: '*/15 * * * *'

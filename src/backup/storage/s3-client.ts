@@ -1,17 +1,22 @@
-/** Signed requests to one bucket, with deadlines and retries. Only the configured endpoint is contacted: no redirect is followed. */
+/** Signed requests to one bucket, with deadlines and retries. Only the configured endpoint or its proxy is contacted: no redirect is followed. */
 import { createHash } from 'node:crypto'
-import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import aws4 from 'aws4'
 import { messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { StoreError } from './backup-store.ts'
+import { type HttpProxy, proxyFor } from './s3-proxy.ts'
+import { type Route, routeTo } from './s3-route.ts'
 
 /** The size of an uploaded part and of a ranged read, and the limit for any response. */
 export const PART_BYTES = 8 * 1024 * 1024
 const RETRY_PAUSES_MS = [200, 1_000, 3_000]
 /** The deadline of a request, in multiples of the timeout for silence. It ends a transfer that only trickles. */
 const DEADLINE_TIMEOUTS = 20
+/** These have status 400, but report a request that was damaged on its way. */
+const TRANSIENT_CODES = new Set(['RequestTimeout', 'BadDigest', 'IncompleteBody', 'ClientDisconnect'])
+/** How Alibaba OSS and Tencent COS refuse a bucket name in the path. */
+const PATH_STYLE_CODES = new Set(['SecondLevelDomainForbidden', 'PathStyleDomainForbidden'])
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
 
 export interface S3Settings {
@@ -45,14 +50,30 @@ export interface S3Response {
 /** Rejects with a `StoreError`. */
 export type S3Call = (request: S3Request) => Promise<S3Response>
 
-export function s3Client(settings: S3Settings, bucket: string, clock: Clock): S3Call {
+/** `env` has the proxy variables. Throws a `StoreError` if the one that applies is invalid. */
+export function s3Client(
+  settings: S3Settings,
+  bucket: string,
+  clock: Clock,
+  env: NodeJS.ProcessEnv = {},
+): S3Call {
+  const url = urlOf(settings, bucket)
+  const proxy = proxyFor(url, env)
+  const via = proxy === undefined ? '' : ` through the proxy ${proxy.url.origin} (${proxy.variable})`
+  let route: Promise<Route> | undefined
   return async (request) => {
-    const subject = `${request.method} s3://${bucket}/${request.key} at ${settings.endpoint} failed`
+    route ??= routeTo(url, proxy, { ca: settings.ca, timeout: settings.timeoutSeconds * 1_000 })
+    const subject = `${request.method} s3://${bucket}/${request.key} at ${settings.endpoint}${via} failed`
     for (let attempt = 0; ; attempt++) {
       await request.guard?.()
-      const result = await exchange(settings, bucket, request).then(
-        (response) => failureOf(subject, request, response) ?? response,
-        (cause: unknown) => new StoreError('transient', `${subject}: ${reasonOf(cause)}`, cause),
+      const result = await exchange(await route, settings, bucket, request).then(
+        (response) => failureOf(subject, settings, request, response) ?? response,
+        (cause: unknown) =>
+          new StoreError(
+            cause instanceof StoreError ? cause.kind : 'transient',
+            `${subject}: ${reasonOf(cause, proxy)}`,
+            cause,
+          ),
       )
       if (!(result instanceof StoreError)) return result
       const pauseMs = RETRY_PAUSES_MS[attempt]
@@ -79,46 +100,54 @@ export function xmlText(xml: string, name: string): string {
   )
 }
 
-async function exchange(settings: S3Settings, bucket: string, request: S3Request): Promise<S3Response> {
+function urlOf({ endpoint, addressing }: S3Settings, bucket: string): URL {
+  const url = new URL(endpoint)
+  if (addressing === 'virtual') url.hostname = `${bucket}.${url.hostname}`
+  return url
+}
+
+async function exchange(
+  route: Route,
+  settings: S3Settings,
+  bucket: string,
+  request: S3Request,
+): Promise<S3Response> {
   const { method, key, query = {}, range, body = Buffer.alloc(0) } = request
-  const { region, accessKey, secretKey, sessionToken, ca, timeoutSeconds } = settings
-  const url = new URL(settings.endpoint)
+  const { region, accessKey, secretKey, sessionToken, timeoutSeconds } = settings
   const names = key === '' ? [] : key.split('/')
-  if (settings.addressing === 'virtual') url.hostname = `${bucket}.${url.hostname}`
-  else names.unshift(bucket)
+  if (settings.addressing === 'path') names.unshift(bucket)
   const search = new URLSearchParams(query).toString()
-  const { path, headers } = aws4.sign(
+  const { path = '/', headers = {} } = aws4.sign(
     {
       service: 's3',
       region,
       method,
       ...(body.length > 0 && { body }),
-      host: url.host,
+      host: urlOf(settings, bucket).host,
       path: `/${names.map(encodeURIComponent).join('/')}${search && `?${search}`}`,
       headers: {
-        'Content-Type': 'application/octet-stream',
+        'Content-Type': method === 'POST' && body.length > 0 ? 'application/xml' : 'application/octet-stream',
         // SeaweedFS checks this digest, but not the signed SHA-256.
-        ...(method === 'PUT' && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
+        ...((method === 'PUT' || body.length > 0) && {
+          'Content-MD5': createHash('md5').update(body).digest('base64'),
+        }),
         ...(range !== undefined && { Range: range }),
       },
     },
     { accessKeyId: accessKey, secretAccessKey: secretKey, ...(sessionToken && { sessionToken }) },
   )
   const timeout = timeoutSeconds * 1_000
-  const outgoing = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
-    method,
-    path,
-    headers,
-    ca,
-    timeout,
-  })
+  const outgoing = route({ method, path, headers })
   let deadline: NodeJS.Timeout | undefined
   try {
     return await new Promise<S3Response>((resolve, reject) => {
       const late = `the request took over ${timeoutSeconds * DEADLINE_TIMEOUTS} s`
       deadline = setTimeout(() => reject(new Error(late)), timeout * DEADLINE_TIMEOUTS)
       outgoing.on('timeout', () => reject(new Error(`the store was silent for ${timeoutSeconds} s`)))
-      outgoing.on('response', (incoming) => void receive(incoming).then(resolve, reject))
+      outgoing.on('proxyConnect', ({ statusCode }: { statusCode: number }) => {
+        if (statusCode !== 200) reject(proxyRefusal(statusCode))
+      })
+      outgoing.on('response', (incoming) => void receive(incoming, request).then(resolve, reject))
       outgoing.on('error', reject).end(body)
     })
   } catch (error) {
@@ -131,40 +160,67 @@ async function exchange(settings: S3Settings, bucket: string, request: S3Request
   }
 }
 
-async function receive(incoming: IncomingMessage): Promise<S3Response> {
+async function receive(incoming: IncomingMessage, { range }: S3Request): Promise<S3Response> {
+  if (incoming.statusCode === 407) throw proxyRefusal(407)
   const chunks: Buffer[] = []
   let bytes = 0
   for await (const chunk of incoming) {
     bytes += chunk.length
+    if (bytes > PART_BYTES && range !== undefined && incoming.statusCode === 200) {
+      throw new StoreError('refused', 'the store ignored the Range header')
+    }
     if (bytes > PART_BYTES) throw new Error('the response is too large')
     chunks.push(chunk)
   }
   return { status: incoming.statusCode ?? 0, headers: incoming.headers, body: Buffer.concat(chunks) }
 }
 
+function proxyRefusal(status: number): StoreError {
+  const reason = status === 407 ? 'needs a valid user and password' : 'opened no tunnel'
+  return new StoreError(isTransient(status) ? 'transient' : 'refused', `the proxy ${reason}: HTTP ${status}`)
+}
+
+function isTransient(status: number): boolean {
+  return (status >= 500 && status !== 501) || status === 408 || status === 429
+}
+
 function failureOf(
   subject: string,
+  { region }: S3Settings,
   { method }: S3Request,
-  { status, body }: S3Response,
+  { status, headers, body }: S3Response,
 ): StoreError | undefined {
   // CompleteMultipartUpload can report an error with status 200.
   if (status < 300 && !(method === 'POST' && body.includes('<Error'))) return undefined
-  // An empty object satisfies no range, and a repeated deletion finds nothing.
-  if (status === 416 || (status === 404 && method === 'DELETE')) return undefined
-  const code = xmlText(body.toString(), 'Code')
-  const detail = `${code} ${xmlText(body.toString(), 'Message')}`.replaceAll(/\p{C}/gu, ' ').slice(0, 300)
+  // A repeated deletion finds nothing.
+  if (status === 404 && method === 'DELETE') return undefined
+  const xml = body.toString()
+  const code = xmlText(xml, 'Code')
+  const bucketRegion = String(headers['x-amz-bucket-region'] ?? xmlText(xml, 'Region'))
+  const parts = [code, xmlText(xml, 'Message')]
+  if (PATH_STYLE_CODES.has(code)) parts.push('(set "addressing: virtual" in the S3 settings)')
+  if (status <= 400 && bucketRegion !== '' && bucketRegion !== region) {
+    parts.push(
+      `(the bucket is in the region ${bucketRegion}: check "region" and "endpoint" in the S3 settings)`,
+    )
+  }
+  const detail = parts.map((part) => part.replaceAll(/\p{C}/gu, ' ').slice(0, 300)).join(' ')
   const message = `${subject}: HTTP ${status} ${detail}`.trim()
-  if (code === 'NoSuchKey') return new StoreError('missing', message)
+  if (code === 'NoSuchKey' || code === 'NoSuchUpload') return new StoreError('missing', message)
   if (status === 507 || /Quota|StorageFull/.test(code)) return new StoreError('full', message)
-  const isTransient =
-    status >= 500 || [200, 408, 429].includes(status) || ['RequestTimeout', 'BadDigest'].includes(code)
-  return new StoreError(isTransient ? 'transient' : 'refused', message)
+  const mayPass = status === 200 || isTransient(status) || TRANSIENT_CODES.has(code)
+  return new StoreError(mayPass ? 'transient' : 'refused', message)
 }
 
 /** Node reports a host with several unreachable addresses as an `AggregateError` without a message. */
-function reasonOf(error: unknown): string {
+function reasonOf(error: unknown, proxy: HttpProxy | undefined): string {
   const reason = messageOf(error instanceof AggregateError ? error.errors[0] : error)
-  if (/wrong version number|packet length too long/.test(reason)) return 'the endpoint does not offer TLS'
-  const isUntrusted = /self.signed|unable to .* certificate/.test(reason)
-  return isUntrusted ? `${reason}: name the store's CA as "ca" in the S3 settings` : reason
+  const hasTlsProxy = proxy?.url.protocol === 'https:'
+  if (/wrong version number|packet length too long/.test(reason)) {
+    return hasTlsProxy
+      ? 'the proxy or the endpoint does not offer TLS; the URL of most proxies starts with http://'
+      : 'the endpoint does not offer TLS'
+  }
+  if (!/self.signed|unable to .* certificate/.test(reason)) return reason
+  return `${reason}: name the store's CA as "ca" in the S3 settings${hasTlsProxy ? ", and the proxy's in NODE_EXTRA_CA_CERTS" : ''}`
 }

@@ -1,6 +1,7 @@
 /**
- * The writer's lock of a prefix. A writer puts an empty object `lock.<random>` and then lists the locks, so of two
- * writers at least one sees the other. Unlike a conditional PUT, this needs no space for data and only consistent listings.
+ * The writer's lock of a prefix. A writer puts an empty object `lock.<random>` and then lists the locks until it sees its
+ * own, so of two writers at least one sees the other. Unlike a conditional PUT, which Alibaba OSS lacks, this needs no
+ * space for data, and only that an object stays listed once it has been listed.
  */
 import { randomUUID } from 'node:crypto'
 import { BrokerError } from '../../base/errors.ts'
@@ -9,7 +10,7 @@ import { Mutex } from '../../base/tasks/mutex.ts'
 import { LOCK_NAME } from '../backup-manifest.ts'
 import { StoreError } from './backup-store.ts'
 import type { S3Call } from './s3-client.ts'
-import { listObjects } from './s3-listing.ts'
+import { listIncluding } from './s3-listing.ts'
 
 const RENEW_MS = 15_000
 /** A writer starts no change this long after its last renewal. The time until `EXPIRY_MS` is for requests in flight. */
@@ -53,7 +54,7 @@ export class S3Lease {
         throw error
       },
     )
-    await this.#refuseOthers()
+    await this.#refuseOthers(isPlaced)
     this.#checkValid()
     this.#isPlaced = isPlaced
   }
@@ -83,8 +84,9 @@ export class S3Lease {
     })
   }
 
-  async #refuseOthers(): Promise<void> {
-    for (const { name, ageMs } of (await listObjects(this.#call, this.#prefix)).objects) {
+  async #refuseOthers(isPlaced: boolean): Promise<void> {
+    const { objects } = await listIncluding(this.#call, this.#clock, this.#prefix, isPlaced ? [this.#id] : [])
+    for (const { name, ageMs } of objects) {
       if (name === this.#id) continue
       if (ageMs < EXPIRY_MS) {
         const seconds = Math.ceil((EXPIRY_MS - ageMs) / 1_000)

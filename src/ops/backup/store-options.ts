@@ -76,7 +76,7 @@ async function openBucket(
   const { s3Client } = await import('../../backup/storage/s3-client.ts')
   const { S3Store } = await import('../../backup/storage/s3-store.ts')
   const clock = new RealClock()
-  return new S3Store(path, s3Client(settings, bucket, clock), clock)
+  return new S3Store(path, s3Client(settings, bucket, clock, env), clock)
 }
 
 function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Settings {

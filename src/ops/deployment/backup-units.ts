@@ -49,6 +49,8 @@ export function backupUnit(set: HostSet, host: string): string {
     ...accessLines(set),
     'Environment=KEEP=7d',
     `Environment=TARGET=${BACKUP_DIRECTORY}`,
+    '# HTTPS_PROXY and NO_PROXY for object storage. Every user could read a password in an Environment line.',
+    'EnvironmentFile=-/etc/dledger-backup/proxy.env',
     `ExecStartPre=-+sh -c '${PREPARE}'`,
     `ExecStart=dledger-cli snapshot backup \${TARGET} --keep \${KEEP}`,
     `ReadWritePaths=-${BACKUP_DIRECTORY}`,

@@ -63,6 +63,8 @@ test('a request is signed, with the digest of an upload, the range of a read and
 test.each([
   ['GET', 404, 'NoSuchKey', 'missing'],
   ['GET', 404, 'NoSuchBucket', 'refused'],
+  ['GET', 416, 'InvalidRange', 'refused'],
+  ['GET', 501, 'NotImplemented', 'refused'],
   ['GET', 300, '', 'refused'],
   ['DELETE', 403, 'AccessDenied', 'refused'],
   ['PUT', 507, '', 'full'],
@@ -79,7 +81,6 @@ test.each([
 })
 
 test.each([
-  ['GET', 416, errorOf('InvalidRange')],
   ['DELETE', 404, errorOf('NoSuchKey')],
   ['GET', 200, errorOf('the text of an object')],
   ['POST', 200, '<Result/>'],

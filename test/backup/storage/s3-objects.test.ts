@@ -12,16 +12,18 @@ const listing = (entries = ''): string => `<ListBucketResult>${entries}</ListBuc
 const entry = (key: string, size = 0, ageMs = 0): string =>
   `<Contents><Key>${key}</Key><Size>${size}</Size><LastModified>${new Date(Date.parse(DATE) - ageMs).toISOString()}</LastModified></Contents>`
 
-/** `answer` returns a body, or a status and a body. `changes` leaves out the store's own lock. */
-function bucketWith(answer: (request: S3Request) => unknown = () => undefined) {
+/** `answer` returns a body. `changes` leaves out the store's own lock. */
+function bucketWith(answer: (request: S3Request) => string | undefined = () => undefined) {
   const [clock, requests] = [new ManualClock(), [] as S3Request[]]
+  let lock = ''
   const call = async (request: S3Request) => {
     await request.guard?.()
     requests.push(request)
     const result = answer(request) ?? listing()
-    const [status, body] = Array.isArray(result) ? result : [200, result]
+    if (request.method === 'PUT' && request.key.startsWith('g/lock.')) lock = entry(request.key)
+    const body = request.query?.['prefix'] === 'g/lock.' ? result.replace('>', `>${lock}`) : result
     return {
-      status,
+      status: 200,
       headers: { date: DATE, etag: `e${request.query?.['partNumber']}` },
       body: Buffer.from(body),
     }
@@ -69,26 +71,11 @@ test.each([
   expect(requests).toHaveLength(2)
 })
 
-test.each([
-  [0, 1],
-  [5, 1],
-  [PART_BYTES, 2],
-  [PART_BYTES + 5, 2],
-])('an object of %i bytes is read in %i ranges', async (size, count) => {
-  const object = Buffer.alloc(size, 'abcdefg')
-  const { store, requests } = bucketWith(({ range = '' }) => {
-    const [first = 0, last = 0] = range.slice('bytes='.length).split('-').map(Number)
-    return first >= size ? [416, '<Error/>'] : [206, object.subarray(first, last + 1)]
-  })
-  expect((await buffer(store.read('a'))).equals(object)).toBe(true)
-  expect(requests.map(({ key }) => key)).toEqual(Array(count).fill('g/a'))
-})
-
-test('a store that ignores the range is read once', async () => {
-  const { store } = bucketWith(({ range }) =>
-    range?.startsWith('bytes=0-') ? Buffer.alloc(PART_BYTES) : 'again',
-  )
-  expect((await buffer(store.read('a'))).length).toBe(PART_BYTES)
+test('a listed object is read with one request', async () => {
+  const { store, requests } = bucketWith(({ range }) => (range ? 'abc' : listing(entry('g/a', 3))))
+  await store.sizes(() => true)
+  expect(String(await buffer(store.read('a')))).toBe('abc')
+  expect(requests.slice(1)).toEqual([{ method: 'GET', key: 'g/a', range: 'bytes=0-2' }])
 })
 
 test('a file of one part is one PUT, and a larger one is uploaded in equal parts', async () => {
@@ -102,26 +89,28 @@ test('a file of one part is one PUT, and a larger one is uploaded in equal parts
   expect(changes().map(({ method, key, query, body }) => [method, key, query, body?.length])).toEqual([
     ['PUT', 'g/a', undefined, PART_BYTES],
     ['POST', 'g/b', { uploads: '' }, undefined],
+    ['PUT', 'g/upload.b', undefined, 1],
     part('1', PART_BYTES),
     part('2', PART_BYTES),
     part('3', 3),
     ['POST', 'g/b', { uploadId: 'u' }, expect.any(Number)],
+    ['DELETE', 'g/upload.b', undefined, undefined],
   ])
   expect(
     Buffer.concat(
       changes()
-        .slice(2, 5)
+        .slice(3, 6)
         .map(({ body }) => body),
     ).equals(bytes),
   ).toBe(true)
-  expect(String(changes().at(-1)?.body).match(/\d(?=<)/g)).toEqual(['1', '1', '2', '2', '3', '3'])
+  expect(String(changes().at(-2)?.body).match(/\d(?=<)/g)).toEqual(['1', '1', '2', '2', '3', '3'])
 })
 
 test('an upload that the store does not confirm fails and is aborted', async () => {
   const { store, changes } = bucketWith((request) => (request.query?.['uploadId'] ? '' : multipart(request)))
   const put = store.withLock(() => putFile(store, 'a', [Buffer.alloc(PART_BYTES + 1)]))
   await expect(put).rejects.toThrow('did not confirm')
-  expect(changes().at(-1)).toMatchObject({ method: 'DELETE', key: 'g/a', query: { uploadId: 'u' } })
+  expect(changes().at(-2)).toMatchObject({ method: 'DELETE', key: 'g/a', query: { uploadId: 'u' } })
 })
 
 test("a writer aborts the unfinished uploads of its own directory's backups, and no others", async () => {

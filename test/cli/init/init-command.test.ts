@@ -194,6 +194,9 @@ test('a group that uses existing name servers runs none', async () => {
     'member.yaml',
   ])
   expect(textOf('a', 'dledger-backup.service')).toContain(
+    '\nEnvironmentFile=-/etc/dledger-backup/proxy.env\n',
+  )
+  expect(textOf('a', 'dledger-backup.service')).toContain(
     'DLEDGER_ENDPOINTS=a:9876,b:9876,c:9876\nEnvironment=KEEP',
   )
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).nameServers).toEqual(['x:9876', 'y:9876'])

@@ -34,6 +34,10 @@ spec:
                 {{- if .keySecretName }}
                 - { name: DLEDGER_BACKUP_KEY_FILE, value: /etc/dledger-backup-key/backup.key }
                 {{- end }}
+              {{- with .proxySecretName }}
+              envFrom:
+                - secretRef: { name: {{ quote . }} }
+              {{- end }}
               volumeMounts:
                 {{- if .url }}
                 - { name: s3, mountPath: /etc/dledger-s3, readOnly: true }

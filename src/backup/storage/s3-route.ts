@@ -1,0 +1,41 @@
+/** Starts HTTP requests to an object store: directly, through a proxy's tunnel, or forwarded by a proxy. */
+import { type ClientRequest, request as httpRequest, type OutgoingHttpHeaders } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+import { isIP } from 'node:net'
+import { bareHost, type HttpProxy } from './s3-proxy.ts'
+
+/** `headers` includes `Host`. */
+export type Route = (head: {
+  readonly method: string
+  readonly path: string
+  readonly headers: OutgoingHttpHeaders
+}) => ClientRequest
+
+/** `ca` applies only to the store. `timeout` is the longest silence, in milliseconds. */
+export async function routeTo(
+  url: URL,
+  proxy: HttpProxy | undefined,
+  { ca, timeout }: { readonly ca: string | undefined; readonly timeout: number },
+): Promise<Route> {
+  if (proxy === undefined) return (head) => requestOf(url)(url, { ...head, ca, timeout })
+  if (url.protocol === 'https:') {
+    const { HttpsProxyAgent } = await import('https-proxy-agent')
+    const agent = new HttpsProxyAgent(proxy.url, { headers: proxy.headers, keepAlive: true, timeout })
+    return (head) => httpsRequest(url, { ...head, ca, timeout, agent })
+  }
+  // Most proxies open tunnels only to port 443, so plain HTTP is forwarded (RFC 9112, section 3.2.2).
+  const host = bareHost(proxy.url.hostname)
+  return ({ method, path, headers }) =>
+    requestOf(proxy.url)(proxy.url, {
+      method,
+      path: url.origin + path,
+      headers: { ...headers, ...proxy.headers },
+      // Node would check the proxy's certificate against the Host header, which names the store.
+      servername: isIP(host) === 0 ? host : '',
+      timeout,
+    })
+}
+
+function requestOf({ protocol }: URL): typeof httpsRequest {
+  return protocol === 'https:' ? httpsRequest : httpRequest
+}
