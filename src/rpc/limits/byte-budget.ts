@@ -12,6 +12,7 @@ import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import { FairQueue } from './fair-queue.ts'
 import { RefusalLog } from './refusal-log.ts'
 
 /** A call up to this size can use the whole budget: acknowledgements, heartbeats, `status`, ordinary sends. */
@@ -20,6 +21,8 @@ export const SMALL_CALL_BYTES_MAX = 128 * 1024
 const LARGE_SHARE = 7 / 8
 /** Large reads have a smaller share, because they can wait and their results must fit afterwards. */
 const READ_SHARE = 3 / 4
+/** The read of a small reply has room that large calls cannot take, and still leaves some to other small calls. */
+const SMALL_READ_SHARE = 15 / 16
 /** In a scarce budget, an upload may become large only below this share, so that uploads in progress can finish. */
 const START_SHARE = 1 / 2
 /** The copies of a reply while it is built. A scarce budget charges for them, up to `COPIES_SHARE` of its limit. */
@@ -41,11 +44,18 @@ export const BUDGET_EXHAUSTED =
   'flow limit: the memory for client calls (clients.memoryBytes) is exhausted, try again later'
 
 interface WaitingRead {
+  readonly owner: string
   readonly bytes: number
   readonly signal: Signal
   readonly dueMono: number
   readonly grant: () => void
   readonly reject: (error: BrokerError) => void
+}
+
+/** The waiting reads of one size class, and the share of the limit that they may fill. */
+interface ReadClass {
+  readonly queue: FairQueue<WaitingRead>
+  readonly share: number
 }
 
 /** Rule: `usedBytes` exceeds `limitBytes` only through `overdraw`, and nothing is admitted while it does. */
@@ -63,7 +73,8 @@ export class ByteBudget {
   readonly #clock: Clock
   /** The sentinel of a circular list of all non-empty `ClientBytes`. Its `next` is the oldest. */
   readonly #ring: ClientBytes
-  #reads: WaitingRead[] = []
+  readonly #smallReads: ReadClass = { queue: new FairQueue(), share: SMALL_READ_SHARE }
+  readonly #largeReads: ReadClass = { queue: new FairQueue(), share: READ_SHARE }
   #timer: { readonly ms: number; readonly cancel: () => void } | undefined
   #usedBytes = 0
   /** The length of the list at `#ring`. */
@@ -82,7 +93,7 @@ export class ByteBudget {
   }
 
   get waitingReads(): number {
-    return this.#reads.length
+    return this.#smallReads.queue.length + this.#largeReads.queue.length
   }
 
   /** Whether a call that holds `bytes` is not the cause of a shortage. All such calls together hold under half of the used memory. */
@@ -109,7 +120,7 @@ export class ByteBudget {
     this.#usedBytes -= bytes
     assert(this.#usedBytes >= 0, 'no more bytes are released than were charged')
     // Deferred, so that bytes that only change owner are charged again first.
-    if (this.#reads.length > 0) this.#serveReadsIn(0)
+    if (this.waitingReads > 0) this.#serveReadsIn(0)
   }
 
   /** Runs `work` with `bytes` charged. Throws `BrokerError` BUSY, outcome none, when they do not fit. */
@@ -122,8 +133,11 @@ export class ByteBudget {
     }
   }
 
-  /** The memory for the replies of one call, one reply at a time. `signal` aborts when the caller disconnects. */
-  replyMemory(signal: Signal): ReplyMemory {
+  /**
+   * The memory for the replies of one call, one reply at a time. `signal` aborts when the caller disconnects. Waiting reads
+   * take turns by `owner`, which is a consumer group or a ledger.
+   */
+  replyMemory(signal: Signal, owner = ''): ReplyMemory {
     let reserved = 0
     const release = (): void => {
       if (reserved > 0) this.release(reserved)
@@ -133,7 +147,9 @@ export class ByteBudget {
       release()
       const bytesMax = replyBytes + Math.floor(COPIES_SHARE * this.limitBytes)
       const bytes = this.isScarce ? Math.min(READ_COPIES * replyBytes, bytesMax) : replyBytes
-      if (!this.#tryRead(bytes)) await this.#waitToRead(bytes, signal)
+      const { queue, share } = replyBytes <= SMALL_CALL_BYTES_MAX ? this.#smallReads : this.#largeReads
+      if (queue.length > 0 || !this.#tryCharge(bytes, share))
+        await this.#waitToRead(queue, owner, bytes, signal)
       reserved = bytes
     }
     return { reserve, release }
@@ -184,16 +200,11 @@ export class ByteBudget {
     return true
   }
 
-  /** Large reads are served in order; small ones bypass the queue. */
-  #tryRead(bytes: number): boolean {
-    if (bytes <= SMALL_CALL_BYTES_MAX) return this.#tryCharge(bytes, LARGE_SHARE)
-    return this.#reads.length === 0 && this.#tryCharge(bytes, READ_SHARE)
-  }
-
-  #waitToRead(bytes: number, signal: Signal): Promise<void> {
+  #waitToRead(queue: ReadClass['queue'], owner: string, bytes: number, signal: Signal): Promise<void> {
     return new Promise((grant, reject) => {
-      this.#reads.push({ bytes, signal, dueMono: this.#clock.mono() + READ_WAIT_MS_MAX, grant, reject })
-      this.#serveReadsIn(RETRY_MS)
+      queue.push({ owner, bytes, signal, dueMono: this.#clock.mono() + READ_WAIT_MS_MAX, grant, reject })
+      // The read may be next in turn, and fit although the reads that already wait do not.
+      this.#serveReadsIn(queue.length > 1 ? 0 : RETRY_MS)
     })
   }
 
@@ -205,19 +216,24 @@ export class ByteBudget {
 
   #serveReads(): void {
     this.#timer = undefined
-    const left: WaitingRead[] = []
+    this.#serveClass(this.#smallReads)
+    this.#serveClass(this.#largeReads)
+    if (this.waitingReads > 0) this.#serveReadsIn(RETRY_MS)
+  }
+
+  #serveClass({ queue, share }: ReadClass): void {
+    for (const read of queue.remove(({ signal }) => signal.aborted))
+      read.reject(new BrokerError('CANCELLED', 'the caller is gone'))
+    queue.serve((read) => {
+      const fits = this.#tryCharge(read.bytes, share)
+      if (fits) read.grant()
+      return fits
+    })
     const now = this.#clock.mono()
-    for (const read of this.#reads) {
-      if (read.signal.aborted) read.reject(new BrokerError('CANCELLED', 'the caller is gone'))
-      else if (left.length === 0 && this.#tryCharge(read.bytes, READ_SHARE)) read.grant()
-      else if (now < read.dueMono) left.push(read)
-      else {
-        this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
-        read.reject(new BrokerError('BUSY', BUDGET_EXHAUSTED))
-      }
+    for (const read of queue.remove(({ dueMono }) => dueMono <= now)) {
+      this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
+      read.reject(new BrokerError('BUSY', BUDGET_EXHAUSTED))
     }
-    this.#reads = left
-    if (left.length > 0) this.#serveReadsIn(RETRY_MS)
   }
 }
 

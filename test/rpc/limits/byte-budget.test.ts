@@ -170,3 +170,45 @@ test('the budget is the sum of what the calls hold, and never above its limit', 
   })
   fc.assert(property, { seed: 38, numRuns: 50 })
 })
+
+test.each([
+  [MIB / 4, 0],
+  [4 * MIB, 4],
+])('a read of %i bytes waits for %i reads of an owner that has many', async (bytes, turn) => {
+  const { clock, budget } = world()
+  const granted: string[] = []
+  const read = async (owner: string, size: number): Promise<void> => {
+    const memory = budget.replyMemory(new Aborter(), owner)
+    await memory.reserve(size)
+    granted.push(owner)
+    memory.release()
+  }
+  budget.overdraw(8 * MIB)
+  const reads = [...Array.from({ length: 50 }, () => read('flood', MIB)), read('other', bytes)]
+  budget.release(8 * MIB)
+  while (budget.waitingReads > 0) {
+    clock.advance(0)
+    await settle()
+  }
+  await Promise.all(reads)
+  expect(granted.indexOf('other')).toBe(turn)
+})
+
+test.each([1_000, 100_000])(
+  'a small reply of %i bytes waits neither for large calls nor behind large reads',
+  async (bytes) => {
+    const { clock, budget } = world()
+    budget.isScarce = true
+    budget.overdraw(8 * MIB)
+    const granted: number[] = []
+    for (const size of [MIB, bytes])
+      void budget
+        .replyMemory(new Aborter())
+        .reserve(size)
+        .then(() => granted.push(size))
+    budget.release(MIB)
+    clock.advance(0)
+    await settle()
+    expect(granted).toEqual([bytes])
+  },
+)

@@ -21,7 +21,7 @@ export interface ConsumerContext {
   readonly clients: ClassicClients
   readonly members: Members
   /** The server's byte budget. */
-  readonly budget: { replyMemory(signal: Signal): ReplyMemory } | undefined
+  readonly budget: { replyMemory(signal: Signal, owner: string): ReplyMemory } | undefined
   readonly cluster: string
   readonly brokerName: string
   readonly routes: TopicRoutes

@@ -60,7 +60,7 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
     needsOrder: booleanField(command, 'order'),
   }
   await requireMayUseGroup(broker, call, request.group)
-  const memory = budget?.replyMemory(signal)
+  const memory = budget?.replyMemory(signal, request.group)
   try {
     const messages = await broker.classic.pop({ ...request, memory })
     return messages.length === 0 ? NOTHING : found(context, request, messages, rebuildsReceipts(command))

@@ -76,7 +76,7 @@ class Pulls {
     const { signal } = call
     const peer = addressText(call.peer)
     const pollUntilMono = clock.mono() + Math.min(waitMsOf(command), call.remainingMs() - ANSWER_MS)
-    const memory = budget?.replyMemory(signal)
+    const memory = budget?.replyMemory(signal, group)
     try {
       const request = {
         ...queue,

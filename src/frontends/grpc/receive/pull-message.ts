@@ -30,7 +30,7 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
   const parameters = pullParametersOf(pullRequests.decode(request))
   if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
   const pollUntilMono = clock.mono() + head.remainingMs
-  const memory = budget?.replyMemory(signal)
+  const memory = budget?.replyMemory(signal, parameters.group)
   const { user } = splitClientId(head.clientId)
   const pulling = offsets.pull({
     ...parameters,

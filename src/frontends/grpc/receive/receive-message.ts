@@ -35,7 +35,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
   const { operations, clock } = context
   const parameters = receiveParametersOf(receiveRequests.decode(request))
   if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
-  const memory = context.budget?.replyMemory(signal)
+  const memory = context.budget?.replyMemory(signal, parameters.group)
   let messages: readonly ReceivedMessage[]
   try {
     messages = await operations.receive({
