@@ -4,11 +4,13 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { User, UserDirectory } from '../base/access/access.ts'
+import type { Catalog, Creation } from '../base/access/creation.ts'
+import type { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import type { ForwardedCaller } from '../rpc/service.ts'
 import type { AuditLog } from './audit-log.ts'
-import { type Catalog, CreationShares } from './creation-shares.ts'
+import { CreationShares } from './creation-shares.ts'
 import type { Credentials } from './credentials.ts'
 import { type Permission, permissionText, resourceText, lists } from './permission.ts'
 import { grants } from './policy.ts'
@@ -234,12 +236,23 @@ export class AccessControl {
     return this.#mode === 'enforce' && principal?.isSuper === false ? principal.name : ''
   }
 
-  /** As `may` for a Create permission, and within the user's share of the topics or consumer groups. */
+  /** As `may` for a Create permission, and within the user's shares of the catalog. */
   mayAutoCreate(principal: Principal | undefined, permission: Permission): boolean {
     if (!this.may(principal, permission)) return false
-    if (principal === undefined || this.chargedUser(principal) === '') return true
     const { type, name = '' } = permission.resource
-    return this.#creations?.hasRoom(principal, type === 'Group' ? type : 'Topic', name) ?? true
+    return this.creationRefusal(principal, { type: type === 'Group' ? type : 'Topic', name }) === undefined
+  }
+
+  /** LIMIT_REACHED if the creation exceeds one of the user's shares of the catalog. */
+  creationRefusal(principal: Principal | undefined, creation: Creation): BrokerError | undefined {
+    if (principal === undefined || this.chargedUser(principal) === '') return undefined
+    return this.#creations?.refusal(principal, creation)
+  }
+
+  /** Runs an explicit creation, or rejects with its `creationRefusal`. */
+  withinShare<T>(principal: Principal | undefined, creation: Creation, create: () => Promise<T>): Promise<T> {
+    if (principal === undefined || this.chargedUser(principal) === '') return create()
+    return this.#creations?.during(principal, creation, create) ?? create()
   }
 
   /** Whether a caller has a permission under the current users, however long ago it was authenticated. */

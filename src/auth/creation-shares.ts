@@ -1,25 +1,24 @@
 /**
- * The share of a user in the automatic creation of topics and consumer groups. The catalog stores no creator, so a user
- * holds every name that it may create. That count is the same on all members and after a restart.
+ * The share of a user in the topics, consumer groups and ledgers, and in the memory of the catalog. The catalog stores no creator,
+ * so a user holds every name that it may create. That holding is the same on all members and after a restart.
  */
-import { type Demand, fitsShare } from '../base/access/fair-share.ts'
+import type { Catalog, CatalogItem, CatalogLimit, Creation } from '../base/access/creation.ts'
+import { fitsShare } from '../base/access/fair-share.ts'
+import { topicOfQueueGroup } from '../base/amqp/names.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
+import { onTopic } from './permission.ts'
 import type { Principal } from './principal.ts'
 
 const RECOUNT_MS = 10_000
 
-type CatalogType = 'Topic' | 'Group'
-/** The table that would get the name; `undefined` if the name exists. */
-export type Catalog = (
-  type: CatalogType,
-  name: string,
-) => (Demand & { readonly items: Iterable<{ readonly name: string }> }) | undefined
-
 export class CreationShares {
   readonly #catalog: Catalog
   readonly #clock: Clock
-  /** By type and user, the names of others. Until the next count, all new names are charged to the user. */
-  readonly #foreignCounts = new Map<string, number>()
+  /** By limit and user, what others hold. Until the next count, all growth is charged to the user. */
+  readonly #foreignAmounts = new Map<string, number>()
+  /** By limit, the growth of this member's creations in progress. */
+  readonly #pending = new Map<string, number>()
   #recountMono = 0
 
   constructor(catalog: Catalog, clock: Clock) {
@@ -27,20 +26,60 @@ export class CreationShares {
     this.#clock = clock
   }
 
-  hasRoom(principal: Principal, type: CatalogType, newName: string): boolean {
-    const catalog = this.#catalog(type, newName)
-    if (catalog === undefined || fitsShare(catalog, catalog.total)) return true
+  /** LIMIT_REACHED if the creation exceeds a share of the user. */
+  refusal(principal: Principal, creation: Creation): BrokerError | undefined {
+    return this.#refusal(principal, this.#catalog(creation), creation.count)
+  }
+
+  /** Runs `create` or rejects with the refusal. The room is reserved meanwhile, so that a burst cannot exceed the share. */
+  async during<T>(principal: Principal, creation: Creation, create: () => Promise<T>): Promise<T> {
+    const limits = this.#catalog(creation)
+    const refusal = this.#refusal(principal, limits)
+    if (refusal !== undefined) throw refusal
+    this.#reserve(limits, 1)
+    try {
+      return await create()
+    } finally {
+      this.#reserve(limits, -1)
+    }
+  }
+
+  #reserve(limits: readonly CatalogLimit[], sign: 1 | -1): void {
+    for (const { noun, growth } of limits)
+      this.#pending.set(noun, (this.#pending.get(noun) ?? 0) + sign * growth)
+  }
+
+  #refusal(principal: Principal, limits: readonly CatalogLimit[], count = 1): BrokerError | undefined {
+    for (const limit of limits) {
+      const { capacity, noun } = limit
+      const total = limit.total + (this.#pending.get(noun) ?? 0)
+      const demand = { capacity, total, growth: limit.growth * count }
+      if (fitsShare(demand, total)) continue
+      if (fitsShare(demand, Math.max(0, total - this.#foreignAmount(principal, limit)))) continue
+      const text = `a broker group has at most ${capacity} ${noun}, and the request exceeds the share of user "${principal.name}": delete unused ones`
+      return new BrokerError('LIMIT_REACHED', text)
+    }
+    return undefined
+  }
+
+  #foreignAmount(principal: Principal, { noun, total, items }: CatalogLimit): number {
     if (this.#clock.mono() >= this.#recountMono) {
-      this.#foreignCounts.clear()
+      this.#foreignAmounts.clear()
       this.#recountMono = this.#clock.mono() + RECOUNT_MS
     }
-    const key = `${type}:${principal.name}`
-    const foreignCount =
-      this.#foreignCounts.get(key) ??
-      [...catalog.items].filter(
-        ({ name }) => !principal.may({ actions: ['Create'], resource: { type, name } }),
-      ).length
-    this.#foreignCounts.set(key, foreignCount)
-    return fitsShare(catalog, catalog.total - foreignCount)
+    const key = `${noun}:${principal.name}`
+    const amount =
+      this.#foreignAmounts.get(key) ??
+      items().reduce((rest, item) => (holds(principal, item) ? rest - item.amount : rest), total)
+    this.#foreignAmounts.set(key, amount)
+    return amount
   }
+}
+
+/** A JMS consumer creates its consumer group without the Create permission. */
+function holds(principal: Principal, { type, name, subscriber }: CatalogItem): boolean {
+  if (subscriber !== undefined) return subscriber === principal.name
+  const queue = type === 'Group' ? topicOfQueueGroup(name) : undefined
+  if (queue !== undefined && principal.may(onTopic(queue, 'Sub'))) return true
+  return principal.may({ actions: ['Create'], resource: { type, name } })
 }

@@ -67,6 +67,12 @@ export function authenticateCall(control: AccessControl, context: CallContext): 
   return principal
 }
 
+/** The user of a call that has just passed the guard; `undefined` unless access control is enforced. */
+export function enforcedCaller(control: AccessControl, context: CallContext): Principal | undefined {
+  const caller = control.mode === 'enforce' ? authenticateCall(control, context) : undefined
+  return caller instanceof AccessRefusal ? undefined : caller
+}
+
 /** Compares the proof in constant time, because a proxy can put the calls of several clients on one connection. */
 function isSame(given: string, { claim, proof }: Verified): boolean {
   const start = claim.length

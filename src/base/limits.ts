@@ -51,6 +51,8 @@ export const ANSWER_BEFORE_DEADLINE_MS = 500
 export const REQUESTS_WAITING_MAX = 20_000
 export const REQUEST_BYTES_WAITING_MAX = 256 * MIB
 export const RECEIVERS_PARKED_MAX = 20_000
+/** The memory of a member for waiting receives, unless its memory limit allows less. */
+export const WAITING_RECEIVE_BYTES_MAX = 512 * MIB
 /** The byte budget of all client calls of a process. Large calls can use 7/8 of it: more than may wait for the log. */
 export const CLIENT_MEMORY_BYTES_DEFAULT = 384 * MIB
 /** Room for a few of the largest requests. */

@@ -12,7 +12,7 @@ import type { DLedgerOptions } from '../dledger/server-options.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
 import type { FirstUser } from './access/user-maintenance.ts'
 import type { PeerLevels } from './activation.ts'
-import type { May } from './amqp/destinations.ts'
+import type { CreationRefusal, May } from './amqp/destinations.ts'
 import type { PeerClocks } from './clock/clock-monitor.ts'
 import type { ConsumerGroupPeers } from './consume/cluster-start.ts'
 import type { ExitedHoldersOptions } from './lease/exited-holders.ts'
@@ -74,6 +74,8 @@ export interface BrokerOptions {
 export interface BrokerHost {
   /** The access decision for AMQP. It is asked only about clients that have a user. */
   readonly mayUseTopic: May
+  /** Absent if users have no shares. */
+  readonly creationRefusal?: CreationRefusal
   readonly isBarred: IsBarred
   /** Whether the message index lacks older messages. Absent if the host has no index. */
   readonly isIndexRebuilding?: () => boolean

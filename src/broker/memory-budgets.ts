@@ -4,6 +4,7 @@ import { BrokerError } from '../base/errors.ts'
 import { LIMIT_WARNING_SHARE } from '../base/limits.ts'
 import { MQTT_DEFAULT_TOPIC } from '../base/mqtt/names.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, type EncodedCommand } from './machine/codec/command-encode.ts'
+import type { TopicId } from './machine/commands.ts'
 import type { MachineView } from './machine/machine-view.ts'
 import type { EstimatedBudget, PendingOwner } from './machine/view.ts'
 
@@ -19,6 +20,12 @@ const TEXTS: Readonly<Record<EstimatedBudget, { readonly holders: string; readon
 export function requirePendingMemory(view: MachineView, owner: PendingOwner): void {
   if (view.hasPendingMemory(owner)) return
   throw new BrokerError('LIMIT_REACHED', describe('pendingBytes', view.memoryShare('pendingBytes')))
+}
+
+/** Throws LIMIT_REACHED unless a topic may get `count` more lite topics. */
+export function requireLiteMemory(view: MachineView, topicId: TopicId, count: number): void {
+  if (view.hasLiteMemory(topicId, count)) return
+  throw new BrokerError('LIMIT_REACHED', describe('catalogBytes', view.memoryShare('catalogBytes')))
 }
 
 /** Refuses a new topic, lite topic or consumer group. An existing group may always begin to read a topic. */

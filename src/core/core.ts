@@ -24,6 +24,7 @@ import type { ForwardedCalls } from './forwarded-calls.ts'
 import type { GroupLocator } from './holder/group-locator.ts'
 import type { QuotaExchange } from './quotas/quota-exchange.ts'
 import type { Quotas } from './quotas/quotas.ts'
+import type { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 
 /** A member that reopens, for example after a snapshot transfer, gets a new core and new front ends. */
 export interface Core {
@@ -61,6 +62,8 @@ export interface Core {
 
   /** The memory budget and the connection limit, which all listeners share. */
   readonly overload: Overload
+  /** A front end charges every call that can wait for messages here, also one that another member has forwarded. */
+  readonly waitingReceives: WaitingReceives
   /** The leader's memory-based admission of writes. The broker applies it to sends. */
   readonly memory: { admit(messages: number): BrokerError | null }
   /** A front end has each write of a client admitted here, after access control and before it forwards the write. */

@@ -3,7 +3,6 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { AccessControl, type AccessSettings, type LocalUser } from '../auth/access-control.ts'
 import { AuditLog } from '../auth/audit-log.ts'
-import type { Catalog } from '../auth/creation-shares.ts'
 import { Freshness, type ReadBarrier } from '../auth/freshness.ts'
 import { onSome, onTopic } from '../auth/permission.ts'
 import { Principal } from '../auth/principal.ts'
@@ -17,6 +16,7 @@ import { readCredentialsFile } from '../config/credentials-file.ts'
 import { type OpenLogger, openLogger } from '../observe/logger.ts'
 import type { Family } from '../observe/prometheus.ts'
 import { isLoopback } from '../rpc/bind-address.ts'
+import type { Catalog, Creation } from '../base/access/creation.ts'
 
 const OPEN_LISTENER = 'anyone who can reach the client port has full access'
 const RECOVERY_USER =
@@ -117,6 +117,12 @@ export class MemberAccess {
     if (!(principal instanceof Principal)) return false
     const permission = topic === undefined ? onSome('Topic', action) : onTopic(topic, action)
     return action === 'Create' ? this.control.mayAutoCreate(principal, permission) : principal.may(permission)
+  }
+
+  /** As `AccessControl.creationRefusal`, for a client that any member has authenticated. */
+  creationRefusal(user: string, peerAddress: string, creation: Creation): BrokerError | undefined {
+    const principal = this.control.principalOf(user, hostOf(peerAddress))
+    return principal instanceof Principal ? this.control.creationRefusal(principal, creation) : undefined
   }
 
   /** The security notes that `status` shows. */

@@ -14,7 +14,7 @@ import { registration } from '../health/status/registration.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
-import { CatalogAdmin, catalogOf, groupOrigin } from '../broker/api/catalog.ts'
+import { CatalogAdmin, catalogLimits, groupOrigin } from '../broker/api/catalog.ts'
 import { Broker, type BrokerEvents, type BrokerHost } from '../broker/api/lifecycle.ts'
 import { sentCount } from '../broker/api/messages.ts'
 import { SITES_LEVEL } from '../broker/machine/levels.ts'
@@ -53,6 +53,7 @@ import { NODE_PLATFORM, type Platform } from './platform.ts'
 import { shortageOf } from './shortage.ts'
 import { type MemberStorage, openScrub } from './storage.ts'
 import { readVmGeneration } from './vm-generation.ts'
+import { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 
 /** Callbacks to the code that started the member. */
 export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effectiveConfig'> {
@@ -135,7 +136,9 @@ export async function assemble(
   })
 
   const overload = new Overload(config.clients.memoryBytes, clock, logger.child({ part: 'overload' }))
-  overload.budget.isScarce = planMemory(config.memory?.limitBytes).clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
+  const plan = planMemory(config.memory?.limitBytes)
+  const waitingReceives = new WaitingReceives(plan.waitingBytes)
+  overload.budget.isScarce = plan.clientBytes < CLIENT_MEMORY_BYTES_DEFAULT
   link.onPendingOverflow = () => overload.peerRefusals.add()
   const memoryLimit = new MemberMemory({
     config,
@@ -197,6 +200,8 @@ export async function assemble(
   const host: BrokerHost = {
     mayUseTopic: ({ user, peerAddress }, action, topic) =>
       memberAccess.mayUseTopic(user, peerAddress, action, topic),
+    creationRefusal: ({ user, peerAddress }, creation) =>
+      memberAccess.creationRefusal(user, peerAddress, creation),
     isBarred: (user, topic) => memberAccess.control.isBarred(user, topic),
     isIndexRebuilding: () => queries.index.isBackfilling,
     exitedMembers: () => groups.exitedMembers(),
@@ -275,7 +280,7 @@ export async function assemble(
     config,
     directory: machine.users,
     findOrigin: (group) => groupOrigin(machine, group),
-    catalog: (type, name) => catalogOf(machine, type, name),
+    catalog: (creation) => catalogLimits({ view: machine, ledgers, memory: memoryLimit.group }, creation),
     barrier,
     clock,
     logger: logger.child({ part: 'access' }),
@@ -365,6 +370,7 @@ export async function assemble(
     homeGroup,
     forwarded,
     overload,
+    waitingReceives,
     memory: memoryLimit.group,
     quotas,
     quotaExchange,
@@ -386,6 +392,7 @@ export async function assemble(
     countLimits: new CountLimits({
       view: machine,
       room: broker.room,
+      waitingReceives,
       ledgers,
       memory: memoryLimit.group,
       clock,

@@ -56,10 +56,10 @@ export function memberFacts(parts: MemberParts): MemberFacts {
       ...problemsWith('size-limit', sizeLimitWarnings(broker)),
       ...problemsWith('defect', parts.monitoring.defects.warnings()),
       ...problemsWith('quota', quotaWarnings(parts.quotas, access.mode !== 'off')),
-      // The counts and the time of the last backup are replicated, so one member reports them.
+      ...problemsWith('count-limit', parts.countLimits.warnings(broker.log.leading)),
+      // The time of the last backup and the permissions are replicated, so one member reports them.
       ...(broker.log.leading
         ? [
-            ...problemsWith('count-limit', parts.countLimits.warnings()),
             ...problemsWith('backup', backupWarnings(broker, parts.clock.wall())),
             ...problemsWith('write-permission', writePermissionWarnings(broker.machine)),
           ]

@@ -5,6 +5,10 @@ import { budgetWarnings } from '../../src/broker/memory-budgets.ts'
 import { groupRequest, half, message } from '../support/sim-broker.ts'
 import { AmqpWorld, attachOf } from './support/amqp-world.ts'
 import { GROUP, RetentionWorld } from './support/retention-world.ts'
+import { CreationShares } from '../../src/auth/creation-shares.ts'
+import { catalogLimits } from '../../src/broker/catalog/catalog-limits.ts'
+import { MESSAGE_TYPE_LITE } from '../../src/broker/machine/index.ts'
+import { World } from '../auth/support/world.ts'
 
 const PLAN = planMemory(MEMORY_LIMIT_BYTES_MIN)
 
@@ -73,3 +77,44 @@ test('a full catalog refuses only the JMS consumers that need a new group', asyn
     ),
   ).toEqual([refused, refused, refused, 'attached', 'attached'])
 })
+
+test('the lite topics of one topic leave catalog memory for others', async () => {
+  const { sim, machine } = await RetentionWorld.start()
+  await sim.finish(sim.admin.createTopic('lite', MESSAGE_TYPE_LITE, 0))
+  machine.memory.plan = { ...PLAN, catalogBytes: 100_000 }
+  const flood = async (): Promise<void> => {
+    for (let at = 0; at < 100; at++)
+      await sim.finish(sim.broker.lite.open(machine.topic('lite').id, [`l${at}`]))
+  }
+  await expect(flood()).rejects.toThrow('memory limit')
+  await sim.finish(sim.admin.createTopic('new', 1, 1))
+})
+
+test.each(['subscription', 'queue'] as const)(
+  "the %s groups of one JMS user leave room for another's",
+  async (mode) => {
+    const world = await AmqpWorld.start()
+    const { sim } = world
+    const view = sim.broker.machine
+    const names = Array.from({ length: 40 }, (_, at) => `a${at}`)
+    await sim.finish(Promise.all([...names, 'b'].map((name) => sim.admin.createTopic(name, 1, 1))))
+    const users = new World()
+    for (const user of ['a', 'b']) users.put(user, [`Sub Topic:${user}*`])
+    const [a, b] = [await world.open({ user: 'a' }), await world.open({ user: 'b' })]
+    const state = { view, ledgers: sim.ledgers, memory: { catalogBytesMax: view.catalogBytes() + 70_000 } }
+    // Each decision counts anew, as after a restart.
+    sim.host.creationRefusal = ({ user }, creation) =>
+      new CreationShares((one) => catalogLimits(state, one), sim.clock).refusal(
+        users.control.principalOf(user, '127.0.0.1'),
+        creation,
+      )
+    const attach = (connection: number, name: string) => {
+      const subscription = mode === 'queue' ? undefined : { name, isDurable: true, isGlobal: true }
+      return attachOf(connection, { address: name, mode, subscription })
+    }
+    const outcomes = []
+    for (const name of names) outcomes.push(...(await world.outcomes(attach(a, name))))
+    expect(outcomes.at(-1)).toMatch(/^limit: .*share of user "a"/)
+    expect(await world.outcomes(attach(b, 'b'))).toEqual(['attached'])
+  },
+)

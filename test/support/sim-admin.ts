@@ -1,7 +1,7 @@
 /** The services for operators of a group of one member, on the broker of `sim-broker.ts`. */
 import { type NodeId, nodeId } from '../../src/base/brand.ts'
 import { BrokerError } from '../../src/base/errors.ts'
-import { CLIENT_MEMORY_BYTES_DEFAULT } from '../../src/base/limits.ts'
+import { CLIENT_MEMORY_BYTES_DEFAULT, WAITING_RECEIVE_BYTES_MAX } from '../../src/base/limits.ts'
 import { MessageIndex } from '../../src/broker/query/message-index.ts'
 import { Queries } from '../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../src/broker/query/waiting-messages.ts'
@@ -30,6 +30,7 @@ import { transactionsService } from '../../src/frontends/admin/transactions-serv
 import { Administration } from '../../src/admin/administration.ts'
 import { localClients } from '../../src/frontends/grpc/session/local-clients.ts'
 import { testCalls } from './test-calls.ts'
+import { WaitingReceives } from '../../src/rpc/limits/waiting-receives.ts'
 
 const OWN = nodeId(1)
 const MEMBERS: readonly NodeId[] = [OWN]
@@ -62,6 +63,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     clock,
     logger,
   })
+  const access = new World({ mode: 'off' }).control
   const ledgers = ledgerFrontEnd({
     ledgers: sim.ledgers,
     broker,
@@ -69,7 +71,8 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     calls,
     links: { ownGroup: 'group', directory: broker.brokerGroups, calls },
     admin: administration,
-    access: new World({ mode: 'off' }).control,
+    access,
+    waitingReceives: new WaitingReceives(WAITING_RECEIVE_BYTES_MAX),
     overload: { budget: new ByteBudget(CLIENT_MEMORY_BYTES_DEFAULT, clock, logger) },
     memory: { admit: () => null },
     quotas: new Quotas({ view: broker.machine, storedBytes: () => 0, members: () => 1, clock, logger }),
@@ -113,7 +116,7 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     address: '127.0.0.1:8081',
   })
   const process = { effectiveConfig: () => [], metrics: () => '' }
-  const group = { members: new KnownMembers(MEMBERS, []), calls, clock }
+  const group = { members: new KnownMembers(MEMBERS, []), calls, clock, access }
   const core = { ...group, admin: administration, broker, queries: { admin: queryAdmin }, facts, process }
   return {
     methods: [

@@ -13,6 +13,7 @@ import {
   SPARE_BUFFER_BYTES_MAX,
   STREAM_CONNECTIONS_DEFAULT,
   TAIL_CACHE_BYTES_MAX,
+  WAITING_RECEIVE_BYTES_MAX,
 } from '../limits.ts'
 import { MIB } from '../units.ts'
 
@@ -47,6 +48,8 @@ const STREAM_SHARE = 1 / 4
 const STREAM_BYTES = 32 * 1024
 /** The replicated state of MQTT gets this share of the working memory. */
 const HOME_STATE_SHARE = 1 / 4
+/** Waiting receives get this share of the working memory. */
+const WAITING_SHARE = 1 / 3
 
 /** The share of `dedupeIds` that may be sent at once. The rest is spread over the window. */
 export const SEND_BURST_SHARE = 1 / 4
@@ -79,6 +82,8 @@ export interface MemoryPlan {
   readonly streamConnections: number
   /** For the sessions, subscriptions, wills and retained messages of MQTT. */
   readonly homeStateBytes: number
+  /** For the receives, pulls, pops and ledger reads in progress. */
+  readonly waitingBytes: number
 }
 
 /** `limitBytes` is 0, Infinity or `undefined` without a limit. A limit below the minimum gets the sizes of the minimum. */
@@ -116,6 +121,7 @@ export function planMemory(limitBytes: number | undefined): MemoryPlan {
       Math.floor((workingBytes * STREAM_SHARE) / STREAM_BYTES),
     ),
     homeStateBytes: Math.min(HOME_STATE_BYTES_MAX, Math.floor(workingBytes * HOME_STATE_SHARE)),
+    waitingBytes: Math.min(WAITING_RECEIVE_BYTES_MAX, Math.floor(workingBytes * WAITING_SHARE)),
   }
 }
 

@@ -1,5 +1,6 @@
 /** Finds, checks and creates the topics of AMQP addresses on the leader. */
 import type { Action } from '../../base/access/access.ts'
+import type { Creation } from '../../base/access/creation.ts'
 import { NAME_BYTES_MAX } from '../../base/amqp/amqp-limits.ts'
 import {
   COMMON_DEAD_LETTER_QUEUES,
@@ -44,12 +45,16 @@ export type May = (
   topic?: string,
 ) => boolean
 
+/** The error for a creation that exceeds a share of the connection's user. */
+export type CreationRefusal = (client: Parameters<May>[0], creation: Creation) => BrokerError | undefined
+
 export interface DestinationsOptions {
   readonly view: MachineView
   readonly log: Pick<ReplicatedLog, 'propose'>
   readonly names: Pick<NameResolver, 'peers'>
   readonly settings: Pick<GroupSettings, 'createsAmqpTopics'>
   readonly may: May
+  readonly creationRefusal: CreationRefusal
 }
 
 export type Target =
@@ -68,6 +73,8 @@ export class Destinations {
   readonly #failures = new Map<string, BrokerError>()
   /** For each new topic, the kind that its first request states. */
   readonly #kinds = new Map<string, 'queue' | 'topic' | undefined>()
+  /** For each user, the consumer groups that the admitted requests of the batch will create. */
+  readonly #newGroups = new Map<string, Set<string>>()
   #catalogRefusal: BrokerError | null | undefined
 
   constructor(options: DestinationsOptions, signal: Signal) {
@@ -119,7 +126,7 @@ export class Destinations {
       )
     if (isTemporaryAddress(address)) return
     const group = subscription && subscriptionGroupName(subscription, connection.fields.containerId)
-    if (this.#isWildcard(source)) return this.#requireRoomFor(group)
+    if (this.#isWildcard(source)) return this.#requireRoomFor(group, connection)
     const topic = this.#topic(address, connection)
     this.#requireDerived(connection, 'Sub', topic)
     const failure = this.#failures.get(topic.name)
@@ -133,7 +140,7 @@ export class Destinations {
     const isClaiming = mode === 'queue' || mode === 'subscription'
     const refusal = deliveryRefusal(isClaiming ? this.#options.view.group(name) : undefined, topic)
     if (refusal !== undefined) throw refusal
-    if (mode !== 'topic') this.#requireRoomFor(name)
+    if (mode !== 'topic') this.#requireRoomFor(name, connection)
   }
 
   #isWildcard(source: Source): boolean {
@@ -141,10 +148,16 @@ export class Destinations {
     return isWildcardSource(view.level, source) && view.topic(this.#topicName(source.address)) === undefined
   }
 
-  #requireRoomFor(group: string | undefined): void {
-    const full =
-      group !== undefined && this.#options.view.group(group) === undefined ? this.catalogRefusal() : null
+  #requireRoomFor(name: string | undefined, { fields }: Connection): void {
+    const { view, creationRefusal } = this.#options
+    if (name === undefined || view.group(name) !== undefined) return
+    const full = this.catalogRefusal()
     if (full !== null) throw full
+    const admitted = this.#newGroups.get(fields.user) ?? new Set<string>()
+    if (fields.user === '' || admitted.has(name)) return
+    const refusal = creationRefusal(fields, { type: 'Group', name, count: admitted.size + 1 })
+    if (refusal !== undefined) throw refusal
+    this.#newGroups.set(fields.user, admitted.add(name))
   }
 
   /** Why the batch cannot add consumer groups or priority queues. */

@@ -3,11 +3,11 @@ export { groupOrigin } from '../access/group-origin.ts'
 export {
   autoQueueCount,
   autoTopicRefusal,
-  catalogOf,
   confirmGroup,
   isDraining,
   wouldCreateGroup,
 } from '../catalog/auto-creation.ts'
+export { catalogLimits } from '../catalog/catalog-limits.ts'
 export {
   CatalogAdmin,
   type GroupQueueStatus,

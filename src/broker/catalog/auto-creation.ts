@@ -3,9 +3,7 @@
  * Create on that topic or group or has used its share, as reported by the member that authenticated it.
  * Only the trace topic is exempt.
  */
-import type { Demand } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { GROUPS_MAX, TOPICS_MAX } from '../../base/limits.ts'
 import { TRACE_TOPIC } from '../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -53,18 +51,6 @@ export function autoTopicRefusal({
 /** The queues of an automatic topic whose client asks for a number. Otherwise it has the defaults of `topic create`. */
 export function autoQueueCount(name: string, requested: number): number {
   return name === TRACE_TOPIC ? 1 : Math.min(Math.max(1, requested), QUEUES_MAX)
-}
-
-/** The topics or the consumer groups, with their count limit; `undefined` if the name is among them. */
-export function catalogOf(
-  view: MachineView,
-  type: 'Topic' | 'Group',
-  name: string,
-): (Demand & { readonly items: Iterable<{ readonly name: string }> }) | undefined {
-  if ((type === 'Topic' ? view.topic(name) : view.group(name)) !== undefined) return undefined
-  return type === 'Topic'
-    ? { capacity: TOPICS_MAX, total: view.counts.topics, items: view.topics() }
-    : { capacity: GROUPS_MAX, total: view.counts.groups, items: view.groups() }
 }
 
 /** Whether this broker group accepts no new topics. */

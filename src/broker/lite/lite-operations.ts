@@ -23,6 +23,7 @@ import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
 import { topicStart } from '../machine/catalog/start-reading.ts'
+import { requireLiteMemory } from '../memory-budgets.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
 const TRIES_MAX = 4
@@ -59,6 +60,7 @@ export class LiteOperations {
     const { view } = this.#options
     const missing = [...names].filter((name) => view.liteTopic(topicId, name) === undefined)
     if (missing.length === 0) return
+    requireLiteMemory(view, topicId, new Set(missing).size)
     expectReply(await this.#propose({ type: 'openLite', topicId, names: missing }), 'done')
   }
 

@@ -49,7 +49,13 @@ import { groupRoom } from './consume/group-limits.ts'
 import type { Losses } from './retention/losses.ts'
 import { heldDelivery, isOfNow, heldUnder } from './consume/pop.ts'
 import { keyText, type MachineState } from './state.ts'
-import { estimateUse, estimateUseBy } from './rows/table-memory.ts'
+import {
+  type CatalogOwner,
+  estimateCatalogUseBy,
+  estimateUse,
+  estimateUseBy,
+  LITE_TOPIC_BYTES,
+} from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
 import { MERGE_MOVED_LEVEL } from './levels.ts'
@@ -267,6 +273,21 @@ export class MachineView {
   memoryShare(budget: EstimatedBudget): number {
     const bytesMax = this.state.plan[budget]
     return Number.isFinite(bytesMax) ? estimateUse(this.state, budget) / bytesMax : 0
+  }
+
+  /** The estimated use of `catalogBytes` by one owner, or by all. */
+  catalogBytes(owner?: CatalogOwner): number {
+    return owner === undefined
+      ? estimateUse(this.state, 'catalogBytes')
+      : estimateCatalogUseBy(this.state, owner)
+  }
+
+  /** Whether `count` more lite topics fit their topic's share of `catalogBytes`. */
+  hasLiteMemory(topicId: TopicId, count: number): boolean {
+    const capacity = this.state.plan.catalogBytes
+    if (!Number.isFinite(capacity)) return true
+    const demand = { capacity, total: this.catalogBytes(), growth: count * LITE_TOPIC_BYTES }
+    return fitsShare(demand, this.catalogBytes({ topicId }))
   }
 
   /** Whether an owner may use more of `pendingBytes` (`fair-share.ts`). */

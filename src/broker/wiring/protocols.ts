@@ -114,6 +114,7 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
     room: parts.room,
     memory: options.memory,
     may,
+    creationRefusal: (client, creation) => options.host.creationRefusal?.(client, creation),
     retentionBytes: parts.retentionBytes,
     storeTime: () => time.storeTime(),
   })

@@ -1,14 +1,17 @@
 /** The methods of `dledger.v1.Admin`: the status of a member, topics, forwards and consumer groups. */
 import { paddingIf, peerProber } from '../../admin/link-probe.ts'
 import { countReset } from '../../admin/reset-counts.ts'
+import { enforcedCaller } from '../../auth/grpc-caller.ts'
 import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
+import type { Creation } from '../../base/access/creation.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { skipMessage } from '../../broker/api/delivery.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
 import { GROUP, TOPIC } from '../../rpc/checks/field-limits.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
+import type { CallContext } from '../../rpc/service.ts'
 import * as consumers from '../../cluster/fan-out/consumer-groups.ts'
 import * as forwards from '../../cluster/fan-out/forwards.ts'
 import { visibleCoverage } from '../../cluster/fan-out/merge.ts'
@@ -55,6 +58,13 @@ export function adminService(core: Core): AdminService<AdminCalls> {
   const electFor = async (destination: number | null | undefined): Promise<void> => {
     if (destination) await core.homeGroup.find()
   }
+  const withinShare = <T>(
+    context: CallContext,
+    type: Creation['type'],
+    { name, queueCount = 0 }: Omit<Creation, 'type'>,
+    create: () => Promise<T>,
+  ): Promise<T> =>
+    core.access.withinShare(enforcedCaller(core.access, context), { type, name, queueCount }, create)
   return {
     name: 'dledger.v1.Admin',
     methods: {
@@ -96,13 +106,15 @@ export function adminService(core: Core): AdminService<AdminCalls> {
           electFor(request.destination).then(() =>
             createTopic(cluster, request, findHomeGroup, core.config.amqp !== undefined),
           ),
-        run: (request) => admin.broker.createTopic(request),
+        run: (request, context) =>
+          withinShare(context, 'Topic', request, () => admin.broker.createTopic(request)),
       },
       UpdateTopic: {
         ...changes('Topic', 'Update'),
         merge: (cluster, request) =>
           electFor(request.destination).then(() => topics.updateTopic(cluster, request)),
-        run: (request) => admin.broker.updateTopic(request),
+        run: (request, context) =>
+          withinShare(context, 'Topic', request, () => admin.broker.updateTopic(request)),
       },
       DeleteTopic: {
         ...changes('Topic', 'Delete'),
@@ -166,7 +178,8 @@ export function adminService(core: Core): AdminService<AdminCalls> {
       CreateGroup: {
         ...changes('Group', 'Create'),
         merge: consumers.createGroup,
-        run: (request) => admin.broker.createGroup(request),
+        run: (request, context) =>
+          withinShare(context, 'Group', request, () => admin.broker.createGroup(request)),
       },
       UpdateGroup: {
         ...changes('Group', 'Update'),

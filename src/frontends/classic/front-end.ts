@@ -57,6 +57,7 @@ class RemotingFrontEnd implements FrontEnd {
       calls,
       handlers,
       access,
+      waitingReceives: core.waitingReceives,
       clock,
     })
     this.#core = core

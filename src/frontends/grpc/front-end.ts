@@ -28,6 +28,7 @@ import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
 import { admitRoutedSend } from './send/send-quotas.ts'
 import { localClients } from './session/local-clients.ts'
 import { clientAddresses } from '../../routing/standby-clients.ts'
+import { receiveCharger, waitsForMessages } from './access/receive-shares.ts'
 
 export function proxyFrontEnd(core: Core): FrontEnd {
   const { config, broker, access, cluster, links, routes, quotas, clock, logger } = core
@@ -37,11 +38,17 @@ export function proxyFrontEnd(core: Core): FrontEnd {
     consumerGroupPeers: broker.names.peers,
     access,
     quotas,
+    waitingReceives: core.waitingReceives,
     cluster,
     context,
     logger: logger.child({ part: 'proxy' }),
   })
-  const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
+  const charge = receiveCharger(core.waitingReceives, access)
+  // Runs forwarded calls. The proxy charges the receives of this member's own clients.
+  const runHere: RunHere = (head, request, signal) =>
+    waitsForMessages(head)
+      ? charge(head, request, () => runLeaderCall(context, head, request, signal))
+      : runLeaderCall(context, head, request, signal)
   core.calls.serve(CLIENT_CALL, ({ head, request }, signal) => runHere(head, request, signal))
   serveForwarded(core.forwarded, access, (head, request, signal, from) =>
     head.method === 'sendMessage' && quotas.isAnySet && broker.log.leading

@@ -56,6 +56,8 @@ import { OK_REPLY, statusReply } from './status-reply.ts'
 import { Tasks } from './tasks.ts'
 import { Telemetry } from './session/telemetry.ts'
 import { isRetryable } from '../../routing/retry.ts'
+import type { WaitingReceives } from '../../rpc/limits/waiting-receives.ts'
+import { receiveCharger } from './access/receive-shares.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'
 /** The timeout of background calls to the leader, for which no client waits. */
@@ -80,6 +82,7 @@ export interface ProxyOptions {
   readonly groups?: ClusterAccess
   readonly consumerGroupPeers?: ConsumerGroupPeers | undefined
   readonly quotas?: WriteQuotas
+  readonly waitingReceives?: WaitingReceives
   readonly requestsMax?: number
   readonly requestBytesMax?: number
   readonly receiversMax?: number
@@ -264,6 +267,7 @@ export class Proxy {
       clock: this.#options.context.clock,
       admission: this.#receives,
       legs: this.#receiveLegs,
+      charge: receiveCharger(this.#options.waitingReceives, this.#options.access),
       requestKeys: this.#requestKeys,
       parked: this.#parked,
       release: (head, request, brokerGroup) => this.#notifyLeader(head, request, brokerGroup),
@@ -272,9 +276,10 @@ export class Proxy {
   }
 
   #pull(): ServerStreamMethod {
+    const charge = receiveCharger(this.#options.waitingReceives, this.#options.access)
     return pullMethod({
       access: this.#access,
-      router: { call: (call) => this.#route(call) },
+      router: { call: (call) => charge(call.head, call.request, () => this.#route(call)) },
       clock: this.#options.context.clock,
       admission: this.#receives,
       requestKeys: this.#requestKeys,

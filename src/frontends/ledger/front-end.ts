@@ -9,6 +9,7 @@ import { ClusterLedgers } from './cluster/cluster-ledgers.ts'
 import { ledgerCluster } from './forwarding.ts'
 import { LedgerLeader } from './ledger-leader.ts'
 import { LEDGER_SERVICE } from './methods.ts'
+import { ReadShares } from './read-shares.ts'
 import { LedgerService } from './service.ts'
 import { Sweeper } from './sweeper.ts'
 
@@ -35,6 +36,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     members: membersHandlers(core.admin.members),
     budget,
     quotas,
+    access,
     cluster: ledgerCluster(core.cluster, core.calls, leaderPart),
     leadership: () => broker.log.role,
   })
@@ -46,11 +48,12 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     identityOf: (context) => identityOf(access, context),
     isForwarded: (context) => context.forwarded !== undefined,
   })
+  const reads = new ReadShares(core.waitingReceives, access)
   const logger = core.logger.child({ part: 'ledger' })
   const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
   return {
     clients: null,
-    grpc: grpcService(LEDGER_SERVICE, quotas.before(allGroups.methods()), core),
+    grpc: grpcService(LEDGER_SERVICE, quotas.before(reads.around(allGroups.methods())), core),
     facts: () => ({ jobs: [sweeper.health] }),
     applied: () => service.changed(view.takeChanged()),
     start: () => sweeper.start(),

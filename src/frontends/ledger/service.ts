@@ -2,6 +2,8 @@
  * Serves `dledger.v1.Ledger` on every member. Appends and other changes are forwarded to the leader. Reads are served
  * locally, after the member has applied the leader's read index.
  */
+import type { AccessControl } from '../../auth/access-control.ts'
+import { enforcedCaller } from '../../auth/grpc-caller.ts'
 import type { LogIndex } from '../../base/brand.ts'
 import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -78,6 +80,8 @@ export interface LedgerServiceOptions {
   readonly budget?: ByteBudget
   /** For streams. A unary append is admitted before its broker group is chosen, and so before this service. */
   readonly quotas?: AppendQuotas
+  /** Without it, users have no shares of the ledgers. */
+  readonly access?: AccessControl
   /** The leader and term, as known to this member. */
   readonly leadership: () => { readonly leader: number; readonly term: number }
   /** Calls back at the end of this turn of the event loop. */
@@ -148,7 +152,7 @@ export class LedgerService {
   }
 
   #handlers(): TypedHandlers<UnaryCalls> {
-    const { view, members } = this.#options
+    const { view, members, access } = this.#options
     return {
       Transfer: members.Transfer,
       ChangeMembers: async (context, { add, replace, remove }) => {
@@ -168,7 +172,10 @@ export class LedgerService {
         return { ledgers: [...view.ledgers()].map((ledger) => this.#status(ledger)) }
       },
       CreateLedger: async (context, { name, retention }) => {
-        await this.#change(context, { type: 'createLedger', name, retention: retentionOf(retention) }, true)
+        const command = { type: 'createLedger', name, retention: retentionOf(retention) } as const
+        const create = (): Promise<LedgerAnswer> => this.#change(context, command, true)
+        await (access?.withinShare(enforcedCaller(access, context), { type: 'Ledger', name }, create) ??
+          create())
         return {}
       },
       DeleteLedger: async (context, { name }) => {
@@ -234,7 +241,7 @@ export class LedgerService {
   async #read(context: CallContext, bytes: Buffer, flow: Flow): Promise<void> {
     const request = requests.decode(bytes)
     const { view, budget } = this.#options
-    const memory = budget?.replyMemory(flow.over)
+    const memory = budget?.replyMemory(flow.over, `Ledger:${request.ledger}`)
     this.#reads.enter(bytes.byteLength)
     try {
       if (!request.stale) await this.#catchUp(context)
@@ -263,7 +270,7 @@ export class LedgerService {
       const ledger = view.ledger(request.ledger) ?? ledgerMissing(request.ledger)
       // Taken before the read, so that an empty page never hides an entry up to this index.
       const lastIndex = ledger.nextIndex - 1
-      const memory = budget?.replyMemory(context.signal)
+      const memory = budget?.replyMemory(context.signal, `Ledger:${request.ledger}`)
       if (request.follow) cancelTimer = clock.timer(PAGE_WAIT_MS, () => done.abort())
       const options = { view, reader: this.#reader, watch: this.#watch, codec: reads, memory }
       await readStream(options, request, { over: done.signal, send })

@@ -1,5 +1,6 @@
 /** The limits on what a broker group can hold. One table feeds the warnings of `status`, the metrics and the log. */
 import { POLICY_ENTRIES_MAX, USERS_MAX } from '../../base/access/access-limits.ts'
+import { ownerText } from '../../base/access/fair-share.ts'
 import * as amqp from '../../base/amqp/amqp-limits.ts'
 import { BROKER_GROUPS_MAX } from '../../base/cluster/broker-groups.ts'
 import * as limits from '../../base/limits.ts'
@@ -18,6 +19,7 @@ import {
   retainedHolder,
   topicHolder,
 } from './largest-holders.ts'
+import type { WaitingReceives } from '../../rpc/limits/waiting-receives.ts'
 
 const LOG_CHECK_MS = 10_000
 const FEWER_SESSIONS = 'delete unused MQTT sessions, or shorten their expiry'
@@ -179,6 +181,8 @@ export interface CountLimitsOptions {
   readonly view: MachineView
   readonly ledgers: { readonly counts: LedgerCounts }
   readonly memory: { readonly homeStateBytesMax: number }
+  /** Absent without front ends. */
+  readonly waitingReceives?: WaitingReceives
   /** Absent without a disk. */
   readonly room?: Pick<RetainedBudget, 'account' | 'quotaBytes' | 'kept'>
   readonly clock: Clock
@@ -222,8 +226,9 @@ export class CountLimits {
     this.#logged = new Set(near.map(({ resource }) => resource))
   }
 
-  warnings(): string[] {
-    return this.#usages().flatMap(({ warning, findHolder }) => {
+  /** Only the leader warns of the replicated counts, so that `status` lists each once. */
+  warnings(isLeading = true): string[] {
+    return (isLeading ? this.#usages() : this.#memberUsages()).flatMap(({ warning, findHolder }) => {
       if (warning === undefined) return []
       const holder = findHolder?.(this.#options.view, this.#options.room?.kept.byTopic) ?? ''
       return holder === '' ? warning : `${warning}; the largest holder is ${holder}`
@@ -245,6 +250,22 @@ export class CountLimits {
   }
 
   #usages(): Usage[] {
+    return [...this.#groupUsages(), ...this.#memberUsages()]
+  }
+
+  #memberUsages(): Usage[] {
+    const waiting = this.#options.waitingReceives
+    if (waiting === undefined) return []
+    const used = Math.floor((100 * waiting.usedBytes) / waiting.limitBytes)
+    const warning =
+      used >= 100 * limits.LIMIT_WARNING_SHARE
+        ? `waiting receives use ${used} percent of their memory on this member: start fewer at once, raise the memory limit, or add a broker group`
+        : undefined
+    const findHolder = (): string => ownerText(waiting.largestHolder)
+    return [{ resource: 'waiting_receives_percent', used, max: 100, warning, findHolder }]
+  }
+
+  #groupUsages(): Usage[] {
     const { view, ledgers, memory, room } = this.#options
     const [total, capacity] = [room?.account.totalBytes ?? 0, room?.quotaBytes ?? 0]
     const counts: Counts = {

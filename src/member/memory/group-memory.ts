@@ -72,6 +72,11 @@ export class GroupMemory {
     return this.#smallestPlan().homeStateBytes
   }
 
+  /** See `MemoryPlan.catalogBytes` and `homeStateBytesMax`. */
+  get catalogBytesMax(): number {
+    return this.#smallestPlan().catalogBytes
+  }
+
   /** Admits a write that adds `messages` to the deduplication window, or returns BUSY with outcome none. */
   admit(messages: number): BrokerError | null {
     const exhausted = this.exhaustion()

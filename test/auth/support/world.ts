@@ -39,7 +39,10 @@ export class World implements UserDirectory {
       directory: this,
       isCurrent: () => this.isCurrent,
       cluster: 'main',
-      catalog: () => ({ capacity: 34, total: this.catalog.length, items: this.catalog }),
+      catalog: ({ type }) => {
+        const items = () => this.catalog.map(({ name }) => ({ type, name, amount: 1 }))
+        return [{ noun: 'names', capacity: 34, total: this.catalog.length, growth: 1, items }]
+      },
       clock,
       audit,
       settings,

@@ -5,7 +5,7 @@ import { nodeId, type NodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
-import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
+import { type BrokerConfig, CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { MetaStore } from '../../../src/dledger/log/files/meta-store.ts'
 import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
@@ -35,6 +35,7 @@ export class World {
   readonly isolated = new Set<string>()
   /** Each write creates a topic. These are the acknowledged ones. */
   readonly acknowledged: string[] = []
+  config: Partial<BrokerConfig> = {}
   #serial = 0
 
   private constructor(seed: number, count: number) {
@@ -52,8 +53,9 @@ export class World {
     )
   }
 
-  static async start(seed: number, count = 3): Promise<World> {
+  static async start(seed: number, count = 3, config: World['config'] = {}): Promise<World> {
     const world = new World(seed, count)
+    world.config = config
     for (const machine of world.members) await machine.install()
     for (const machine of world.members) machine.start()
     await world.write(1)
@@ -178,7 +180,7 @@ export class Machine {
   }
 
   start(): void {
-    const { scheduler, network, prng } = this.#world
+    const { scheduler, network, prng, config } = this.#world
     const clock = new MemberClock(scheduler, 1)
     const sockets = network.stackAt(this.address)
     let isOver = false
@@ -203,10 +205,12 @@ export class Machine {
       snapshotReceived: () => schedule(() => this.restart()),
     }
     const vmGeneration = this.generation === undefined ? undefined : async () => String(this.generation)
-    openProcess(stub(this.#host(failed)), ports, { sockets, checkTransaction: ignore, vmGeneration }).then(
-      (service) => isOver || (this.service = service),
-      failed,
-    )
+    openProcess(stub(this.#host(failed)), ports, {
+      sockets,
+      checkTransaction: ignore,
+      vmGeneration,
+      config,
+    }).then((service) => isOver || (this.service = service), failed)
   }
 
   /** What `openProcess` reads of a host, without the checks of the sites ring. */

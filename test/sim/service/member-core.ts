@@ -29,6 +29,7 @@ import type { PeerPort } from './call-network.ts'
 import type { MemberEnvironment, ServiceMember } from './member.ts'
 import { RAFT_TIMES } from './settings.ts'
 import { stub } from './status.ts'
+import { WaitingReceives } from '../../../src/rpc/limits/waiting-receives.ts'
 
 export interface MemberCore {
   readonly broker: Broker
@@ -130,6 +131,7 @@ export function assembleCore(
       routes,
       forwarded,
       overload,
+      waitingReceives: new WaitingReceives(planMemory(limitBytes).waitingBytes),
       quotas,
       members: { members, hasStandby: () => false },
     }),

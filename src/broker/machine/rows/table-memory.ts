@@ -3,6 +3,7 @@
  * here. Only the leader's admission depends on the estimates, so they are no part of the format.
  */
 import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
+import type { GroupId, TopicId } from '../commands.ts'
 import type * as ledgerTables from '../ledger/tables.ts'
 import type { MachineState } from '../state.ts'
 import type { EstimatedBudget, PendingOwner } from '../view.ts'
@@ -79,11 +80,11 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
 }
 
 /** A topic or a consumer group, with the rows that exist at most once for it. */
-const NAMED_BYTES = 2_000
+export const NAMED_BYTES = 2_000
 /** With one full page. */
-const QUEUE_BYTES = 4_000
+export const QUEUE_BYTES = 4_000
 /** With its queue and a short page. */
-const LITE_TOPIC_BYTES = 1_800
+export const LITE_TOPIC_BYTES = 1_800
 const CURSOR_BYTES = 700
 /** A user, or a lease with the classic member or lock that it keeps alive. */
 const CLIENT_ROW_BYTES = 600
@@ -109,6 +110,19 @@ export function estimateUse(state: MachineState, budget: EstimatedBudget): numbe
   }
   for (const queue of redriven.queues()) bytes += redriven.of(queue).size * REDRIVEN_BYTES
   return bytes
+}
+
+export type CatalogOwner = { readonly topicId: TopicId } | { readonly groupId: GroupId }
+
+/** The part of a topic or a consumer group in the use of `catalogBytes`. */
+export function estimateCatalogUseBy({ groups, lite, topics }: MachineState, owner: CatalogOwner): number {
+  if ('topicId' in owner) {
+    const queueCount = topics.byId.get(owner.topicId)?.queues.length ?? 0
+    return NAMED_BYTES + queueCount * QUEUE_BYTES + lite.of(owner.topicId).size * LITE_TOPIC_BYTES
+  }
+  const group = groups.byId.get(owner.groupId)
+  const smallRows = (group?.pullOffsets.size ?? 0) + lite.subscribedBy(owner.groupId)
+  return NAMED_BYTES + (group?.consumers.size ?? 0) * CURSOR_BYTES + smallRows * SMALL_ROW_BYTES
 }
 
 /** One owner's part of the use of `pendingBytes`. */

@@ -153,10 +153,11 @@ export function topicUpsert(
     const expiration = liteExpirationMs !== undefined && { liteExpirationMs }
     await admin.broker.updateTopic({ name, ...settings, brokerGroups: [], ...expiration })
   }
-  return { name, run }
+  const creation = { type: 'Topic', name, queueCount: settings.queueCount } as const
+  return { name, run: () => context.access.withinShare(call.principal, creation, run) }
 }
 
-function groupUpsert({ admin, broker }: AdminContext, call: Call, config: GroupConfig): Upsert {
+function groupUpsert({ access, admin, broker }: AdminContext, call: Call, config: GroupConfig): Upsert {
   const name = checkGroup(config.groupName)
   const existing = broker.machine.group(name)
   call.require(onGroup(name, existing === undefined ? 'Create' : 'Update'))
@@ -177,7 +178,7 @@ function groupUpsert({ admin, broker }: AdminContext, call: Call, config: GroupC
     existing === undefined
       ? admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
       : admin.broker.updateGroup(request)
-  return { name, run }
+  return { name, run: () => access.withinShare(call.principal, { type: 'Group', name }, run) }
 }
 
 export function topicConfigIn(command: Command): TopicConfig {

@@ -35,6 +35,7 @@ import {
 import { type HandlerTable, unsupported } from './handler-table.ts'
 import { OrderedLanes } from './ordered-lanes.ts'
 import { outcomeOf } from './status.ts'
+import type { WaitingReceives } from '../../../rpc/limits/waiting-receives.ts'
 
 export interface GroupRequestsOptions {
   readonly ownId: NodeId
@@ -43,6 +44,7 @@ export interface GroupRequestsOptions {
   readonly calls: Calls
   readonly handlers: HandlerTable
   readonly access: AccessControl | undefined
+  readonly waitingReceives?: WaitingReceives
   readonly clock: Clock
 }
 
@@ -136,6 +138,23 @@ export class GroupRequests implements Members {
 
   /** Runs the `leader` handler for a call. Requests keep their order within one `connection`. Throws `BrokerError`. */
   route(call: RunningCall, command: Command, connection: object): Promise<Reply> {
+    return this.#isReceive(command)
+      ? this.#charge(call, command, () => this.#route(call, command, connection))
+      : this.#route(call, command, connection)
+  }
+
+  #isReceive({ code }: Command): boolean {
+    return this.#options.handlers.leader.get(code)?.emptyPoll !== undefined
+  }
+
+  /** A pull or pop names no client, so its connection stands for one. */
+  #charge<T>({ caller, peer }: RunningCall, command: Command, run: () => Promise<T>): Promise<T> {
+    const user = caller?.isEnforced === true ? (caller.principal?.name ?? '') : ''
+    const owner = { user, clientId: `${peer.host}:${peer.port}` }
+    return this.#options.waitingReceives?.during(owner, sizeOf(command), run) ?? run()
+  }
+
+  #route(call: RunningCall, command: Command, connection: object): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const handler = this.#options.handlers.leader.get(command.code)
       if (handler === undefined) throw unsupported(command.code)
@@ -187,7 +206,11 @@ export class GroupRequests implements Members {
     const dueMono = clock.mono() + remainingMs
     const run = (request: Forwarded): Promise<Result> => {
       const call = new RunningCall({ ...request, caller: this.#callerOf(request), dueMono }, clock, signal)
-      return this.#handle(call, request.command).finally(() => call.finish())
+      const { command } = request
+      const result = this.#isReceive(command)
+        ? this.#charge(call, command, () => this.#handle(call, command)).catch(outcomeOf)
+        : this.#handle(call, command)
+      return result.finally(() => call.finish())
     }
     return Promise.all(requests.map(run))
   }
@@ -338,6 +361,13 @@ function finish(request: Pending, result: Result): void {
   request.settle(
     isDoubtful ? new BrokerError(result.code, result.message, { outcome: 'unknown', cause: result }) : result,
   )
+}
+
+/** The size of a request, whichever encoding its header had. */
+function sizeOf({ fields, remark, body }: Command): number {
+  let size = remark.length + body.byteLength
+  for (const name in fields) size += name.length + (fields[name]?.length ?? 0)
+  return size
 }
 
 function noResult(): BrokerError {

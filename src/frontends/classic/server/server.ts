@@ -65,6 +65,8 @@ export class RemotingServer implements ConnectionHost {
   readonly #connections = new Set<RemotingConnection>()
   readonly #requests = new Admission(REQUESTS_WAITING_MAX, Number.POSITIVE_INFINITY)
   readonly #polls = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
+  /** Pulls and pops have shares (`GroupRequests`), so other long requests must not use up their count. */
+  readonly #receives = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
   /** Cancels each call whose signal is in use. */
   readonly #waiting = new Set<() => void>()
   readonly #requestCounts = new Map<number, number>()
@@ -226,8 +228,9 @@ export class RemotingServer implements ConnectionHost {
     checkFields(command)
     const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
     const dueMono = this.clock.mono() + timeoutMs
-    const isPoll = timeoutMs > LONG_REQUEST_MS || (handler.at === 'leader' && handler.emptyPoll !== undefined)
-    const admission = isPoll ? this.#polls : this.#requests
+    const isReceive = handler.at === 'leader' && handler.emptyPoll !== undefined
+    const isPoll = isReceive || timeoutMs > LONG_REQUEST_MS
+    const admission = isReceive ? this.#receives : isPoll ? this.#polls : this.#requests
     admission.enter(0)
     if (!this.budget.acquire(frameBytes)) {
       admission.leave(0)

@@ -24,6 +24,7 @@ import { statusOf } from '../status.ts'
 import type { ClusterConsumers } from '../../../routing/groups/cluster-consumers.ts'
 import { clusterReceive, type ReceiveCall } from './cluster-receive.ts'
 import { isRetryable } from '../../../routing/retry.ts'
+import type { ChargeReceive } from '../access/receive-shares.ts'
 
 /** If the leader has not responded this long after the polling time, the client's member responds itself. */
 const BACKSTOP_MS = 30
@@ -42,6 +43,7 @@ export interface ReceiveOptions {
   readonly admission: Admission
   /** Counts the calls that the receives of a cluster make. */
   readonly legs: Admission
+  readonly charge: ChargeReceive
   readonly requestKeys: RequestKeys
   readonly parked: ParkedPolls
   /** Releases claims in the background. A retry is safe: a later claim of a message has another key and deadline. */
@@ -53,20 +55,29 @@ export interface ReceiveOptions {
 /** Responds with messages as soon as there are any, or else with MESSAGE_NOT_FOUND after the polling time. */
 export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
   return async (context, request) => {
-    let head: CallHead | undefined
     try {
       const caller = options.access.identify(context)
       const decoded = receiveRequests.decode(request)
-      head = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, decoded))
-      head = options.access.confine(head, caller, request)
+      const unconfined = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, decoded))
+      const head = options.access.confine(unconfined, caller, request)
       const pollMs = pollMsOf(options, context, decoded, caller.clientVersion)
-      const items = await receive(options, context, head, request, pollMs)
+      const run = (): Promise<readonly Uint8Array[]> => receive(options, context, head, request, pollMs)
+      const items = await options.charge(head, request, run, watchedGroups(options, decoded))
       return reply(options, head, items, decoded.autoRenew)
     } catch (error) {
       const items = refusalReply('receiveMessage', request, statusOf(error), options.clock.wall())
       return { items }
     }
   }
+}
+
+/** The number of broker groups at which a receive waits. A push consumer polls each group separately. */
+function watchedGroups(
+  { cluster }: ReceiveOptions,
+  { autoRenew, messageQueue }: ReceiveMessageRequest,
+): number {
+  if (autoRenew) return 1
+  return cluster?.()?.groups.routes.cached(messageQueue?.topic?.name ?? '')?.shards.length ?? 1
 }
 
 /** A retry with the same attempt id gets the same key, and therefore the messages of the lost response. */

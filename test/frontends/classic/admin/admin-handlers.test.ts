@@ -19,7 +19,9 @@ import { decodeFastjson } from '../../../../src/frontends/classic/codec/fastjson
 import { mappingDetailOf } from '../../../../src/frontends/classic/static-topics/mapping-bodies.ts'
 import { SimBroker, type SimBrokerOptions } from '../../../support/sim-broker.ts'
 import { testCalls } from '../../../support/test-calls.ts'
+import { World } from '../../../auth/support/world.ts'
 
+const users = new World()
 let sim: SimBroker
 let rates: Rates
 /** The queue mapping of `orders` that the name servers were last given. */
@@ -54,6 +56,7 @@ async function start(brokerOptions: SimBrokerOptions = {}): Promise<void> {
     brokerName: 'a',
     broker,
     admin: { broker: admin, access },
+    access: users.control,
     rates,
     clock,
     cluster: () => cluster,
@@ -341,4 +344,13 @@ test('a static topic is created and grown, and a group without one of its queues
   await updateTopic('s', { readQueueNums: 4, writeQueueNums: 4 })
   expect(await ask(351, { topic: 's' })).toMatchObject({ writeQueueNums: 2, perm: 6, mappingDetail })
   await expect(updateTopic('s', { readQueueNums: 4, writeQueueNums: 3 })).rejects.toThrow('is static')
+})
+
+test('a user beyond its share creates no topic and no group', async () => {
+  users.put('a', ['Create Namespace:a'])
+  users.catalog.push(...Array.from({ length: 32 }, (_, at) => ({ name: `a%${at}` })))
+  const caller = { principal: users.control.principalOf('a', '127.0.0.1') }
+  const topic = { topic: 'a%new', readQueueNums: 1, writeQueueNums: 1, perm: 6 }
+  await expect(ask(17, topic, undefined, caller)).rejects.toThrow('share of user "a"')
+  await expect(ask(200, {}, { groupName: 'a%new' }, caller)).rejects.toThrow('share of user "a"')
 })

@@ -18,6 +18,7 @@ import { LiteWorld } from '../../../broker/support/lite-world.ts'
 import { delayed, message, requestKey, SimBroker } from '../../../support/sim-broker.ts'
 import { storedFor } from '../../../support/stored.ts'
 import { testCalls } from '../../../support/test-calls.ts'
+import { World } from '../../../auth/support/world.ts'
 
 let sim: SimBroker
 let rates: Rates
@@ -80,6 +81,7 @@ async function start(started: SimBroker): Promise<void> {
         },
       ],
     },
+    access: new World({ mode: 'off' }).control,
     rates,
     requests,
     clock,

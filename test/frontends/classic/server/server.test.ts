@@ -25,6 +25,7 @@ import { join } from 'node:path'
 import type { Calls } from '../../../../src/routing/calls/calls.ts'
 import { testCalls } from '../../../support/test-calls.ts'
 import { steppedClock as clock } from '../../../support/stepped-clock.ts'
+import { WAITING_CALL_BYTES, WaitingReceives } from '../../../../src/rpc/limits/waiting-receives.ts'
 
 const ignore = (): void => undefined
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }
@@ -44,7 +45,11 @@ const echo = onLeader(10, (call, { body }) => ({
 
 async function start(
   list: readonly Handler[],
-  { forwards = true, mode = 'off' as 'off' | 'log' | 'enforce' } = {},
+  {
+    forwards = true,
+    mode = 'off' as 'off' | 'log' | 'enforce',
+    waiting = new Map<number, WaitingReceives>(),
+  } = {},
 ) {
   const entries = [
     {
@@ -89,6 +94,7 @@ async function start(
       calls: id === 2 ? leaderCalls : testCalls({ id, clock, leader: () => 2, route: () => leaderCalls }),
       handlers,
       access,
+      waitingReceives: waiting.get(id),
       clock,
     })
   const leader = member(2, 'here')
@@ -320,3 +326,30 @@ test('TLS shares the port, and requiring it ends plaintext', async () => {
   expect((await plain.request({ code: 10 })).remark).toContain('requires TLS')
   expect((await secure.request({ code: 10 })).code).toBe(0)
 })
+
+test.each([1, 2])(
+  'the waiting pulls of one connection leave room for another on member %i',
+  async (limitedId) => {
+    const waiting = new WaitingReceives(36 * WAITING_CALL_BYTES)
+    const pull: LeaderHandler['handle'] = async ({ signal }, { fields }) => {
+      if (fields['waits'] !== undefined) await sleepOn(clock, 60_000, signal)
+      return { code: 0 }
+    }
+    const { connect, server } = await start([onLeader(11, pull, { emptyPoll: () => ({ code: 19 }) })], {
+      mode: 'enforce',
+      waiting: new Map([[limitedId, waiting]]),
+    })
+    using greedy = await connect({ user: ANN })
+    using other = await connect({ user: ANN })
+    const pulls = Array.from({ length: 36 }, () =>
+      greedy.request({ code: 11, fields: { topic: 'orders', waits: 1 } }),
+    )
+    expect(await Promise.race(pulls)).toMatchObject({
+      code: 14,
+      remark: expect.stringContaining('of user "ann" has used its share'),
+    })
+    expect((await other.request({ code: 11, fields: { topic: 'orders' } })).code).toBe(0)
+    server.stop()
+    await Promise.all(pulls)
+  },
+)

@@ -17,6 +17,7 @@ import type { StreamReply } from '../../../../src/rpc/service.ts'
 import { settle } from '../../../support/manual-clock.ts'
 import { callContext, type FakeCall, FakeCluster, v2, world } from '../support/facade-world.ts'
 import { outline, receiptAt, receiveBytes, receivedAt } from '../support/receive-world.ts'
+import { receiveCharger } from '../../../../src/frontends/grpc/access/receive-shares.ts'
 
 const EMPTY = [Code.MESSAGE_NOT_FOUND, 'deliveryTimestamp']
 
@@ -42,6 +43,7 @@ class Case {
       router: new Router({ cluster: this.cluster, clock, runHere }),
       clock,
       admission: this.admission,
+      charge: receiveCharger(),
       requestKeys: new RequestKeys(),
       parked: this.parked,
       release: ({ method, requestKey }: CallHead, request) => {

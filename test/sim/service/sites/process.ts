@@ -36,6 +36,8 @@ const NO_TLS = {
 
 export interface ProcessWorld {
   readonly sockets: Sockets
+  /** Replaces keys of the member's configuration. */
+  readonly config?: Partial<BrokerConfig>
   readonly vmGeneration?: (() => Promise<string>) | undefined
   /** Forwards a transaction check to a producer. */
   readonly checkTransaction: (id: string, stored: Uint8Array) => void
@@ -45,11 +47,11 @@ export interface ProcessWorld {
 export async function openProcess(
   host: Host,
   ports: ProcessPorts,
-  { sockets, checkTransaction, vmGeneration }: ProcessWorld,
+  { sockets, checkTransaction, ...world }: ProcessWorld,
 ): Promise<Service | undefined> {
   const { cluster, member, logger } = host
   const { clock, prng } = ports
-  const setup = setupOf(host, ports, vmGeneration)
+  const setup = setupOf(host, ports, world)
   const network = { sockets, seed: prng.uint32() }
   const link = new PeerLink(setup.config, clock, logger, () => undefined, ports.failed, network)
   const levelOf = link.levelOf.bind(link)
@@ -81,10 +83,14 @@ export async function openProcess(
   return service
 }
 
-function setupOf(host: Host, ports: ProcessPorts, vmGeneration: ProcessWorld['vmGeneration']): MemberSetup {
+function setupOf(
+  host: Host,
+  ports: ProcessPorts,
+  { vmGeneration, config: changes }: Pick<ProcessWorld, 'vmGeneration' | 'config'>,
+): MemberSetup {
   const { clock, prng, rebuilds, schedule, failed, snapshotReceived } = ports
   const { cluster, logger } = host
-  const config = configOf(host)
+  const config = { ...configOf(host), ...changes }
   return {
     config,
     clock,
