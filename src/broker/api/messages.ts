@@ -3,7 +3,12 @@ export type { DroppedRepeats } from '../dedupe/dropped-repeats.ts'
 export type { MessageFilter } from '../filter/message-filter.ts'
 export { parseFilter } from '../filter/parse-filter.ts'
 export { tagHash } from '../filter/tag-filter.ts'
-export { HASHED_SYSTEM_FIELDS, propertyTerm, systemTerm } from '../machine/dedupe/attributes-hash.ts'
+export {
+  attributeHashes,
+  HASHED_SYSTEM_FIELDS,
+  propertyTerm,
+  systemTerm,
+} from '../machine/dedupe/attributes-hash.ts'
 export { sentCount } from '../machine/dedupe/send-command.ts'
 export {
   readStoredHeader,

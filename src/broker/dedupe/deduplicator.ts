@@ -16,7 +16,7 @@ import type { Reply, SentMessage, TopicId } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
 import { formerKeysOf, keysOf, sentCount, sentProtocol, withOnly } from '../machine/dedupe/send-command.ts'
 import { type Original, readSendPage, sendPageKey, type SendSlot } from '../machine/dedupe/send-page.ts'
-import { LEADER_DEDUPE_LEVEL, MESSAGE_IDENTITY_LEVEL } from '../machine/levels.ts'
+import { KEYED_IDENTITY_LEVEL, LEADER_DEDUPE_LEVEL, MESSAGE_IDENTITY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { DroppedRepeats } from './dropped-repeats.ts'
@@ -60,8 +60,10 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
-  /** The `timeWithLeader` at which all messages from below `MESSAGE_IDENTITY_LEVEL` have expired; `undefined` below that level. */
-  #formerKeysEndMs: number | undefined
+  /** The `keysLevelOf` that `followLevel` saw last. */
+  #keysLevel = 0
+  /** The `timeWithLeader` at which all messages from below `#keysLevel` have expired. */
+  #formerKeysEndMs = Number.POSITIVE_INFINITY
   /** A send has waited for a change of the level, and has the keys of the level before. */
   #hasHeldSends = false
 
@@ -74,15 +76,17 @@ export class Deduplicator {
     return this.#reused.count
   }
 
-  /** Whether the window may hold keys from below `MESSAGE_IDENTITY_LEVEL`, which cover only the id and the body. */
+  /** Whether the window may hold keys of an earlier level, which cover only the id and the body. */
   get hasFormerKeys(): boolean {
-    return this.#options.view.timeWithLeader < (this.#formerKeysEndMs ?? Number.POSITIVE_INFINITY)
+    const { view } = this.#options
+    return view.timeWithLeader < this.#formerKeysEndMs || keysLevelOf(view.level) > this.#keysLevel
   }
 
   /** Call it after entries were applied. A member that has just started must assume that the level has just risen. */
   followLevel(): void {
     const { view } = this.#options
-    if (this.#formerKeysEndMs !== undefined || view.level < MESSAGE_IDENTITY_LEVEL) return
+    if (keysLevelOf(view.level) <= this.#keysLevel) return
+    this.#keysLevel = keysLevelOf(view.level)
     const isUnused = view.dedupeWindow().ids === 0 && !this.#hasHeldSends
     this.#formerKeysEndMs = isUnused ? 0 : view.timeWithLeader + DEDUPE_MS
   }
@@ -193,7 +197,9 @@ export class Deduplicator {
       if (this.#turns.get(topicId) === turn) this.#turns.delete(topicId)
     }
     const proposed = this.#proposeAfter(before, [...keys, ...formerKeys], (found) => {
-      const originals = keys.map((_, at) => found[at] ?? found[keys.length + at])
+      const originals = keys.map(
+        (_, at) => found[at] ?? found[keys.length + at] ?? found[2 * keys.length + at],
+      )
       return this.#proposeNew(command, keys, originals, append)
     })
     const turn = Promise.allSettled([before, proposed]).then(end)
@@ -293,6 +299,12 @@ export class Deduplicator {
 
 const NO_KEYS: readonly MessageKey[] = []
 const NOTHING_SENT: Reply = { type: 'sent', messages: [] }
+
+/** The last level up to `level` that changed what keys cover, or 0. */
+function keysLevelOf(level: number): number {
+  if (level >= KEYED_IDENTITY_LEVEL) return KEYED_IDENTITY_LEVEL
+  return level < MESSAGE_IDENTITY_LEVEL ? 0 : MESSAGE_IDENTITY_LEVEL
+}
 
 function topicOf(keys: readonly MessageKey[]): TopicId {
   return keys[0]?.topicId ?? broken('a send has a message')

@@ -225,6 +225,8 @@ export const JMS_COMMON_DEAD_LETTERS_LEVEL = 15
 export const JMS_DEAD_LETTER_ORIGINS_LEVEL = 15
 /** A relay queue keeps its relayed messages behind a cursor, which the step `resumeRelay` can set back (`mqtt/relay.ts`). */
 export const MQTT_RELAY_CURSOR_LEVEL = 16
+/** The identity of a send with an idempotency key covers its stable attributes (`dedupe/attributes-hash.ts`). */
+export const KEYED_IDENTITY_LEVEL = 16
 /** `setForks` records where restores, recoveries and site failovers have forked the log (`consume/fork-table.ts`). */
 export const FORKS_LEVEL = 16
 /** A queue has release marks, and neither `trim` nor `floor` ends a kept message (`retention/release-mark.ts`). */

@@ -1,5 +1,6 @@
-/** What a gRPC retry may change, and what makes it another message. */
+/** What a gRPC or HTTP retry may change, and what makes it another message. */
 import { expect, test } from 'vitest'
+import { KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
 import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
@@ -14,14 +15,15 @@ const requests = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequ
 async function isDropped(
   sim: SimBroker,
   system: Draft<SystemProperties> = {},
-  userProperties = { a: '1', b: '2' },
+  userProperties: Record<string, string> = { a: '1', b: '2' },
+  clientId = 'client',
 ): Promise<boolean | undefined> {
   const { broker } = sim
   const systemProperties = { messageId: '01', ...system }
   const request = requests.encode({
     messages: [{ topic: { name: 't' }, userProperties, systemProperties, body: Buffer.from('x') }],
   })
-  const cut = cutSendRequest(request, 'client', broker.now(), undefined, 0, broker.machine.level)
+  const cut = cutSendRequest(request, clientId, broker.now(), undefined, 0, broker.machine.level)
   return (await sim.finish(broker.operations.send(cut)))[0]?.repeated
 }
 
@@ -53,4 +55,33 @@ test('a send from level 14 is recognized after the activation', async () => {
   await sim.run(5_000, 500)
   expect([sim.broker.machine.level, await isDropped(sim)]).toEqual([15, true])
   for (const tag of ['x', 'y']) expect(await isDropped(sim, { messageId: '02', tag })).toBe(false)
+})
+
+test('an idempotency key drops only equal content, whatever the trace, the host and the delivery time', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', TOPIC_TYPE_MIXED, 1))
+  const keyed = (system = {}, properties = {}) => isDropped(sim, system, properties, KEYED_CLIENT_ID)
+  for (const system of [{}, { tag: 'x' }, { keys: ['x'] }, { messageGroup: 'x' }])
+    expect([await keyed(system), await keyed(system)]).toEqual([false, true])
+  expect(await keyed({ deliveryTimestamp: { seconds: 5 } }, { a: '1', b: '2', traceparent: 'p' })).toBe(false)
+  expect(
+    await keyed({ deliveryTimestamp: { seconds: 6 }, bornHost: 'h' }, { b: '2', a: '1', tracestate: 's' }),
+  ).toBe(true)
+})
+
+test('a keyed send from level 15 is recognized after the activation, also with the headers that are now kept', async () => {
+  let level = 15
+  const sim = await SimBroker.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  await sim.finish(sim.admin.createTopic('t', TOPIC_TYPE_MIXED, 1))
+  const keyed = (properties = {}, system = {}) => isDropped(sim, system, properties, KEYED_CLIENT_ID)
+  const kept = { 'content-type': 'text/plain' }
+  expect([await keyed(), await keyed(kept)]).toEqual([false, true])
+  level = 16
+  await sim.run(5_000, 500)
+  expect([sim.broker.machine.level, await keyed(kept), await keyed({ traceparent: 'p' })]).toEqual([
+    16,
+    true,
+    true,
+  ])
+  for (const tag of ['x', 'y']) expect(await keyed({}, { messageId: '02', tag })).toBe(false)
 })

@@ -14,13 +14,14 @@ import { checkTopic } from '../../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../../base/memory/small-bytes.ts'
 import type { SendRequest } from '../../../broker/api/delivery.ts'
 import {
+  attributeHashes,
   MessageIdentity,
   STORED_HEADER_BYTES,
   tagHash,
   TYPED_HEADER_BYTES,
   writeStoredHeader,
 } from '../../../broker/api/messages.ts'
-import { MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
+import { KEYED_IDENTITY_LEVEL, MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../../broker/machine/levels.ts'
 import { Code, MessageType } from '../../../rpc/generated/apache-enums.ts'
 import { checkMessage } from './check-message.ts'
 import { refuse } from '../refusal.ts'
@@ -47,10 +48,12 @@ export function cutSendRequest(
   checkAfterMs = 0,
   level = NEWEST_LEVEL,
 ): CutRequest {
+  const isKeyed = clientId.endsWith(KEYED_CLIENT_ID)
   // A leader of an older version must recognize the retry, and it does not hash the attributes.
-  // A key proves a retry by itself, even one with a new trace context or with a delay that now ends later.
-  const hashesAttributes = level >= MESSAGE_IDENTITY_LEVEL && !clientId.endsWith(KEYED_CLIENT_ID)
+  const hashesAttributes = level >= MESSAGE_IDENTITY_LEVEL && !isKeyed
   try {
+    if (isKeyed && level >= KEYED_IDENTITY_LEVEL)
+      return cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, 'stable')
     return (
       cutInKernel(request, clientId, nowMs, hashesAttributes) ??
       cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, hashesAttributes)
@@ -116,7 +119,7 @@ export function cutInJavaScript(
   bytes: Uint8Array,
   clientId: string,
   times: Times,
-  hashesAttributes: boolean,
+  hashesAttributes: boolean | 'stable',
 ): CutRequest {
   const ranges = messageRanges(bytes)
   const count = ranges.length / 2
@@ -146,7 +149,8 @@ export function cutInJavaScript(
     }
     const headerBytes = type === MessageType.NORMAL ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES
     const header = smallBytes(headerBytes)
-    const attributes = hashesAttributes ? scan.attributesHash : 0
+    let attributes = hashesAttributes === true ? scan.attributesHash : 0
+    if (hashesAttributes === 'stable') attributes = attributeHashes(bytes, scan.start, scan.end).stable
     const bodyCrc = crc32(
       new Uint8Array(buffer, byteOffset + scan.body.start, scan.body.end - scan.body.start),
     )

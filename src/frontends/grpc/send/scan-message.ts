@@ -75,7 +75,7 @@ export class MessageScan {
   readonly illegalProperty: Range = { start: 0, end: 0 }
   /** The first key that has a control character or only white space. */
   readonly illegalKey: Range = { start: 0, end: 0 }
-  /** Equals `attributesHash` of the message. */
+  /** Equals `AttributeHashes.all` of the message. */
   attributesHash = 0
   /** As in `StoredHeader`. */
   isAddressed = false

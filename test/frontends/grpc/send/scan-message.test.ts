@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { utf8, utf8Text } from '../../../../src/base/bytes.ts'
-import { attributesHash } from '../../../../src/broker/machine/dedupe/attributes-hash.ts'
+import { attributeHashes } from '../../../../src/broker/machine/dedupe/attributes-hash.ts'
 import { MessageScan } from '../../../../src/frontends/grpc/send/scan-message.ts'
 import { WireError } from '../../../../src/base/encoding/wire.ts'
 import { WireWriter, writeMillis } from '../../../../src/base/encoding/wire-writer.ts'
@@ -58,7 +58,7 @@ describe('a scan', () => {
     expect(scan).toMatchObject({
       propertyCount: 2,
       propertyBytes: 8,
-      attributesHash: attributesHash(bytes, 0, bytes.length),
+      attributesHash: attributeHashes(bytes, 0, bytes.length).all,
       keyBytes: 6,
       messageType: 1,
       priority: 3,
