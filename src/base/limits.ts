@@ -30,6 +30,8 @@ export const LIST_ITEMS_MAX = 1024
 /** All fields and list items of a gRPC or console request, and how deep they nest. */
 export const REQUEST_FIELDS_MAX = 65_536
 export const REQUEST_DEPTH_MAX = 16
+/** A name in a JSON object or a map. V8 hashes a longer string by its length alone, so many of them take quadratic time. */
+export const FIELD_NAME_LENGTH_MAX = 16_383
 /** A filter expression in a request. */
 export const FILTER_BYTES_MAX = 256 * KIB
 /** The topics, and the consumer groups, of a registration with a name server. */

@@ -3,13 +3,11 @@ import type { IncomingMessage } from 'node:http'
 import type { z } from 'zod'
 import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { REQUEST_DEPTH_MAX, REQUEST_FIELDS_MAX } from '../../base/limits.ts'
+import { decodeJsonText, jsonExcess } from '../../base/text/json-text.ts'
 import type { CallDefinition, MessageShape } from '../../rpc/protos.ts'
 import { ApiError } from './api-error.ts'
 
 const FIELD_LENGTH_MAX = 200
-const [QUOTE, BACKSLASH, COMMA, OPEN_BRACKET, CLOSE_BRACKET, OPEN_BRACE, CLOSE_BRACE] =
-  Buffer.from('"\\,[]{}')
 
 /** The parsed body; an empty one is `{}`. Errors never quote it, because it can contain a secret. */
 export async function readJson(
@@ -30,30 +28,13 @@ export async function readJson(
       else reject(new ApiError(413, 'LIMIT_REACHED', `the request body exceeds ${bytesMax} bytes`))
     })
   })
-  checkStructure(bytes)
+  const text = decodeJsonText(bytes) ?? ''
+  const excess = jsonExcess(text)
+  if (excess !== undefined) throw badRequest(`the request body ${excess}`)
   try {
-    return bytes.byteLength === 0 ? {} : JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
+    return bytes.byteLength === 0 ? {} : JSON.parse(text)
   } catch {
     throw badRequest('the request body is not JSON in UTF-8')
-  }
-}
-
-/** Bounds what parsing allocates: every value but the first follows a comma or an opening bracket. */
-function checkStructure(json: Uint8Array): void {
-  let values = 1
-  let depth = 0
-  let isInString = false
-  for (let at = 0; at < json.length; at++) {
-    const byte = json[at]
-    if (byte === QUOTE) isInString = !isInString
-    else if (isInString) at += byte === BACKSLASH ? 1 : 0
-    else if (byte === CLOSE_BRACKET || byte === CLOSE_BRACE) depth--
-    else if (byte === OPEN_BRACKET || byte === OPEN_BRACE || byte === COMMA) {
-      if (++values > REQUEST_FIELDS_MAX)
-        throw badRequest(`the request body has more than ${REQUEST_FIELDS_MAX} values`)
-      if (byte !== COMMA && ++depth > REQUEST_DEPTH_MAX)
-        throw badRequest(`the request body is nested more than ${REQUEST_DEPTH_MAX} deep`)
-    }
   }
 }
 

@@ -3,7 +3,7 @@
  * nothing for a field and stops at the first violation. Pure.
  */
 import { BrokerError, type ErrorCode } from '../../base/errors.ts'
-import { REQUEST_DEPTH_MAX } from '../../base/limits.ts'
+import { FIELD_NAME_LENGTH_MAX, REQUEST_DEPTH_MAX } from '../../base/limits.ts'
 import {
   isUtf8,
   WIRE_BYTES,
@@ -33,6 +33,7 @@ interface Field extends FieldLimit {
 
 type Fields = readonly (Field | undefined)[]
 
+const MAP_ENTRY: FieldLimits = { key: { bytesMax: FIELD_NAME_LENGTH_MAX } }
 const VARINT32_BYTES_MAX = 5
 const VARINT_BYTES_MAX = 10
 
@@ -120,7 +121,9 @@ function compile(
     const limit = { ...limitOf(shape.name, name, outer), ...declared?.[name] }
     const path = prefix + name
     const inner =
-      message && depth < REQUEST_DEPTH_MAX ? compile(message(), limit, `${path}.`, depth + 1) : undefined
+      message && depth < REQUEST_DEPTH_MAX
+        ? compile(message(), limit, `${path}.`, depth + 1, field.isMap ? MAP_ENTRY : undefined)
+        : undefined
     fields[number] = {
       ...limit,
       path,

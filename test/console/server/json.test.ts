@@ -13,7 +13,7 @@ function read(text: string): Promise<unknown> {
 }
 
 test('a body is bounded in values and depth, and brackets in strings do not count', async () => {
-  await expect(read(`[${'{},'.repeat(40_000)}0]`)).rejects.toThrow('more than 65536 values')
+  await expect(read(`[${'{},'.repeat(40_000)}0]`)).rejects.toThrow('more than 65536 JSON values')
   await expect(read('['.repeat(17) + ']'.repeat(17))).rejects.toThrow('nested more than 16 deep')
   const text = `"${'[,'.repeat(70_000)}`
   expect(await read(JSON.stringify({ text }))).toEqual({ text })
@@ -34,4 +34,9 @@ test.each([
   expect(() => encodeExactly({ ...call, request: { ...call.request, encode } }, body)).toThrow(
     `the field "${field}"`,
   )
+})
+
+test('a name is bounded in its decoded length, and a byte order mark is skipped', async () => {
+  await expect(read(`{"${'k'.repeat(16_384)}" :1}`)).rejects.toThrow('a name of more than 16383')
+  expect(await read(`\ufeff{"${'\\u006b'.repeat(16_383)}":1}`)).toEqual({ ['k'.repeat(16_383)]: 1 })
 })

@@ -128,3 +128,9 @@ test('whatever the scan accepts of any request decodes, to bounded lists', () =>
   }
   expect(accepted).toBeGreaterThan(1_000)
 })
+
+test('the key of a map is short enough to be hashed by its content', () => {
+  const ofLength = (length: number): string =>
+    verdict('apache.rocketmq.v2.AdminSendMessageRequest', { userProperties: { ['k'.repeat(length)]: 'v' } })
+  expect([ofLength(16_383), ofLength(16_384)]).toEqual(['ok', expect.stringContaining('at most 16383 bytes')])
+})

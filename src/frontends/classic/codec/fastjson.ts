@@ -3,7 +3,7 @@
  * and that integers have 64 bits. Pure.
  */
 import { BrokerError } from '../../../base/errors.ts'
-import { FILTER_BYTES_MAX } from '../../../base/limits.ts'
+import { FIELD_NAME_LENGTH_MAX, FILTER_BYTES_MAX } from '../../../base/limits.ts'
 import { checkText } from '../../../base/text/request-rules.ts'
 
 /** The deepest nesting that is read. */
@@ -96,6 +96,8 @@ class Parser {
     if (!this.#take('}')) {
       do {
         const key = this.#value(depth)
+        if (typeof key === 'string' && key.length > FIELD_NAME_LENGTH_MAX)
+          this.#refuse(`it has a name of more than ${FIELD_NAME_LENGTH_MAX} characters`)
         this.#expect(':')
         entries.push([key, this.#value(depth)])
       } while (this.#take(','))

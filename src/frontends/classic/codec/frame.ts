@@ -9,6 +9,8 @@
  * Pure.
  */
 import { BytesError } from '../../../base/bytes.ts'
+import { FIELD_NAME_LENGTH_MAX } from '../../../base/limits.ts'
+import { jsonExcess } from '../../../base/text/json-text.ts'
 import { type Command, type Fields, type HeaderEncoding, type Request, SERVER_VERSION } from './command.ts'
 import { JsonWriter } from './json-writer.ts'
 
@@ -101,6 +103,8 @@ export function bodyBytesOf({ body }: Request): number {
 }
 
 function decodeJson(text: string, body: Buffer): Command {
+  const excess = text.length > FIELD_NAME_LENGTH_MAX ? jsonExcess(text) : undefined
+  if (excess !== undefined) throw new BytesError(`the header ${excess}`)
   let header: unknown
   try {
     header = JSON.parse(text)
@@ -159,6 +163,8 @@ function decodeBinary(bytes: Buffer, start: number, end: number, body: Buffer): 
   for (let at = remarkEnd + 4, count = 1; at < end; count++) {
     if (count > FIELDS_MAX) throw new BytesError(`a header has at most ${FIELDS_MAX} fields`)
     const keyEnd = endOf(bytes, at, 2, end)
+    if (keyEnd - at - 2 > FIELD_NAME_LENGTH_MAX)
+      throw new BytesError(`the header has a name of more than ${FIELD_NAME_LENGTH_MAX} bytes`)
     const valueEnd = endOf(bytes, keyEnd, 4, end)
     fields[bytes.toString('utf8', at + 2, keyEnd)] = bytes.toString('utf8', keyEnd + 4, valueEnd)
     at = valueEnd

@@ -158,3 +158,12 @@ test('header fields are read as Java reads them: numbers as text, and true in an
   )
   expect([command.fields['queueId'], booleanField(command, 'batch')]).toEqual(['3', true])
 })
+
+test('a name in a header or a body is short enough to be hashed by its content', () => {
+  const fields = { ['k'.repeat(16_384)]: 'v' }
+  for (const encoding of ['json', 'binary'] as const)
+    expect(() => decodeFrame(encodeFrame({ code: 10, fields }, 1, 0, encoding))).toThrow(
+      'a name of more than',
+    )
+  expect(() => decodeFastjson(Buffer.from(JSON.stringify(fields)))).toThrow('a name of more than')
+})
