@@ -39,7 +39,10 @@ export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
     proxyProtocol: config.proxyProtocol,
     methods: metered(methods, parts.requests, clock),
     otherProtocol: frontEnds.clientPortProtocol(),
-    http: frontEnds.http?.(methods),
+    http: frontEnds.http?.(
+      methods,
+      frontEnds.grpc().find(({ checkNames }) => checkNames !== undefined)?.checkNames,
+    ),
     admit,
     isEnforcing: () => access.mode === 'enforce',
     budget: overload.budget,

@@ -184,14 +184,18 @@ export type ConsoleExposure = 'hidden' | 'exposed' | 'sending'
 export interface HttpService {
   /** The path of the gRPC method whose admission applies to a request target. */
   pathOf(target: string): string
-  /** Answers a complete request, or reports why the port has refused it. */
-  handle(request: HttpRequest, body: Buffer | GrpcFailure): Promise<HttpReply>
+  /** Why an admitted request fails whatever its body is. The port then discards the body, and passes the error to `handle`. */
+  screen?(request: HttpRequest): Error | undefined
+  /** Answers a complete, decompressed request, or reports why the port has refused it. */
+  handle(request: HttpRequest, body: Buffer | Error): Promise<HttpReply>
 }
 
 export interface HttpRequest {
   readonly method: string
   /** The path and the query, not decoded. */
   readonly target: string
+  /** Names are in lower case and can repeat. Values have one character for each byte. */
+  readonly forEachHeader: (visit: (name: string, value: string) => void) => void
   readonly context: CallContext
 }
 

@@ -41,7 +41,7 @@ describe('an open member', () => {
     expect(await group.member(1).admin.hasTopic('a%41')).toBe(true)
     const [first] = await receive('a%2541', '&tag=t')
     expect(first).toMatchObject({ messageId, body: '{"ü":1}', keys: ['a', 'é'], attempt: 1 })
-    expect(first.properties).toEqual({ traceparent: '00-a' })
+    expect(first.properties).toEqual(headers)
     await post('a%2541/groups/g/extend', { receipts: [first.receipt], invisible: 0 })
     const [{ receipt, attempt }] = await receive('a%2541', '&tag=t')
     expect(attempt).toBe(2)
@@ -114,13 +114,16 @@ describe('a secured member', () => {
   const user = newCredentials('app')
   const login = ['--user', `app:${user.secretKey}`]
   let folder: string
+  let metrics: string
   let group: Group
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'dledger-http-'))
     const { credentials, member } = generateAuth(folder)
-    group = await Group.start({ count: 1, config: member, user: credentials })
+    metrics = `127.0.0.1:${await freePort()}`
+    const config = { ...member, listen: { metrics }, namespaces: { isolate: true } }
+    group = await Group.start({ count: 1, config, user: credentials })
     setSecurity(group.member(1).endpoint, { credentials })
-    await createUser(group.member(1).endpoint, user, ['Topic:own'])
+    await createUser(group.member(1).endpoint, user, ['Topic:own', 'Topic:ns%inner'])
     await eventually(() => group.createTopic('own'))
   })
   afterAll(async () => {
@@ -133,6 +136,31 @@ describe('a secured member', () => {
     const common = ['-sSk', '--noproxy', '*', '-w', '%{http_code}', '-d', '{"receipts":["x"]}']
     return (await promisify(execFile)('curl', [...common, ...args, url])).stdout
   }
+
+  test('a permission is decided from the URL, in its namespace, and a refusal is audited and counted once', async () => {
+    // The body is no batch, so 400 shows that it was parsed.
+    const namespace = ['-H', 'x-mq-namespace: ns']
+    expect(await curl('https', 'inner/batch', ...login, ...namespace)).toMatch(/\n400$/)
+    expect(await curl('https', 'own/batch', ...login, ...namespace)).toMatch(/ns%own.*\n403$/)
+    expect(await curl('https', 'own/groups/early/extend', ...login)).toMatch(/Group:early.*\n403$/)
+    await eventually(async () =>
+      expect(
+        group
+          .member(1)
+          .log()
+          .match(/^.*Group:early.*$/gm),
+      ).toHaveLength(1),
+    )
+    const lines = (await (await fetch(`http://${metrics}/metrics`)).text()).split('\n')
+    expect(lines.filter((line) => /_count\{.*change_invisible.*unauthorized.* 1$/i.test(line))).toHaveLength(
+      1,
+    )
+  })
+
+  test.each(['--http2', '--http1.1'])('curl %s is told the limit of a URL', async (version) => {
+    const path = `own/groups/g/receive?sql=${'a'.repeat(20_000)}`
+    expect(await curl('https', path, version, ...login)).toMatch(/at most 16384 bytes.*\n431$/)
+  })
 
   test.each(['--http2', '--http1.1', '--no-alpn'])('curl %s has the rights of its user', async (version) => {
     expect(await curl('https', 'own/messages', version, ...login)).toMatch(/messageId.*\n200$/)

@@ -15,6 +15,7 @@ import type { Method } from '../../rpc/service.ts'
 import { accessPoint } from './access-point.ts'
 import { serveForwarded } from './access/forwarded-access.ts'
 import { messagingRules } from './access/messaging-rules.ts'
+import { nameCheck } from './access/name-check.ts'
 import { apacheAdminRules } from './admin/access-rules.ts'
 import { clusterWideApache } from './admin/cluster-calls.ts'
 import { ApacheAdmin } from './admin/service.ts'
@@ -55,6 +56,7 @@ export function proxyFrontEnd(core: Core): FrontEnd {
       names: ['apache.rocketmq.v2.MessagingService', 'apache.rocketmq.v2.Admin'],
       methods: [...withMemberRoutes(core, proxy.methods), ...adminMethods(core, proxy, context.storeHost)],
       rules: new Map([...messagingRules(), ...apacheAdminRules()]),
+      checkNames: nameCheck(access, config.namespaces.isolate),
       checks: { exempt: new Set(UNDECODED_PATHS), reply: apacheRefusal },
       withNamespaces: (methods) =>
         config.namespaces.isolate ? isolateNamespaces(methods) : watchNamespaces(methods, sharedNames),

@@ -6,7 +6,7 @@ import { durationMs, durationOf } from '../../rpc/durations.ts'
 import type { Message, Timestamp } from '../../rpc/generated/apache-definition.ts'
 import { Code, Encoding, FilterType } from '../../rpc/generated/apache-enums.ts'
 import { badRequest, errorOfStatus, HttpError, httpErrorOf, requireOk } from './errors.ts'
-import { parseJson, parseQuery } from './input.ts'
+import { isEmptyJson, parseJson, parseQuery } from './input.ts'
 import {
   ackMessage,
   changeInvisible,
@@ -32,7 +32,7 @@ interface ReceiptResult {
 export async function receive(call: RestCall): Promise<RestResult> {
   const { max, wait, invisible, tag, sql } = parseQuery(RECEIVE_QUERY, call.query)
   if (tag !== undefined && sql !== undefined) throw badRequest('a receive filters by tag or by sql, not both')
-  if (call.body.length > 0 && call.body.toString('latin1', 0, 3) !== '{}') {
+  if (!isEmptyJson(call.body)) {
     throw badRequest('a receive takes its parameters in the query, and has no body')
   }
   const { items, onLost } = await receiveMessage(call, {

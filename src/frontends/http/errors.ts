@@ -5,7 +5,7 @@ import type { Status } from '../../rpc/generated/apache-definition.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { GrpcFailure } from '../../rpc/service.ts'
 import { brokerErrorOf } from '../../rpc/status.ts'
-import { RequestRefused } from '../../rpc/transport/request-refused.ts'
+import { RequestRefused, UnreadableRequest } from '../../rpc/transport/request-refused.ts'
 
 type Kind = readonly [status: number, code: string]
 
@@ -16,6 +16,8 @@ const REFUSALS = {
   unauthenticated: [401, 'UNAUTHORIZED'],
   tooLarge: [413, 'PAYLOAD_TOO_LARGE'],
   busy: [429, 'TOO_MANY_REQUESTS'],
+  malformed: [400, 'BAD_REQUEST'],
+  headersTooLarge: [431, 'REQUEST_HEADER_FIELDS_TOO_LARGE'],
 } as const
 
 /** A RocketMQ code begins with its HTTP status. The later entries override that rule. */
@@ -63,7 +65,7 @@ export function requireOk(status: Status | null | undefined): void {
 /** An unexpected error is reported as a defect. */
 export function httpErrorOf(error: unknown): HttpError {
   if (error instanceof HttpError) return error
-  if (error instanceof RequestRefused) {
+  if (error instanceof RequestRefused || error instanceof UnreadableRequest) {
     const kind: Kind = REFUSALS[error.reason]
     return new HttpError(...kind, error.message)
   }

@@ -3,18 +3,23 @@ import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'
 import type { HttpService } from '../../rpc/service.ts'
 import { grpcPathOf } from './routes.ts'
+import { screen } from './screen.ts'
 
 export function restFrontEnd({ clock, requests }: Pick<Core, 'clock' | 'requests'>): FrontEnd {
   return {
     clients: null,
-    http: (methods) => {
+    http: (methods, checkNames) => {
       let loaded: HttpService['handle'] | undefined
       const load: HttpService['handle'] = async (request, body) => {
         const { restHandler } = await import('./handler.ts')
         loaded ??= restHandler(methods, requests, clock)
         return loaded(request, body)
       }
-      return { pathOf: grpcPathOf, handle: (request, body) => (loaded ?? load)(request, body) }
+      return {
+        pathOf: grpcPathOf,
+        screen: (request) => screen(request, checkNames),
+        handle: (request, body) => (loaded ?? load)(request, body),
+      }
     },
   }
 }

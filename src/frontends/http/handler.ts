@@ -2,20 +2,14 @@
 import type { Clock } from '../../base/ports.ts'
 import { metered } from '../../core/metered-methods.ts'
 import type { RequestMeter } from '../../observe/request-meter.ts'
-import {
-  GrpcFailure,
-  type HttpReply,
-  type HttpRequest,
-  type HttpService,
-  type Method,
-} from '../../rpc/service.ts'
+import type { HttpReply, HttpRequest, HttpService, Method } from '../../rpc/service.ts'
 import { RequestRefused } from '../../rpc/transport/request-refused.ts'
 import { acknowledge, extend, receive } from './consume.ts'
-import { badRequest, HttpError, httpErrorOf } from './errors.ts'
-import { percentDecoded } from './input.ts'
+import { httpErrorOf } from './errors.ts'
 import type { RestCall, RestResult } from './messaging.ts'
 import { OPENAPI } from './openapi.ts'
-import { type Action, grpcPathOf, OPENAPI_PATH, routeOf, SERVICE_PATH } from './routes.ts'
+import { type Action, grpcPathOf, SERVICE_PATH } from './routes.ts'
+import { AccessDenied, checkedRoute, methodsOf, refuseWebPage } from './screen.ts'
 import { sendBatch, sendOne } from './send.ts'
 import { StartGate } from './start-gate.ts'
 
@@ -37,12 +31,12 @@ export function restHandler(
   const gate = new StartGate()
   return async (request, body) => {
     try {
-      if (body instanceof RequestRefused) countRefusal(methods.get(grpcPathOf(request.target)), body)
-      // Without access control, any web page could otherwise post to a port that its visitor can reach.
-      if (request.context.metadata('origin') !== undefined) {
-        throw new HttpError(403, 'FORBIDDEN', 'requests from web pages (with an Origin header) are refused')
+      if (body instanceof Error) {
+        countRefusal(methods.get(grpcPathOf(request.target)), body)
+        // A challenge would make a browser ask for a password.
+        refuseWebPage(request)
+        throw body
       }
-      if (body instanceof GrpcFailure) throw body
       await gate.wait()
       return replyOf(request, 200, await run(methods, request, body, clock.wall()))
     } catch (thrown) {
@@ -54,33 +48,32 @@ export function restHandler(
 
 function run(
   methods: RestCall['methods'],
-  { method, target, context }: HttpRequest,
+  request: HttpRequest,
   body: Buffer,
   nowMs: number,
 ): RestResult | Promise<RestResult> {
-  const route = routeOf(target)
-  if (route === undefined && target !== OPENAPI_PATH) {
-    throw new HttpError(404, 'NOT_FOUND', `there is no such path; GET ${OPENAPI_PATH} describes the API`)
-  }
-  if (!methodsOf(target).includes(method)) {
-    throw new HttpError(405, 'METHOD_NOT_ALLOWED', `this path takes only ${methodsOf(target).join(' or ')}`)
-  }
+  const route = checkedRoute(request)
   if (route === undefined) return { json: OPENAPI }
-  if ((context.metadata('content-encoding') ?? 'identity') !== 'identity') {
-    throw badRequest('Content-Encoding is not supported')
-  }
-  const topic = { name: percentDecoded(route.topic) }
-  const group = { name: percentDecoded(route.group) }
-  return ACTIONS[route.action]({ methods, context, topic, group, query: route.query, body, nowMs })
+  const { context, forEachHeader } = request
+  const topic = { name: route.topic }
+  const group = { name: route.group }
+  return ACTIONS[route.action]({
+    methods,
+    context,
+    forEachHeader,
+    topic,
+    group,
+    query: route.query,
+    body,
+    nowMs,
+  })
 }
 
-/** A receive changes state, and proxies repeat and prefetch a GET. */
-function methodsOf(target: string): string[] {
-  return target === OPENAPI_PATH ? ['GET', 'HEAD'] : ['POST']
-}
-
-function countRefusal(method: Method | undefined, { reason, message }: RequestRefused): void {
-  if (method !== undefined && 'notTaken' in method) method.notTaken?.(reason, message)
+function countRefusal(method: Method | undefined, error: Error): void {
+  if (method === undefined || !('notTaken' in method)) return
+  if (error instanceof RequestRefused) method.notTaken?.(error.reason, error.message)
+  // RocketMQ has one status for wrong credentials and for a missing permission.
+  else if (error instanceof AccessDenied) method.notTaken?.('unauthenticated', error.message)
 }
 
 function replyOf({ method, target }: HttpRequest, status: number, { json, onLost }: RestResult): HttpReply {

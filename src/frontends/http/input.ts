@@ -1,18 +1,21 @@
 /** Decodes the path, the query and the JSON body of a request. Everything here throws `HttpError`. */
-import { isUtf8 } from 'node:buffer'
 import type { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
-import { REQUEST_FIELDS_MAX } from '../../base/limits.ts'
+import { decodeJsonText, jsonExcess } from '../../base/text/json-text.ts'
 import { badRequest, HttpError } from './errors.ts'
+import { canonicalFields, isRecord } from './spellings.ts'
 
-const NUMERIC_PARAMETERS = new Set(['delay', 'priority', 'max', 'wait', 'invisible'])
-const DECIMAL = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i
+const REPEATABLE_PARAMETERS = new Set(['key', 'header'])
+const ENCODED = /[%\x80-\xff]/
+const NUMBER = /[-+.\deE]+/y
+const EMPTY_JSON = /^(?:\{\s*\}|\[\s*\]|null|)$/
+const EMPTY_JSON_BYTES_MAX = 64
 const MAY_BE_ALTERED = /__proto__|\\u/
 const LONE_SURROGATE = /\p{Surrogate}/u
 const ISSUE_LENGTH_MAX = 300
-const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = Buffer.from('"\\,[{')
 
 export function percentDecoded(text: string): string {
+  if (!ENCODED.test(text)) return text
   try {
     // Node reads the bytes of a target as Latin-1, and curl sends UTF-8 in a query without encoding it.
     return decodeURIComponent(
@@ -24,35 +27,62 @@ export function percentDecoded(text: string): string {
 }
 
 export function parseQuery<Value>(schema: z.ZodType<Value>, query: string): Value {
-  const values = new Map<string, unknown>()
-  const keys: string[] = []
+  const values = new Map<string, string | string[]>()
   for (const pair of query.split('&')) {
     if (pair === '') continue
     const [name = '', ...parts] = pair.replaceAll('+', ' ').split('=').map(percentDecoded)
     const text = parts.join('=')
-    if (name === 'key') keys.push(text)
-    else if (values.has(name)) throw badRequest(`query: ${name} is given twice`)
-    else values.set(name, NUMERIC_PARAMETERS.has(name) && DECIMAL.test(text) ? Number(text) : text)
+    const earlier = values.get(name)
+    if (Array.isArray(earlier)) earlier.push(text)
+    else if (earlier !== undefined) throw badRequest(`query: ${name} is given twice`)
+    else values.set(name, REPEATABLE_PARAMETERS.has(name) ? [text] : text)
   }
-  if (keys.length > 0) values.set('key', keys)
-  return parse(schema, Object.fromEntries(values), 'query')
+  return parse(schema, canonicalFields(values, 'query'), 'query')
 }
 
-/** Ignores the content type, because curl labels every body as a form. */
-export function parseJson<Value>(schema: z.ZodType<Value>, body: Buffer): Value {
-  if (!isUtf8(body)) throw badRequest('the body is not UTF-8; use bodyBase64 for a binary message')
-  if (body.length > REQUEST_FIELDS_MAX && valueCount(body) > REQUEST_FIELDS_MAX) {
-    throw new HttpError(413, 'PAYLOAD_TOO_LARGE', `a request has at most ${REQUEST_FIELDS_MAX} JSON values`)
+/** Ignores the content type, because curl labels every body as a form. A bare array is the field `listName`. */
+export function parseJson<Value>(schema: z.ZodType<Value>, body: Buffer, listName?: string): Value {
+  const json = jsonOf(body)
+  const value = listName !== undefined && Array.isArray(json) ? { [listName]: json } : json
+  return parse(schema, isRecord(value) ? canonicalFields(Object.entries(value), 'body') : value, 'body')
+}
+
+/** Whether the body is what a JSON library writes for no parameters. */
+export function isEmptyJson(body: Buffer): boolean {
+  if (body.length === 0) return true
+  const text = body.length <= EMPTY_JSON_BYTES_MAX ? decodeJsonText(body) : undefined
+  return text !== undefined && EMPTY_JSON.test(text.trim())
+}
+
+/** Numbers stay text, as in a query, so that a 64-bit id or the price 1.10 keeps its digits in a property. */
+function jsonOf(body: Buffer): unknown {
+  const text = decodeJsonText(body)
+  if (text === undefined) {
+    throw badRequest(
+      'the body is not UTF-8, nor UTF-16 with a byte order mark; use bodyBase64 for a binary message',
+    )
   }
-  let value: unknown
+  const numberStarts: number[] = []
+  const excess = jsonExcess(text, (start) => numberStarts.push(start))
+  if (excess !== undefined) throw new HttpError(413, 'PAYLOAD_TOO_LARGE', `the body ${excess}`)
   try {
-    const text = body.toString()
-    value = JSON.parse(text, MAY_BE_ALTERED.test(text) ? refuseAltered : undefined)
+    const value: unknown = JSON.parse(text, MAY_BE_ALTERED.test(text) ? refuseAltered : undefined)
+    return numberStarts.length === 0 ? value : JSON.parse(withQuotedNumbers(text, numberStarts))
   } catch (error) {
     if (error instanceof HttpError) throw error
     throw badRequest(`the body is not JSON: ${messageOf(error)}`)
   }
-  return parse(schema, value, 'body')
+}
+
+function withQuotedNumbers(json: string, starts: readonly number[]): string {
+  let quoted = ''
+  let end = 0
+  for (const start of starts) {
+    NUMBER.lastIndex = start
+    quoted += `${json.slice(end, start)}"${NUMBER.exec(json)?.[0]}"`
+    end = NUMBER.lastIndex
+  }
+  return quoted + json.slice(end)
 }
 
 export function parse<Value>(schema: z.ZodType<Value>, value: unknown, subject: string): Value {
@@ -69,17 +99,4 @@ function refuseAltered(name: string, value: unknown): unknown {
     throw badRequest('a string has an unpaired surrogate; use bodyBase64 for a binary message')
   }
   return value
-}
-
-/** Counts without allocating, because parsing millions of tiny values would block the member for seconds. */
-function valueCount(json: Buffer): number {
-  let count = 0
-  let isInString = false
-  for (let at = 0; at < json.length && count <= REQUEST_FIELDS_MAX; at++) {
-    const byte = json[at]
-    if (byte === QUOTE) isInString = !isInString
-    else if (byte === BACKSLASH) at++
-    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) count++
-  }
-  return count
 }

@@ -4,7 +4,7 @@ import { broken } from '../../base/assert.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type * as Apache from '../../rpc/generated/apache-service.ts'
 import { codecOf, type MessageCodec } from '../../rpc/protos.ts'
-import type { CallContext, Method, StreamReply } from '../../rpc/service.ts'
+import type { CallContext, HttpRequest, Method, StreamReply } from '../../rpc/service.ts'
 import { SERVICE_PATH } from './routes.ts'
 
 /** A routed request, with decoded names. */
@@ -13,6 +13,7 @@ export interface RestCall {
   readonly context: CallContext
   readonly topic: { readonly name: string }
   readonly group: { readonly name: string }
+  readonly forEachHeader: HttpRequest['forEachHeader']
   readonly query: string
   readonly body: Buffer
   readonly nowMs: number

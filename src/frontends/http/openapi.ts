@@ -41,6 +41,7 @@ const FAILURES = Object.entries({
   404: 'The topic or consumer group does not exist.',
   413: 'The request or a message is too large.',
   429: 'A quota or limit was reached, and nothing was stored. See Retry-After.',
+  431: 'The URL and the headers are too large.',
   503: 'The broker is unavailable, and nothing was stored. See Retry-After.',
   504: 'The outcome is unknown.',
 })
@@ -63,12 +64,23 @@ const RAW = { 'application/octet-stream': { schema: { type: 'string', format: 'b
 
 export const OPENAPI: object = {
   openapi: '3.1.0',
-  info: { title: 'dledger HTTP API', version: '1' },
+  info: {
+    title: 'dledger HTTP API',
+    version: '1',
+    description:
+      'The schemas give the canonical forms. Other unambiguous forms, such as null for an unset field, are accepted too. A request body may have Content-Encoding: gzip.',
+  },
   security: [{}, { basic: [] }],
   paths: {
     '/v1/topics/{topic}/messages': {
       parameters: PRODUCER,
-      post: operation('send', 'Send the body as one message', SEND_QUERY, 'Sent', RAW),
+      post: operation(
+        'send',
+        'Send the body as one message, with Content-Type and ce-* headers as properties',
+        SEND_QUERY,
+        'Sent',
+        RAW,
+      ),
     },
     '/v1/topics/{topic}/batch': {
       parameters: PRODUCER,

@@ -3,7 +3,7 @@
 export const SERVICE_PATH = '/apache.rocketmq.v2.MessagingService/'
 export const OPENAPI_PATH = '/v1/openapi.json'
 
-const GRPC_PATHS = {
+export const GRPC_PATHS = {
   messages: `${SERVICE_PATH}SendMessage`,
   batch: `${SERVICE_PATH}SendMessage`,
   receive: `${SERVICE_PATH}ReceiveMessage`,
@@ -15,7 +15,7 @@ const ROUTE =
 
 export type Action = keyof typeof GRPC_PATHS
 
-/** The parts of a request target, still percent-encoded. */
+/** The parts of a request target. `routeOf` leaves them percent-encoded. */
 export interface Route {
   readonly action: Action
   readonly topic: string

@@ -11,9 +11,12 @@ import {
   RECEIVE_MESSAGES_MAX,
 } from '../../base/limits.ts'
 
+const SECONDS_EXPECTED = 'expected seconds, or a duration such as 90s or 5m'
+const TIME_EXPECTED =
+  'expected a time with its zone, such as 2026-11-01T12:00:00Z, or epoch seconds or milliseconds'
 const seconds = (msMin: number, msMax: number): z.ZodNumber =>
   z
-    .number()
+    .number(SECONDS_EXPECTED)
     .min(msMin / 1000)
     .max(msMax / 1000)
 const TEXT = z.string().min(1)
@@ -24,31 +27,41 @@ export const IDEMPOTENCY_KEY = z
   .max(MESSAGE_ID_BYTES_MAX)
   .regex(/^[ -~]+$/, 'an idempotency key is printable ASCII and not empty')
   .optional()
-  .describe('Becomes the message id. A retry with the same key and body is stored once.')
+  .describe('Becomes the message id. A retry with the same key and content is stored once.')
 
 const ATTRIBUTES = {
   tag: TEXT.optional().describe('The tag that consumers filter by.'),
   messageGroup: TEXT.optional().describe('For a FIFO topic: messages of one group are delivered in order.'),
   delay: z
-    .number()
+    .number(SECONDS_EXPECTED)
     .min(0)
     .max(2 ** 32)
     .optional()
     .describe('For a DELAY topic: seconds until delivery.'),
-  deliverAt: z.iso.datetime({ offset: true }).optional().describe('For a DELAY topic: the time of delivery.'),
+  deliverAt: z.iso
+    .datetime({ offset: true, error: TIME_EXPECTED })
+    .optional()
+    .describe('For a DELAY topic: the time of delivery.'),
   priority: z.int32().min(0).optional().describe('For a PRIORITY topic.'),
 }
 
 export const NO_QUERY = z.strictObject({})
-export const SEND_QUERY = z.strictObject({ ...ATTRIBUTES, key: KEYS })
+export const SEND_QUERY = z.strictObject({
+  ...ATTRIBUTES,
+  key: KEYS,
+  header: z
+    .array(z.string().regex(/^[A-Za-z0-9][A-Za-z0-9_.-]*$/, 'expected the name of a header'))
+    .optional()
+    .describe('Headers to store as properties, besides Content-Type and ce-*. Credentials are refused.'),
+})
 
 export const MESSAGE = z.strictObject({
   body: TEXT.optional().describe('A text body. Set either this or bodyBase64.'),
   // The pattern of `z.base64` overflows the stack on a body of megabytes.
   bodyBase64: z
     .string()
-    .regex(/^[A-Za-z0-9+/]{2}[A-Za-z0-9+/]*={0,2}$/, 'expected base64')
-    .refine((text) => (text.includes('=') ? text.indexOf('=') : text.length) % 4 !== 1, 'truncated base64')
+    .regex(/^[A-Za-z0-9+/_\r\n-]+(?:=[\r\n]*){0,2}$/, 'expected base64')
+    .refine((text) => base64Digits(text) % 4 !== 1, 'truncated base64')
     .optional(),
   ...ATTRIBUTES,
   keys: KEYS,
@@ -75,3 +88,12 @@ export const EXTEND = ACK.extend({
     'Seconds from now until the messages are delivered again.',
   ),
 })
+
+/** The length without padding and line breaks. */
+function base64Digits(text: string): number {
+  const end = text.includes('=') ? text.indexOf('=') : text.length
+  if (!text.includes('\n') && !text.includes('\r')) return end
+  let digits = 0
+  for (let at = 0; at < end; at++) if (text.charCodeAt(at) > 0x20) digits++
+  return digits
+}

@@ -7,19 +7,30 @@ import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 import type { Message } from '../../rpc/generated/apache-definition.ts'
 import { Code, Encoding, MessageType } from '../../rpc/generated/apache-enums.ts'
+import type { SendMessageResponse } from '../../rpc/generated/apache-service.ts'
 import { badRequest, requireOk } from './errors.ts'
 import { parse, parseJson, parseQuery } from './input.ts'
+import { keptHeaders } from './kept-headers.ts'
 import { queryRoute, type RestCall, type RestResult, sendMessage } from './messaging.ts'
 import { BATCH, IDEMPOTENCY_KEY, type MESSAGE, NO_QUERY, SEND_QUERY } from './schemas.ts'
 
 type Fields = z.infer<typeof MESSAGE>
 
+interface Outgoing {
+  readonly fields: Fields
+  readonly body: Buffer
+  readonly messageId: string
+}
+
 const TRACE_HEADERS = ['traceparent', 'tracestate']
+const ZERO_MAY_BE_UNSET = ['delay', 'priority'] as const
 
 export async function sendOne(call: RestCall): Promise<RestResult> {
   const query = call.query === '' ? undefined : parseQuery(SEND_QUERY, call.query)
   const key = keyOf(call)
-  const message = messageOf(call, { ...query, keys: query?.key }, call.body, key)
+  const properties = keptHeaders(call.forEachHeader, query?.header)
+  const fields = { ...query, keys: query?.key, properties }
+  const message = { fields, body: call.body, messageId: key ?? randomUUID() }
   const [json = {}] = await store(call, [message], key !== undefined)
   return { json }
 }
@@ -27,24 +38,37 @@ export async function sendOne(call: RestCall): Promise<RestResult> {
 /** A message without a key of its own gets the key of the request, followed by its position. */
 export async function sendBatch(call: RestCall): Promise<RestResult> {
   parseQuery(NO_QUERY, call.query)
-  const { messages } = parseJson(BATCH, call.body)
+  const { messages } = parseJson(BATCH, call.body, 'messages')
   const batchKey = keyOf(call)
   const keys = messages.map(({ idempotencyKey }, at) => idempotencyKey ?? (batchKey && `${batchKey}#${at}`))
   const isKeyed = keys.some((key) => key !== undefined)
   if (isKeyed && keys.includes(undefined)) {
     throw badRequest('either all messages of a batch have an idempotencyKey, or none')
   }
-  const drafts = messages.map((fields, at) => messageOf(call, fields, bodyOf(fields), keys[at]))
-  return { json: { results: await store(call, drafts, isKeyed) } }
+  const outgoing = messages.map((fields, at) => ({
+    fields,
+    body: bodyOf(fields, at),
+    messageId: keys[at] ?? randomUUID(),
+  }))
+  return { json: { results: await store(call, outgoing, isKeyed) } }
 }
 
-async function store(call: RestCall, messages: Draft<Message>[], isKeyed: boolean): Promise<object[]> {
+async function store(call: RestCall, outgoing: readonly Outgoing[], isKeyed: boolean): Promise<object[]> {
   const clientId = isKeyed ? KEYED_CLIENT_ID : HTTP_CLIENT_ID
-  let response = await sendMessage(call, { messages }, clientId)
+  const send = (): Promise<SendMessageResponse> =>
+    sendMessage(call, { messages: outgoing.map((one) => messageOf(call, one)) }, clientId)
+  let response = await send()
   if (response.status?.code === Code.TOPIC_NOT_FOUND) {
     // With `topics.autoCreate`, a route query creates the topic.
     requireOk((await queryRoute(call, { topic: call.topic })).status)
-    response = await sendMessage(call, { messages }, clientId)
+    response = await send()
+  }
+  // A zero is a value in a topic of its type, and means "not set" in any other.
+  for (const name of ZERO_MAY_BE_UNSET) {
+    if (response.status?.code !== Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE) break
+    const zeros = outgoing.filter(({ fields }) => fields[name] === 0)
+    for (const { fields } of zeros) fields[name] = undefined
+    if (zeros.length > 0) response = await send()
   }
   requireOk(response.status)
   return response.entries.map(({ messageId }) => ({ messageId }))
@@ -55,17 +79,15 @@ function keyOf({ context }: RestCall): string | undefined {
   return key === undefined ? undefined : parse(IDEMPOTENCY_KEY, key, 'Idempotency-Key')
 }
 
-function bodyOf({ body, bodyBase64 }: Fields): Buffer {
+function bodyOf({ body, bodyBase64 }: Fields, at: number): Buffer {
   if (body !== undefined && bodyBase64 === undefined) return Buffer.from(body)
   if (body === undefined && bodyBase64 !== undefined) return Buffer.from(bodyBase64, 'base64')
-  throw badRequest('a message has either body or bodyBase64')
+  throw badRequest(`body.messages.${at}: a message has either body or bodyBase64, which cannot be empty`)
 }
 
 function messageOf(
   { topic, context, nowMs }: RestCall,
-  fields: Fields,
-  body: Buffer,
-  key?: string,
+  { fields, body, messageId }: Outgoing,
 ): Draft<Message> {
   const { tag, keys, messageGroup, priority, delay, deliverAt, properties = {} } = fields
   if (properties['traceparent'] === undefined) {
@@ -77,12 +99,12 @@ function messageOf(
   const messageType = typeOf(fields)
   const dueMs = deliverAt === undefined ? nowMs + Math.ceil((delay ?? 0) * 1000) : Date.parse(deliverAt)
   const systemProperties = {
-    messageId: key ?? randomUUID(),
+    messageId,
     tag,
     keys,
     messageType,
     messageGroup,
-    priority,
+    priority: messageType === MessageType.PRIORITY ? priority : undefined,
     deliveryTimestamp: messageType === MessageType.DELAY ? durationOf(Math.max(0, dueMs)) : undefined,
     bodyEncoding: Encoding.IDENTITY,
     bornTimestamp: durationOf(nowMs),
@@ -92,9 +114,10 @@ function messageOf(
 }
 
 function typeOf({ messageGroup, delay, deliverAt, priority }: Fields): number {
-  const given = [messageGroup, delay, deliverAt, priority].filter((value) => value !== undefined).length
+  const given = [messageGroup, delay, deliverAt, priority].filter(Boolean).length
   if (given > 1) throw badRequest('a message has at most one of messageGroup, delay, deliverAt and priority')
-  if (given === 0) return MessageType.NORMAL
   if (messageGroup !== undefined) return MessageType.FIFO
-  return priority === undefined ? MessageType.DELAY : MessageType.PRIORITY
+  if (priority !== undefined && priority > 0) return MessageType.PRIORITY
+  if (delay !== undefined || deliverAt !== undefined) return MessageType.DELAY
+  return priority === undefined ? MessageType.NORMAL : MessageType.PRIORITY
 }

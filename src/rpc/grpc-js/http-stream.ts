@@ -19,6 +19,9 @@ export function serveHttp(
     target,
     ends: connection.ends,
     header: (name) => headers[name]?.toString(),
+    forEachHeader: (visit) => {
+      for (const name in headers) visit(name, String(headers[name]))
+    },
     respond: (reply) => {
       if (stream.destroyed || stream.closed) return
       hasMoved = true

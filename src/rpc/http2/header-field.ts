@@ -76,6 +76,10 @@ export class HeaderList {
     return position < 0 ? undefined : this.#fields[position]?.value
   }
 
+  each(visit: (name: string, value: string) => void): void {
+    for (const { name, value } of this.#fields) visit(name, value)
+  }
+
   /** Whether the list holds exactly these field objects. */
   consistsOf(fields: readonly HeaderField[]): boolean {
     const own = this.#fields

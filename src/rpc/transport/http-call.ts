@@ -1,5 +1,6 @@
 /** One plain HTTP request on the gRPC port, in either HTTP version: its admission, its memory and its cancellation. */
-import { BrokerError } from '../../base/errors.ts'
+import { createGunzip } from 'node:zlib'
+import { BrokerError, messageOf } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { Aborter } from '../../base/signal.ts'
 import { BUDGET_EXHAUSTED, ClientBytes, PROGRESS_BYTES, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
@@ -10,10 +11,14 @@ import {
   type HttpRequest,
   type HttpService,
 } from '../service.ts'
-import { messageTooLarge, RequestRefused, tooManyConnections } from './request-refused.ts'
+import { messageTooLarge, RequestRefused, tooManyConnections, UnreadableRequest } from './request-refused.ts'
 import type { CallGate, Ends, RestrictedCall, TransportOptions } from './transport.ts'
 
 const EMPTY = Buffer.alloc(0)
+/** The window, the state and the output buffers of one decompression. */
+const GUNZIP_BYTES = 96 * 1024
+/** For a connection with a body to decompress, resolves when its complete requests have started, which they do in order. */
+const decompressions = new WeakMap<Ends, Promise<void>>()
 
 /** The part of a request that depends on the HTTP version. */
 export interface HttpWire extends Omit<HttpRequest, 'context'> {
@@ -37,15 +42,17 @@ export class HttpCall {
   #state: 'reading' | 'handling' | 'writing' | 'closed' = 'reading'
   #restriction: RestrictedCall | undefined
   /** Reported after the body has been discarded, because many clients lose a response that arrives during their upload. */
-  #refusal: GrpcFailure | undefined
+  #refusal: Error | undefined
   /** Begins with the body so far. A list of tiny chunks would take many times their size. */
   #buffer = EMPTY
   #bytes = 0
   #announcedBytes = 0
+  #isGzip = false
+  #hasInputEnded = false
   #onLost: (() => void) | undefined
 
   constructor(host: HttpHost, service: HttpService, wire: HttpWire) {
-    const { method, target, ends, header } = wire
+    const { method, target, ends, header, forEachHeader } = wire
     this.#host = host
     this.#service = service
     this.#wire = wire
@@ -59,24 +66,30 @@ export class HttpCall {
       deadlineMono: Infinity,
       signal: this.#aborter,
     }
-    this.#request = { method, target, context }
+    this.#request = { method, target, forEachHeader, context }
   }
 
   /** Whether the server, and not the client, has to act next. */
   get isReplyPending(): boolean {
-    return this.#state === 'handling'
+    return this.#state === 'handling' || (this.#state === 'reading' && this.#hasInputEnded)
   }
 
-  /** Authenticates the request and charges its announced body, before any of the body is read. */
-  start(gate: CallGate | undefined, isOverflow: boolean): void {
+  /** Decides all that the URL and the headers allow, before any of the body is read. With a `fault`, they are incomplete. */
+  start(gate: CallGate | undefined, isOverflow: boolean, fault?: UnreadableRequest): void {
     const { context, target } = this.#request
     try {
-      const verdict = isOverflow ? tooManyConnections() : gate?.admit(context, this.#service.pathOf(target))
-      if (verdict instanceof GrpcFailure) this.#refuse(verdict)
-      else this.#restriction = verdict
-      if (this.#refusal !== undefined && context.metadata('authorization') === undefined) gate?.challenged()
+      const path = fault === undefined ? this.#service.pathOf(target) : ''
+      const verdict = isOverflow ? tooManyConnections() : gate?.admit(context, path)
       this.#announcedBytes = Number.parseInt(context.metadata('content-length') ?? '', 10) || 0
-      this.#reserve(this.#announcedBytes)
+      if (verdict instanceof GrpcFailure) {
+        this.#refusal = verdict
+      } else {
+        this.#restriction = verdict
+        this.#refusal = fault ?? this.#service.screen?.(this.#request) ?? this.#readBodyHeaders()
+      }
+      // Without a method, the credentials were not verified.
+      if (this.#refusal !== undefined && (path === '' || context.metadata('authorization') === undefined))
+        gate?.challenged()
       if (context.metadata('expect') === undefined) return
       if (this.#refusal === undefined) this.#wire.proceed()
       else this.#run(this.#refusal)
@@ -96,13 +109,17 @@ export class HttpCall {
   }
 
   inputEnded(): void {
-    if (this.#state !== 'reading') return
-    if (this.#refusal === undefined) {
-      if (this.#bytes < this.#announcedBytes) return this.#wire.abort()
-      // The service keeps an encoded copy next to the body.
-      if (!this.#held.resize(this.#held.bytes + this.#bytes)) this.evict()
-    }
-    this.#run(this.#refusal ?? this.#buffer.subarray(0, this.#bytes))
+    if (this.#state !== 'reading' || this.#hasInputEnded) return
+    if (this.#refusal !== undefined) return this.#run(this.#refusal)
+    if (this.#bytes < this.#announcedBytes) return this.#wire.abort()
+    this.#hasInputEnded = true
+    const { ends } = this.#wire
+    const earlier = decompressions.get(ends)
+    if (earlier === undefined && !this.#isGzip) return this.#complete()
+    const started: Promise<void> = this.#completeAfter(earlier).finally(() => {
+      if (decompressions.get(ends) === started) decompressions.delete(ends)
+    })
+    decompressions.set(ends, started)
   }
 
   closed(isDelivered: boolean): void {
@@ -120,11 +137,78 @@ export class HttpCall {
     else this.#wire.abort()
   }
 
+  get #bytesMax(): number {
+    return (this.#restriction ?? this.#host).requestBytesMax
+  }
+
+  get #takesBody(): boolean {
+    return this.#state === 'reading' && this.#refusal === undefined
+  }
+
+  #readBodyHeaders(): Error | undefined {
+    if (this.#announcedBytes > this.#bytesMax) return messageTooLarge(this.#announcedBytes, this.#bytesMax)
+    const encoding = this.#wire.header('content-encoding')?.toLowerCase() || 'identity'
+    this.#isGzip = encoding === 'gzip' || encoding === 'x-gzip'
+    if (this.#isGzip || encoding === 'identity') return undefined
+    return new UnreadableRequest(
+      'malformed',
+      `Content-Encoding ${encoding} is not supported; use gzip or none`,
+    )
+  }
+
+  async #completeAfter(earlier: Promise<void> | undefined): Promise<void> {
+    try {
+      await earlier
+      if (this.#isGzip && this.#takesBody && this.#bytes > 0) await this.#decompress()
+      this.#complete()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  /** Works off the main thread, because a few bytes can expand a thousandfold. The output is charged like an upload. */
+  async #decompress(): Promise<void> {
+    const compressed = this.#buffer.subarray(0, this.#bytes)
+    const charge = this.#held.bytes + GUNZIP_BYTES
+    if (!this.#held.resize(charge)) return this.evict()
+    this.#held.resize(0)
+    this.#host.budget.overdraw(charge)
+    this.#buffer = EMPTY
+    this.#bytes = 0
+    this.#announcedBytes = 0
+    try {
+      const chunks: AsyncIterable<Buffer> = createGunzip().end(compressed)
+      for await (const chunk of chunks) {
+        if (this.#bytes + chunk.length <= this.#bytesMax) this.data(chunk)
+        else
+          this.#refuse(
+            new RequestRefused(
+              'tooLarge',
+              `the body is larger than ${this.#bytesMax} bytes after decompression`,
+            ),
+          )
+        if (!this.#takesBody) break
+      }
+    } catch (error) {
+      if (!(error instanceof Error && 'errno' in error)) throw error
+      this.#refuse(new UnreadableRequest('malformed', `the body is not valid gzip: ${messageOf(error)}`))
+    } finally {
+      this.#host.budget.release(charge)
+    }
+  }
+
+  #complete(): void {
+    // The service keeps an encoded copy next to the body.
+    if (this.#takesBody && !this.#held.resize(this.#held.bytes + this.#bytes)) this.evict()
+    this.#run(this.#refusal ?? this.#buffer.subarray(0, this.#bytes))
+  }
+
+  /** Rule: the charge is at most twice the bytes that have arrived, so an announced length reserves nothing. */
   #reserve(bytes: number): void {
     if (this.#refusal !== undefined) return
-    const { requestBytesMax } = this.#restriction ?? this.#host
-    const charge = Math.max(bytes, Math.min(2 * this.#held.bytes, requestBytesMax))
-    if (bytes > requestBytesMax) this.#refuse(messageTooLarge(bytes, requestBytesMax))
+    const expectedBytes = bytes <= this.#announcedBytes ? this.#announcedBytes : this.#bytesMax
+    const charge = Math.max(bytes, Math.min(2 * this.#held.bytes, expectedBytes))
+    if (bytes > this.#bytesMax) this.#refuse(messageTooLarge(bytes, this.#bytesMax))
     else if (!this.#held.resize(charge)) this.evict()
   }
 
@@ -133,25 +217,25 @@ export class HttpCall {
     if (this.#state !== 'reading') return
     if (this.#bytes > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], this.#held.bytes)
     this.#buffer.set(chunk, start)
-    // An announced body is charged at once, so the budget does not see its progress.
+    // The charge doubles, so the budget does not see the progress in between.
     const hasAdvanced = Math.floor(this.#bytes / PROGRESS_BYTES) > Math.floor(start / PROGRESS_BYTES)
     if (hasAdvanced && this.#host.budget.isScarce) this.#held.progressed()
   }
 
-  #refuse(refusal: GrpcFailure): void {
+  #refuse(refusal: Error): void {
     this.#refusal = refusal
     this.#buffer = EMPTY
     this.#held.resize(0)
   }
 
-  #run(body: Buffer | GrpcFailure): void {
+  #run(body: Buffer | Error): void {
     if (this.#state !== 'reading') return
     this.#state = 'handling'
     this.#buffer = EMPTY
     void this.#answer(body)
   }
 
-  async #answer(body: Buffer | GrpcFailure): Promise<void> {
+  async #answer(body: Buffer | Error): Promise<void> {
     const { bytes } = this.#held
     this.#held.resize(0)
     this.#host.budget.overdraw(bytes)

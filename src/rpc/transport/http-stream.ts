@@ -18,6 +18,7 @@ export function httpCallOn(
     target: headers.get(':path') ?? '',
     ends,
     header: (name) => headers.get(name),
+    forEachHeader: (visit) => headers.each(visit),
     respond: (reply) => {
       stream.respond(headerBlock([[':status', String(reply.status)], ...Object.entries(reply.headers)]))
       stream.write(reply.body)

@@ -26,3 +26,20 @@ export function messageTooLarge(bytes: number, bytesMax: number): RequestRefused
 export function tooManyConnections(): RequestRefused {
   return new RequestRefused('busy', 'the server has reached its limit of client connections')
 }
+
+/** A plain HTTP request that the port cannot read. */
+export class UnreadableRequest extends Error {
+  readonly reason: 'malformed' | 'headersTooLarge'
+
+  constructor(reason: UnreadableRequest['reason'], message: string) {
+    super(message)
+    this.reason = reason
+  }
+}
+
+export function headersTooLarge(bytesMax: number): UnreadableRequest {
+  return new UnreadableRequest(
+    'headersTooLarge',
+    `the URL and the headers have at most ${bytesMax} bytes together`,
+  )
+}

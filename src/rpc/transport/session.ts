@@ -15,7 +15,7 @@ import { FlowCall } from './flow-call.ts'
 import { failureTrailers, HEADERS_BYTES_MAX, refusalOf, statusOnly, trailersOnly } from './headers.ts'
 import { isPlainRequest } from './http-call.ts'
 import { httpCallOn } from './http-stream.ts'
-import { tooManyConnections } from './request-refused.ts'
+import { headersTooLarge, tooManyConnections } from './request-refused.ts'
 import { GrpcCode, GrpcFailure, type HttpService, type Method } from '../service.ts'
 import { ServerStreamCall } from './server-stream-call.ts'
 import {
@@ -186,9 +186,9 @@ export class Session implements ConnectionUser, TransportConnection {
   }
 
   #serveHttp(stream: Stream, headers: HeaderList, service: HttpService): void {
-    if (headers.tooLarge) return stream.respond(statusOnly(431), true)
+    const fault = headers.tooLarge ? headersTooLarge(HEADERS_BYTES_MAX) : undefined
     const call = httpCallOn(stream, headers, this.ends, this.#host, service)
-    call.start(this.#gate, this.#overflow !== undefined)
+    call.start(this.#gate, this.#overflow !== undefined, fault)
     if (stream.inputEnded) call.inputEnded()
     if (this.#overflow !== undefined) this.#redirect(this.#overflow)
   }

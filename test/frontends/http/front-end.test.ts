@@ -11,6 +11,7 @@ import { RequestMeter } from '../../../src/observe/request-meter.ts'
 import { statusOf } from '../../../src/frontends/grpc/status.ts'
 import { OK_REPLY, statusReply } from '../../../src/frontends/grpc/status-reply.ts'
 import { restFrontEnd } from '../../../src/frontends/http/front-end.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
 import { receiveResponses } from '../../../src/frontends/http/messaging.ts'
 import { SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
 import { Encoding } from '../../../src/rpc/generated/apache-enums.ts'
@@ -72,7 +73,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
       const stream = session?.request({ ':method': 'POST', ':path': path, ...headers })
       const request = stream ?? http1Request(origin + path, { method: 'POST', headers })
       request.on('error', () => undefined)
-      const finish = async (body = '') => {
+      const finish = async (body: string | Buffer = '') => {
         const [head] = await once(request.end(body), 'response')
         const retryAfter = (head.headers ?? head)['retry-after']
         return {
@@ -112,13 +113,15 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     expect(await open('messages').finish('x')).toMatchObject({ status, retryAfter, error: { outcome } })
   })
 
-  test('a body is charged before it arrives, and an incomplete one is not sent', async () => {
+  test('a body is charged as it arrives, and an incomplete one is not sent', async () => {
     let sends = 0
     const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
     const { request, leave } = open('messages', { 'content-length': 500_000, expect: '100-continue' })
     await once(request, 'continue')
-    expect(budget.usedBytes).toBe(500_000)
-    request.write('x', leave)
+    expect(budget.usedBytes).toBe(0)
+    request.write('x')
+    await until(() => budget.usedBytes === 1)
+    leave()
     await until(() => budget.usedBytes === 0)
     for (const [bytes, status] of [
       [1_500_000, 429],
@@ -130,6 +133,70 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     }
     await until(() => budget.usedBytes === 0)
     expect(sends).toBe(0)
+  })
+
+  test('a mistyped path is not found, whatever the size of its body', async () => {
+    const { open } = await setUp(
+      sending(async () => OK_REPLY),
+      { isEnforcing: () => true },
+    )
+    expect(await open('message').finish('x'.repeat(500_000))).toMatchObject({ status: 404 })
+  })
+
+  test('a missing permission is reported instead of 100 Continue', async () => {
+    const checkNames = () => statusOf(new BrokerError('FORBIDDEN', 'why'))
+    const http = restFrontEnd({ clock, requests: new RequestMeter() }).http?.([], checkNames)
+    const { open } = await setUp(
+      sending(async () => OK_REPLY),
+      { http },
+    )
+    const { request } = open('batch', { 'content-length': 500_000, expect: '100-continue' })
+    const [head] = await Promise.race([once(request, 'response'), once(request, 'continue')])
+    expect(head?.statusCode ?? head?.[':status']).toBe(403)
+  })
+
+  test('a webhook keeps its content type, its event attributes and the requested headers', async () => {
+    const sent = []
+    const requests = codecOf('apache.rocketmq.v2.SendMessageRequest')
+    const { open } = await setUp(
+      sending(async (_, request) => (sent.push(...requests.decode(request).messages), OK_REPLY)),
+    )
+    const kept = { 'content-type': 'application/json', 'ce-id': 'e-1', 'x-signature': 'sha256=0a' }
+    const headers = {
+      ...kept,
+      'CE-Subject': 'a\tb',
+      authorization: 'Basic eDp5',
+      'x-other': 'o',
+      'content-encoding': 'GZIP',
+    }
+    await open('messages?header=X-Signature,absent', headers).finish(gzipSync('{}'))
+    expect(sent.map(({ body, userProperties }) => [String(body), { ...userProperties }])).toEqual([
+      ['{}', { ...kept, 'ce-subject': 'a b' }],
+    ])
+  })
+
+  test('a compressed body is bound by the size limit and the memory, and must be whole', async () => {
+    const budget = budgetOf(1_000_000)
+    const { open } = await setUp(
+      sending(async () => OK_REPLY),
+      { budget, requestBytesMax: 600_000 },
+    )
+    for (const [encoding, body, status, cause] of [
+      ['gzip', gzipSync(Buffer.alloc(600_001)), 413, 'after decompression'],
+      ['gzip', gzipSync(Buffer.alloc(600_000)), 429, 'memory'],
+      ['gzip', gzipSync('text').subarray(0, -4), 400, 'not valid gzip'],
+      ['br', 'x', 400, 'Content-Encoding br'],
+    ] as const) {
+      const error = { message: expect.stringContaining(cause) }
+      expect(await open('messages', { 'content-encoding': encoding }).finish(body)).toMatchObject({
+        status,
+        error,
+      })
+    }
+    await until(() => budget.usedBytes === 0)
+    expect(await open('messages', { 'content-encoding': 'identity' }).finish('x')).toMatchObject({
+      status: 200,
+    })
   })
 
   test('a body of unknown length is not sent if its caller leaves before its end', async () => {

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
+import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
@@ -34,6 +35,7 @@ function open(action: string, budget: ByteBudget, announcedBytes?: number, servi
     target: `/v1/topics/t/${action}`,
     ends: { peer: '127.0.0.1:1', localAddress: '127.0.0.1:2' },
     header: (name) => (name === 'content-length' ? announcedBytes?.toString() : undefined),
+    forEachHeader: () => undefined,
     respond: (reply) => respond(reply),
     proceed: () => undefined,
     abort: () => respond(),
@@ -99,15 +101,16 @@ test('large sends in progress leave memory for small calls', async () => {
 test('with scarce memory, a new upload does not evict one that makes progress', async () => {
   let now = 0
   const budget = new ByteBudget(
-    1_400_000,
+    2_000_000,
     Object.create(clock, { mono: { value: () => now } }),
     keepingLogger(),
   )
   budget.isScarce = true
-  const { call, finish } = open('messages', budget, 2 * PROGRESS_BYTES)
+  const { call, finish } = open('messages', budget, 3 * PROGRESS_BYTES)
+  for (const bytes of [1.5 * PROGRESS_BYTES, 1]) call.data(Buffer.alloc(bytes))
   now += STALLED_MS
-  call.data(Buffer.alloc(PROGRESS_BYTES))
-  open('messages', budget, 1_000_000)
+  call.data(Buffer.alloc(PROGRESS_BYTES / 2 - 1))
+  open('messages', budget, 1_000_000).call.data(Buffer.alloc(1_000_000))
   expect(await finish('x'.repeat(PROGRESS_BYTES))).toEqual({ status: 200 })
 })
 
@@ -197,4 +200,29 @@ test('a client that pipelines without a pause cannot keep a draining connection 
   const { socket, closed } = await plainSocket(server.port)
   socket.on('data', () => socket.write(SEND)).write(SEND.repeat(8))
   expect(String(await closed).match(/200 OK/g)).toHaveLength(sends)
+})
+
+test.each([
+  ['a long header', `POST /v1/ HTTP/1.1\r\nA: ${'a'.repeat(200_000)}\r\n\r\n`, 431],
+  ['a space in the URL', 'POST /v1/a b HTTP/1.1\r\n\r\n', 400],
+  ['a broken chunk', SEND.replace('Content-Length: 1', 'Transfer-Encoding: chunked'), 400],
+])('%s gets an error object, after the response to the request before it', async (_, request, status) => {
+  await using server = await serve([], { http: serviceOf() })
+  const { socket, closed } = await plainSocket(server.port)
+  socket.write(SEND + request)
+  expect(String(await closed)).toMatch(
+    new RegExp(`^HTTP/1.1 200 .*HTTP/1.1 ${status} .*"outcome":"none"`, 's'),
+  )
+})
+
+test('a pipelined send does not overtake one that is being decompressed', async () => {
+  let bodies = ''
+  const http = serviceOf('SendMessage', async (_, request) => ((bodies += String(request).at(-1)), OK_REPLY))
+  await using server = await serve([], { http })
+  const { socket } = await plainSocket(server.port)
+  const body = gzipSync('z').toString('latin1')
+  const head = SEND.replace('1\r\n\r\nx', `${body.length}\r\nContent-Encoding: gzip\r\n\r\n`)
+  socket.write(head + body + SEND, 'latin1')
+  await until(() => bodies.length === 2)
+  expect(bodies).toBe('zx')
 })

@@ -67,7 +67,12 @@ async function call(
     new RequestMeter(),
     new ManualClock(),
   )(
-    { method, target: target.startsWith('/') ? target : `/v1/topics/t/${target}`, context },
+    {
+      method,
+      target: target.startsWith('/') ? target : `/v1/topics/t/${target}`,
+      context,
+      forEachHeader: (visit) => Object.entries(headers).map(([name, value]) => visit(name, value)),
+    },
     isRaw ? body : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)),
   )
   const json = reply.body.length === 0 ? undefined : JSON.parse(reply.body.toString())
@@ -107,13 +112,8 @@ describe('routing', () => {
     expect(receive).toMatchObject({ status: 405, headers: { allow: 'POST' }, calls: [] })
   })
 
-  test('a request from a web page, or with an encoded body, reaches no method', async () => {
+  test('a request from a web page reaches no method', async () => {
     await expectRefused(call('messages', 'x', { headers: { origin: 'null' } }), 'Origin header', 403)
-    await expectRefused(
-      call('messages', 'x', { headers: { 'content-encoding': 'gzip' } }),
-      'Content-Encoding',
-    )
-    expect((await call('messages', 'x', { headers: { 'content-encoding': 'identity' } })).status).toBe(200)
   })
 
   test("a refusal by the port is counted for the route's method, and 401 has a challenge", async () => {
@@ -183,6 +183,14 @@ describe('a send', () => {
     ['messages?delay=0x10', 'query.delay'],
     ['messages?delay=', 'query.delay'],
     ['messages?colour=red', 'colour'],
+    ['messages?header=Authorization', 'authorization may carry credentials'],
+    ['messages?header=a&header=cookie', 'cookie may carry credentials'],
+    ['messages?header=X-Gitlab-Token', 'credentials'],
+    ['messages?header=x-api-key', 'credentials'],
+    ['messages?delay=1M', 'query.delay: expected seconds'],
+    ['messages?deliverAt=2026-01-01T00:00:00', 'with its zone'],
+    ['messages?deliverAt=2026-02-30T00:00Z', 'query.deliverAt'],
+    ['messages?deliverAt=20260101', 'query.deliverAt'],
     ['batch?tag=a', 'tag'],
     ['groups/g/ack?max=1', 'max'],
     ['groups/g/extend?invisible=1', 'query'],
@@ -226,6 +234,10 @@ describe('a batch', () => {
     [{ messages: [{}] }, 'either body or bodyBase64'],
     [{ messages: [{ bodyBase64: 'AAAAB=' }] }, 'truncated base64'],
     ['{"messages":[{"body":"x","properties":{"\\ud83d":"v"}}]}', 'surrogate'],
+    [[{ body: 'x', Body: 'y' }], 'body is given twice'],
+    [[{ body: 'x', properties: { a: {} } }], 'body.messages.0.properties.a'],
+    [[{ bodyBase64: 'AAAA\nB\n' }], 'truncated base64'],
+    [Buffer.of(0xff, 0xfe, 0x00, 0xd8), 'UTF-16'],
     ['{"messages":', 'not JSON'],
     [Buffer.of(0x22, 0xff, 0x22), 'not UTF-8'],
   ])('%# is refused whole', (body, cause) => expectRefused(call('batch', body), cause))
@@ -238,6 +250,71 @@ describe('a batch', () => {
     await expectRefused(call('batch', `"abc"${commas.slice(1)}`), 'not JSON')
     await expectRefused(call('batch', commas.slice(2) + ',,'), 'JSON values', 413)
   })
+})
+
+describe('ordinary spellings', () => {
+  const headers = { 'idempotency-key': 'k' }
+  const PLAIN = '{"messages":[{"body":"é订"}]}'
+  const utf16 = () => Buffer.from(`\ufeff${PLAIN}`, 'utf16le')
+  const one = (fields: object) => ({ messages: [{ body: 'é订', ...fields }] })
+
+  test.each([
+    [`\ufeff${PLAIN}\r\n`, {}],
+    [utf16(), {}],
+    [utf16().swap16(), {}],
+    ['[{"Body":"é订","message_group":7}]', { messageGroup: '7' }],
+    [one({ tag: null, bodyBase64: null, keys: null, properties: null, delay: null }), {}],
+    [one({ tag: '', messageGroup: '', deliverAt: '', properties: [] }), {}],
+    [one({ keys: 'a b', delay: '5m' }), { keys: ['a b'], delay: 300 }],
+    [one({ messageGroup: 'g', delay: 0, priority: 0 }), { messageGroup: 'g' }],
+    [one({ delay: 0, priority: '2' }), { priority: 2 }],
+    [one({ body: '', bodyBase64: '-_-_\r\nAA==\n' }), { body: undefined, bodyBase64: '+/+/AA==' }],
+    [
+      '[{"body":"é订","properties":{"id":9007199254740993,"price": 1.10,"paid":true,"none":null,"note":""}}]',
+      { properties: { id: '9007199254740993', price: '1.10', paid: 'true', note: '' } },
+    ],
+  ])('batch %# is sent like its canonical form', async (body, fields) => {
+    const { calls } = await call('batch', one(fields), { headers })
+    const reply = await call('batch', body, { headers })
+    expect([reply.status, reply.calls]).toEqual([200, calls])
+  })
+
+  test.each([
+    '2023-11-14T22:13Z',
+    '2023-11-15T00:13:00+02:00',
+    '2023-11-15 00:13:00 +0200',
+    '2023-11-14 17:13:00.000000-05',
+    '2023-11-14T23:13%2B01:00[Europe/Paris]',
+    '1699999980',
+    '1699999980000',
+  ])('the time %s is understood', async (time) => {
+    const { sent } = await call(`messages?deliverAt=${time}`, 'x')
+    expect(sent[0].systemProperties.deliveryTimestamp.seconds).toBe(1_699_999_980)
+  })
+
+  test.each(['NORMAL', 'DELAY', 'PRIORITY'])('zeros suit a %s topic', async (type) => {
+    const SendMessage = (request) =>
+      request.messages[0].systemProperties.messageType === MessageType[type]
+        ? ANSWERS.SendMessage(request)
+        : { status: statusOf(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE) }
+    expect((await call('batch', one({ delay: 0, priority: 0 }), { answers: { SendMessage } })).status).toBe(
+      200,
+    )
+  })
+
+  test('the requests of a consumer take them too', async () => {
+    for (const body of ['{}\n', '\ufeff{ }', 'null', '[]'])
+      expect((await call('groups/g/receive?wait=1m&tag=', body)).calls).toMatchObject([
+        { longPollingTimeout: { seconds: 60 } },
+      ])
+    expect((await call('groups/g/ack', { receipts: null })).json).toEqual({ results: [] })
+    expect((await call('groups/g/extend', { receipts: 'r', invisible: '2m' })).calls).toMatchObject([
+      { receiptHandle: 'r', invisibleDuration: { seconds: 120 } },
+    ])
+  })
+
+  test('a long name is refused before the body is parsed', () =>
+    expectRefused(call('batch', `{"${'k'.repeat(16_384)}": not JSON`), 'a name of more than 16383', 413))
 })
 
 describe('a receive', () => {

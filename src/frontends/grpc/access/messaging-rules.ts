@@ -91,7 +91,7 @@ function rule<Request extends object>(
   }
 }
 
-function refusalStatus({ reason, message }: AccessRefusal): ClientStatus {
+export function refusalStatus({ reason, message }: AccessRefusal): ClientStatus {
   return { code: CODES[reason], message }
 }
 
@@ -105,17 +105,17 @@ function sendRefusal(refusal: AccessRefusal, request?: Buffer): Uint8Array {
   return statusReply(refusalStatus(refusal))
 }
 
-type Named = Resource | null | undefined
+type Named = Pick<Resource, 'name'> | null | undefined
 
 export function nameOf(resource: Named): string {
   return resource?.name ?? ''
 }
 
-function publishes({ topic }: { readonly topic?: Named }): Permission[] {
+export function publishes({ topic }: { readonly topic?: Named }): Permission[] {
   return [onTopic(nameOf(topic), 'Pub')]
 }
 
-function consumes({ topic, group }: { readonly topic?: Named; readonly group?: Named }): Permission[] {
+export function consumes({ topic, group }: { readonly topic?: Named; readonly group?: Named }): Permission[] {
   return [onTopic(nameOf(topic), 'Sub'), onGroup(nameOf(group), 'Sub')]
 }
 

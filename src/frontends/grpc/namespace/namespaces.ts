@@ -18,7 +18,7 @@ import { type Layout, METHOD_LAYOUTS, type MethodLayout } from './layouts.ts'
 import { forEachResource, qualifyRequest, restoreResponse, statedNamespace } from './rewrite.ts'
 import type { SharedNames } from './shared-names.ts'
 
-const HEADER = 'x-mq-namespace'
+export const NAMESPACE_HEADER = 'x-mq-namespace'
 
 /** Every client repeats these calls, so watching them finds its names at no cost to sends and receives. */
 const WATCHED = /\.MessagingService\/(?:QueryRoute|QueryAssignment|Heartbeat)$/
@@ -49,7 +49,7 @@ export function watchNamespaces(methods: readonly Method[], names: SharedNames):
 
 /** Some clients omit the header and others omit the namespace of some resources, so either one applies to the call. */
 function namespaceOf(context: CallContext, request: Uint8Array, layout: Layout): string {
-  return context.metadata(HEADER) || statedNamespace(request, layout)
+  return context.metadata(NAMESPACE_HEADER) || statedNamespace(request, layout)
 }
 
 function isolated(method: Method, layout: MethodLayout): Method {
@@ -78,7 +78,7 @@ function isolated(method: Method, layout: MethodLayout): Method {
       return {
         ...method,
         handle: (context: CallContext, stream: BidiStream) =>
-          method.handle(context, isolatedStream(stream, layout, context.metadata(HEADER) ?? '')),
+          method.handle(context, isolatedStream(stream, layout, context.metadata(NAMESPACE_HEADER) ?? '')),
       }
     case 'flow':
       return broken('no method of apache.rocketmq.v2 has the type flow', { path: method.path })

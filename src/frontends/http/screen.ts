@@ -1,0 +1,48 @@
+/** What the URL and the headers of a request decide, before its body is read. */
+import type { NameCheck } from '../../core/front-end.ts'
+import type { HttpRequest } from '../../rpc/service.ts'
+import { errorOfStatus, HttpError, httpErrorOf } from './errors.ts'
+import { percentDecoded } from './input.ts'
+import { GRPC_PATHS, OPENAPI_PATH, type Route, routeOf } from './routes.ts'
+
+/** A refusal by access control, which counts in the metrics of the route's method. */
+export class AccessDenied extends HttpError {}
+
+export function screen(request: HttpRequest, checkNames: NameCheck | undefined): HttpError | undefined {
+  try {
+    const route = checkedRoute(request)
+    const status =
+      route && checkNames?.(request.context, GRPC_PATHS[route.action], route.topic, route.group || undefined)
+    const error = status && errorOfStatus(status)
+    return error?.status === 403 ? new AccessDenied(error.status, error.code, error.message) : error
+  } catch (error) {
+    return httpErrorOf(error)
+  }
+}
+
+/** The route with decoded names, or `undefined` for the OpenAPI file. Throws `HttpError`. */
+export function checkedRoute(request: HttpRequest): Route | undefined {
+  const { method, target } = request
+  refuseWebPage(request)
+  const route = routeOf(target)
+  if (route === undefined && target !== OPENAPI_PATH) {
+    throw new HttpError(404, 'NOT_FOUND', `there is no such path; GET ${OPENAPI_PATH} describes the API`)
+  }
+  if (!methodsOf(target).includes(method)) {
+    throw new HttpError(405, 'METHOD_NOT_ALLOWED', `this path takes only ${methodsOf(target).join(' or ')}`)
+  }
+  if (route === undefined) return undefined
+  const { action, topic, group, query } = route
+  return { action, topic: percentDecoded(topic), group: percentDecoded(group), query }
+}
+
+/** Without access control, any web page could otherwise post to a port that its visitor can reach. */
+export function refuseWebPage({ context }: HttpRequest): void {
+  if (context.metadata('origin') === undefined) return
+  throw new HttpError(403, 'FORBIDDEN', 'requests from web pages (with an Origin header) are refused')
+}
+
+/** A receive changes state, and proxies repeat and prefetch a GET. */
+export function methodsOf(target: string): string[] {
+  return target === OPENAPI_PATH ? ['GET', 'HEAD'] : ['POST']
+}
