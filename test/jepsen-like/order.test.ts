@@ -62,6 +62,11 @@ test('what comes after a message that is not acknowledged is repeated with it', 
   expect(outOfTurn(builder.events)).toEqual([])
 })
 
+test('a message that only waited restarts its lane with the same attempt', () => {
+  const again = gapped().ok({ f: 'receive' }, taken('a:1/1')).acks('a:1')
+  expect(outOfTurn(again.ok({ f: 'receive' }, taken('a:2/1')).events)).toEqual([])
+})
+
 test('a repeated message is done only when it is acknowledged anew', () => {
   const again = gapped().ok({ f: 'receive' }, taken('a:1/2', 'a:2/2')).acks('a:1')
   expect(outOfTurn(again.events)).toEqual([])

@@ -468,7 +468,8 @@ export class Receivers {
         if (verdict !== 'deliver') drops[verdict].push(receipt)
         else if (stored !== undefined) {
           const queueId = view.queue(queue)?.queueId ?? 0
-          const attempt = attemptOf(message.attempt) - (message.uncounted ?? 0)
+          // A retried receive can return a delivery that has become uncounted.
+          const attempt = Math.max(1, attemptOf(message.attempt) - (message.uncounted ?? 0))
           messages.push({ stored, queueId, offset, attempt, receipt, topic, deadLetter })
         }
       }

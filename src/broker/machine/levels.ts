@@ -239,3 +239,5 @@ export const TOPIC_START_LEVEL = 16
 export const JMS_GROUP_NOT_LITE_LEVEL = 16
 /** `updateGroup` cannot make a JMS group FIFO, which it could while a wildcard matched no topic. */
 export const JMS_GROUP_NOT_FIFO_LEVEL = 16
+/** A FIFO message that only waited behind another uses no attempt (`fifo/waiting-attempts.ts`). */
+export const WAITING_ATTEMPTS_LEVEL = 16

@@ -58,6 +58,7 @@ import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages, strandedGroups } from './retention/needed-messages.ts'
 import type { AppendListener } from './rows/rows.ts'
 import type { QueuePlace } from './fifo/parked.ts'
+import { isWithheld } from './fifo/waiting-attempts.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
 import type {
@@ -898,11 +899,12 @@ export class MachineView {
   }
 }
 
-/** The deliverable messages of a lane, up to the first one that has no attempts left. */
+/** The deliverable messages of a lane, up to the first one that has no attempts left or is withheld. */
 function nextOf({ open, parked }: Lane<Claim>, max: number): QueuePlace[] {
   const places: QueuePlace[] = []
-  for (const { consumer, offset, exhausted } of open) {
-    if (exhausted || places.length >= max) return places
+  for (const claim of open) {
+    const { consumer, offset, exhausted } = claim
+    if (exhausted || isWithheld(claim) || places.length >= max) return places
     places.push({ queue: consumer.queue.queue, offset })
   }
   places.push(...parked.first(max - places.length))

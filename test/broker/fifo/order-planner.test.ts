@@ -155,7 +155,8 @@ describe('a message group', () => {
     scene.later(INVISIBLE_MS)
     scene.moveToDeadLetters()
     scene.moveToDeadLetters()
-    expect(scene.machine.consumer(1, 1)).toMatchObject({ committed: 2, inFlight: 0 })
+    expect(scene.machine.consumer(1, 1)).toMatchObject({ committed: 1, inFlight: 1 })
+    expect(textsOf(scene.receive())).toEqual(['a2'])
   })
 
   test('given back by its node comes again without another attempt', () => {

@@ -10,6 +10,8 @@ interface Entry {
   /** It was handed out. What was not stands behind what was. */
   open: boolean
   attempt: number
+  /** The deliveries in which the message only waited behind another. */
+  waited: number
   visibleAt: number
   acked: boolean
   /** Acked before and owed again. */
@@ -92,6 +94,7 @@ export class OrderModel {
       for (const entry of lane.slice(messages.length)) {
         if (entry.acked) Object.assign(entry, { acked: false, owed: true })
       }
+      for (const entry of lane.slice(1)) entry.waited = entry.attempt
       for (const entry of next) this.#give(entry, command, given)
     }
     const holds = command.cursors.every(
@@ -106,7 +109,7 @@ export class OrderModel {
       this.lanes.set(key, lane)
       const free = lane.every((entry) => entry.open && entry.request === request)
       const entry = { queue, offset, open: false, attempt: 0, visibleAt: 0, acked: false, owed: false }
-      lane.push({ ...entry, request: '', client: '' })
+      lane.push({ ...entry, waited: 0, request: '', client: '' })
       if (handedOut && free) this.#give(lane.at(-1) as Entry, command, given)
     }
     return claimed(given)
@@ -128,7 +131,7 @@ export class OrderModel {
   }
 
   #exhausted(entry: Entry): boolean {
-    return entry.open && entry.attempt >= this.attemptsMax && !entry.acked && !entry.owed
+    return entry.open && entry.attempt - entry.waited >= this.attemptsMax && !entry.acked && !entry.owed
   }
 
   #find(queue: number, offset: number): readonly [Entry, Entry[]] | undefined {
@@ -151,6 +154,9 @@ export class OrderModel {
     if (found[0].acked && found[0].attempt === receipt.attempt) return receipt.deadline > this.now
     if (this.#held(receipt) === undefined) return false
     const [entry, lane] = found
+    for (const later of lane[0] === entry ? lane.slice(1) : []) {
+      if (later.visibleAt <= this.now) later.waited = later.attempt
+    }
     Object.assign(entry, { acked: true, visibleAt: this.now, request: '', client: '' })
     this.#commit(lane)
     return true
@@ -173,6 +179,7 @@ export class OrderModel {
     if (entry === undefined || entry.request === '' || entry.attempt !== delivery.attempt) return
     if (delivery.deadline !== undefined && delivery.deadline !== entry.visibleAt) return
     entry.attempt--
+    entry.waited = Math.min(entry.waited, entry.attempt)
     if (this.#exhausted(entry)) entry.owed = true
     this.#free(entry)
   }
@@ -187,6 +194,7 @@ export class OrderModel {
     const [entry, lane] = found
     if (lane[0] !== entry || entry.visibleAt > this.now || !this.#exhausted(entry)) return
     lane.shift()
+    for (const later of lane) later.waited = later.attempt
     this.#commit(lane)
   }
 }
@@ -200,8 +208,8 @@ function text(bytes: Uint8Array): string {
 }
 
 function claimed(given: readonly Entry[]): unknown {
-  const messages = given.map(({ queue, offset, attempt, visibleAt }) => {
-    return { queue, offset, attempt, deadline: visibleAt }
+  const messages = given.map(({ queue, offset, attempt, waited, visibleAt }) => {
+    return { queue, offset, attempt, uncounted: waited || undefined, deadline: visibleAt }
   })
   return { type: 'claimed', messages }
 }

@@ -9,6 +9,7 @@ import { ClaimHeap } from './claim-heap.ts'
 import { Claim, type ClaimBatch, type ClientClaims, type Consumer, hasDeadline } from './consumer.ts'
 import type { Lane } from '../fifo/lane.ts'
 import { endLaneSet, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
+import { excuseBehindEnded } from '../fifo/waiting-attempts.ts'
 import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
@@ -103,6 +104,7 @@ export function listClaim(state: MachineState, claim: Claim): void {
 
 /** Removes a claim and, in a lane, the acked claims that directly follow it. An acked claim ends for its own reason. */
 export function endClaim(state: MachineState, claim: Claim, outcome: Outcome): void {
+  excuseBehindEnded(state, claim, outcome)
   dropClaim(state, claim, claim.acked ? claim.settledAs : outcome)
   if (claim.lane !== undefined) leaveLane(state, claim, claim.lane)
 }

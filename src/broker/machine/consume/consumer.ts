@@ -197,7 +197,7 @@ export class Claim extends Row implements Opened {
   visibleAt: Millis
   /** When this delivery began. */
   firstClaimedAt: Millis
-  /** How many of the `attempt` deliveries do not count because a receiver suspended the message or was lost. */
+  /** How many of the `attempt` deliveries do not count: the message was suspended or only waited, or its receiver was lost. */
   uncounted = 0
   /** Whether the current delivery is counted in `uncounted`. */
   suspended = false

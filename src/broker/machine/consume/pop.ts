@@ -30,6 +30,7 @@ import {
   moveTo,
   openBatch,
 } from './claim-ownership.ts'
+import { limitUncounted } from '../fifo/waiting-attempts.ts'
 import { endSubscription } from '../lite/lite-cursors.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { advanceCursor } from './balance.ts'
@@ -235,15 +236,16 @@ export function release(state: MachineState, command: Release): Reply {
     const held = inFlight(state, delivery)
     if (held === undefined || held.batch === undefined || held.delivery !== delivery.attempt) continue
     if (delivery.deadline !== undefined && delivery.deadline !== held.visibleAt) continue
-    if (command.counts !== true) uncount(held)
+    if (command.counts !== true) uncount(state, held)
     releaseClaim(state, held)
   }
   if (command.counts === true) state.rows.requestDrain()
   return DONE
 }
 
-function uncount(held: Claim): void {
+function uncount(state: MachineState, held: Claim): void {
   held.attempt--
+  limitUncounted(state, held)
   // The message was due for redelivery before this claim, so it still is.
   if (held.lane !== undefined && held.exhausted) held.repeat = true
 }

@@ -14,6 +14,7 @@ import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { noteWork, park, unpark } from './lane-updates.ts'
 import { FIFO_LIMITS_LEVEL } from '../levels.ts'
 import type { QueuePlace } from './parked.ts'
+import { excuseBehindFirst } from './waiting-attempts.ts'
 import { claimed, heldUnder } from '../consume/pop.ts'
 import { type MachineState, refused } from '../state.ts'
 import { advanceCursor } from '../consume/balance.ts'
@@ -80,6 +81,7 @@ function isSame(one: QueuePlace | undefined, other: QueuePlace): boolean {
 
 /** Delivery restarts at the first open message. Acked messages after the delivered ones must be redelivered too. */
 function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
+  excuseBehindFirst(turn.state, lane)
   const again = lane.open.slice(0, count)
   for (const owed of lane.open.slice(count)) {
     if (!owed.acked) continue

@@ -59,6 +59,8 @@ interface Numbered {
 /** What is known of one message. Times are numbers of events. */
 interface Known {
   attempt: number
+  /** The last delivery was behind another message, so the next one can have the same attempt. */
+  wasBehind: boolean
   /** When delivery last began at it or before it: acks that began earlier say nothing any more. */
   since: number
   /** An ack was begun, and later one succeeded. */
@@ -97,13 +99,16 @@ class Lane {
   take(batch: readonly Numbered[], begun: number, now: number): OrderViolation | undefined {
     const [first] = batch
     const previous = first === undefined ? 0 : this.#known(first.number).attempt
+    const wasBehind = first !== undefined && this.#known(first.number).wasBehind
     // Only a redelivery restarts the lane. A first delivery that is late does not, so it causes no further violations.
-    if (first !== undefined && previous > 0 && first.attempt > previous) this.#beginAt(first.number, now)
+    if (first !== undefined && previous > 0 && (wasBehind || first.attempt > previous))
+      this.#beginAt(first.number, now)
     const numbers = new Set<number>()
     let before = -1
     for (const { number, attempt } of batch) {
       const message = this.#known(number)
-      message.attempt = Math.max(message.attempt, attempt)
+      message.attempt = message.wasBehind ? attempt : Math.max(message.attempt, attempt)
+      message.wasBehind = before >= 0
       const name = `${this.#name}:${number}`
       if (number < before) {
         return {
@@ -143,6 +148,7 @@ class Lane {
   #known(number: number): Known {
     return getOrAdd(this.#messages, number, () => ({
       attempt: 0,
+      wasBehind: false,
       since: -1,
       mayBeAcked: false,
       acked: false,

@@ -6,6 +6,8 @@ import { assert } from '../../../../src/base/assert.ts'
 import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { queueOffset } from '../../../../src/base/brand.ts'
 import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
+import { attemptOf } from '../../../../src/broker/machine/consume/delivery-number.ts'
+import { WAITING_ATTEMPTS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Cluster } from '../cluster.ts'
 import { ReceiveFilters } from './receive-filters.ts'
 import { dischargeOf, hasExpired, isHidden, resetTarget } from './rules.ts'
@@ -168,17 +170,21 @@ export class GroupAccounts {
   }
 
   /** A FIFO group gets a message only after, or in one batch behind, all that it is owed of the same lane. */
-  #checkOrder({ command, reply }: Step): void {
+  #checkOrder({ machine, command, reply }: Step): void {
     if (command.type !== 'claimInOrder' || reply.type !== 'claimed' || this.#isRepeat(command.request)) return
     const debts = this.#debtsOf(command.groupId).filter(({ queue }) => queue.topicId === command.topicId)
     const owed = new Set(debts.flatMap(owedCopies))
-    for (const { queue, offset } of reply.messages) {
+    const lanes = new Set<Copy['lane']>()
+    for (const { queue, offset, attempt, uncounted = 0 } of reply.messages) {
       const copy = this.#queues.get(queue)?.copies.get(offset)
       // Dead letters and retries have left their lanes.
       if (copy?.lane === undefined || copy.queue.topic.startsWith('%')) continue
       const earlier = [...owed].find(({ lane, serial }) => lane === copy.lane && serial < copy.serial)
       const facts = { group: debts[0]?.group, message: describe(copy), earlier: earlier && describe(earlier) }
       assert(earlier === undefined, 'a FIFO group gets each message group in order', facts)
+      if (lanes.has(copy.lane) && machine.level >= WAITING_ATTEMPTS_LEVEL)
+        assert(attemptOf(attempt) - uncounted === 1, 'a message behind another has used no attempt', facts)
+      lanes.add(copy.lane)
       owed.delete(copy)
       this.#cluster.tally.add('accounted: delivered in order')
     }
