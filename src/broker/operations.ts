@@ -168,7 +168,7 @@ export class Operations implements LeaderOperations {
     const { protocols, receivers } = this.#options
     const isGrpc = request.isPop !== true
     if (isGrpc && protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
-    const group = await this.#names.contact(request.group, topic)
+    const group = await this.#names.contact(request.group, topic, false, request.clientId)
     if (isGrpc) protocols.receiveStarted(group.id)
     try {
       return await receivers.receive(group.id, topic.id, request)
@@ -221,7 +221,7 @@ export class Operations implements LeaderOperations {
     if (topics.length === 0) await this.#names.contact(group, null)
     for (const name of topics) {
       const topic = view.topic(name)
-      if (topic !== undefined) await this.#names.contact(group, topic)
+      if (topic !== undefined) await this.#names.contact(group, topic, false, clientId)
     }
   }
 

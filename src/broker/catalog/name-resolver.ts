@@ -2,8 +2,10 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
+import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
+import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { BrokerContext } from '../context.ts'
 import {
@@ -13,7 +15,9 @@ import {
   type PeerCopies,
 } from '../consume/cluster-start.ts'
 import { type GroupStart, startOffset } from '../consume/group-start.ts'
-import type { Command, Reply } from '../machine/commands.ts'
+import { plainPolicy } from '../machine/catalog/group-policy.ts'
+import { MESSAGE_TYPE_FIFO } from '../machine/catalog/topics.ts'
+import type { Command, CreateGroup, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { GROUP_START_TIMES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -71,7 +75,12 @@ export class NameResolver {
    * Ensures that the group exists and that its start in `topic`, if given, is fixed. `startsAtOldest` is the client's
    * wish, which only a group without a start policy follows. Throws GROUP_NOT_FOUND, or FORBIDDEN for a JMS group.
    */
-  async contact(name: string, topic: TopicView | null, startsAtOldest = false): Promise<GroupView> {
+  async contact(
+    name: string,
+    topic: TopicView | null,
+    startsAtOldest = false,
+    clientId = '',
+  ): Promise<GroupView> {
     const { view } = this.#options
     // The filters of other protocols consume what they do not match, which the selectors of a JMS queue leave for others.
     if (view.amqp.reserves(name))
@@ -84,7 +93,8 @@ export class NameResolver {
     if (known === undefined && !this.#options.settings.isOn('groups.autoCreate')) await this.group(name)
     const askedAt = this.#options.now()
     const found = await this.#copiesOf(name, topic)
-    const definition = definitionIn(found.copies)
+    const definition =
+      found.copies.length > 0 ? definitionIn(found.copies) : fifoDefinition(name, topic, clientId)
     if (definition !== undefined && view.group(name) === undefined) {
       const created = await this.#propose({ ...definition, name })
       if (view.group(name) === undefined) expectReply(created, 'group')
@@ -135,6 +145,21 @@ export class NameResolver {
       if (queue !== undefined) offsets.push(await startOffset(reader, queue, start, offered.byDefault(queue)))
     }
     return offsets
+  }
+}
+
+/**
+ * The FIFO group that an HTTP worker creates by receiving from a FIFO topic. RocketMQ's clients keep RocketMQ's default,
+ * because they take their mode from a group that a heartbeat can create before any topic is known.
+ */
+function fifoDefinition(name: string, topic: TopicView | null, clientId: string): CreateGroup | undefined {
+  if (topic?.messageType !== MESSAGE_TYPE_FIFO || !clientId.endsWith(HTTP_CLIENT_ID)) return undefined
+  return {
+    type: 'createGroup',
+    name,
+    start: { from: 'default' },
+    ...plainPolicy(DELIVERY_ATTEMPTS_DEFAULT),
+    fifo: true,
   }
 }
 
