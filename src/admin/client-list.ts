@@ -1,8 +1,11 @@
 /** Merges and filters the members' client lists, and derives warnings from them. Pure. */
+import { appendTo, getOrAdd } from '../base/collections.ts'
 import { differingSubscriptionsText, type Problem } from '../base/health/problems.ts'
 import type { ClientList, ConnectedClient, ListClientsRequest } from '../rpc/generated/clients-types.ts'
 
 const LITE_TOPICS_TOLD_MAX = 100
+/** The filter of an HTTP worker that has been silent for longer is no longer in use. */
+const WORKER_FILTER_MS = 60_000
 
 /** Adds the lite topic subscriptions that the log records to a client. */
 export function withLiteTopics(client: ConnectedClient, names: readonly string[]): ConnectedClient {
@@ -27,11 +30,29 @@ export function distinctClients(reported: readonly ConnectedClient[]): Connected
     const topics = [...new Set([...known.topics, ...client.topics])]
     classic.set(key, { ...(client.silentMs < known.silentMs ? client : known), topics })
   }
-  return [...others, ...classic.values()]
+  return distinctWorkers([...others, ...classic.values()])
 }
 
+/** Lists each HTTP worker once per consumer group, by the member that served it last. Other clients pass unchanged. */
+export function distinctWorkers(reported: readonly ConnectedClient[]): ConnectedClient[] {
+  const reports = new Map<string, ConnectedClient[]>()
+  for (const client of reported.filter(isWorker).sort((one, other) => other.silentMs - one.silentMs))
+    appendTo(reports, JSON.stringify([client.clientId, client.group]), client)
+  const workers = [...reports.values()].flatMap((all) => {
+    const byTopic = new Map(all.flatMap(({ subscriptions }) => subscriptions).map((one) => [one.topic, one]))
+    const connectedMs = Math.max(...all.map((one) => one.connectedMs))
+    return all.slice(-1).map((latest) => ({ ...latest, connectedMs, subscriptions: [...byTopic.values()] }))
+  })
+  return [...reported.filter((client) => !isWorker(client)), ...workers]
+}
+
+function isWorker({ protocol }: ConnectedClient): boolean {
+  return protocol === 'http'
+}
+
+/** Whether the client uses RocketMQ's consumer groups and filters, as HTTP workers do too. */
 export function isRocketMqClient({ protocol = 'grpc' }: ConnectedClient): boolean {
-  return protocol === 'grpc' || protocol === 'remoting'
+  return protocol === 'grpc' || protocol === 'remoting' || protocol === 'http'
 }
 
 export function omittedCount({ omitted }: Pick<ClientList, 'omitted'>): number {
@@ -72,7 +93,7 @@ export function subscriptionWarnings(clients: readonly ConnectedClient[]): strin
 /** `subscriptionWarnings` with their codes, for `status`. */
 export function subscriptionProblems(clients: readonly ConnectedClient[]): Problem[] {
   const groups = new Map<string, Map<string, string[]>>()
-  for (const client of clients) {
+  for (const client of withoutAgreeingWorkers(clients)) {
     // A JMS selector leaves the other messages to the other consumers.
     if (client.group === '' || !isRocketMqClient(client)) continue
     const clientsByText = groups.get(client.group) ?? new Map<string, string[]>()
@@ -88,6 +109,21 @@ export function subscriptionProblems(clients: readonly ConnectedClient[]): Probl
     warnings.push({ code: 'subscriptions-differ', consumerGroup: group, text })
   }
   return warnings
+}
+
+/** An HTTP worker states one topic at a time, so only another filter on the same topic shows a difference. */
+function withoutAgreeingWorkers(clients: readonly ConnectedClient[]): readonly ConnectedClient[] {
+  if (!clients.some(isWorker)) return clients
+  const current = clients.filter((client) => !isWorker(client) || client.silentMs < WORKER_FILTER_MS)
+  const filters = new Map<string, Set<string>>()
+  const filtersOf = (group: string, topic: string): Set<string> =>
+    getOrAdd(filters, `${group}\0${topic}`, () => new Set())
+  for (const { group, subscriptions } of current)
+    for (const { topic, expression } of subscriptions) filtersOf(group, topic).add(expression || '*')
+  return current.filter(
+    (client) =>
+      !isWorker(client) || client.subscriptions.some(({ topic }) => filtersOf(client.group, topic).size > 1),
+  )
 }
 
 function more(ids: readonly string[]): string {

@@ -145,5 +145,6 @@ function withSignal(context: CallContext, aborter: Aborter): CallContext {
     isTls: context.isTls === true,
     clientCertificate: context.clientCertificate,
     ...(context.connection && { connection: context.connection }),
+    ...(context.onAuthorized && { onAuthorized: context.onAuthorized }),
   }
 }

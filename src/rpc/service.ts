@@ -88,6 +88,18 @@ export interface CallContext {
    * No client can set it.
    */
   readonly forwarded?: ForwardedCaller
+  /**
+   * For a caller in this process: the method reports that access control has allowed a receive or a unary call to the
+   * leader. The client id is the owned one, and the names in `request` include the namespace.
+   */
+  readonly onAuthorized?: (
+    caller: {
+      readonly clientId: string
+      readonly userAgent: string
+      readonly principal?: { readonly name: string }
+    },
+    request: Buffer,
+  ) => void
 }
 
 /**

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { runCli, tryCli } from '../../harness/clients/cli.ts'
 import { setSecurity } from '../../harness/clients/security.ts'
 import { Group } from '../../harness/group.ts'
 import { freePort } from '../../harness/ports.ts'
@@ -88,6 +89,34 @@ describe('an open member', () => {
     expect(all.slice(0, -1)).toMatchObject(messages)
   })
 
+  test('a group that a receive creates on a FIFO topic keeps the order, and waiting uses no attempt', async () => {
+    await group.member(1).admin.createTopic('steps', 1, MessageType.FIFO)
+    await post('steps/batch', { messages: ['1', '2', '3'].map((body) => ({ body, messageGroup: 'm' })) })
+    const next = async (wait: number) => (await post(`steps/groups/new/receive?max=2&wait=${wait}`)).messages
+    const [first, second] = await next(20)
+    expect(await next(0)).toEqual([])
+    await post('steps/groups/new/extend', { receipts: [first.receipt, second.receipt], invisible: 0 })
+    expect(await next(20)).toMatchObject([
+      { body: '1', attempt: 2 },
+      { body: '2', attempt: 1 },
+    ])
+  })
+
+  test('a busy worker is in the diagnosis and the metrics, under the names of its namespace', async () => {
+    const headers = { 'x-mq-namespace': 'ns', 'x-mq-worker': 'w1' }
+    await post('jobs/batch', { messages: [{ body: '1' }] }, headers)
+    const [{ receipt }] = (await post('jobs/groups/busy/receive', '', headers)).messages
+    await post('jobs/groups/busy/extend', { receipts: [receipt], invisible: 0 }, headers)
+    await post('jobs/groups/busy/receive', '', headers)
+    const why = await tryCli(['group', 'why', 'ns%busy', '--json', '--endpoints', group.endpoints[0]])
+    expect(JSON.parse(why.stdout).findings).toMatchObject([
+      { cause: 'failing', message: { holder: 'w1<http>' } },
+    ])
+    expect(await (await fetch(`http://${metrics}/metrics`)).text()).toMatch(
+      /^rocketmq_consumer_connections.*"ns%busy".*protocol_type="http".* 1$/m,
+    )
+  })
+
   test('the largest binary body passes as base64, in a namespace', async () => {
     const bodyBase64 = Buffer.alloc(MESSAGE_BODY_BYTES_MAX, 0xfe).toString('base64')
     await post('large/batch', { messages: [{ bodyBase64 }] }, { 'x-mq-namespace': 'ns' })
@@ -114,13 +143,15 @@ describe('a secured member', () => {
   const user = newCredentials('app')
   const login = ['--user', `app:${user.secretKey}`]
   let folder: string
+  let root: typeof user
   let group: Group
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'dledger-http-'))
     const { credentials, member } = generateAuth(folder)
+    root = credentials
     group = await Group.start({ count: 1, config: member, user: credentials })
     setSecurity(group.member(1).endpoint, { credentials })
-    await createUser(group.member(1).endpoint, user, ['Topic:own'])
+    await createUser(group.member(1).endpoint, user, ['Topic:own', 'Group:mine'])
     await eventually(() => group.createTopic('own'))
   })
   afterAll(async () => {
@@ -133,6 +164,18 @@ describe('a secured member', () => {
     const common = ['-sSk', '--noproxy', '*', '-w', '%{http_code}', '-d', '{"receipts":["x"]}']
     return (await promisify(execFile)('curl', [...common, ...args, url])).stdout
   }
+
+  test('only an authorized worker is listed, under its user', async () => {
+    await curl('https', 'own/messages', ...login)
+    const urls = ['mine', 'other'].map(
+      (name) => `https://${group.endpoints[0]}/v1/topics/own/groups/${name}/receive`,
+    )
+    await promisify(execFile)('curl', ['-sSk', '--noproxy', '*', '-X', 'POST', ...login, ...urls])
+    const list = ['client', 'list', '--protocol', 'http', '--json', '--endpoints', group.endpoints[0]]
+    expect(JSON.parse(await runCli(list, { user: root })).clients).toMatchObject([
+      { clientId: 'app/127.0.0.1<http>', group: 'mine', language: 'curl', subscriptions: [{ topic: 'own' }] },
+    ])
+  })
 
   test.each(['--http2', '--http1.1', '--no-alpn'])('curl %s has the rights of its user', async (version) => {
     expect(await curl('https', 'own/messages', version, ...login)).toMatch(/messageId.*\n200$/)

@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../errors.ts'
 
-/** Ends the ids that a user's HTTP requests share. They stand for no process, so they have no liveness and are not listed. */
+/** Ends the ids of HTTP requests. Several processes can share one, so it has no liveness. */
 export const HTTP_CLIENT_ID = '<http>'
 /** The id of sends whose message ids are idempotency keys. */
 export const KEYED_CLIENT_ID: string = `<keyed>${HTTP_CLIENT_ID}`

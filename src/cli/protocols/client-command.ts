@@ -56,6 +56,7 @@ export function addClientCommand(program: Command): void {
       new Option('--protocol <PROTOCOL>', 'list only clients of this protocol').choices([
         'grpc',
         'remoting',
+        'http',
         'mqtt',
         'amqp',
       ]),

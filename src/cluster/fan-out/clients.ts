@@ -8,7 +8,7 @@ import type {
   VerifyMessageRequest,
   VerifyMessageResponse,
 } from '../../rpc/generated/clients-types.ts'
-import { isListed, isRocketMqClient, subscriptionWarnings } from '../../admin/client-list.ts'
+import { distinctWorkers, isListed, isRocketMqClient, subscriptionWarnings } from '../../admin/client-list.ts'
 import {
   answersOf,
   coverageOf,
@@ -26,8 +26,10 @@ export async function listClients(cluster: GroupClients, request: ListClientsReq
     on.clients('List', { ...request, brokerGroups: [] }),
   )
   const { parts } = answers
-  const clients: ConnectedClient[] = parts.flatMap(({ group, value }) =>
-    value.clients.map((one) => ({ ...one, brokerGroup: one.brokerGroup ?? group })),
+  const clients: ConnectedClient[] = distinctWorkers(
+    parts.flatMap(({ group, value }) =>
+      value.clients.map((one) => ({ ...one, brokerGroup: one.brokerGroup ?? group })),
+    ),
   )
   clients.sort((one, other) => (one.clientId < other.clientId ? -1 : 1))
   // A filtered list lacks the members of a consumer group that subscribe to something else.

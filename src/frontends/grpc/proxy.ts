@@ -291,6 +291,7 @@ export class Proxy {
       let deadline: Deadline | undefined
       try {
         const caller = this.#access.identify(context)
+        context.onAuthorized?.(caller, request)
         if (method === 'heartbeat') this.#recordHeartbeat(caller)
         const localReply = answerHere && this.#replyHere(answerHere, caller, request)
         if (localReply !== undefined) return localReply

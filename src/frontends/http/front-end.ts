@@ -3,15 +3,22 @@ import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'
 import type { HttpService } from '../../rpc/service.ts'
 import { grpcPathOf } from './routes.ts'
+import { HttpWorkers } from './workers.ts'
 
-export function restFrontEnd({ clock, requests }: Pick<Core, 'clock' | 'requests'>): FrontEnd {
+export function restFrontEnd({
+  clock,
+  requests,
+  ownId,
+}: Pick<Core, 'clock' | 'requests' | 'ownId'>): FrontEnd {
+  const workers = new HttpWorkers(ownId, clock)
   return {
-    clients: null,
+    clients: workers,
     http: (methods) => {
       let loaded: HttpService['handle'] | undefined
       const load: HttpService['handle'] = async (request, body) => {
         const { restHandler } = await import('./handler.ts')
-        loaded ??= restHandler(methods, requests, clock)
+        const { trackWorkers } = await import('./tracked-methods.ts')
+        loaded ??= restHandler(trackWorkers(methods, workers), requests, clock)
         return loaded(request, body)
       }
       return { pathOf: grpcPathOf, handle: (request, body) => (loaded ?? load)(request, body) }

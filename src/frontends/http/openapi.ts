@@ -57,7 +57,15 @@ const PRODUCER = [
 ]
 const CONSUMER = [
   ...parametersOf('path', TOPIC.extend({ group: z.string().min(1) })),
-  ...parametersOf('header', NAMESPACE),
+  ...parametersOf(
+    'header',
+    NAMESPACE.extend({
+      'x-mq-worker': z
+        .string()
+        .optional()
+        .describe('Names the worker in client lists. Default: its IP address.'),
+    }),
+  ),
 ]
 const RAW = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } }
 

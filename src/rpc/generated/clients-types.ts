@@ -73,7 +73,7 @@ export interface ConnectedClient {
   readonly liteTopicCount: number
   /** Only from a group that has joined a cluster. */
   readonly brokerGroup?: string
-  /** grpc, remoting, mqtt or amqp. A classic client is listed once as a producer and once for each of its consumer groups. */
+  /** grpc, remoting, http, mqtt or amqp. A classic client is listed once as a producer and once for each of its consumer groups. */
   readonly protocol?: string
   /** Only with AMQP: the id of the connection in dledger.v1.Amqp and in traces. */
   readonly connectionId?: number

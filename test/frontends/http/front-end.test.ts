@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
+import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
 import { statusOf } from '../../../src/frontends/grpc/status.ts'
@@ -32,7 +33,7 @@ const receiving = (handle: ServerStreamMethod): Method => ({
   handle,
 })
 const serviceOf = (...methods: Method[]) =>
-  restFrontEnd({ clock, requests: new RequestMeter() }).http?.(methods)
+  restFrontEnd({ clock, requests: new RequestMeter(), ownId: nodeId(1) }).http?.(methods)
 
 test('the published OpenAPI file is up to date', () => {
   expect(textOf(REFERENCE_PATH), 'run: npm run generate').toBe(withCurrentTables())

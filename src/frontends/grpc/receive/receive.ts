@@ -56,6 +56,7 @@ export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
     let head: CallHead | undefined
     try {
       const caller = options.access.identify(context)
+      context.onAuthorized?.(caller, request)
       const decoded = receiveRequests.decode(request)
       head = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, decoded))
       head = options.access.confine(head, caller, request)

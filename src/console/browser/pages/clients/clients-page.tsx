@@ -32,6 +32,7 @@ const TOPICS_SHOWN_MAX = 3
 const PROTOCOLS: Readonly<Record<string, string>> = {
   grpc: 'gRPC',
   remoting: 'Remoting',
+  http: 'HTTP',
   mqtt: 'MQTT',
   amqp: 'AMQP',
 }

@@ -12,7 +12,7 @@ const CLIENTS = z.object({
   group: NAME.default(''),
   topic: NAME.default(''),
   role: choice(['all', 'producer', 'consumer']),
-  protocol: choice(['all', 'grpc', 'remoting', 'mqtt', 'amqp']),
+  protocol: choice(['all', 'grpc', 'remoting', 'http', 'mqtt', 'amqp']),
 })
 
 const KEYS: Record<z.output<typeof CLIENTS>['sort'], SortKey<ConnectedClient>> = {

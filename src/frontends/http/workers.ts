@@ -1,0 +1,188 @@
+/**
+ * The HTTP workers that this member has served. A worker has no session, so it counts while it has a request open, while
+ * it may hold messages, and briefly after.
+ */
+import type { LocalClients } from '../../admin/client-admin.ts'
+import { distinctWorkers } from '../../admin/client-list.ts'
+import { Holdings, overShare, type Owner } from '../../base/access/fair-share.ts'
+import { crc32 } from '../../base/crc32.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { GROUP_NAME_LENGTH_MAX, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
+import type { Clock } from '../../base/ports.ts'
+import type { ClientSubscription, ConnectedClient } from '../../rpc/generated/clients-types.ts'
+
+/** A worker counts once for each consumer group and topic. Further workers are served, but not listed. */
+export const HTTP_WORKERS_MAX = 4_096
+export const WORKER_LINGER_MS = 30_000
+/** A full table is searched for expired workers at most this often. */
+const SWEEP_EVERY_MS = 1_000
+const TEXT_LENGTH_MAX = 512
+
+/** An authorized request, with the names that the broker stores. */
+export interface WorkerRequest extends Owner {
+  readonly group: string
+  readonly topic: string
+  readonly address: string
+  readonly userAgent: string
+  /** Only a receive states a filter. */
+  readonly filter?: Omit<ClientSubscription, 'topic'>
+}
+
+/** The effect of a successful request on the receipts that its worker holds. */
+export interface ReceiptChange {
+  readonly ended: readonly string[]
+  readonly held: readonly string[]
+  readonly heldMs: number
+}
+
+/** Ends a request. A failed one has no change, and does not prolong the listing. */
+export type EndRequest = (change: ReceiptChange | undefined) => void
+
+interface Worker extends Owner, Pick<ConnectedClient, 'group' | 'address' | 'language' | 'version'> {
+  readonly firstMono: number
+  /** The deadlines of the latest receipts, by checksum. A receipt that another member acknowledges stays until its deadline. */
+  readonly receipts: Map<number, number>
+  subscriptions: readonly ClientSubscription[]
+  openRequests: number
+  heardMono: number
+  /** The end of the last successful request, or the deadline of a receipt that `receipts` had no room for. */
+  activeMono: number
+}
+
+export class HttpWorkers implements LocalClients {
+  readonly type = 'local'
+  readonly #memberId: number
+  readonly #clock: Pick<Clock, 'mono'>
+  readonly #workers = new Map<string, Worker>()
+  readonly #holdings = new Holdings()
+  #sweptMono = Number.NEGATIVE_INFINITY
+
+  constructor(memberId: number, clock: Pick<Clock, 'mono'>) {
+    this.#memberId = memberId
+    this.#clock = clock
+  }
+
+  /** Returns `undefined` if the worker cannot be listed. */
+  begin(request: WorkerRequest): EndRequest | undefined {
+    const { clientId, group, topic, filter } = request
+    // The leader has yet to check the names.
+    if (group.length > GROUP_NAME_LENGTH_MAX || topic.length > TEXT_LENGTH_MAX) return undefined
+    const key = JSON.stringify([clientId, group, topic])
+    this.#expire(key)
+    const worker = this.#workers.get(key) ?? this.#add(key, request)
+    if (worker === undefined) return undefined
+    worker.openRequests++
+    if (filter !== undefined)
+      worker.subscriptions = [{ ...filter, topic, expression: prefixOf(filter.expression, TEXT_LENGTH_MAX) }]
+    return (change) => {
+      worker.openRequests--
+      worker.heardMono = this.#clock.mono()
+      if (change === undefined) this.#expire(key)
+      else record(worker, change)
+    }
+  }
+
+  list(): ConnectedClient[] {
+    this.#sweep()
+    const mono = this.#clock.mono()
+    return distinctWorkers(
+      Array.from(this.#workers.values(), (worker) => clientOf(worker, this.#memberId, mono)),
+    )
+  }
+
+  ids(): string[] {
+    return this.list().map(({ clientId }) => clientId)
+  }
+
+  readonly stack: LocalClients['stack'] = refuseCommand
+  readonly verify: LocalClients['verify'] = refuseCommand
+  readonly reconnect: LocalClients['reconnect'] = refuseCommand
+
+  #add(key: string, request: WorkerRequest): Worker | undefined {
+    const mono = this.#clock.mono()
+    if (!this.#hasRoom(request) && mono >= this.#sweptMono + SWEEP_EVERY_MS) this.#sweep()
+    if (!this.#hasRoom(request)) return undefined
+    const { user, clientId, group, address, userAgent } = request
+    const [, language = '', version = ''] = /^([\w.-]+)(?:\/([\w.-]+))?/.exec(prefixOf(userAgent, 64)) ?? []
+    const worker: Worker = {
+      user,
+      clientId,
+      group,
+      address,
+      language,
+      version,
+      firstMono: mono,
+      receipts: new Map(),
+      subscriptions: [],
+      openRequests: 0,
+      heardMono: mono,
+      activeMono: Number.NEGATIVE_INFINITY,
+    }
+    this.#workers.set(key, worker)
+    this.#holdings.add(worker, 1)
+    return worker
+  }
+
+  #hasRoom(owner: Owner): boolean {
+    return (
+      overShare({ capacity: HTTP_WORKERS_MAX, total: this.#workers.size }, owner, this.#holdings) ===
+      undefined
+    )
+  }
+
+  #sweep(): void {
+    this.#sweptMono = this.#clock.mono()
+    for (const key of this.#workers.keys()) this.#expire(key)
+  }
+
+  #expire(key: string): void {
+    const worker = this.#workers.get(key)
+    if (worker === undefined || worker.openRequests > 0) return
+    if (this.#clock.mono() < Math.max(worker.activeMono, ...worker.receipts.values()) + WORKER_LINGER_MS)
+      return
+    this.#workers.delete(key)
+    this.#holdings.add(worker, -1)
+  }
+}
+
+function record(worker: Worker, { ended, held, heldMs }: ReceiptChange): void {
+  const { receipts, heardMono } = worker
+  worker.activeMono = Math.max(worker.activeMono, heardMono)
+  for (const receipt of ended) receipts.delete(crc32(Buffer.from(receipt)))
+  for (const receipt of held) receipts.set(crc32(Buffer.from(receipt)), heardMono + heldMs)
+  for (const [oldest, deadline] of receipts) {
+    if (receipts.size <= RECEIVE_MESSAGES_MAX) return
+    receipts.delete(oldest)
+    worker.activeMono = Math.max(worker.activeMono, deadline)
+  }
+}
+
+function clientOf(worker: Worker, memberId: number, mono: number): ConnectedClient {
+  const { clientId, group, address, language, version, subscriptions } = worker
+  return {
+    clientId,
+    kind: 'simple',
+    protocol: 'http',
+    language,
+    version,
+    address,
+    hostname: '',
+    memberId,
+    group,
+    subscriptions,
+    topics: [],
+    connectedMs: Math.round(mono - worker.firstMono),
+    silentMs: worker.openRequests > 0 ? 0 : Math.round(mono - worker.heardMono),
+    liteTopics: [],
+    liteTopicCount: 0,
+  }
+}
+
+/** Copies the prefix, because a slice would keep the whole text in memory. */
+function prefixOf(text: string, length: number): string {
+  return text.length <= length ? text : Buffer.from(text.slice(0, length)).toString()
+}
+
+function refuseCommand(clientId: string): never {
+  throw new BrokerError('NOT_IMPLEMENTED', `client ${clientId} uses HTTP, which has no such request`)
+}
