@@ -57,6 +57,7 @@ export function receiveMethod(options: ReceiveOptions): ServerStreamMethod {
   return async (context, request) => {
     try {
       const caller = options.access.identify(context)
+      context.onAuthorized?.(caller, request)
       const decoded = receiveRequests.decode(request)
       const unconfined = headOf(caller, 'receiveMessage', requestKeyOf(options, caller, decoded))
       const head = options.access.confine(unconfined, caller, request)
