@@ -14,11 +14,17 @@ export interface Override {
   readonly origin: string
 }
 
-/** Variables of the CLI, of the systemd units and of the development tools. */
-const OTHER_VARIABLES =
-  'ENDPOINTS TIMEOUT DEBUG ACCESS_KEY SECRET_KEY CA PROFILE CONTEXT CONTEXTS_FILE RESULT_FILE CLI NODES PROGRAM MUTANT MUTANT_TESTS RUN_MAKER CHROMIUM SCREENSHOTS'
-    .split(' ')
-    .map((name) => VARIABLE_PREFIX + name)
+/** Every variable that overrides no key. test/config/environment.test.ts compares the list with the sources. */
+const OTHER_VARIABLES = [
+  // The CLI.
+  'ENDPOINTS TIMEOUT DEBUG ACCESS_KEY SECRET_KEY CA PROFILE CONTEXT CONTEXTS_FILE SSH S3_CONFIG BACKUP_KEY_FILE',
+  // The systemd units and the partition scripts.
+  'RESULT_FILE CLI NODES HEAL_AFTER',
+  // The development tools.
+  'PROGRAM MUTANT MUTANT_TESTS RUN_MAKER CHROMIUM SCREENSHOTS LAB_ROOT GUEST_TOOLS CONTAINER_ROOTS CONTAINER_TOOLS',
+]
+  .flatMap((names) => names.split(' '))
+  .map((name) => VARIABLE_PREFIX + name)
 
 /** Kubernetes injects these for every service whose name starts with `dledger`, and `*_PORT` with a URL. */
 const SERVICE_LINK = /_SERVICE_HOST$|_SERVICE_PORT(?:_|$)|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_|$)/
