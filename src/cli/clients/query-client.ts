@@ -9,6 +9,7 @@ import type {
 } from '../../rpc/generated/query-types.ts'
 import { countText, durationText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
 import { emptyText } from './cluster-scope.ts'
 import { scopedCallerOf } from './service-calls.ts'
 
@@ -33,7 +34,7 @@ export function missingText(
   { waiting, waitingUnseen }: Pick<MessagesResponse, 'waiting' | 'waitingUnseen'>,
   nowMs: number,
 ): string {
-  if (waiting !== null) return waitingText(waiting, nowMs)
+  if (waiting !== null) return escapeLineBreaks(waitingText(waiting, nowMs))
   if (waitingUnseen === 0) return emptyText(`There is no message with id ${id}.`)
   const unseen = countText(waitingUnseen, 'message')
   return `No queue has a message with id ${id}. It may be pending: the search reached its limit and skipped ${unseen}.`

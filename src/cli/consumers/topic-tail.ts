@@ -13,7 +13,7 @@ import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/c
 import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { countText } from '../../ops/format.ts'
-import { dim, note, writeText } from '../output/terminal.ts'
+import { dim, escapeCell, note, writeText } from '../output/terminal.ts'
 import { type Poll, TopicFollower } from './topic-follower.ts'
 
 const POLL_MS = 250
@@ -96,8 +96,11 @@ async function* follow(follower: TopicFollower, first: Poll): AsyncGenerator<Sto
   }
 }
 
-function lineOf(message: StoredMessage): string {
+/** What `topic tail` prints for a message. */
+export function lineOf(message: StoredMessage): string {
   const { storedMs, tag, keys } = message
   const labels = [...(tag ? [`tag=${tag}`] : []), ...keys.map((key) => `key=${key}`)]
-  return `${dim([timeText(storedMs), placeText(message), ...labels].join(' '))} ${bodyLine(message)}`
+  return escapeCell(
+    `${dim([timeText(storedMs), placeText(message), ...labels].join(' '))} ${bodyLine(message)}`,
+  )
 }

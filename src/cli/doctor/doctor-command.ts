@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { EXIT } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
+import { indentFurtherLines } from '../output/control-characters.ts'
 import { note, say } from '../output/terminal.ts'
 import { locatePages } from '../../ops/program-path.ts'
 import { type Finding, worstLevel, type Level } from '../../ops/doctor/finding.ts'
@@ -58,7 +59,7 @@ function findingsText(findings: readonly Finding[]): string {
   const total = (level: Level): string =>
     countText(findings.filter((one) => one.level === level).length, level)
   return [
-    ...lines,
+    ...lines.map(indentFurtherLines),
     '',
     `${countText(findings.length, 'check')}: ${total('failure')}, ${total('warning')}`,
   ].join('\n')

@@ -9,8 +9,8 @@ import { note, shownText } from '../output/terminal.ts'
 /** For a command without `--yes`. A refusal fails the command. Throws `UsageError` without a terminal. */
 export async function confirmDeletion(what: string): Promise<boolean> {
   if (!process.stdin.isTTY)
-    throw new UsageError(`this deletes ${what}: add --yes to confirm without a terminal`)
-  if (await isConfirmed(`Delete ${what}?`, process.stdin, process.stderr)) return true
+    throw new UsageError(`this deletes ${escapeLineBreaks(what)}: add --yes to confirm without a terminal`)
+  if (await isConfirmed(`Delete ${escapeLineBreaks(what)}?`, process.stdin, process.stderr)) return true
   process.exitCode = EXIT.failed
   note('Nothing was deleted.')
   return false

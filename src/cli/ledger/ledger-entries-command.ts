@@ -19,6 +19,7 @@ import { inBatches, openInput } from '../input/byte-input.ts'
 import { readAll, readLines } from '../../ops/byte-input.ts'
 import { timeOption } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
+import { indentFurtherLines } from '../output/control-characters.ts'
 import { dim, note, say, writeBytes } from '../output/terminal.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 
@@ -154,7 +155,7 @@ function withByteOutput(command: Command): Command {
 }
 
 function textOf({ index, appendedAtMs, body }: LedgerEntry): string {
-  return `${dim(`${index} ${new Date(appendedAtMs).toISOString()}`)} ${Buffer.from(body).toString()}`
+  return `${dim(`${index} ${new Date(appendedAtMs).toISOString()}`)} ${indentFurtherLines(Buffer.from(body).toString())}`
 }
 
 /** The body as text, or in base64 when it is none. */

@@ -7,7 +7,7 @@ import { NAME_PROPERTY } from '../../broker/api/mqtt.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
 import { withGroupHint, withTopicHint, openAdmin } from '../clients/admin-calls.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
-import { escapeLineBreaks } from '../output/control-characters.ts'
+import { escapeLineBreaks, indentFurtherLines } from '../output/control-characters.ts'
 import { durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
@@ -109,14 +109,16 @@ export function deliveryText(delivery: Delivery): string {
     ...(brokerGroup === undefined ? [] : [`broker group ${brokerGroup}`]),
     ...(tag === '' ? [] : [`tag ${tag}`]),
     ...(keys.length === 0 ? [] : [`key ${keys.join(' ')}`]),
-    ...(mqttName === undefined ? [] : [`MQTT name ${escapeLineBreaks(mqttName)}`]),
+    ...(mqttName === undefined ? [] : [`MQTT name ${mqttName}`]),
     ...(bornMs === 0 ? [] : [`sent ${durationText(Math.max(0, Date.now() - bornMs))} ago`]),
     ...(attempt > 1 ? [`attempt ${attempt}`] : []),
   ]
   const text = bodyText(delivery.body)
   const shown =
     text.length > BODY_TEXT_MAX ? `${text.slice(0, BODY_TEXT_MAX)}... (${text.length} characters)` : text
-  return `${bold(`queue ${queueId} offset ${offset}`)}${facts.length === 0 ? '' : `, ${facts.join(', ')}`}\n${shown}`
+  // The first line is indented only if it imitates a heading.
+  const body = indentFurtherLines(shown).replace(/^queue \d+ offset/, '  $&')
+  return `${bold(`queue ${queueId} offset ${offset}`)}${facts.length === 0 ? '' : `, ${escapeLineBreaks(facts.join(', '))}`}\n${body}`
 }
 
 function deliveryJson(delivery: Delivery): string {

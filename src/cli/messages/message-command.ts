@@ -23,6 +23,7 @@ import {
   wrong,
 } from '../clients/query-client.ts'
 import { countText } from '../../ops/format.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
@@ -235,7 +236,7 @@ export function traceText({
   unloggedReaders,
 }: NamedTrace): string {
   if (message === null) return 'There is no such message.'
-  const head = `Message ${message.messageId} was stored ${timeText(message.storedMs)} at ${placeText(message)}.`
+  const head = `Message ${escapeLineBreaks(message.messageId)} was stored ${timeText(message.storedMs)} at ${placeText(message)}.`
   const stands = tableText(
     [
       { head: 'GROUP', worth: 9, cell: ({ group }) => displayName(group) },

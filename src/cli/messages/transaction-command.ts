@@ -12,6 +12,7 @@ import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { bytesText, durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 
@@ -113,8 +114,7 @@ export function detailText(detail: TransactionDetail): string {
   for (const [name, value] of Object.entries(properties)) lines.push(`Property     ${name} = ${value}`)
   const isText = bodyEncoding !== 'GZIP'
   lines.push(`Body         ${bytesText(body.byteLength)}${isText ? '' : ', compressed by its producer'}`)
-  if (isText) lines.push('', Buffer.from(body).toString())
-  return lines.join('\n')
+  return [...lines.map(escapeLineBreaks), ...(isText ? ['', Buffer.from(body).toString()] : [])].join('\n')
 }
 
 async function end(

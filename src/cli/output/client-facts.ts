@@ -22,11 +22,6 @@ export function count<Row>(head: string, worth: number, of: (row: Row) => number
   return { head, worth, right: true, cell: (row) => String(of(row)) }
 }
 
-/** Line breaks are escaped in a pipe too, so that a client cannot add a row. */
 export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string {
-  const escaped = columns.map((column) => ({
-    ...column,
-    cell: (row: Row) => escapeLineBreaks(column.cell(row)),
-  }))
-  return tableText(escaped, rows, terminalWidth())
+  return tableText(columns, rows, terminalWidth())
 }

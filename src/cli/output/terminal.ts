@@ -4,9 +4,10 @@
  */
 import { randomInt } from 'node:crypto'
 import { withDisplayNames } from '../../base/text/display-names.ts'
+import { withoutSecrets } from '../../base/text/secret-text.ts'
 import { isJournalConnected, withPriority } from '../../observe/systemd-journal.ts'
 import { locatePages } from '../../ops/program-path.ts'
-import { escapeControls, escapeLineBreaks } from './control-characters.ts'
+import { escapeControls, escapeLineBreaks, indentFurtherLines } from './control-characters.ts'
 
 /** The part of `process.stdout` and `process.stderr` that output needs. */
 export interface OutputStream {
@@ -81,9 +82,13 @@ export function say(text: string): void {
 
 /** Writes notes that are not the answer to standard error. In the journal, errors and warnings get their priority. */
 export function note(sentence: string): void {
-  const text = locatePages(displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence))
+  const text = withoutSecrets(
+    locatePages(displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence)),
+  )
   const level = text.startsWith('error:') ? 'error' : /^warning:/i.test(text) ? 'warn' : 'info'
-  writeText(process.stderr, `${isJournalConnected() ? withPriority(level, text) : text}\n`)
+  // A warning of a member may quote a client.
+  const shown = level === 'warn' ? indentFurtherLines(text) : text
+  writeText(process.stderr, `${isJournalConnected() ? withPriority(level, shown) : shown}\n`)
 }
 
 /** Writes text, with control characters escaped if the stream is a terminal. */
@@ -114,7 +119,7 @@ export function eraseTransient(): void {
   transientOn = undefined
 }
 
-/** Escapes a table cell for a terminal, so that its width is final and it stays on one line. Keeps our styles. */
+/** Escapes a table cell or another value, so that its width is final and it stays on one line, in a pipe too. Keeps our styles. */
 export function escapeCell(text: string): string {
   return escapeLineBreaks(text).split(TRUSTED_CSI).map(escapeControls).join(TRUSTED_CSI)
 }

@@ -42,7 +42,7 @@ export function tableText<Row>(
   width?: number,
   noteOf: (row: Row) => RowNote | undefined = () => undefined,
 ): string {
-  const shown = fitting(width === undefined ? columns : columns.map(escaped), rows, width)
+  const shown = fitting(columns.map(escaped), rows, width)
   const grid = [
     shown.map((column) => column.head),
     ...rows.map((row) => shown.map((column) => shownText(column.cell(row))).slice(0, noteOf(row)?.from)),
@@ -85,7 +85,7 @@ function withNote<Row>(
   noteOf: (row: Row) => RowNote | undefined,
 ): string {
   const note = row === undefined ? undefined : noteOf(row)
-  return note === undefined ? line : `${line}  ${note.text}`
+  return note === undefined ? line : `${line}  ${escapeCell(note.text)}`
 }
 
 /** Leaves out the least worthy columns until the rest fits. */

@@ -175,7 +175,7 @@ async function stack(clientId: string, options: CommonOptions): Promise<void> {
 async function verify(clientId: string, options: VerifyOptions): Promise<void> {
   const { topic, queue, offset } = options
   const answer = await call(options, 'Verify', { clientId, topic, queueId: queue, offset })
-  say(options.json === true ? JSON.stringify({ clientId, ...answer }) : answerText(answer))
+  say(options.json === true ? JSON.stringify({ clientId, ...answer }) : escapeLineBreaks(answerText(answer)))
 }
 
 /** What `verify` says. */

@@ -1,5 +1,6 @@
 /** Shows what the judge found: for people the verdict first, then why, what to do and the members; or JSON. */
 import { bytesText, countText, durationText } from '../../ops/format.ts'
+import { escapeLineBreaks } from '../output/control-characters.ts'
 import { retentionLines } from '../output/retention-text.ts'
 import { lacksClassicFailover } from '../../health/status/classic-failover.ts'
 import {
@@ -49,7 +50,7 @@ export function sitesText(groups: readonly GroupVerdict[], paint: Paint): string
       const standby = lacksStandby
         ? ['The group has no standby (docs/operating/second-site.md).']
         : standbyLines(group, paint)
-      return [...verdictLines(group, paint), ...standby].join('\n')
+      return [...verdictLines(group, paint), ...standby].map(escapeLineBreaks).join('\n')
     })
     .join('\n\n')
 }
@@ -83,9 +84,11 @@ function verdictLines(group: GroupVerdict, paint: Paint): string[] {
 
 function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
   return [
-    ...verdictLines(group, paint),
-    ...labelled('note', [...group.securityNotes, ...failoverNotes(group.members)]),
-    ...standbyLines(group, paint),
+    ...[
+      ...verdictLines(group, paint),
+      ...labelled('note', [...group.securityNotes, ...failoverNotes(group.members)]),
+      ...standbyLines(group, paint),
+    ].map(escapeLineBreaks),
     '',
     tableText(columnsOf(group.members), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,

@@ -1,9 +1,12 @@
 /** Describes the steps of a plan. No text holds a secret. */
 import { posix } from 'node:path'
 import { unreachable } from '../../../base/assert.ts'
+import { printableLines } from '../../../base/text/secret-text.ts'
 import { dataDirectoryOf } from '../../deployment/host-set.ts'
 import { FOUNDED_FILE } from '../founded-record.ts'
 import type { Step, Update } from './steps.ts'
+
+const LINE_END = /\r\n?|\n/
 
 export function stepText(step: Step): string {
   switch (step.type) {
@@ -67,11 +70,12 @@ function updateText({ files, program, restarts, enables, interrupts }: Update): 
   ].join('; ')
 }
 
+/** Compares the lines as they are written, and returns them without their secrets. */
 export function linesOnlyIn(text: string, other: string): string[] {
-  const unmatched = other.split('\n')
-  return text.split('\n').filter((line) => {
-    const at = unmatched.indexOf(line)
+  const [lines, unmatched] = [text.split(LINE_END), other.split(LINE_END)]
+  return printableLines(lines).filter((printable, index) => {
+    const at = unmatched.indexOf(lines[index] ?? '')
     if (at >= 0) unmatched.splice(at, 1)
-    return at < 0 && line !== ''
+    return at < 0 && printable !== ''
   })
 }
