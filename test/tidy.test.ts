@@ -54,7 +54,7 @@ const LAYERS: Layers = {
   load: ['base', 'config', 'rpc'],
 
   routing: ['base', 'config', 'observe', 'raft', 'dledger', ...BROKER],
-  backup: ['base', 'store', 'rpc', 'dledger', ...BROKER],
+  backup: ['base', 'config', 'store', 'rpc', 'dledger', ...BROKER],
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'routing'],
   health: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
   cluster: ['base', 'config', 'rpc', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
@@ -317,6 +317,13 @@ describe('the import graph', () => {
 describe('files', () => {
   test('pure files reach nothing outside', () => {
     expect(faultsOf((file, text) => (isPure(file) ? purityFaults(file, text) : []))).toEqual([])
+  })
+
+  test('only the reader of saved files parses YAML', () => {
+    const writing = /^import \{(?:\s*(?:type \w+|Document|stringify|visit|is[A-Z]\w+),?)+\s*\} from 'yaml'/gm
+    const parses = (text: string): boolean =>
+      /(?:from |import\(|require\()'yaml['/]/.test(text.replace(writing, ''))
+    expect(faultsOf((file, text) => (parses(text) ? [file] : []))).toEqual(['config/yaml-reader.ts'])
   })
 
   test('ops uses no terminal', () => {

@@ -1,19 +1,21 @@
 /** A ledger entry in the file of `site return` and `data export`. A reader of version 1 refuses a file that has such a line. */
 import { z } from 'zod'
 import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
+import { checkedValue } from '../config/config-errors.ts'
+import { flag, formatVersion, integer } from '../config/value-types.ts'
 
 export const ENTRY_VERSION = 2
 const PREVIEW_BYTES_MAX = 256
-const WHOLE = z.int().min(0)
+const WHOLE = integer(0, Number.MAX_SAFE_INTEGER)
 const PLACE = z.object({ index: WHOLE, appendedAtMs: WHOLE })
 const LINE = PLACE.extend({
-  version: z.literal(ENTRY_VERSION),
+  version: formatVersion(ENTRY_VERSION),
   group: z.string().min(1),
   ledger: z.string().min(1),
   /** The ledger's last entry that the cluster has too; zeros if none is known. Only later entries can be resent copies. */
   common: PLACE,
   /** The settings with which `produce --create` creates the ledger. */
-  retention: z.object({ entriesMax: WHOLE, bytesMax: WHOLE, ageMsMax: WHOLE, dropOldest: z.boolean() }),
+  retention: z.object({ entriesMax: WHOLE, bytesMax: WHOLE, ageMsMax: WHOLE, dropOldest: flag }),
   body: z.string(),
 })
 
@@ -48,7 +50,7 @@ export function entryLine(
 
 /** Throws an `Error` that names the invalid field. */
 export function entryOfLine(json: unknown): ExportedEntry {
-  const line = LINE.parse(json)
+  const line = checkedValue(LINE, json)
   const body = Buffer.from(line.body, 'base64')
   // Node's decoder ignores invalid characters.
   if (body.toString('base64') !== line.body) throw new Error('body: not base64')

@@ -4,25 +4,29 @@ import { BrokerError } from '../base/errors.ts'
 import { liteTopicOf, messageIdOf } from '../broker/api/messages.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
+import { checkedValue } from '../config/config-errors.ts'
+import { withoutNulls } from '../config/config-keys.ts'
+import { parseJson } from '../config/json-reader.ts'
+import { flag, formatVersion, integer } from '../config/value-types.ts'
 import { ENTRY_VERSION, type ExportedEntry, entryOfLine } from './exported-entry.ts'
 import type { SavedMessage } from './saved-topic.ts'
 
 const PREVIEW_BYTES_MAX = 256
-const WHOLE = z.number().int().nonnegative()
+const WHOLE = integer(0, Number.MAX_SAFE_INTEGER)
 const LINE = z.object({
-  version: z.literal(1),
+  version: formatVersion(1),
   group: z.string().min(1),
   topic: z.string().min(1),
   queueId: WHOLE,
   /** The half message of a transaction that was still open. */
-  undecided: z.boolean(),
+  undecided: flag,
   /** The settings with which `produce --create` creates the topic. */
   creation: z.object({ messageType: WHOLE, queueCount: WHOLE, destination: WHOLE }),
   /** Only from `data export`: every reader had finished the message. */
-  consumed: z.boolean().optional(),
+  consumed: flag.optional(),
   stored: z.string(),
 })
-const IS_ENTRY = z.object({ version: z.literal(ENTRY_VERSION) })
+const IS_ENTRY = z.object({ version: formatVersion(ENTRY_VERSION) })
 
 export type Origin = Omit<z.infer<typeof LINE>, 'version' | 'stored'>
 
@@ -54,30 +58,33 @@ export function exportedLine(origin: Origin & Marks, stored: Buffer): Uint8Array
 
 /** Throws BAD_REQUEST, with `source` as the name of the line. */
 export function parseExportedLine(text: string, source: string): Origin & SavedMessage {
-  return parsed(text, source, messageOfLine)
+  return parsed(text, source, 1, messageOfLine)
 }
 
 /** As `parseExportedLine`, for a line that may also be a ledger entry. */
-export function parseAnyLine(text: string, source: string): (Origin & SavedMessage) | ExportedEntry {
-  return parsed(text, source, (json) =>
+export function parseAnyLine(
+  text: string,
+  source: string,
+  firstLine = 1,
+): (Origin & SavedMessage) | ExportedEntry {
+  return parsed(text, source, firstLine, (json) =>
     IS_ENTRY.safeParse(json).success ? entryOfLine(json) : messageOfLine(json),
   )
 }
 
 function messageOfLine(json: unknown): Origin & SavedMessage {
-  const line = LINE.parse(json)
+  const line = checkedValue(LINE, withoutNulls(json))
   const stored = Buffer.from(line.stored, 'base64')
   requireWellFormed(stored, headerOf(stored))
   return { ...line, stored, liteTopic: liteTopicOf(stored), isPending: true }
 }
 
-function parsed<Line>(text: string, source: string, read: (json: unknown) => Line): Line {
+function parsed<Line>(text: string, source: string, firstLine: number, read: (json: unknown) => Line): Line {
   try {
-    return read(JSON.parse(text))
+    return read(parseJson(text, firstLine))
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause
-    const issue = cause instanceof z.ZodError ? cause.issues[0] : undefined
-    const reason = issue === undefined ? cause.message : `${issue.path.join('.')}: ${issue.message}`
+    const [reason] = cause.message.split('\n')
     throw new BrokerError('BAD_REQUEST', `${source} is not a message of "site return": ${reason}`, { cause })
   }
 }

@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { exposedFileWarning } from '../config/config-text.ts'
 import { resolveNames } from './options/name-arguments.ts'
 import { BrokerError } from '../base/errors.ts'
 import { networkFailureOf } from '../client/error-description.ts'
@@ -119,9 +120,8 @@ async function secureConnections(
 ): Promise<Remedy> {
   const settings = await selectContext(flags, process.env, process.cwd(), needsCluster(command))
   if (settings.notice !== undefined && process.stderr.isTTY) note(settings.notice)
-  if (settings.secretFile !== undefined) {
-    const { exposedFileWarning } = await import('../config/credentials-file.ts')
-    const warning = exposedFileWarning(settings.secretFile)
+  for (const file of [settings.secretFile, settings.tls?.keyPath]) {
+    const warning = file === undefined ? undefined : exposedFileWarning(file)
     if (warning !== undefined) note(`warning: ${warning}`)
   }
   if (settings.endpoints !== undefined) process.env['DLEDGER_ENDPOINTS'] = settings.endpoints

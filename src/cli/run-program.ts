@@ -1,5 +1,7 @@
 /** Runs a command line: wrong usage ends with 64, every error is a sentence without a stack. */
 import { type Command, CommanderError } from 'commander'
+import { withoutSecrets } from '../base/text/secret-text.ts'
+import { exposedFileWarnings } from './input/exposed-files.ts'
 import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from '../ops/exit-codes.ts'
 import { acceptChoicesInAnyCase } from './options/choice-option.ts'
@@ -10,13 +12,16 @@ import { devCommand, localizeExamples } from '../ops/program-path.ts'
 export async function runProgram(program: Command): Promise<unknown> {
   process.stdout.on('error', exitOnOutputError)
   program.exitOverride()
+  program.hook('preAction', (_program, command) => {
+    for (const warning of exposedFileWarnings(command, process.env)) note(`warning: ${warning}`)
+  })
   for (const command of allCommands(program)) {
     acceptChoicesInAnyCase(command)
     command
       .exitOverride()
       .configureOutput({
         writeOut: (text) => writeText(process.stdout, localizeExamples(text)),
-        writeErr: (text) => writeText(process.stderr, localizeExamples(text)),
+        writeErr: (text) => writeText(process.stderr, withoutSecrets(localizeExamples(text))),
       })
       .showHelpAfterError(`(${helpHint(command)})`)
       .helpOption('-h, --help', 'show this help')

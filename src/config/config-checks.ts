@@ -2,8 +2,8 @@
 import { mebibytes, memoryFault } from '../base/memory/memory-plan.ts'
 import { accessSync, constants, statSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
+import { exposedFileWarning } from './config-text.ts'
 import { type AuthConfig, type BrokerConfig, isWildcard, type TlsFiles } from './config.ts'
-import { exposedFileWarning } from './credentials-file.ts'
 
 /** A sentence for each setting that is probably wrong, although the member starts with it. */
 export function configWarnings({ members, raft, remoting }: BrokerConfig): string[] {

@@ -4,15 +4,15 @@
  * the value and what was expected. Relative paths are resolved against the directory of the file.
  */
 import { dirname, resolve } from 'node:path'
-import { parseDocument, stringify } from 'yaml'
+import { stringify } from 'yaml'
 import type { z } from 'zod'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
 import { type Translation, translateBrokerConf } from './broker-conf.ts'
 import { usesDLegerGroup } from './broker-conf-group.ts'
 import type { BrokerConfig, NamesrvConfig } from './config.ts'
 import { configErrorText } from './config-errors.ts'
-import { configKeys, valueAt, withValueAt } from './config-keys.ts'
+import { configKeys, valueAt, withNestedKeys, withValueAt } from './config-keys.ts'
 import { brokerSchema, namesrvSchema } from './config-schema.ts'
 import { readConfigText } from './config-text.ts'
 import {
@@ -27,17 +27,10 @@ import { resolveAmqp } from './amqp-schema.ts'
 import { resolveMqtt } from './mqtt-schema.ts'
 import { isProperties } from './properties.ts'
 import { resolveRemoting } from './remoting-schema.ts'
+import { parseYaml } from './yaml-reader.ts'
 
-const YAML_FAULTS = new Map([
-  ['BAD_INDENT', 'wrong indentation or an unclosed bracket'],
-  ['BAD_DQ_ESCAPE', 'an invalid escape sequence in double quotes'],
-  ['BAD_SCALAR_START', 'an unquoted value that starts with a reserved character'],
-  ['BLOCK_AS_IMPLICIT_KEY', 'wrong indentation or an unquoted value with ": "'],
-  ['MISSING_CHAR', 'a missing quote, bracket, comma, colon or space'],
-  ['MULTILINE_IMPLICIT_KEY', 'a key without ": "'],
-  ['MULTIPLE_DOCS', 'a second document'],
-  ['TAB_AS_INDENT', 'a tab as indentation'],
-])
+/** Without keys, these sections would silently leave a server open, so they are refused. */
+const SECURITY_SECTIONS = ['auth', 'tls', 'peerTls']
 
 /** The sources of values other than the file. */
 export interface ConfigSources {
@@ -94,9 +87,7 @@ export function resolveBrokerConfig(
   const translation: Translation = isBrokerConf
     ? translateBrokerConf(text, file, env)
     : { overrides: [], warnings: () => [] }
-  const input = isBrokerConf
-    ? {}
-    : ['remoting', 'mqtt', 'amqp'].reduce(withEmptySection, parseYaml(text, file))
+  const input = isBrokerConf ? {} : parseKeys(brokerSchema, text, file)
   const path = ['nameServers']
   // As in RocketMQ, NAMESRV_ADDR is only a default.
   const fallback = valueAt(input, path) === undefined ? env['NAMESRV_ADDR'] : undefined
@@ -173,7 +164,13 @@ export function resolveNamesrvConfig(
   { env }: ConfigSources,
 ): Loaded<NamesrvConfig> {
   const overrides = environmentOverrides(configKeys(namesrvSchema), env)
-  const { values, warnings } = validate(namesrvSchema, parseYaml(text, file), overrides, file, env)
+  const { values, warnings } = validate(
+    namesrvSchema,
+    parseKeys(namesrvSchema, text, file),
+    overrides,
+    file,
+    env,
+  )
   return {
     config: { ...values, logFile: values.logFile },
     values,
@@ -205,30 +202,25 @@ function withMemoryDefaults(
   return { ...values, memory: { limitBytes }, clients }
 }
 
-/** A line such as `remoting:` without keys is null in YAML. It enables the protocol with its defaults. */
+/** A line such as `remoting:` without keys is null in YAML. The section gets its defaults, which enables a protocol. */
 function withEmptySection(input: unknown, key: string): unknown {
   return valueAt(input, [key]) === null ? withValueAt(input, [key], {}) : input
 }
 
-/** The parser's own messages quote the file, which may be a file of secrets given by mistake. Only positions are kept. */
-function parseYaml(text: string, file: string): unknown {
-  const invalid = (fault: string): BrokerError => {
+function parseKeys(schema: z.ZodType, text: string, file: string): unknown {
+  const sections = configKeys(schema)
+    .flatMap(({ path }) => (path.length > 1 ? path.slice(0, 1) : []))
+    .filter((name) => !SECURITY_SECTIONS.includes(name))
+  let written: unknown
+  try {
+    written = parseYaml(text, { textKeys: ['cluster', 'group'] }) ?? {}
+    return sections.reduce(withEmptySection, withNestedKeys(written))
+  } catch (error) {
+    if (written !== undefined) throw new BrokerError('CONFIG_INVALID', `${file}: ${messageOf(error)}`)
     const hint = /[{[].*[^"']\$\{/.test(text)
       ? ' (inside { } and [ ], quote a value that contains ${VAR})'
       : ''
-    return new BrokerError('CONFIG_INVALID', `${file} is not YAML: ${fault}${hint}`)
-  }
-  const document = parseDocument(text.replace(/^\uFEFF/, ''), { prettyErrors: true, logLevel: 'error' })
-  const [error] = document.errors
-  if (error !== undefined) {
-    const [at] = error.linePos ?? []
-    const fault = YAML_FAULTS.get(error.code) ?? error.code.toLowerCase().replaceAll('_', ' ')
-    throw invalid(at === undefined ? fault : `${fault} at line ${at.line}, column ${at.col}`)
-  }
-  try {
-    return document.toJS() ?? {}
-  } catch {
-    throw invalid('an alias cannot be resolved; quote a value that starts with *')
+    throw new BrokerError('CONFIG_INVALID', `${file} is not YAML: ${messageOf(error)}${hint}`)
   }
 }
 

@@ -1,5 +1,6 @@
 /** Lists the keys of a configuration schema, and reads and writes values by their paths. */
 import { z } from 'zod'
+import { TextError } from './config-text.ts'
 
 /** One key that holds a value, as opposed to a section of keys. */
 export interface ConfigKey {
@@ -66,6 +67,41 @@ export function withValueAt(input: unknown, [step, ...rest]: readonly string[], 
   const section = input ?? {}
   if (typeof section !== 'object' || Array.isArray(section)) return input
   return { ...section, [step]: withValueAt(valueAt(section, [step]), rest, value) }
+}
+
+export function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Turns keys as the manual names them, such as `retention.hours`, into sections. Throws `TextError` if a key is set twice. */
+export function withNestedKeys(input: unknown, path: readonly string[] = []): unknown {
+  if (!isMapping(input)) return input
+  return Object.entries(input).reduce<unknown>((result, [key, value]) => {
+    // The keys of `raft.priorities` are addresses, which have a port.
+    const steps = /^[a-z]\w*(?:\.\w+)+$/.test(key) ? key.split('.') : [key]
+    const inner = withNestedKeys(value, [...path, key])
+    return united(
+      result,
+      steps.reduceRight<unknown>((below, step) => ({ [step]: below }), inner),
+      path,
+    )
+  }, {})
+}
+
+function united(first: unknown, second: unknown, path: readonly string[]): unknown {
+  if (!isMapping(first) || !isMapping(second)) throw new TextError(`key "${path.join('.')}" is set twice`)
+  const entries = Object.entries(second).map(([key, value]): [string, unknown] => [
+    key,
+    Object.hasOwn(first, key) ? united(first[key], value, [...path, key]) : value,
+  ])
+  return { ...first, ...Object.fromEntries(entries) }
+}
+
+/** Omits the keys of a mapping that are `null`, as programs write an unset value. */
+export function withoutNulls(input: unknown): unknown {
+  return isMapping(input)
+    ? Object.fromEntries(Object.entries(input).filter(([, value]) => value !== null))
+    : input
 }
 
 /** A schema and those that it wraps with `optional` or a default, the innermost first. */

@@ -1,7 +1,9 @@
-/** Reads a configuration file as text. */
+/** Reads a file that a user has saved as text. `yaml-reader.ts` and `json-reader.ts` parse the text. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { BrokerError, messageOf } from '../base/errors.ts'
-import { decodeSavedText } from '../base/text/saved-text.ts'
+import { decodeSavedText, withLineFeeds } from '../base/text/saved-text.ts'
+import { SECRET_TEXT } from '../base/text/secret-text.ts'
+import { parseKey256 } from './key-file.ts'
 
 /** The largest configuration file. */
 export const CONFIG_BYTES_MAX = 1024 * 1024
@@ -9,8 +11,10 @@ export const CONFIG_BYTES_MAX = 1024 * 1024
 /** Reads UTF-8, or UTF-16 with a byte order mark. `kind` names the file in errors. Throws `BrokerError` CONFIG_INVALID. */
 export function readConfigText(file: string, kind = 'configuration'): string {
   try {
-    return decodeSavedText(readBounded(file))
+    return withLineFeeds(decodeSavedText(readBounded(file)))
   } catch (cause) {
+    if (SECRET_TEXT.test(file) || parseKey256(file) !== undefined)
+      throw new BrokerError('CONFIG_INVALID', `the ${kind} cannot be read: give its path, not its content`)
     throw new BrokerError('CONFIG_INVALID', `the ${kind} ${file} cannot be read: ${messageOf(cause)}`, {
       cause,
     })
@@ -22,6 +26,41 @@ export function configTextReader(file: string): () => string {
   const first = readConfigText(file)
   if (!statSync(file).isFile()) return () => first
   return () => readConfigText(file)
+}
+
+/**
+ * A warning if every user of the machine can read a file that holds a secret. Group access is accepted, because
+ * Kubernetes and systemd grant access to secrets that way. A missing file is reported by its reader.
+ */
+export function exposedFileWarning(file: string): string | undefined {
+  try {
+    const stats = statSync(file)
+    if (process.platform === 'win32' || !stats.isFile() || (stats.mode & 0o004) === 0) return undefined
+    return `${file} holds a secret and is readable by other users (mode ${(stats.mode & 0o777).toString(8)}); restrict it with chmod 600`
+  } catch {
+    return undefined
+  }
+}
+
+/** A fault in the text of a file. The message quotes no value, and the caller adds the name of the file. */
+export class TextError extends BrokerError {
+  constructor(message: string) {
+    super('CONFIG_INVALID', message)
+  }
+}
+
+/** Removes a byte order mark and an enclosing Markdown code fence, and converts CR line ends. Line numbers stay. Throws `TextError`. */
+export function plainText(written: string): string {
+  if (written.slice(0, 4).includes('\0'))
+    throw new TextError('the encoding is UTF-32, or UTF-16 without a byte order mark; save the file as UTF-8')
+  const text = withLineFeeds(written).replace(/^\uFEFF/, '')
+  return text.replace(/^(\s*)```\w*(\s.*\n)```\s*$/s, '$1$2')
+}
+
+/** The line and column of an offset. `firstLine` is the line of the file on which `text` starts. */
+export function positionText(text: string, offset: number, firstLine = 1): string {
+  const lines = text.slice(0, offset).split('\n')
+  return `line ${firstLine + lines.length - 1}, column ${(lines.at(-1)?.length ?? 0) + 1}`
 }
 
 /** The file may be a pipe, whose size is unknown. */

@@ -1,11 +1,12 @@
 /**
  * Reads the YAML files that hold a secret key: the user files of a member and the profile of the CLI. No error quotes
- * the file or keeps a cause that does, not even the name of an unknown key, because any part may be a secret.
+ * the file or keeps a cause that does, because any part may be a secret.
  */
-import { statSync } from 'node:fs'
-import { isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
-import { BrokerError } from '../base/errors.ts'
+import { isMap, isScalar, isSeq } from 'yaml'
+import { BrokerError, messageOf } from '../base/errors.ts'
+import { unknownSecretKey } from './config-errors.ts'
 import { readConfigText } from './config-text.ts'
+import { parseYamlDocument } from './yaml-reader.ts'
 
 /** The name and the secret of a user. */
 export interface Credentials {
@@ -34,29 +35,18 @@ export function readSecretFile<Key extends string>(
   keys: readonly Key[],
   listKeys: readonly Key[] = [],
 ): Partial<Record<Key, string>> {
-  const lineCounter = new LineCounter()
-  const text = readConfigText(file, 'credentials file')
-  const { contents, errors, warnings } = parseDocument(text, {
-    schema: 'failsafe',
-    prettyErrors: false,
-    lineCounter,
-  })
-  const lineAt = (offset: number): string => `line ${lineCounter.linePos(offset).line}`
-  const [fault] = [...errors, ...warnings]
-  if (fault !== undefined) {
-    const reason =
-      fault.code === 'DUPLICATE_KEY'
-        ? 'repeats a key'
-        : 'is not valid YAML; quote values that contain punctuation'
-    throw invalid(file, `${lineAt(fault.pos[0])} ${reason}`)
-  }
+  const { document, positionAt } = readSecretDocument(file)
+  const { contents } = document
   if (!isMap(contents))
     throw invalid(file, `expected lines of the form "key: value" with the keys ${keys.join(', ')}`)
   const values: Partial<Record<Key, string>> = {}
   for (const pair of contents.items) {
     const key = keys.find((one) => one === textOf(pair.key))
     if (key === undefined)
-      throw invalid(file, `${lineAt(pair.key.range[0])} has an unknown key; known keys: ${keys.join(', ')}`)
+      throw invalid(
+        file,
+        `at ${positionAt(pair.key.range[0])}, ${unknownSecretKey([], textOf(pair.key) ?? '', keys)}`,
+      )
     const items = (isSeq(pair.value) && listKeys.includes(key) ? pair.value.items : [pair.value]).map(textOf)
     if (items.includes(undefined))
       throw invalid(file, `key "${key}" must be text; quote values that contain punctuation`)
@@ -66,17 +56,13 @@ export function readSecretFile<Key extends string>(
   return values
 }
 
-/**
- * A warning if every user of the machine can read a file that holds a secret. Group access is accepted, because
- * Kubernetes and systemd grant access to secrets that way. A missing file is reported by its reader.
- */
-export function exposedFileWarning(file: string): string | undefined {
+/** The nodes of a file of secrets. Written back, they keep every value as it was typed. Throws `BrokerError` CONFIG_INVALID. */
+export function readSecretDocument(file: string): ReturnType<typeof parseYamlDocument> {
+  const text = readConfigText(file, 'credentials file')
   try {
-    const stats = statSync(file)
-    if (process.platform === 'win32' || !stats.isFile() || (stats.mode & 0o004) === 0) return undefined
-    return `${file} holds a secret and is readable by other users (mode ${(stats.mode & 0o777).toString(8)}); restrict it with chmod 600`
-  } catch {
-    return undefined
+    return parseYamlDocument(text, { isAllText: true, isStrict: true })
+  } catch (error) {
+    throw invalid(file, `it is not valid YAML: ${messageOf(error)}`)
   }
 }
 

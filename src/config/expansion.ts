@@ -49,6 +49,11 @@ export function expandPath(text: string, base: string, env: Environment): Expans
   return { value: literal, faults: [], warning }
 }
 
+/** As `expandPath`, for the path of a file to read. An unset variable stays as written, so the reader's error shows it. */
+export function resolveWrittenPath(text: string, base: string): string {
+  return String(expandPath(text, base, process.env).value)
+}
+
 /** Whether there is a file, or a directory that is not empty. */
 export function holdsData(path: string): boolean {
   try {

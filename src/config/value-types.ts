@@ -3,7 +3,6 @@
  * also the only form that environment variables and properties files have. Text that cannot be converted is passed on
  * unchanged, so that the schema rejects it with the expected type.
  */
-import { isCollection, parseDocument } from 'yaml'
 import { z } from 'zod'
 import { assert } from '../base/assert.ts'
 import { GROUP_SETTINGS, type GroupSettingKey } from '../base/attributes/settings.ts'
@@ -14,16 +13,17 @@ import {
   parseList,
   parseSizeBytes,
 } from '../base/text/human-input.ts'
-import { HOUR_MS } from '../base/units.ts'
+import { SECRET_TEXT } from '../base/text/secret-text.ts'
+import { HOUR_MS, SECOND_MS } from '../base/units.ts'
 import { splitEndpoint } from './config.ts'
+import { parseFlow } from './yaml-reader.ts'
 
 const NAME_EXPECTED = '1 to 100 letters, digits, ".", "@", "_" or "-"'
 const PATH_EXPECTED = 'the path of a file or directory'
 const ENDPOINT_EXPECTED = 'an address as host:port'
 const LISTEN_EXPECTED = 'an address as host:port, :port or port'
 
-/** PEM text, also in base64, and the content of a credentials file. */
-export const SECRET_TEXT = /-----BEGIN|LS0tLS1CRUdJT|secretKey[\\"']*\s*:/
+export { SECRET_TEXT }
 
 /** The name of a cluster or a broker group, or a cluster id. */
 export const name = z
@@ -57,11 +57,8 @@ export const listenAddress = z
 export const endpoints = z
   .preprocess(
     (value) => {
-      const items = typeof value === 'string' ? (parseFlow(value) ?? [value]) : value
-      if (!Array.isArray(items)) return value
-      return [
-        ...new Set(items.flatMap((item: unknown) => (typeof item === 'string' ? parseList(item) : [item]))),
-      ]
+      const items = listItems(typeof value === 'string' ? (parseFlow(value) ?? value) : value)
+      return Array.isArray(items) ? [...new Set(items)] : value
     },
     z.array(endpoint, { error: 'a list of addresses as host:port' }),
   )
@@ -87,14 +84,39 @@ export function milliseconds(min: number, max: number): z.ZodType<number> {
   })
 }
 
+/** A whole number of seconds from `min` to `max`. */
+export function seconds(min: number, max: number): z.ZodType<number> {
+  const schema = bounded(min, max, ' (seconds), or a duration of whole seconds such as 30s or 1m')
+  return fromText(durationIn(SECOND_MS), schema).meta({ type: 'duration (seconds)', range: [min, max] })
+}
+
 /** A whole number of hours from `min` to `max`. */
 function hours(min: number, max: number): z.ZodType<number> {
-  const parse = (text: string): number | undefined => {
-    const ms = parseDurationMs(text, HOUR_MS)
-    return ms === undefined ? undefined : ms / HOUR_MS
-  }
   const schema = bounded(min, max, ' (hours), or a duration of whole hours such as 72h or 3d')
-  return fromText(parse, schema).meta({ type: 'duration (hours)', range: [min, max] })
+  return fromText(durationIn(HOUR_MS), schema).meta({ type: 'duration (hours)', range: [min, max] })
+}
+
+function durationIn(unitMs: number): (text: string) => number | undefined {
+  return (text) => {
+    const ms = parseDurationMs(text, unitMs)
+    return ms === undefined ? undefined : ms / unitMs
+  }
+}
+
+/** The version of a file's format. */
+export function formatVersion<const Version extends number>(version: Version): z.ZodType<Version> {
+  return fromText(parseCount, z.literal(version, `${version}: this program reads only version ${version}`))
+}
+
+/** A list of words. One word needs no brackets, and one item may hold several, as in `a,b`. */
+export function listOf<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
+  return z.preprocess(listItems, z.array(item, { error: 'a list' }))
+}
+
+function listItems(value: unknown): unknown {
+  const items = typeof value === 'string' ? [value] : value
+  if (!Array.isArray(items)) return value
+  return items.flatMap((item: unknown) => (typeof item === 'string' ? parseList(item) : [item]))
 }
 
 /** A number that can also be set online, with the bounds and the description of that setting. */
@@ -139,14 +161,6 @@ export function section<Shape extends z.core.$ZodLooseShape>(
 
 function fromText<Value>(parse: (text: string) => unknown, schema: z.ZodType<Value>): z.ZodType<Value> {
   return z.preprocess((value) => (typeof value === 'string' ? (parse(value.trim()) ?? value) : value), schema)
-}
-
-/** A list or a map in JSON or YAML flow style, or `undefined`. */
-function parseFlow(text: string): unknown {
-  const document = parseDocument(text)
-  return document.errors.length === 0 && isCollection(document.contents) && document.contents.flow === true
-    ? document.toJS()
-    : undefined
 }
 
 function bounded(min: number, max: number, suffix: string): z.ZodNumber {

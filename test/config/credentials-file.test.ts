@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
-import { exposedFileWarning, readCredentialsFile, readSecretFile } from '../../src/config/credentials-file.ts'
+import { exposedFileWarning } from '../../src/config/config-text.ts'
+import { readCredentialsFile, readSecretFile } from '../../src/config/credentials-file.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'credentials-'))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -31,13 +32,14 @@ test('a profile of the CLI serves as a user file', () => {
 
 test.each([
   ['hunter2', 'expected lines of the form'],
-  ['accessKey: a\nhunter2: b', 'line 2 has an unknown key'],
-  ['accessKey: a\nsecretKey: "hunter2', 'line 2 is not valid YAML'],
-  ['accessKey: a\nsecretKey: !hunter2', 'line 2 is not valid YAML'],
+  ['accessKey: a\nhunter2: b', 'line 2, column 1, a key is unknown'],
+  ['accessKey: a\nsecret_key: hunter2', 'key "secret_key" is unknown, did you mean "secretKey"'],
+  ['accessKey: a\nsecretKey: "hunter2', /a missing quote.* at line 2/],
+  ['accessKey: a\nsecretKey: !hunter2', 'starts with ! at line 2, column 12'],
   ['accessKey: a\nsecretKey: *hunter2', '"secretKey" must be text'],
   ['accessKey: a\nsecretKey: &hunter2 b', '"secretKey" must be text'],
   ['accessKey: a\nsecretKey: [hunter2]', '"secretKey" must be text'],
-  ['secretKey: hunter2\nsecretKey: hunter2', 'line 2 repeats a key'],
+  ['secretKey: hunter2\nsecretKey: hunter2', 'duplicate key at line 2'],
   ['secretKey: hunter2', '"accessKey" is missing'],
   ['accessKey: hunter2\nsecretKey:', '"secretKey" is missing'],
 ])('the error for %j does not quote the file', (content, reason) => {

@@ -140,7 +140,7 @@ test('a recovery user replaces a lost administrator secret', async () => {
   writeProfile('rescue', 'rescue', 'a secret for this recovery')
   await restart('rescue', { recoveryUserFile: profile('rescue') })
   const file = join(directory, 'secret.txt')
-  writeFileSync(file, '\uFEFFthe second secret of root\r\n')
+  writeFileSync(file, '\uFEFFthe second secret of root\r\n', { mode: 0o600 })
   await succeed('rescue', 'user rotate root --grace 0 --secret-file', file)
   writeProfile('recovered', 'root', 'the second secret of root')
   expect(await succeed('recovered', 'user describe root')).toMatch(/Previous secret +none/)

@@ -36,7 +36,7 @@ beforeAll(async () => {
   seaweed = await startSeaweed(folder)
   call = s3Client(seaweed.settings, 'backups', clock)
   configure()
-  writeFileSync(backupKeyFile, `${randomBytes(32).toString('hex')}\n`)
+  writeFileSync(backupKeyFile, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 })
   group = await Group.start({ count: 1 })
   await group.createTopic('t')
   await group.createTopic('bulk')
@@ -58,7 +58,7 @@ afterAll(async () => {
 })
 
 function configure(change: object = {}): void {
-  writeFileSync(s3Config, JSON.stringify({ ...seaweed.settings, ...change }))
+  writeFileSync(s3Config, JSON.stringify({ ...seaweed.settings, ...change }), { mode: 0o600 })
 }
 
 async function send(topic: string, body: string): Promise<void> {

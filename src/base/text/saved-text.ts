@@ -13,3 +13,8 @@ export function markedEncodingOf([first, second, third]: Uint8Array): TextEncodi
   if (first === 0xfe && second === 0xff) return 'utf-16be'
   return first === 0xef && second === 0xbb && third === 0xbf ? 'utf-8' : undefined
 }
+
+/** Converts the line ends of a text that has only CR. */
+export function withLineFeeds(text: string): string {
+  return text.includes('\n') ? text : text.replaceAll('\r', '\n')
+}

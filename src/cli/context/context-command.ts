@@ -80,7 +80,11 @@ function remove(name: string, options: Options): void {
   const deleted = contextNamed(stored, name)
   const contexts = stored.contexts.filter((one) => one !== deleted)
   save(
-    { ...stored, contexts, current: stored.current === name ? null : stored.current },
+    {
+      ...stored,
+      contexts,
+      current: stored.current?.trim().normalize() === deleted.name.normalize() ? null : stored.current,
+    },
     options,
     `Deleted context ${name}.`,
   )

@@ -4,33 +4,56 @@ import { dirname } from 'node:path'
 import { z } from 'zod'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
-import { readConfigText } from '../../config/config-text.ts'
+import { checkedValue } from '../../config/config-errors.ts'
+import { withoutNulls } from '../../config/config-keys.ts'
+import { readConfigText, TextError } from '../../config/config-text.ts'
+import { resolveWrittenPath } from '../../config/expansion.ts'
+import { parseJson } from '../../config/json-reader.ts'
+import { formatVersion, section } from '../../config/value-types.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 
 const TEXT = z.string().min(1)
-const CONTEXT = z.union([
-  z.strictObject({ name: TEXT, profile: TEXT }),
-  z.strictObject({ name: TEXT, endpoints: TEXT }),
-])
-const CONTEXTS = z.strictObject({
-  version: z.literal(1),
-  current: TEXT.nullable(),
-  contexts: z.array(CONTEXT),
-})
+const ADDRESSES = z.preprocess((value) => (Array.isArray(value) ? value.join(',') : value), TEXT)
+const CONTEXT = z.preprocess(
+  withoutNulls,
+  section({ name: TEXT, profile: TEXT.optional(), endpoints: ADDRESSES.optional() }),
+)
+const CONTEXTS = z.preprocess(
+  withoutNulls,
+  section({
+    version: formatVersion(1).default(1),
+    current: z.string().optional(),
+    contexts: z.array(CONTEXT).default([]),
+  }),
+)
 
-export type Context = z.output<typeof CONTEXT>
-export type Contexts = z.output<typeof CONTEXTS>
+export type Context = { readonly name: string } & (
+  | { readonly profile: string }
+  | { readonly endpoints: string }
+)
 
-/** A missing file has no contexts. Throws CONFIG_INVALID. */
+export interface Contexts {
+  readonly version: 1
+  readonly current: string | null
+  readonly contexts: readonly Context[]
+}
+
+/** A missing or empty file has no contexts. Throws CONFIG_INVALID. */
 export function readContexts(file: string): Contexts {
-  if (!existsSync(file)) return { version: 1, current: null, contexts: [] }
-  const text = readConfigText(file, 'contexts file')
+  const text = existsSync(file) ? readConfigText(file, 'contexts file') : ''
   try {
-    return CONTEXTS.parse(JSON.parse(text))
-  } catch (cause) {
-    const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : 'it is not JSON'
-    throw new BrokerError('CONFIG_INVALID', `the contexts file ${file} is invalid: ${reason}`)
+    const { version, current, contexts } = checkedValue(CONTEXTS, text.trim() === '' ? {} : parseJson(text))
+    return { version, current: current || null, contexts: contexts.map(contextOf) }
+  } catch (error) {
+    throw new BrokerError('CONFIG_INVALID', `the contexts file ${file} is invalid: ${messageOf(error)}`)
   }
+}
+
+function contextOf({ name, profile, endpoints }: z.output<typeof CONTEXT>): Context {
+  if (profile === undefined && endpoints !== undefined) return { name, endpoints }
+  if (profile === undefined || endpoints !== undefined)
+    throw new TextError(`context ${JSON.stringify(name)} needs either "profile" or "endpoints"`)
+  return { name, profile: profile.startsWith('~') ? resolveWrittenPath(profile, '.') : profile }
 }
 
 /** Replaces the file atomically, because other commands may be reading it. Throws STORAGE_FAILED. */
@@ -48,7 +71,9 @@ export function writeContexts(file: string, contexts: Contexts): void {
 
 /** Throws `UsageError` for an unknown name. */
 export function contextNamed({ contexts }: Contexts, name: string): Context {
-  const context = contexts.find((one) => one.name === name)
+  const context =
+    contexts.find((one) => one.name === name) ??
+    contexts.find((one) => one.name.normalize() === name.trim().normalize())
   if (context !== undefined) return context
   const meant = nearest(
     name,

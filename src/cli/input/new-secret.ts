@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { SECRET_LENGTH_MAX, secretFault } from '../../base/access/access-limits.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { secretLineOf } from '../../config/key-file.ts'
 import { configuredTls } from '../../ops/clients/connections.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
@@ -69,14 +70,14 @@ export async function withNewSecret<Result>(
   }
 }
 
-/** The only line of a file. A byte order mark and one line break at the end are not part of the secret. */
+/** The only line of a file. A byte order mark and blank lines are not part of the secret. */
 export async function readSecret(path: string): Promise<string> {
   if (path === '-' && process.stdin.isTTY) {
     throw new UsageError('a terminal would echo the secret key: pipe it in, or give --secret-file a file')
   }
   const input = openInput(path)
   const bytes = await readAll(input, FILE_BYTES_MAX)
-  const secret = decodeSavedText(bytes).replace(/\r?\n$/, '')
+  const secret = secretLineOf(decodeSavedText(bytes))
   const fault = secretFault(secret)
   if (fault !== undefined) throw new UsageError(`${input.name} must hold only the secret key: ${fault}`)
   if (secret.trim() !== secret)

@@ -1,16 +1,21 @@
 /** `site step`: reads the results of earlier steps, runs one step and prints its result as JSON. */
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
-import { text } from 'node:stream/consumers'
-import { z } from 'zod'
+import type { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
+import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { checkedValue } from '../../config/config-errors.ts'
 import { loadBrokerConfig } from '../../config/config-file.ts'
+import { parseJson } from '../../config/json-reader.ts'
 import { FAILOVER_HISTORY, type Failover } from '../../dledger/membership/failover-history.ts'
 import { MEMBER_SURVEY } from '../../dledger/membership/member-survey.ts'
+import { readAll } from '../../ops/byte-input.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { exportStep, followStep, historyStep, planStep, surveyStep } from '../../ops/sites/member-steps.ts'
 import { SURVIVOR } from '../../ops/sites/survivor.ts'
+import { openInput } from '../input/byte-input.ts'
 import { note, say } from '../output/terminal.ts'
+
+const RESULT_BYTES_MAX = 256 * 1024 * 1024
 
 export interface StepFlags {
   readonly config: string
@@ -59,10 +64,9 @@ async function failoversIn(path: string): Promise<Failover[]> {
 
 async function readJson<Value>(path: string, schema: z.ZodType<Value>, step: string): Promise<Value> {
   try {
-    return schema.parse(JSON.parse(await (path === '-' ? text(process.stdin) : readFile(path, 'utf8'))))
+    return checkedValue(schema, parseJson(decodeSavedText(await readAll(openInput(path), RESULT_BYTES_MAX))))
   } catch (error) {
-    const reason =
-      error instanceof z.ZodError ? `${error.issues[0]?.path.join('.')} is invalid` : messageOf(error)
+    const [reason] = messageOf(error).split('\n')
     throw new UsageError(`${path} is not the output of "site step ${step}": ${reason}`)
   }
 }

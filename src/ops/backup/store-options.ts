@@ -1,32 +1,36 @@
 /** Opens the storage that a command names. Secrets come from a file or the environment, never from arguments or the network. */
-import { readFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
-import { parseDocument } from 'yaml'
+import { dirname } from 'node:path'
 import { z } from 'zod'
 import type { BackupStore } from '../../backup/storage/backup-store.ts'
 import { DirectoryStore } from '../../backup/storage/directory-store.ts'
 import { encryptedStore } from '../../backup/storage/encrypted-store.ts'
 import type { S3Settings } from '../../backup/storage/s3-client.ts'
 import { messageOf } from '../../base/errors.ts'
-import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { checkedValue } from '../../config/config-errors.ts'
+import { isMapping, withoutNulls } from '../../config/config-keys.ts'
+import { readConfigText } from '../../config/config-text.ts'
+import { resolveWrittenPath } from '../../config/expansion.ts'
+import { parseKey256 } from '../../config/key-file.ts'
+import { choice, seconds, section } from '../../config/value-types.ts'
+import { parseYaml } from '../../config/yaml-reader.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { UsageError } from '../exit-codes.ts'
 
-const SETTINGS = z.strictObject({
+const SETTINGS = section({
   endpoint: z
-    .string('set it, or AWS_ENDPOINT_URL')
-    .refine(
-      (text) => /^https?:\/\/[^/@?#]+\/?$/.test(text) && URL.canParse(text),
-      'expected http[s]://HOST[:PORT]',
-    ),
+    .string('a URL, here or in AWS_ENDPOINT_URL')
+    .trim()
+    .toLowerCase()
+    .refine((text) => /^https?:\/\/[^/@?#]+\/?$/.test(text) && URL.canParse(text), 'http[s]://HOST[:PORT]'),
   region: z.string().default('us-east-1'),
-  addressing: z.enum(['path', 'virtual']).default('path'),
-  accessKey: z.string('set it to a string, or set AWS_ACCESS_KEY_ID').min(1),
-  secretKey: z.string('set it to a string, or set AWS_SECRET_ACCESS_KEY').min(1),
+  addressing: choice(['path', 'virtual'], 'path or virtual').default('path'),
+  accessKey: z.string('text, here or in AWS_ACCESS_KEY_ID').min(1),
+  secretKey: z.string('text, here or in AWS_SECRET_ACCESS_KEY').min(1),
   sessionToken: z.string().optional(),
   ca: z.string().optional(),
-  timeoutSeconds: z.int().min(1).max(120).default(30),
+  timeoutSeconds: seconds(1, 120).default(30),
 })
+const TEXT_KEYS = ['region', 'accessKey', 'secretKey', 'sessionToken']
 
 export interface StoreOptions {
   readonly s3Config?: string | undefined
@@ -54,9 +58,11 @@ export async function openStore(
   const { s3Config, backupKeyFile } = storeFilesOf(options, env)
   const store = isStoreUrl(path) ? await openBucket(path, s3Config, env) : new DirectoryStore(path)
   if (backupKeyFile === undefined) return store
-  const key = readText(backupKeyFile).trim()
-  if (/^[\da-f]{64}$/i.test(key)) return encryptedStore(store, Buffer.from(key, 'hex'))
-  throw new UsageError(`${backupKeyFile} must hold 64 hexadecimal digits, as from "openssl rand -hex 32"`)
+  const key = parseKey256(readText(backupKeyFile, 'key file'))
+  if (key !== undefined) return encryptedStore(store, key)
+  throw new UsageError(
+    `${backupKeyFile} must hold 64 hexadecimal digits, as from "openssl rand -hex 32", or 32 bytes in base64`,
+  )
 }
 
 async function openBucket(
@@ -79,12 +85,26 @@ async function openBucket(
   return new S3Store(path, s3Client(settings, bucket, clock), clock)
 }
 
-function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Settings {
-  const document = parseDocument(file === undefined ? '{}' : readText(file))
-  const given: unknown = document.errors.length === 0 ? document.toJS() : undefined
-  // The parser's message would quote a line, which may hold the secret.
-  if (typeof given !== 'object' || given === null) throw new UsageError(`${file} is not a valid YAML mapping`)
-  const parsed = SETTINGS.safeParse({
+/** The settings in a file, with defaults from the `AWS_*` variables. Throws `UsageError`, which shows no value. */
+export function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Settings {
+  const text = file === undefined ? '{}' : readText(file, 'S3 settings file')
+  try {
+    const given = withoutNulls(parseYaml(text, { textKeys: TEXT_KEYS }))
+    const { ca, ...settings } = checkedValue(
+      SETTINGS,
+      isMapping(given) ? withVariables(given, env) : given,
+      'secret',
+    )
+    return { ...settings, ca: ca && readCertificates(resolveWrittenPath(ca, dirname(file ?? '.'))) }
+  } catch (error) {
+    throw new UsageError(
+      `invalid S3 settings in ${file ?? '--s3-config'}: ${messageOf(error).replaceAll('\n', '; ')}`,
+    )
+  }
+}
+
+function withVariables(given: object, env: NodeJS.ProcessEnv): object {
+  return {
     endpoint: env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined,
     region: env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || undefined,
     ...(!('accessKey' in given) && {
@@ -93,25 +113,19 @@ function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Setting
       sessionToken: env['AWS_SESSION_TOKEN'],
     }),
     ...given,
-  })
-  if (!parsed.success) {
-    const problems = parsed.error.issues.map(({ path, message }) => [...path, message].join(': '))
-    throw new UsageError(`invalid S3 settings in ${file ?? '--s3-config'}: ${problems.join('; ')}`)
   }
-  const { ca } = parsed.data
-  return { ...parsed.data, ca: ca && readCertificates(resolve(dirname(file ?? '.'), ca)) }
 }
 
 function readCertificates(file: string): string {
-  const text = readText(file)
+  const text = readText(file, 'CA certificate')
   if (text.includes('CERTIFICATE-----')) return text
   throw new UsageError(`${file} holds no certificate in PEM format`)
 }
 
-function readText(file: string): string {
+function readText(file: string, kind: string): string {
   try {
-    return decodeSavedText(readFileSync(file))
+    return readConfigText(file, kind)
   } catch (error) {
-    throw new UsageError(`${file} could not be read: ${messageOf(error)}`)
+    throw new UsageError(messageOf(error))
   }
 }

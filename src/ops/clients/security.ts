@@ -2,11 +2,12 @@
  * The credentials and TLS settings of `dledger-cli`. In order of precedence, they come from flags, `--profile`,
  * environment variables and DLEDGER_PROFILE. A secret is never a flag, because other users can read a command line.
  */
-import { readFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { BrokerError } from '../../base/errors.ts'
-import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { parseFlag } from '../../base/text/human-input.ts'
+import { readConfigText } from '../../config/config-text.ts'
 import type { Environment } from '../../config/environment.ts'
+import { resolveWrittenPath } from '../../config/expansion.ts'
 import {
   ACCESS_KEY,
   type ClientSecurity,
@@ -116,7 +117,7 @@ async function readProfileOrDirectory(path: string): Promise<Layer> {
   if (config === undefined) return readProfile(path)
   const { parseBrokerConfig } = await import('../../config/config-file.ts')
   const read = (file: string): ReturnType<typeof parseBrokerConfig> =>
-    parseBrokerConfig(decodeSavedText(readFileSync(file)), file)
+    parseBrokerConfig(readConfigText(file), file)
   const { group, members, tls } = read(config)
   if (tls !== undefined) return readProfile(join(path, SECRET_FILES.profile))
   const all = [
@@ -131,18 +132,19 @@ async function readProfile(file: string): Promise<Layer> {
   const values = readSecretFile(file, PROFILE_KEYS, ['endpoints'])
   const invalid = (reason: string): BrokerError =>
     new BrokerError('CONFIG_INVALID', `the profile ${file} is invalid: ${reason}`)
-  const tls = values.tls?.toLowerCase()
-  if (tls !== undefined && tls !== 'true' && tls !== 'false') throw invalid('"tls" must be true or false')
-  if (tls === 'false' && (values.ca ?? values.cert ?? values.key) !== undefined) {
+  const tls = parseFlag(values.tls ?? '')
+  if (values.tls !== undefined && tls === undefined) throw invalid('"tls" must be true or false')
+  if (tls === false && (values.ca ?? values.cert ?? values.key) !== undefined) {
     throw invalid('"tls" is false, but "ca", "cert" or "key" is set')
   }
-  const beside = (path: string | undefined): string | undefined => path && resolve(dirname(file), path)
+  const beside = (path: string | undefined): string | undefined =>
+    path && resolveWrittenPath(path, dirname(file))
   return {
     origin: `the profile ${file}`,
     file,
     credentials: credentialsOf(values.accessKey, values.secretKey, ['"accessKey"', '"secretKey"'], invalid),
     endpoints: values.endpoints,
-    tls: tls === undefined ? undefined : tls === 'true',
+    tls,
     ca: beside(values.ca),
     cert: beside(values.cert),
     key: beside(values.key),

@@ -1,11 +1,12 @@
 /** Writes down a deployment whose directory has no `deployment.yaml`. The hosts' files win over those in the directory. */
-import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { parse } from 'yaml'
 import { broken } from '../../base/assert.ts'
+import { withNestedKeys } from '../../config/config-keys.ts'
+import { readConfigText } from '../../config/config-text.ts'
 import { type BrokerConfig, CONFIG_DEFAULTS, splitEndpoint } from '../../config/config.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
+import { parseYaml } from '../../config/yaml-reader.ts'
 import { LOOPBACK_HOSTS } from '../../rpc/tls/authority.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { UsageError } from '../exit-codes.ts'
@@ -43,7 +44,7 @@ export function generatedHostSet(directory: string): HostSet {
     throw new UsageError(
       `${directory} has neither ${DEPLOYMENT_FILE} nor HOST/member.yaml: give the output directory of "dledger init", or rebuild a lost one with "dledger pull ${directory} --host HOST"`,
     )
-  const configs = paths.map((path) => parseBrokerConfig(readFileSync(path, 'utf8'), path))
+  const configs = paths.map((path) => parseBrokerConfig(readConfigText(path), path))
   const hosts = configs[0]?.members.map(({ client }) => hostOf(client)) ?? []
   return hostSetOf(
     hosts,
@@ -208,7 +209,7 @@ function namesIn(pem: string): string[] {
 
 function editsOf(generated: string, installed: string): Settings {
   const keysOf = (text: string): Settings => {
-    const keys: unknown = parse(text)
+    const keys = withNestedKeys(parseYaml(text))
     // A section without keys enables its protocol.
     return Object.fromEntries(
       Object.entries(isSection(keys) ? keys : {}).map(([key, value]) => [key, value ?? {}]),

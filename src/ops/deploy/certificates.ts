@@ -1,7 +1,8 @@
 /** Decides which certificates and keys a host needs, and issues them. A certificate that is still right is kept. */
 import { createHash, X509Certificate } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { readConfigText } from '../../config/config-text.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import { altNameOf } from '../../rpc/tls/authority.ts'
 import { type HostSet, type HostFile, memberStemOf, SECRET_FILES } from '../deployment/host-set.ts'
@@ -35,7 +36,10 @@ export async function neededSecrets(
   const { files } = facts
   const installed = (name: string): X509Certificate[] => certificatesIn(files.get(secretPath(name)))
   const caPath = join(directory, SECRET_FILES.ca)
-  const [authorities, trusted] = [certificatesIn(readFileSync(caPath, 'utf8')), installed(SECRET_FILES.ca)]
+  const [authorities, trusted] = [
+    certificatesIn(readConfigText(caPath, 'CA certificate')),
+    installed(SECRET_FILES.ca),
+  ]
   const isKept = (old: X509Certificate): boolean =>
     authorities.some(
       (one) => one.publicKey.equals(old.publicKey) && Date.parse(one.validTo) >= Date.parse(old.validTo),

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { parseDocument } from 'yaml'
+import { readSecretDocument } from '../../config/credentials-file.ts'
 import {
   allHostsOf,
   type HostSet,
@@ -48,7 +48,7 @@ export function refreshDirectory(
   const [first] = sets
   const path = join(directory, SECRET_FILES.profile)
   if (first === undefined || !existsSync(path)) return
-  const profile = parseDocument(readFileSync(path, 'utf8'))
+  const profile = readSecretDocument(path).document
   profile.set('endpoints', endpointsOf(first, first.groups[0]))
   write(path, profile.toString(), 0o600)
 }

@@ -1,10 +1,10 @@
 /** Finds what a host lacks to hold its floating addresses. A member notices that only when it is given the address. */
 import { isIPv6 } from 'node:net'
 import { posix } from 'node:path'
-import { parse } from 'yaml'
 import { z } from 'zod'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { failoverHost } from '../../config/config.ts'
+import { parseYaml } from '../../config/yaml-reader.ts'
 import { isInNetwork } from '../../frontends/classic/failover/address-movers.ts'
 import type { HostSet } from '../deployment/host-set.ts'
 import { memberConfig } from '../deployment/host-files.ts'
@@ -59,7 +59,8 @@ export function floatingAddressFaults(set: HostSet, host: string, output: string
 /** Settings can add or override the address, so the members' configurations decide. */
 function floatingOf(set: HostSet, host: string): Floating[] {
   return set.groups.flatMap(
-    (group) => configSchema.safeParse(parse(memberConfig(set, group, host))).data?.remoting.failover ?? [],
+    (group) =>
+      configSchema.safeParse(parseYaml(memberConfig(set, group, host))).data?.remoting.failover ?? [],
   )
 }
 

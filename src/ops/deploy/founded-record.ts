@@ -1,8 +1,10 @@
 /** The record of the groups that were founded. It forbids a second founding even if all hosts of a group are lost. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { BrokerError } from '../../base/errors.ts'
+import { readConfigText } from '../../config/config-text.ts'
+import { parseJson } from '../../config/json-reader.ts'
 import { replaceFile } from './deployment-directory.ts'
 import type { FoundedState } from './plan/steps.ts'
 
@@ -13,7 +15,7 @@ export function readFounded(directory: string): Map<string, FoundedState> {
   const path = join(directory, FOUNDED_FILE)
   if (!existsSync(path)) return new Map()
   try {
-    return new Map(Object.entries(schema.parse(JSON.parse(readFileSync(path, 'utf8')))))
+    return new Map(Object.entries(schema.parse(parseJson(readConfigText(path)))))
   } catch (cause) {
     throw new BrokerError(
       'CONFIG_INVALID',

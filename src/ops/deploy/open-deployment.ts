@@ -1,7 +1,9 @@
 /** Reads the deployment and its credentials from the operator's directory. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
+import { printableLines } from '../../base/text/secret-text.ts'
+import { readConfigText } from '../../config/config-text.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { resolveSecurity } from '../clients/security.ts'
 import { type Deployment, hostsOf, parseDeployment, withoutSite } from '../deployment/deployment.ts'
@@ -43,7 +45,7 @@ type AdoptionPorts = Pick<DeploymentPorts, 'agent' | 'operator'>
 export async function openDeployment(request: OpenRequest, ports: AdoptionPorts): Promise<OpenedDeployment> {
   const { directory } = request
   const path = join(directory, DEPLOYMENT_FILE)
-  const file = existsSync(path) ? readFileSync(path, 'utf8') : await adopt(request, ports)
+  const file = existsSync(path) ? readConfigText(path, 'deployment file') : await adopt(request, ports)
   const whole = parseDeployment(file, path)
   const security =
     whole.sets[0].security === 'open'
@@ -92,7 +94,9 @@ async function adopt(
     replaceFile(path, text, 0o644)
   }
   operator.note(
-    dryRun ? `Would adopt the deployment as ${path}:\n${text}` : `Adopted the deployment as ${path}.`,
+    dryRun
+      ? `Would adopt the deployment as ${path}:\n${printableLines(text.split('\n')).join('\n')}`
+      : `Adopted the deployment as ${path}.`,
   )
   return text
 }

@@ -2,9 +2,11 @@
 import { Document, isScalar, visit } from 'yaml'
 import { z } from 'zod'
 import { messageOf } from '../../base/errors.ts'
+import { withNestedKeys, withoutNulls } from '../../config/config-keys.ts'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
-import type { HostSet } from './host-set.ts'
+import { choice, flag, formatVersion, integer, listOf, section } from '../../config/value-types.ts'
+import type { HostSet, Settings } from './host-set.ts'
 import { GROUPS_MAX, PORT_MAX, PORT_MIN } from './groups.ts'
 import {
   parseClientName,
@@ -21,41 +23,35 @@ export const IDENTITY_KEYS = ['cluster', 'group', 'id', 'members', 'data', 'boot
 
 const name = z.string().transform(checkedBy(parseName))
 const host = z.string().transform(checkedBy(parseHost))
-const list = z.array(z.string()).transform((items) => items.join(','))
+const list = listOf(z.string()).transform((items) => items.join(','))
 const endpoints = list.transform(checkedBy(parseNameServers))
-const port = z.int().min(PORT_MIN).max(PORT_MAX).optional()
-const settings = z
-  .record(z.string(), z.unknown())
-  .refine(
-    (keys) => IDENTITY_KEYS.every((key) => !(key in keys)),
-    `these keys cannot be set: ${IDENTITY_KEYS.join(', ')}`,
-  )
+const port = integer(PORT_MIN, PORT_MAX).optional()
+const mapping = z.record(z.string(), z.unknown())
+const settings = mapping.transform(checkedBy(parseSettings))
 
-const groupSchema = z.strictObject({
+const groupSchema = entry({
   name,
-  layout: z.literal('single').optional(),
+  layout: choice(['single'], 'single').optional(),
   foundingClusterId: name.optional(),
-  ports: z
-    .strictObject({
-      client: port,
-      peer: port,
-      metrics: port,
-      remoting: port,
-      dns: port,
-      mqtt: port,
-      mqttPlaintext: port,
-      amqp: port,
-      amqpPlaintext: port,
-    })
-    .optional(),
+  ports: entry({
+    client: port,
+    peer: port,
+    metrics: port,
+    remoting: port,
+    dns: port,
+    mqtt: port,
+    mqttPlaintext: port,
+    amqp: port,
+    amqpPlaintext: port,
+  }).optional(),
   classicName: failoverName.optional(),
   classicAddress: failoverAddress.optional(),
   settings: settings.nullish(),
-  hostSettings: z.record(z.string(), settings).optional(),
+  hostSettings: z.record(z.string(), settings).transform(checkedBy(byCanonicalHost)).optional(),
 })
 
 const hosts = list.transform(checkedBy(parseHosts))
-const hostSetSchema = z.strictObject({
+const hostSetSchema = entry({
   hosts: hosts.optional(),
   sites: z.record(z.string(), hosts).optional(),
   data: z.string().transform(checkedBy(parseDataDirectory)).default('/var/lib/dledger'),
@@ -63,26 +59,29 @@ const hostSetSchema = z.strictObject({
   groups: z.array(groupSchema).min(1).max(GROUPS_MAX),
 })
 
-export const deploymentSchema = z.strictObject({
-  version: z.literal(1, 'this program reads only version 1'),
+export const deploymentSchema = entry({
+  version: formatVersion(1),
   cluster: name,
-  security: z.enum(['renewing', 'offlineCa', 'open']),
+  security: choice(['renewing', 'offlineCa', 'open'], 'renewing, offlineCa or open'),
   clientName: z.string().transform(checkedBy(parseClientName)).nullish(),
-  tlsNames: z.array(host).default([]),
+  tlsNames: listOf(host).default([]),
   nameServers: endpoints.optional(),
   namesrvPort: port.default(CONFIG_DEFAULTS.namesrvPort),
   joins: endpoints.optional(),
-  mqtt: z.boolean().default(false),
-  amqp: z.boolean().default(false),
-  backupHost: z
-    .union([host, z.array(host).min(1)], 'give a host, or a list with one host of each site')
+  mqtt: flag.default(false),
+  amqp: flag.default(false),
+  backupHost: listOf(host)
+    .refine((names) => names.length > 0, 'a host, or a list with one host of each site')
     .nullish(),
   settings: settings.nullish(),
   nameServerSettings: settings.nullish(),
   hostSets: z.array(hostSetSchema).min(1),
 })
 
-export type DeploymentFile = z.output<typeof deploymentSchema>
+export type DeploymentFile = Omit<z.output<typeof deploymentSchema>, 'backupHost'> & {
+  /** A generated file names a single host without brackets. */
+  readonly backupHost?: string | string[] | null | undefined
+}
 export type HostSetEntry = z.output<typeof hostSetSchema>
 export type GroupEntry = z.output<typeof groupSchema>
 
@@ -146,13 +145,39 @@ export function deploymentText(file: DeploymentFile): string {
   return document.toString({ lineWidth: 0, flowCollectionPadding: false })
 }
 
-/** Applies the parser of an option of `init`, so that the flags and the file accept the same values. */
-function checkedBy<Value>(parse: (text: string) => Value): (text: string, context: z.RefinementCtx) => Value {
-  return (text, context) => {
+/** Outside the settings, there is no generated key to remove, so `null` is the same as no key. */
+function entry<Shape extends z.core.$ZodLooseShape>(
+  shape: Shape,
+): z.ZodType<z.output<z.ZodObject<Shape, z.core.$strict>>> {
+  return z.preprocess(withoutNulls, section(shape))
+}
+
+function parseSettings(written: Settings): Settings {
+  const keys = mapping.parse(withNestedKeys(written))
+  if (IDENTITY_KEYS.some((key) => key in keys))
+    throw new Error(`these keys cannot be set: ${IDENTITY_KEYS.join(', ')}`)
+  return keys
+}
+
+function byCanonicalHost(written: Record<string, Settings>): Record<string, Settings> {
+  const byHost = new Map<string, Settings>()
+  for (const [text, keys] of Object.entries(written)) {
+    const canonical = parseHost(text)
+    if (byHost.has(canonical)) throw new Error(`${canonical} is listed twice`)
+    byHost.set(canonical, keys)
+  }
+  return Object.fromEntries(byHost)
+}
+
+/** Applies a parser that throws, such as that of an option of `init`, so that the flags and the file accept the same values. */
+function checkedBy<Input, Value>(
+  parse: (input: Input) => Value,
+): (input: Input, context: z.RefinementCtx) => Value {
+  return (input, context) => {
     try {
-      return parse(text)
+      return parse(input)
     } catch (error) {
-      context.addIssue({ code: 'custom', message: messageOf(error) })
+      context.addIssue({ code: 'custom', message: messageOf(error), params: { isSentence: true } })
       return z.NEVER
     }
   }

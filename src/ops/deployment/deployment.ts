@@ -8,7 +8,7 @@ import {
   MQTT_DEFAULTS,
   REMOTING_DEFAULTS,
 } from '../../config/config.ts'
-import { configErrorText } from '../../config/config-errors.ts'
+import { checkedValue } from '../../config/config-errors.ts'
 import { parseBrokerConfig, parseNamesrvConfig } from '../../config/config-file.ts'
 import { UsageError } from '../exit-codes.ts'
 import { atSite, type HostSet, endpointOf, type Group, type Ports, siteOf } from './host-set.ts'
@@ -38,17 +38,7 @@ export interface Deployment {
 /** Throws `BrokerError` CONFIG_INVALID, also if a server would refuse its configuration. `path` is for messages. */
 export function parseDeployment(text: string, path: string): Deployment {
   try {
-    const { data: file, error } = deploymentSchema.safeParse(parseDeploymentYaml(text))
-    if (file === undefined)
-      throw new Error(
-        error.issues
-          .flatMap((issue) =>
-            issue.code === 'unrecognized_keys'
-              ? configErrorText(issue, undefined, deploymentSchema)
-              : `${issue.path.join('.') || 'top level'}: ${issue.message}`,
-          )
-          .join('\n'),
-      )
+    const file = checkedValue(deploymentSchema, parseDeploymentYaml(text))
     const [first = broken('a file has a host set'), ...others] = file.hostSets.map((set) =>
       hostSetOf(file, set),
     )
@@ -56,7 +46,7 @@ export function parseDeployment(text: string, path: string): Deployment {
     const deployment: Deployment = {
       sets: [first, ...others.map((set) => ({ ...set, nameServers }))],
       tlsNames: file.tlsNames,
-      backupHosts: [file.backupHost ?? []].flat(),
+      backupHosts: file.backupHost ?? [],
     }
     checkDeployment(deployment)
     return deployment

@@ -1,5 +1,6 @@
 /** Merges and compares configurations, in the manner of a JSON merge patch (RFC 7386). */
 import { isDeepStrictEqual } from 'node:util'
+import { isMapping } from '../../config/config-keys.ts'
 import type { Settings } from './host-set.ts'
 
 /** Sections are merged, `null` removes a key, and any other value replaces the one in `base`. */
@@ -26,5 +27,5 @@ export function settingsBetween(base: Settings, wanted: Settings): Settings {
 }
 
 export function isSection(value: unknown): value is Settings {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
+  return isMapping(value)
 }

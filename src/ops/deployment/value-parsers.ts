@@ -6,6 +6,7 @@ import { isIP } from 'node:net'
 import { posix } from 'node:path'
 import type { z } from 'zod'
 import { parseList } from '../../base/text/human-input.ts'
+import { quotedAddress } from '../../base/text/secret-text.ts'
 import { splitEndpoint } from '../../config/config.ts'
 import { failoverAddress, failoverName } from '../../config/failover-schema.ts'
 import { siteNameFault } from '../../dledger/membership/site-rules.ts'
@@ -48,7 +49,7 @@ export function parseHost(text: string): string {
   if (isIP(host) === 6 && !host.includes('%')) return new URL(`http://[${host}]`).hostname.slice(1, -1)
   if (isIP(host) === 4 || isHostName(host)) return host
   const hint = splitEndpoint(text) === undefined ? '' : ' Set ports with --port and --peer-port.'
-  throw new UsageError(`${JSON.stringify(text)} is not a host name or an IP address.${hint}`)
+  throw new UsageError(`${quotedAddress(text)} is not a host name or an IP address.${hint}`)
 }
 
 /** Parses the name by which clients reach all hosts. */
@@ -72,7 +73,7 @@ export function parseNameServers(text: string): string[] {
   for (const endpoint of endpoints) {
     const parts = splitEndpoint(endpoint)
     if (parts === undefined || parts.port === 0) {
-      throw new UsageError(`${JSON.stringify(endpoint)} is not an address as host:port.`)
+      throw new UsageError(`${quotedAddress(endpoint)} is not an address as host:port.`)
     }
     parseHost(parts.host)
   }

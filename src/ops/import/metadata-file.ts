@@ -1,10 +1,12 @@
 /** Reads the files that `mqadmin exportMetadata` writes, a broker's own configuration files, and `plain_acl.yml`. */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parse as parseYaml, YAMLError } from 'yaml'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { plainText, TextError } from '../../config/config-text.ts'
+import { parseJson, strictJson } from '../../config/json-reader.ts'
+import { parseYaml } from '../../config/yaml-reader.ts'
 import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
 import { type OpenInput, readAll } from '../byte-input.ts'
 
@@ -52,9 +54,7 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
     new BrokerError('BAD_REQUEST', `${source} cannot be imported: ${cause}`)
   const text = decodeSavedText(bytes)
   if (text.trim() === '') throw invalid('it is empty')
-  const sections =
-    entriesOf(/^\s*[{[]/.test(text) ? jsonOf(text, invalid) : yamlOf(text, invalid)) ??
-    new Map<string, unknown>()
+  const sections = entriesOf(contentOf(text, invalid)) ?? new Map<string, unknown>()
   if (!SECTIONS.some((key) => sections.has(key))) throw invalid(`it has neither ${SECTIONS.join(' nor ')}`)
   const table = (key: string): ReadonlyMap<string, unknown> => {
     const entries = entriesOf(sections.get(key) ?? {})
@@ -91,30 +91,29 @@ function hasStrayPermissions(mapping: ReadonlyMap<string, unknown> | undefined):
   return [...mapping.keys()].some((key) => PERMISSION_LISTS.includes(nearest(key, PERMISSION_LISTS) ?? key))
 }
 
-/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
-function jsonOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+/** In YAML, every scalar stays text, so that a secret of digits keeps its form. */
+function contentOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  let isJson = false
   try {
-    return JSON.parse(text)
-  } catch {
-    try {
-      return decodeFastjson(Buffer.from(text))
-    } catch (error) {
-      throw invalid(messageOf(error).replace('the body is', 'it is'))
-    }
+    isJson = /^\s*(?:[{[]|\/[/*])/.test(plainText(text))
+    return isJson ? jsonOf(text) : parseYaml(text, { isAllText: true })
+  } catch (error) {
+    throw invalid(`${isJson ? '' : 'it is not valid JSON or YAML: '}${messageOf(error)}`)
   }
 }
 
-/** Every scalar stays text, so that a secret of digits keeps its form. */
-function yamlOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
+function jsonOf(text: string): unknown {
   try {
-    return parseYaml(text, (_, value) => (value === '' ? null : value), {
-      schema: 'failsafe',
-      merge: true,
-      logLevel: 'error',
-    })
-  } catch (error) {
-    const line = error instanceof YAMLError ? error.linePos?.[0].line : undefined
-    throw invalid(`it is not valid JSON or YAML${line === undefined ? '' : ` (line ${line})`}`)
+    return parseJson(text)
+  } catch (jsonError) {
+    try {
+      return decodeFastjson(Buffer.from(strictJson(text)))
+    } catch (error) {
+      // In the broker's form, the first error would only point at a key without quotes.
+      if (!/[{,]\s*\d+\s*:/.test(text)) throw jsonError
+      throw new TextError(messageOf(error).replace('the body is', 'it is'))
+    }
   }
 }
 

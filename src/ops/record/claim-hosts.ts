@@ -3,10 +3,11 @@
  * their data and their mounts. Rule: no such command reaches a host in any other way.
  */
 import { randomUUID } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { readConfigText } from '../../config/config-text.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import type { DeploymentPorts } from '../deploy/deployment-ports.ts'
 import { FOUNDED_FILE } from '../deploy/founded-record.ts'
@@ -145,7 +146,7 @@ export async function claimHosts(
 function readDirectory({ directory: path, file }: Opened, ports: Ports): Directory {
   const recordPath = join(path, RECORD_FILE)
   const saved = existsSync(recordPath)
-    ? parsed(readFileSync(recordPath, 'utf8'), recordPath, ports.operator)
+    ? parsed(readConfigText(recordPath, 'record'), recordPath, ports.operator)
     : undefined
   const hasFiles = (name: string): boolean => existsSync(join(path, name, INSTALL_SCRIPT))
   const hasFounded = existsSync(join(path, FOUNDED_FILE))

@@ -1,5 +1,6 @@
 /** Replaces files in the operator's directory without losing their former text. */
-import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs'
+import { chmodSync, existsSync, statSync } from 'node:fs'
+import { readConfigText } from '../../config/config-text.ts'
 import { replaceFile } from '../deploy/deployment-directory.ts'
 
 export class FileKeeper {
@@ -29,5 +30,5 @@ export class FileKeeper {
 
 /** `undefined` if the file does not exist. */
 export function textOf(path: string): string | undefined {
-  return existsSync(path) ? readFileSync(path, 'utf8') : undefined
+  return existsSync(path) ? readConfigText(path, 'file') : undefined
 }

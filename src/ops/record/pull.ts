@@ -1,7 +1,8 @@
 /** Rebuilds the operator's directory from the hosts. It changes no host, and takes no lock. */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { readConfigText } from '../../config/config-text.ts'
 import { resolveSecurity } from '../clients/security.ts'
 import { checkCredentials } from '../deploy/deployed-cluster.ts'
 import { refreshDirectory, replaceFile } from '../deploy/deployment-directory.ts'
@@ -79,7 +80,7 @@ export async function pull({ directory, host }: PullRequest, ports: Ports): Prom
 }
 
 function differenceText(path: string, copy: string, file: string): string {
-  const before = readFileSync(copy, 'utf8')
+  const before = readConfigText(copy, 'file')
   return [
     `The former ${path} is kept as ${copy}. The hosts' file differs from it:`,
     ...linesOnlyIn(before, file).map((line) => `  - ${line}`),

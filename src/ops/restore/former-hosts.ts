@@ -1,5 +1,5 @@
 /** The hosts that a restore onto other hosts leaves behind. */
-import { readFileSync } from 'node:fs'
+import { readConfigText } from '../../config/config-text.ts'
 import { readFounded } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import { installedConfig } from '../deploy/plan/plan-group.ts'
@@ -12,7 +12,7 @@ import { type DeploymentRecord, parseRecord, recordText } from '../record/deploy
 export function deployedConfigs(directory: string): NonNullable<ReturnType<typeof installedConfig>>[] {
   const founded = readFounded(directory)
   return allConfigsIn(directory)
-    .flatMap((path) => installedConfig(readFileSync(path, 'utf8')) ?? [])
+    .flatMap((path) => installedConfig(readConfigText(path)) ?? [])
     .filter(({ group }) => founded.has(group))
 }
 

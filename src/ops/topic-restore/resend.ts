@@ -9,19 +9,21 @@ import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import { knownGroup } from '../../cluster/growth/survey.ts'
+import { parseJson } from '../../config/json-reader.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { withScratch } from '../backup/verify-backup.ts'
 import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { callCluster } from '../clients/cluster-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
+import { readJsonRecords } from '../json-records.ts'
 import { type AppendCounts, appendMissing } from './append-missing.ts'
 import { copyMissingAmong, type Shard } from './copy-missing.ts'
 import { type Holder, type RoutedMessage, routeAmong } from './resend-route.ts'
 import { leaderOf } from './restore-topic.ts'
 import { resuming } from './resuming.ts'
 import { queuesOf } from './target-topic.ts'
-import { type Input, type OpenInput, readLines } from '../byte-input.ts'
+import { type Input, type OpenInput } from '../byte-input.ts'
 import type { Operator } from '../operator.ts'
 
 const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
@@ -89,31 +91,29 @@ async function sortByTopic(
   const parts = new Map<string, Part>()
   const ledgers = new Map<string, LedgerPart>()
   let [number, undecided, skipped] = [0, 0, 0]
-  for await (const lines of readLines(input, LINE_BYTES_MAX, 'text')) {
-    for (const value of lines) {
-      number++
-      if (value.length === 0) continue
-      const line = parseAnyLine(value.toString(), `line ${number} of ${input.name}`)
-      if ('ledger' in line) {
-        if (selected === undefined)
-          await scratch.batch([{ key: lineKey(addToLedger(ledgers, line), number), value }])
-        continue
-      }
-      const { group, topic, creation } = line
-      if (topic !== (selected ?? topic)) continue
-      if (line.undecided) {
-        undecided++
-        continue
-      }
-      if (skipsConsumed && line.consumed === true) {
-        skipped++
-        continue
-      }
-      const part: Part = parts.get(topic) ?? { topic, id: parts.size, creations: new Map() }
-      parts.set(topic, part)
-      if (!part.creations.has(group)) part.creations.set(group, creation)
-      await scratch.batch([{ key: lineKey(part, number), value }])
+  for await (const { text, firstLine } of readJsonRecords(input, LINE_BYTES_MAX)) {
+    number++
+    const value = utf8(text)
+    const line = parseAnyLine(text, `line ${firstLine} of ${input.name}`, firstLine)
+    if ('ledger' in line) {
+      if (selected === undefined)
+        await scratch.batch([{ key: lineKey(addToLedger(ledgers, line), number), value }])
+      continue
     }
+    const { group, topic, creation } = line
+    if (topic !== (selected ?? topic)) continue
+    if (line.undecided) {
+      undecided++
+      continue
+    }
+    if (skipsConsumed && line.consumed === true) {
+      skipped++
+      continue
+    }
+    const part: Part = parts.get(topic) ?? { topic, id: parts.size, creations: new Map() }
+    parts.set(topic, part)
+    if (!part.creations.has(group)) part.creations.set(group, creation)
+    await scratch.batch([{ key: lineKey(part, number), value }])
   }
   return { parts: [...parts.values()], ledgers: [...ledgers.values()], undecided, skipped }
 }
@@ -237,7 +237,7 @@ async function* messagesOf(part: Part, scratch: Kv): AsyncGenerator<RoutedMessag
 
 async function* entriesOf(part: LedgerPart, scratch: Kv): AsyncGenerator<ExportedEntry> {
   for await (const rows of scratch.scan(lineKey(part, 0), lineKey(part, Number.MAX_SAFE_INTEGER)))
-    for (const [, line] of rows) yield entryOfLine(JSON.parse(utf8Text(line)))
+    for (const [, line] of rows) yield entryOfLine(parseJson(utf8Text(line)))
 }
 
 function lineKey({ id }: Part | LedgerPart, number: number): Uint8Array {

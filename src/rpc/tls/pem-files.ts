@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
-import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { decodeSavedText, withLineFeeds } from '../../base/text/saved-text.ts'
 import { makeDirectoryDurably, renameDurably } from '../../store/durable-files.ts'
 import type { CertificatePair } from './certificate-maker.ts'
 
@@ -30,7 +30,7 @@ export async function readPemFile(role: string, path: string): Promise<PemFile> 
     const stats = await stat(path)
     if (!stats.isFile()) throw new Error('it is not a regular file')
     if (stats.size > PEM_BYTES_MAX) throw new Error(`it is larger than ${PEM_BYTES_MAX} bytes`)
-    return { label, text: decodeSavedText(await readFile(path)) }
+    return { label, text: withLineFeeds(decodeSavedText(await readFile(path))) }
   } catch (cause) {
     throw pemError({ label }, `cannot be read: ${messageOf(cause)}`)
   }

@@ -74,7 +74,7 @@ test.each([
   ['', 'settings: {bootstrap: x},', 'cannot be set'],
   ['', 'backupHost: z,', 'not one of the hosts'],
   ['{name: g0}', '', 'g0 is listed twice'],
-  ['{name: "a b"}', '', 'groups.1.name'],
+  ['{name: "a b"}', '', 'groups[1].name'],
   ['{name: g1, ports: {peer: 8081}}', '', 'the client port of g0 and the peer port of g1'],
 ])('the file is refused with %s%s', (groups, keys, message) => {
   expect(() => deploymentOf('a, b, c', groups, keys)).toThrow(message)

@@ -32,6 +32,6 @@ test('"site step plan" refuses a repeated member, another cluster and a file tha
   await expect(plan([first, first])).rejects.toThrow('one survey for each member')
   await expect(plan([first, { ...second, clusterId: 'test' }])).rejects.toThrow('belongs to cluster test')
   await expect(plan([first, {}])).rejects.toThrow(
-    '1.json is not the output of "site step survey": id is invalid',
+    '1.json is not the output of "site step survey": key "id" is ',
   )
 })

@@ -20,7 +20,7 @@ test.each(['s3://', 'gs://b', 's3://a:b@c', 's3://b//p', 's3://b/../p'])('%s is 
 })
 
 test('an empty or wrong key file never means no encryption', async () => {
-  await expect(openStore('d', { backupKeyFile: '' }, {})).rejects.toThrow('could not be read')
+  await expect(openStore('d', { backupKeyFile: '' }, {})).rejects.toThrow('cannot be read')
   await expect(openStore('d', {}, { DLEDGER_BACKUP_KEY_FILE: import.meta.filename })).rejects.toThrow(
     '64 hexadecimal',
   )
@@ -93,6 +93,8 @@ test.each(['secretKey: [hidden', 'hidden', ''])(
   async (text) => {
     const s3Config = join(temporaryDirectory(), 's3.yaml')
     writeFileSync(s3Config, text)
-    await expect(openStore('s3://b', { s3Config }, ENV)).rejects.toThrow(/^\S+ is not a valid YAML mapping$/)
+    await expect(openStore('s3://b', { s3Config }, ENV)).rejects.toThrow(
+      /^invalid S3 settings in \S+ (?!.*hidden).*$/,
+    )
   },
 )

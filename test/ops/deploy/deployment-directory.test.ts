@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { readCredentialsFile } from '../../../src/config/credentials-file.ts'
 import { absenceHint } from '../../../src/ops/deploy/absent-hosts.ts'
 import { sshAgent } from '../../../src/ops/deploy/ssh-agent.ts'
 import { adoptedText, generatedHostSet } from '../../../src/ops/deploy/adopt.ts'
@@ -219,4 +220,13 @@ describe('certificates', () => {
     const text = adoptedText(generatedHostSet(directoryOf(SET)), new Map([[HOST, factsWith(installed)]]))
     expect(parseDeployment(text, 'file').tlsNames).toEqual(['mq.example.com'])
   })
+})
+
+test('a profile keeps its keys as they were typed when its endpoints are rewritten', () => {
+  const directory = directoryOf()
+  const path = join(directory, 'admin.yaml')
+  writeFileSync(path, '\uFEFFaccessKey: 007\r\nsecretKey: 12345678901234567890123\r\n', 'utf16le')
+  refreshDirectory(directory, [OPEN], new Map(), NOW_MS)
+  expect(readCredentialsFile(path)).toEqual({ accessKey: '007', secretKey: '12345678901234567890123' })
+  expect(readFileSync(path, 'utf8')).toContain('- a:8081')
 })

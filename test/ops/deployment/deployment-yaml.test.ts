@@ -52,3 +52,56 @@ test('a written empty section stays, and a syntax error is reported', () => {
   expect(filesOf('settings:\n  mqtt: {}\n')).toContain('mqtt: {}')
   expect(() => filesOf('settings: {')).toThrow(/^file: .* at line 9/)
 })
+
+const edited = (from: string, to: string): string => FILE.replace(from, to)
+
+/** Without the random cluster ids. */
+function meaningOf(text: string): unknown {
+  return JSON.stringify(parseDeployment(text, 'file'), (key, value) => (key === 'clusterId' ? '' : value))
+}
+
+test.each([
+  ['mqtt: yes\namqp: "True"', 'mqtt: true\namqp: true'],
+  ['mqtt: null\ntlsNames: ~', ''],
+  ['tlsNames: mq.example.com', 'tlsNames: [mq.example.com]'],
+  ['tlsNames: "[2001:db8::], x"', 'tlsNames: ["2001:db8::", x]'],
+  ['nameServers: x:1;y:1', 'nameServers: [x:1, y:1]'],
+  ['backupHost: a, b', 'backupHost: [a, b]'],
+  [`${IN_GROUP}ports: { client: "8000" }`, `${IN_GROUP}ports: { client: 8000 }`],
+  [`${IN_GROUP}foundingClusterId: 007`, `${IN_GROUP}foundingClusterId: "007"`],
+  [
+    'settings: { retention.hours: 7d, retention: { bytes: 100GiB } }',
+    'settings: { retention: { hours: 7d, bytes: 100GiB } }',
+  ],
+  ['settings: { raft.priorities: { "a.b:1": 1 } }', 'settings: { raft: { priorities: { "a.b:1": 1 } } }'],
+  [
+    `${IN_GROUP}hostSettings: { A: { logLevel: warn } }`,
+    `${IN_GROUP}hostSettings: { a: { logLevel: warn } }`,
+  ],
+  [
+    'nameServerSettings: &all { logLevel: warn }\nsettings:\n  <<: *all\n  logLevel:',
+    'nameServerSettings: { logLevel: warn }\nsettings: { logLevel: warn }',
+  ],
+])('%j means %j', (written, plain) => {
+  expect(meaningOf(FILE + written)).toBe(meaningOf(FILE + plain))
+})
+
+test.each([
+  ['[a, b, c]', 'A,B,C'],
+  ['version: 1', 'version: "1"'],
+  ['renewing', 'Renewing'],
+])('%j may be written as %j', (from, to) => {
+  expect(meaningOf(edited(from, to))).toBe(meaningOf(FILE))
+})
+
+test.each([
+  ['mqtt: maybe', 'key "mqtt" is "maybe", expected true or false'],
+  [`${IN_GROUP}ports: { clint: 1 }`, 'did you mean "hostSets[0].groups[0].ports.client"'],
+  ['settings: { retention.hours: 1, retention: { hours: 2 } }', 'key "retention.hours" is set twice'],
+  ['settings: { auth: null, auth.mode: log }', 'key "auth" is set twice'],
+  ['settings: { data.x: y }', 'cannot be set'],
+  [`${IN_GROUP}hostSettings: { A: {}, a: {} }`, 'a is listed twice'],
+  ['settings: &all { log: *all }', 'an alias cannot be resolved at line 9, column 23'],
+])('%j is refused by name', (lines, fault) => {
+  expect(() => filesOf(lines)).toThrow(fault)
+})

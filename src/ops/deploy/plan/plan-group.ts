@@ -1,6 +1,7 @@
 /** Decides whether a group is founded, and which member runs on each of its hosts. */
-import { parse } from 'yaml'
 import { z } from 'zod'
+import { withNestedKeys } from '../../../config/config-keys.ts'
+import { parseYaml } from '../../../config/yaml-reader.ts'
 import { majorityOf } from '../../../health/status/status-quorum.ts'
 import { broken } from '../../../base/assert.ts'
 import { BrokerError } from '../../../base/errors.ts'
@@ -165,7 +166,7 @@ export function factsOf({ hosts }: Pick<Facts, 'hosts'>, host: string): HostFact
 export function installedConfig(text: string = ''): z.output<typeof installedSchema> | undefined {
   return INSTALLED.get(text, () => {
     try {
-      return installedSchema.parse(parse(text))
+      return installedSchema.parse(withNestedKeys(parseYaml(text, { textKeys: ['cluster', 'group'] })))
     } catch {
       return undefined
     }
