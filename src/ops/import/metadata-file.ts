@@ -2,8 +2,10 @@
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { parseCount, parseFlag } from '../../base/text/human-input.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { isMapping } from '../../config/config-keys.ts'
 import { plainText, TextError } from '../../config/config-text.ts'
 import { parseJson, strictJson } from '../../config/json-reader.ts'
 import { parseYaml } from '../../config/yaml-reader.ts'
@@ -21,6 +23,8 @@ const FILE_NAMES = [
 ]
 const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
 const PERMISSION_LISTS = ['topicPerms', 'groupPerms']
+/** The fields of topics and groups whose values are text, even if they consist of digits. */
+const TEXT_FIELDS = ['topicName', 'groupName', 'attributes', 'subscriptionDataSet']
 /** Keys that only describe the file, or hold statistics. */
 const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion', 'pullOffsetTable']
 
@@ -61,6 +65,8 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
     if (entries === undefined) throw invalid(`${key} is not an object`)
     return entries
   }
+  const configs = (key: string): ReadonlyMap<string, unknown> =>
+    new Map([...table(key)].map(([name, config]) => [name, withNativeValues(config)]))
   const readers = [...table('offsetTable').keys()]
   if (!readers.every((key) => /^[^@]+@[^@]+$/.test(key)))
     throw invalid('the keys of offsetTable are not TOPIC@GROUP')
@@ -75,14 +81,27 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
   return {
     source,
     hasTotals: !sections.has('dataVersion'),
-    topics: table('topicConfigTable'),
-    groups: table('subscriptionGroupTable'),
+    topics: configs('topicConfigTable'),
+    groups: configs('subscriptionGroupTable'),
     readers,
     accounts,
     otherSections: [...sections]
       .filter(([key, value]) => !SECTIONS.includes(key) && !DESCRIPTIONS.includes(key) && !isEmpty(value))
       .map(([key]) => key),
   }
+}
+
+/** Converts the numbers and flags that are written as text. */
+function withNativeValues(value: unknown): unknown {
+  if (typeof value === 'string') return parseCount(value) ?? parseFlag(value) ?? value
+  if (Array.isArray(value)) return value.map(withNativeValues)
+  if (!isMapping(value)) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [
+      key,
+      TEXT_FIELDS.includes(key) ? inner : withNativeValues(inner),
+    ]),
+  )
 }
 
 /** The account that such a list was meant for would be imported without its denials. */

@@ -201,3 +201,10 @@ test('a misspelt restriction of a topic or a consumer group is refused', () => {
   expect(() => parseTopicConfig({ readQueueNums: 1, writeQueueNums: 1, prem: 4 })).toThrow('"perm"')
   expect(() => parseGroupConfig({ consumeEnabled: false })).toThrow('"consumeEnable"')
 })
+
+test('numbers and flags may be written as text', () => {
+  const text = JSON.stringify(JSON.parse(BYTES.toString()), (_, value) =>
+    typeof value === 'object' ? value : String(value),
+  )
+  expect(plan([parseMetadata('metadata.json', Buffer.from(text))])).toEqual(plan([EXPORT]))
+})
