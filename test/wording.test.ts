@@ -4,7 +4,7 @@ import { filesBelow, textOf } from './support/tree.ts'
 
 /** The files that may read sentences, and whose sentences they read. */
 const READERS: Readonly<Record<string, string>> = {
-  'config/json-reader.ts': 'V8 gives the position of a JSON error only in its message',
+  'config/json-reader.ts': 'V8',
   'base/text/legacy-text.ts': 'older members and stored fences',
   'backup/storage/s3-client.ts': 'OpenSSL',
   'client/access-failure.ts': 'OpenSSL and grpc-js',
