@@ -1,10 +1,14 @@
 /** Reads the files that `mqadmin exportMetadata` writes, a broker's own configuration files, and `plain_acl.yml`. */
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parse as parseYaml, YAMLError } from 'yaml'
 import { BrokerError, messageOf } from '../../base/errors.ts'
+import { parseCount, parseFlag } from '../../base/text/human-input.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { decodeSavedText } from '../../base/text/saved-text.ts'
+import { isMapping } from '../../config/config-keys.ts'
+import { plainText, TextError } from '../../config/config-text.ts'
+import { parseJson, strictJson } from '../../config/json-reader.ts'
+import { parseYaml } from '../../config/yaml-reader.ts'
 import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
 import { type OpenInput, readAll } from '../byte-input.ts'
 
@@ -19,6 +23,8 @@ const FILE_NAMES = [
 ]
 const SECTIONS = ['topicConfigTable', 'subscriptionGroupTable', 'offsetTable', 'accounts']
 const PERMISSION_LISTS = ['topicPerms', 'groupPerms']
+/** The fields of topics and groups whose values are text, even if they consist of digits. */
+const TEXT_FIELDS = ['topicName', 'groupName', 'attributes', 'subscriptionDataSet']
 /** Keys that only describe the file, or hold statistics. */
 const DESCRIPTIONS = ['exportTime', 'dataVersion', 'mappingDataVersion', 'pullOffsetTable']
 
@@ -52,15 +58,15 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
     new BrokerError('BAD_REQUEST', `${source} cannot be imported: ${cause}`)
   const text = decodeSavedText(bytes)
   if (text.trim() === '') throw invalid('it is empty')
-  const sections =
-    entriesOf(/^\s*[{[]/.test(text) ? jsonOf(text, invalid) : yamlOf(text, invalid)) ??
-    new Map<string, unknown>()
+  const sections = entriesOf(contentOf(text, invalid)) ?? new Map<string, unknown>()
   if (!SECTIONS.some((key) => sections.has(key))) throw invalid(`it has neither ${SECTIONS.join(' nor ')}`)
   const table = (key: string): ReadonlyMap<string, unknown> => {
     const entries = entriesOf(sections.get(key) ?? {})
     if (entries === undefined) throw invalid(`${key} is not an object`)
     return entries
   }
+  const configs = (key: string): ReadonlyMap<string, unknown> =>
+    new Map([...table(key)].map(([name, config]) => [name, withNativeValues(config)]))
   const readers = [...table('offsetTable').keys()]
   if (!readers.every((key) => /^[^@]+@[^@]+$/.test(key)))
     throw invalid('the keys of offsetTable are not TOPIC@GROUP')
@@ -75,8 +81,8 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
   return {
     source,
     hasTotals: !sections.has('dataVersion'),
-    topics: table('topicConfigTable'),
-    groups: table('subscriptionGroupTable'),
+    topics: configs('topicConfigTable'),
+    groups: configs('subscriptionGroupTable'),
     readers,
     accounts,
     otherSections: [...sections]
@@ -85,36 +91,48 @@ export function parseMetadata(source: string, bytes: Uint8Array): Metadata {
   }
 }
 
+/** Converts the numbers and flags that are written as text. */
+function withNativeValues(value: unknown): unknown {
+  if (typeof value === 'string') return parseCount(value) ?? parseFlag(value) ?? value
+  if (Array.isArray(value)) return value.map(withNativeValues)
+  if (!isMapping(value)) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, inner]) => [
+      key,
+      TEXT_FIELDS.includes(key) ? inner : withNativeValues(inner),
+    ]),
+  )
+}
+
 /** The account that such a list was meant for would be imported without its denials. */
 function hasStrayPermissions(mapping: ReadonlyMap<string, unknown> | undefined): boolean {
   if (mapping === undefined || mapping.has('accessKey')) return false
   return [...mapping.keys()].some((key) => PERMISSION_LISTS.includes(nearest(key, PERMISSION_LISTS) ?? key))
 }
 
-/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
-function jsonOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+/** In YAML, every scalar stays text, so that a secret of digits keeps its form. */
+function contentOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+  let isJson = false
   try {
-    return JSON.parse(text)
-  } catch {
-    try {
-      return decodeFastjson(Buffer.from(text))
-    } catch (error) {
-      throw invalid(messageOf(error).replace('the body is', 'it is'))
-    }
+    isJson = /^\s*(?:[{[]|\/[/*])/.test(plainText(text))
+    return isJson ? jsonOf(text) : parseYaml(text, { isAllText: true })
+  } catch (error) {
+    throw invalid(`${isJson ? '' : 'it is not valid JSON or YAML: '}${messageOf(error)}`)
   }
 }
 
-/** Every scalar stays text, so that a secret of digits keeps its form. */
-function yamlOf(text: string, invalid: (cause: string) => BrokerError): unknown {
+/** A broker writes numbers as keys without quotes. The reader of that form takes fewer values, so it comes second. */
+function jsonOf(text: string): unknown {
   try {
-    return parseYaml(text, (_, value) => (value === '' ? null : value), {
-      schema: 'failsafe',
-      merge: true,
-      logLevel: 'error',
-    })
-  } catch (error) {
-    const line = error instanceof YAMLError ? error.linePos?.[0].line : undefined
-    throw invalid(`it is not valid JSON or YAML${line === undefined ? '' : ` (line ${line})`}`)
+    return parseJson(text)
+  } catch (jsonError) {
+    try {
+      return decodeFastjson(Buffer.from(strictJson(text)))
+    } catch (error) {
+      // In the broker's form, the first error would only point at a key without quotes.
+      if (!/[{,]\s*\d+\s*:/.test(text)) throw jsonError
+      throw new TextError(messageOf(error).replace('the body is', 'it is'))
+    }
   }
 }
 
