@@ -38,8 +38,16 @@ export const path = z
   .refine((text) => !SECRET_TEXT.test(text), { error: 'the path of a file, not its content' })
   .meta({ type: 'path' })
 
-/** True or false, also written as yes, no, on or off. */
-export const flag = fromText(parseFlag, z.boolean({ error: 'true or false' })).meta({ type: 'boolean' })
+/** True or false, also written as yes, no, on, off, 1 or 0. */
+export const flag = z
+  .preprocess(
+    (value) =>
+      typeof value === 'string' || typeof value === 'number'
+        ? (parseFlag(String(value).trim()) ?? value)
+        : value,
+    z.boolean({ error: 'true or false' }),
+  )
+  .meta({ type: 'boolean' })
 
 /** An address that others connect to. */
 export const endpoint = hostAndPort(ENDPOINT_EXPECTED).meta({ type: 'address' })

@@ -19,6 +19,8 @@ const FAULTS = new Map([
 ])
 /** The indentation, dash and key of a line. Text from a web page has no-break spaces there. */
 const LINE_HEAD = /^[ \u00a0]*(?:-[ \u00a0])?(?:[\w.-]+\u00a0*:\u00a0*)?/gm
+/** An empty map or list, as in a generated file, with more deeply indented lines below it. */
+const FILLED_BRACKETS = /^(( *)[\w.-]+: +)(\{\}|\[\])(?: *(?:#.*)?\n)+\2 +[^\s#]/m
 const EMPTY = Symbol('empty value')
 
 export interface YamlOptions {
@@ -38,7 +40,7 @@ export interface YamlOptions {
 /** The value of a YAML text, with aliases and merge keys resolved. An empty value is `null`. Throws `TextError`. */
 export function parseYaml(text: string, options: YamlOptions = {}): unknown {
   const { document, positionAt } = parseYamlDocument(text, options)
-  const { textKeys = [], omitsEmpty = false, isAllText = false } = options
+  const { textKeys = [], omitsEmpty = false, isAllText = false, isStrict = false } = options
   visit(document, {
     Alias(_, alias, ancestors) {
       const target = alias.resolve(document)
@@ -47,6 +49,9 @@ export function parseYaml(text: string, options: YamlOptions = {}): unknown {
       throw new TextError(`an alias cannot be resolved at ${position}; quote a value that starts with *`)
     },
     Pair(_, { key, value }) {
+      // YAML reads `{hours:168}` as a key without a value, which would count as unset.
+      if ((omitsEmpty || isStrict) && value === null && isScalar(key) && /[:=\s]/.test(String(key.value)))
+        throw new TextError(`a key without ": " at ${positionAt(key.range?.[0] ?? 0)}`)
       if (!isScalar(key) || !isScalar(value) || typeof value.value !== 'number') return
       if (textKeys.some((one) => one === key.value)) value.value = value.source
     },
@@ -77,6 +82,15 @@ export function parseYamlDocument(
   const positionAt = (offset: number): string => positionText(text, offset)
   const [error] = [...document.errors, ...(isStrict ? document.warnings : [])]
   if (error === undefined) return { document, positionAt }
+  const conflict = text.search(/^<{7} /m)
+  if (conflict >= 0) throw new TextError(`an unresolved merge conflict at ${positionAt(conflict)}`)
+  const filled = FILLED_BRACKETS.exec(text)
+  if (filled !== null) {
+    const [, head = '', , brackets] = filled
+    throw new TextError(
+      `remove the ${brackets} at ${positionAt(filled.index + head.length)}, or the indentation below it`,
+    )
+  }
   // The library often reports only a consequence of a tab, on the line before it.
   const tab = text.search(/^ *\t[ \t]*[\w-]/m)
   const [code, offset] = tab < 0 ? [error.code, error.pos[0]] : ['TAB_AS_INDENT', tab]

@@ -103,14 +103,14 @@ describe('an open member', () => {
   })
 
   test('a busy worker is in the diagnosis and the metrics, under the names of its namespace', async () => {
-    const headers = { 'x-mq-namespace': 'ns', 'x-mq-worker': 'w1' }
+    const headers = { 'x-mq-namespace': 'ns', 'x-mq-worker': Buffer.from('订单1').toString('latin1') }
     await post('jobs/batch', { messages: [{ body: '1' }] }, headers)
     const [{ receipt }] = (await post('jobs/groups/busy/receive', '', headers)).messages
     await post('jobs/groups/busy/extend', { receipts: [receipt], invisible: 0 }, headers)
     await post('jobs/groups/busy/receive', '', headers)
     const why = await tryCli(['group', 'why', 'ns%busy', '--json', '--endpoints', group.endpoints[0]])
     expect(JSON.parse(why.stdout).findings).toMatchObject([
-      { cause: 'failing', message: { holder: 'w1<http>' } },
+      { cause: 'failing', message: { holder: '订单1<http>' } },
     ])
     expect(await (await fetch(`http://${metrics}/metrics`)).text()).toMatch(
       /^rocketmq_consumer_connections.*"ns%busy".*protocol_type="http".* 1$/m,

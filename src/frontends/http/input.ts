@@ -58,6 +58,8 @@ export function isEmptyJson(body: Buffer): boolean {
 function jsonOf(body: Buffer): unknown {
   const text = decodeJsonText(body)
   if (text === undefined) {
+    if (body[0] === 0x1f && body[1] === 0x8b)
+      throw badRequest('the body is still compressed; compress it once, and send Content-Encoding: gzip')
     throw badRequest(
       'the body is not UTF-8, nor UTF-16 with a byte order mark; use bodyBase64 for a binary message',
     )

@@ -20,13 +20,13 @@ export function keptHeaders(
   const kept: Record<string, string> = {}
   forEachHeader((name, value) => {
     if (name !== 'content-type' && !name.startsWith('ce-') && !requested.includes(name)) return
-    kept[name] = Object.hasOwn(kept, name) ? `${kept[name]}, ${textOf(value)}` : textOf(value)
+    kept[name] = Object.hasOwn(kept, name) ? `${kept[name]}, ${headerText(value)}` : headerText(value)
   })
   return kept
 }
 
 /** A header is UTF-8 or else Latin-1. It can contain a tab, which a property cannot. */
-function textOf(value: string): string {
+export function headerText(value: string): string {
   if (PLAIN_TEXT.test(value)) return value
   const bytes = Buffer.from(value, 'latin1')
   return (isUtf8(bytes) ? bytes.toString() : value).replaceAll(/\p{Cc}/gu, ' ')

@@ -6,6 +6,7 @@ import { Code } from '../../rpc/generated/apache-enums.ts'
 import type * as Apache from '../../rpc/generated/apache-service.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { CallContext, Method, StreamReply } from '../../rpc/service.ts'
+import { headerText } from './kept-headers.ts'
 import { SERVICE_PATH } from './routes.ts'
 import type { EndRequest, HttpWorkers, ReceiptChange, WorkerRequest } from './workers.ts'
 
@@ -43,7 +44,8 @@ function tracked<Reply>(
 ): Handler<Reply> {
   return async (context, request) => {
     // The port is no part of a worker's identity, because each request may use a new connection.
-    const workerId = (context.metadata('x-mq-worker') || hostOf(context.peer)) + HTTP_CLIENT_ID
+    const workerId =
+      (headerText(context.metadata('x-mq-worker') ?? '') || hostOf(context.peer)) + HTTP_CLIENT_ID
     const metadata: CallContext['metadata'] = (name) =>
       name === 'x-mq-client-id' ? workerId : context.metadata(name)
     let call: TrackedCall<Reply> | undefined

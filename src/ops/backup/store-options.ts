@@ -25,7 +25,7 @@ const SETTINGS = section({
   region: z.string().default('us-east-1'),
   addressing: choice(['path', 'virtual'], 'path or virtual').default('path'),
   accessKey: z.string('text, here or in AWS_ACCESS_KEY_ID').min(1),
-  secretKey: z.string('text, here or in AWS_SECRET_ACCESS_KEY').min(1),
+  secretKey: z.string('text, here or in AWS_SECRET_ACCESS_KEY if the file has no accessKey').min(1),
   sessionToken: z.string().optional(),
   ca: z.string().optional(),
   timeoutSeconds: seconds(1, 120).default(30),
@@ -37,9 +37,9 @@ export interface StoreOptions {
   readonly backupKeyFile?: string | undefined
 }
 
-/** True for any scheme, so that a mistyped one is refused and does not become a local directory. */
+/** True for any scheme and for forms such as `s3:/b`, so that a mistyped URL is refused and does not become a local directory. */
 export function isStoreUrl(path: string): boolean {
-  return /^[a-z][a-z\d]*:\/\//i.test(path)
+  return /^\s*(?:[a-z][a-z\d]*:\/\/|s3:|s3\/\/)/i.test(path)
 }
 
 /** The files that the options or else the environment name. */
@@ -89,7 +89,7 @@ async function openBucket(
 export function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3Settings {
   const text = file === undefined ? '{}' : readText(file, 'S3 settings file')
   try {
-    const given = withoutNulls(parseYaml(text, { textKeys: TEXT_KEYS }))
+    const given = withoutNulls(parseYaml(text, { textKeys: TEXT_KEYS, isStrict: true }))
     const { ca, ...settings } = checkedValue(
       SETTINGS,
       isMapping(given) ? withVariables(given, env) : given,

@@ -239,6 +239,7 @@ describe('a batch', () => {
     [[{ bodyBase64: 'AAAA\nB\n' }], 'truncated base64'],
     [Buffer.of(0xff, 0xfe, 0x00, 0xd8), 'UTF-16'],
     ['{"messages":', 'not JSON'],
+    [gzipSync('[]'), 'Content-Encoding: gzip'],
     [Buffer.of(0x22, 0xff, 0x22), 'not UTF-8'],
   ])('%# is refused whole', (body, cause) => expectRefused(call('batch', body), cause))
 

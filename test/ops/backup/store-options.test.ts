@@ -19,6 +19,24 @@ test.each(['s3://', 'gs://b', 's3://a:b@c', 's3://b//p', 's3://b/../p'])('%s is 
   await expect(openStore(url, {}, ENV)).rejects.toThrow('must be s3://BUCKET')
 })
 
+test.each(['s3:/b/p', 's3:b', 's3//b', 'S3:\\\\b', ' s3://b'])(
+  '%j does not become a local directory',
+  async (url) => {
+    await expect(openStore(url, {}, ENV)).rejects.toThrow('must be s3://BUCKET')
+    expect((await openStore(`./${url}`, {}, ENV)).path).toBe(`./${url}`)
+  },
+)
+
+test.each([
+  ['{ region:hidden }', /a key without ": " at line 1, column 3$/],
+  ['secretKey: !hidden', /starts with ! at line 1, column 12$/],
+  ['accessKey: a', /"secretKey" is missing.*if the file has no accessKey$/],
+])('the error for the S3 settings %j names the cause', async (text, cause) => {
+  const s3Config = join(temporaryDirectory(), 's3.yaml')
+  writeFileSync(s3Config, text)
+  await expect(openStore('s3://b', { s3Config }, ENV)).rejects.toThrow(cause)
+})
+
 test('an empty or wrong key file never means no encryption', async () => {
   await expect(openStore('d', { backupKeyFile: '' }, {})).rejects.toThrow('cannot be read')
   await expect(openStore('d', {}, { DLEDGER_BACKUP_KEY_FILE: import.meta.filename })).rejects.toThrow(

@@ -62,6 +62,7 @@ function meaningOf(text: string): unknown {
 
 test.each([
   ['mqtt: yes\namqp: "True"', 'mqtt: true\namqp: true'],
+  ['mqtt: 1\namqp: 0', 'mqtt: true'],
   ['mqtt: null\ntlsNames: ~', ''],
   ['tlsNames: mq.example.com', 'tlsNames: [mq.example.com]'],
   ['tlsNames: "[2001:db8::], x"', 'tlsNames: ["2001:db8::", x]'],
@@ -95,6 +96,14 @@ test.each([
 })
 
 test.each([
+  ['settings: { retention: {hours:168} }', 'a key without ": " at line 9, column 25'],
+  ['settings: { retention.hours=168 }', 'a key without ": "'],
+  [`${IN_GROUP}ports: { client 8000 }`, 'a key without ": "'],
+  ['settings: {} # none\n\n  # a week\n  retention: { hours: 168 }', 'remove the {} at line 9, column 11'],
+  ['tlsNames: []\n  - x', 'remove the [] at line 9, column 11'],
+  ['settings:\n  mqtt: {}\n  mqtt: {}', 'duplicate key'],
+  ['<<<<<<< HEAD\nmqtt: true\n=======\nmqtt: false\n>>>>>>> b', 'merge conflict at line 9'],
+  ['mqtt: 2', 'key "mqtt" is 2, expected true or false'],
   ['mqtt: maybe', 'key "mqtt" is "maybe", expected true or false'],
   [`${IN_GROUP}ports: { clint: 1 }`, 'did you mean "hostSets[0].groups[0].ports.client"'],
   ['settings: { retention.hours: 1, retention: { hours: 2 } }', 'key "retention.hours" is set twice'],
