@@ -1,6 +1,6 @@
 # One broker group of three members. Create its Secret and found it after the first apply: docs/operating/containers.md.
 # Web console: kubectl -n dledger port-forward dledger-0 5557, then https://localhost:5557
-# Rendered by "npm run manifest" from deploy/helm/dledger (5793f09f1900796d).
+# Rendered by "npm run manifest" from deploy/helm/dledger (ac890bc6239b361b).
 apiVersion: v1
 kind: Namespace
 metadata:

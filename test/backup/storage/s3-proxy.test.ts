@@ -22,7 +22,10 @@ async function proxyTo({ port }: MockBucket) {
     const { 'proxy-authorization': login, ...headers } = incoming.headers
     const { origin, pathname, search } = new URL(incoming.url)
     targets.push(origin)
-    if (login !== `Basic ${btoa(LOGIN)}`) return void response.writeHead(407).end()
+    if (login !== `Basic ${btoa(LOGIN)}`) {
+      response.writeHead(407).end()
+      return
+    }
     const options = { host: HOST, port, method: incoming.method, path: pathname + search, headers }
     incoming.pipe(
       request(options, (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers))),
@@ -31,8 +34,10 @@ async function proxyTo({ port }: MockBucket) {
   server.on('connection', (socket) => sockets.push(socket.on('error', () => socket.destroy())))
   server.on('connect', ({ url, headers }, socket) => {
     targets.push(url)
-    if (headers['proxy-authorization'] !== `Basic ${btoa(LOGIN)}`)
-      return void socket.end('HTTP/1.1 407 No\r\nContent-Length: 9\r\n\r\n')
+    if (headers['proxy-authorization'] !== `Basic ${btoa(LOGIN)}`) {
+      socket.end('HTTP/1.1 407 No\r\nContent-Length: 9\r\n\r\n')
+      return
+    }
     socket.write('HTTP/1.1 200 OK\r\n\r\n')
     socket.pipe(connect(port, HOST).on('error', () => socket.destroy())).pipe(socket)
   })

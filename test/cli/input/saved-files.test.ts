@@ -46,7 +46,7 @@ type Kind = keyof typeof KINDS
 
 async function read(kind: Kind, content: string | Buffer): Promise<unknown> {
   writeFileSync(file, content)
-  return await KINDS[kind][1]()
+  return KINDS[kind][1]()
 }
 
 describe.each(Object.keys(KINDS) as Kind[])('%s', (kind) => {
