@@ -88,6 +88,11 @@ const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
 /** Separate, frozen and missing disks, blocked log output, and a reverted disk. Only `.ci/run --full` runs them. */
 const HOST_FAULTS = ['test/host-faults/*.test.ts', testFile('integration/diverged-history')]
 
+/** Whole guides, and the chaos runner from outside. Each starts dozens of processes. Only `.ci/run --full` runs them. */
+const PROCEDURES = [
+  testFile('integration/{vm-guide,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}'),
+]
+
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */
 const MIGRATION = ['test/migration/**/*.test.ts']
 
@@ -142,8 +147,9 @@ export default defineConfig({
       project('smoke', 1, PROCESS_WORKERS, { include: SMOKE }),
       project('integration', 1, PROCESS_WORKERS, {
         include: REAL_PROCESSES,
-        exclude: [...SMOKE, ...RELEASE, ...HOST_FAULTS],
+        exclude: [...SMOKE, ...RELEASE, ...HOST_FAULTS, ...PROCEDURES],
       }),
+      project('procedures', 1, PROCESS_WORKERS, { include: PROCEDURES }),
       project('browser', 2, 2, { include: BROWSER }),
       project('prometheus', 3, 1, { include: PROMETHEUS }),
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
