@@ -226,3 +226,56 @@ test('a pipelined send does not overtake one that is being decompressed', async 
   await until(() => bodies.length === 2)
   expect(bodies).toBe('zx')
 })
+
+/** Uploads bodies on one connection. `started` has the last character of each body that the service has got. */
+function pipeline() {
+  const started: string[] = []
+  const host = { budget: budgetOf(10_000_000), requestBytesMax: 1_000_000 }
+  const ends = { peer: '127.0.0.1:1', localAddress: '127.0.0.1:2' }
+  const handle: HttpService['handle'] = async (_, body) => {
+    started.push(String(body).slice(-1))
+    return { status: 200, headers: {}, body: Buffer.alloc(0) }
+  }
+  const upload = (text: string, encoding: 'gzip' | 'identity'): HttpCall => {
+    const call = new HttpCall(
+      host,
+      { pathOf: grpcPathOf, handle },
+      {
+        method: 'POST',
+        target: '/v1/topics/t/messages',
+        ends,
+        header: (name) => (name === 'content-encoding' ? encoding : undefined),
+        forEachHeader: () => undefined,
+        respond: () => undefined,
+        proceed: () => undefined,
+        abort: () => undefined,
+      },
+    )
+    call.start(undefined, false)
+    call.data(encoding === 'gzip' ? gzipSync(text) : Buffer.from(text))
+    return call
+  }
+  return { started, upload }
+}
+
+test('a send waits for the last of several decompressions, and a later one starts at once', async () => {
+  const { started, upload } = pipeline()
+  upload('a', 'gzip').inputEnded()
+  upload('b'.repeat(900_000), 'gzip').inputEnded()
+  while (started.length === 0) await setImmediate()
+  upload('c', 'identity').inputEnded()
+  await until(() => started.length === 3)
+  upload('d', 'identity').inputEnded()
+  expect(started).toEqual(['a', 'b', 'c', 'd'])
+})
+
+test.each(['gzip', 'identity'] as const)(
+  'with %s, a reply is pending from the end of the body until it is written',
+  async (encoding) => {
+    const call = pipeline().upload('a', encoding)
+    expect(call.isReplyPending).toBe(false)
+    call.inputEnded()
+    expect(call.isReplyPending).toBe(true)
+    await until(() => !call.isReplyPending)
+  },
+)

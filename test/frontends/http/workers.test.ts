@@ -1,6 +1,7 @@
 /** How long HTTP workers are listed, and how the lists of members merge. */
 import { expect, test } from 'vitest'
 import { distinctClients, subscriptionWarnings } from '../../../src/admin/client-list.ts'
+import { GROUP_NAME_LENGTH_MAX } from '../../../src/base/limits.ts'
 import {
   HTTP_WORKERS_MAX,
   HttpWorkers,
@@ -87,4 +88,24 @@ test('workers may poll different topics, but different filters on one topic get 
 
 test('a command for a worker is refused with the reason', () => {
   expect(() => member().workers.reconnect('w')).toThrow('uses HTTP')
+})
+
+test('a worker with an overlong name is not listed, and a long filter or user agent is cut', () => {
+  const { workers, begin } = member()
+  const [group, text] = ['g'.repeat(GROUP_NAME_LENGTH_MAX), 't'.repeat(512)]
+  expect([begin({ group: `${group}g` }), begin({ topic: `${text}t` })]).toEqual([undefined, undefined])
+  begin({ group, topic: text, filter: filterOf(`${text}t`), userAgent: text })
+  expect(workers.list()).toMatchObject([
+    { group, language: text.slice(0, 64), subscriptions: [{ topic: text, expression: text }] },
+  ])
+})
+
+test('a full table is searched for expired workers at most once a second', () => {
+  const { begin, pass } = member()
+  for (let at = 0; at < HTTP_WORKERS_MAX; at++) begin({ clientId: `w${at}` })?.(EMPTY)
+  const hasRoomAfter = (ms: number) => {
+    pass(ms)
+    return begin() !== undefined
+  }
+  expect([WORKER_LINGER_MS - 1, 999, 1].map(hasRoomAfter)).toEqual([false, false, true])
 })

@@ -208,3 +208,14 @@ test('numbers and flags may be written as text', () => {
   )
   expect(plan([parseMetadata('metadata.json', Buffer.from(text))])).toEqual(plan([EXPORT]))
 })
+
+test('names, attributes and filters stay text even if they look like numbers or flags', () => {
+  const topic = { topicName: '007', attributes: { 'lite.topic.expiration': '60' } }
+  const group = { groupName: 'true', subscriptionDataSet: [{ topic: '007', expression: '1' }] }
+  const { topics, groups } = fileOf({
+    topicConfigTable: { '007': { ...topic, perm: '6' } },
+    subscriptionGroupTable: { true: { ...group, consumeEnable: 'true' } },
+  })
+  expect(topics.get('007')).toEqual({ ...topic, perm: 6 })
+  expect(groups.get('true')).toEqual({ ...group, consumeEnable: true })
+})

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { resend } from '../../../src/ops/topic-restore/resend.ts'
+import { resend, type ResendRequest } from '../../../src/ops/topic-restore/resend.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import { unaryMethod } from '../../../src/rpc/typed-service.ts'
 import { serve } from '../../rpc/support/rpc-world.ts'
@@ -14,8 +14,11 @@ const STATES = { a: 'active', b: 'active', c: 'draining' }
 const method = (service: string, name: string, handle) =>
   unaryMethod(callsOf(`dledger.v1.${service}`)[name], async (_context, request) => handle(request))
 
-/** Resends one line of each of these groups. Returns the number of messages in each group that then has the topic. */
-async function resendFrom(groups: readonly string[]): Promise<Record<string, number>> {
+/** Resends one line for each set of fields. Returns the number of messages in each group that then has the topic. */
+async function resendLines(
+  fields: readonly object[],
+  request: Partial<ResendRequest> = {},
+): Promise<Record<string, number>> {
   const held: Record<string, number> = {}
   const server = await serve([
     method('Cluster', 'List', () => ({
@@ -37,9 +40,15 @@ async function resendFrom(groups: readonly string[]): Promise<Record<string, num
   ])
   onTestFinished(() => server.close(0))
   const lines = readFileSync(FIXTURE, 'utf8').split('\n')
-  const text = groups.map((group, at) => `${JSON.stringify({ ...JSON.parse(lines[at]), group })}\n`).join('')
+  const text = fields.map((own, at) => `${JSON.stringify({ ...JSON.parse(lines[at]), ...own })}\n`).join('')
   await resend(
-    { path: 'lost', topic: undefined, addresses: [`127.0.0.1:${server.port}`], createsTopics: true },
+    {
+      path: 'lost',
+      topic: undefined,
+      addresses: [`127.0.0.1:${server.port}`],
+      createsTopics: true,
+      ...request,
+    },
     {
       openInput: (name) => ({ name, stream: Readable.from([Buffer.from(text)]) }),
       startProgress: () => ({ update() {}, [Symbol.dispose]() {} }),
@@ -55,5 +64,20 @@ test.each([
   [['c'], { a: 1 }],
   [['b', 'a'], { a: 1, b: 1 }],
 ])('the lines of the groups %j create their topic only where it is needed', async (groups, held) => {
-  expect(await resendFrom(groups)).toEqual(held)
+  expect(await resendLines(groups.map((group) => ({ group })))).toEqual(held)
+})
+
+test('only the selected topic is resent, and one that the file lacks is refused', async () => {
+  const lines = [
+    { group: 'a', topic: 'x' },
+    { group: 'b', topic: 'y' },
+  ]
+  expect(await resendLines(lines, { topic: 'y' })).toEqual({ b: 1 })
+  await expect(resendLines(lines, { topic: 'z' })).rejects.toThrow('has no message of topic "z"')
+})
+
+test('consumed messages are left out only on request', async () => {
+  const lines = [true, false].map((consumed) => ({ group: 'a', consumed }))
+  expect(await resendLines(lines)).toEqual({ a: 2 })
+  expect(await resendLines(lines, { skipsConsumed: true })).toEqual({ a: 1 })
 })

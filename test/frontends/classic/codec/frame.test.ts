@@ -167,3 +167,10 @@ test('a name in a header or a body is short enough to be hashed by its content',
     )
   expect(() => decodeFastjson(Buffer.from(JSON.stringify(fields)))).toThrow('a name of more than')
 })
+
+test('a name of the greatest length is read in a header and in a body', () => {
+  const fields = { ['k'.repeat(16_383)]: 'v' }
+  for (const encoding of ['json', 'binary'] as const)
+    expect(decodeFrame(encodeFrame({ code: 10, fields }, 1, 0, encoding)).fields).toEqual(fields)
+  expect(decodeFastjson(Buffer.from(JSON.stringify(fields)))).toEqual(fields)
+})
