@@ -56,7 +56,7 @@ export async function sendBatch(call: RestCall): Promise<RestResult> {
 async function store(call: RestCall, outgoing: readonly Outgoing[], isKeyed: boolean): Promise<object[]> {
   const clientId = isKeyed ? KEYED_CLIENT_ID : HTTP_CLIENT_ID
   const send = (): Promise<SendMessageResponse> =>
-    sendMessage(call, { messages: outgoing.map((one) => messageOf(call, one)) }, clientId)
+    sendMessage(call, { messages: outgoing.map((one) => messageOf(call, one, isKeyed)) }, clientId)
   let response = await send()
   if (response.status?.code === Code.TOPIC_NOT_FOUND) {
     // With `topics.autoCreate`, a route query creates the topic.
@@ -88,6 +88,7 @@ function bodyOf({ body, bodyBase64 }: Fields, at: number): Buffer {
 function messageOf(
   { topic, context, nowMs }: RestCall,
   { fields, body, messageId }: Outgoing,
+  isKeyed: boolean,
 ): Draft<Message> {
   const { tag, keys, messageGroup, priority, delay, deliverAt, properties = {} } = fields
   if (properties['traceparent'] === undefined) {
@@ -97,7 +98,10 @@ function messageOf(
     }
   }
   const messageType = typeOf(fields)
-  const dueMs = deliverAt === undefined ? nowMs + Math.ceil((delay ?? 0) * 1000) : Date.parse(deliverAt)
+  const isDelayed = messageType === MessageType.DELAY
+  const givenMs =
+    deliverAt === undefined ? Math.ceil((delay ?? 0) * 1000) : Math.max(0, Date.parse(deliverAt))
+  const dueMs = deliverAt === undefined ? nowMs + givenMs : givenMs
   const systemProperties = {
     messageId,
     tag,
@@ -105,7 +109,9 @@ function messageOf(
     messageType,
     messageGroup,
     priority: messageType === MessageType.PRIORITY ? priority : undefined,
-    deliveryTimestamp: messageType === MessageType.DELAY ? durationOf(Math.max(0, dueMs)) : undefined,
+    deliveryTimestamp: isDelayed ? durationOf(dueMs) : undefined,
+    // Only transactions use this field, but it counts in every identity. A retry repeats the schedule as given, not `dueMs`.
+    orphanedTransactionRecoveryDuration: isDelayed && isKeyed ? durationOf(givenMs) : undefined,
     bodyEncoding: Encoding.IDENTITY,
     bornTimestamp: durationOf(nowMs),
     bornHost: hostOf(context.peer),

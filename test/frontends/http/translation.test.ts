@@ -1,9 +1,12 @@
 /** How the HTTP API translates requests into gRPC calls, and their responses into JSON. */
 import { gzipSync } from 'node:zlib'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RECEIVE_BYTES_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
+import { readStoredHeader } from '../../../src/broker/api/messages.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
 import { restHandler } from '../../../src/frontends/http/handler.ts'
 import { grpcPathOf, SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
@@ -31,7 +34,7 @@ const ANSWERS = {
 async function call(
   target: string,
   body: unknown = '',
-  { answers = {}, headers = {}, method = 'POST' } = {},
+  { answers = {}, headers = {}, method = 'POST', clock = new ManualClock() } = {},
 ) {
   const [calls, lost, refusals] = [[], [], []]
   const methods = Object.entries({ ...ANSWERS, ...answers }).map(([name, answer]) => {
@@ -65,7 +68,7 @@ async function call(
   const reply = await restHandler(
     methods,
     new RequestMeter(),
-    new ManualClock(),
+    clock,
   )(
     {
       method,
@@ -153,6 +156,27 @@ describe('a send', () => {
       bornTimestamp: { seconds: NOW_SECONDS },
     })
     expect(sent[0].systemProperties.deliveryTimestamp).toBeUndefined()
+  })
+
+  test('with a key is identified by its delay or delivery time as given, whenever it is retried', async () => {
+    const identity = async (query: string, nowMs: number) => {
+      const clock = Object.assign(new ManualClock(), { wall: () => nowMs })
+      const { sent } = await call(`messages?${query}`, 'x', { headers: { 'idempotency-key': 'k' }, clock })
+      const request = codecOf('apache.rocketmq.v2.SendMessageRequest').encode({ messages: sent })
+      return readStoredHeader(Buffer.concat(cutSendRequest(request, KEYED_CLIENT_ID, nowMs).messages))
+        .identityB
+    }
+    const queries = [
+      'delay=0',
+      'delay=5',
+      'delay=5.5',
+      `deliverAt=${NOW_SECONDS + 5}`,
+      `deliverAt=${NOW_SECONDS + 6}`,
+    ]
+    const at = (nowMs: number) => Promise.all(queries.map((query) => identity(query, nowMs)))
+    const first = await at(NOW_SECONDS * 1000)
+    expect(new Set(first).size).toBe(queries.length)
+    expect(await at(NOW_SECONDS * 1000 + 1234)).toEqual(first)
   })
 
   test('without a key gets a new id, and is not deduplicated by it', async () => {
@@ -442,5 +466,71 @@ describe('receipts', () => {
       receipts.map((one) => (one === 'r' ? 'r+' : one)),
     )
     expect(calls).toMatchObject(receipts.map(() => ({ invisibleDuration: { seconds: 12 } })))
+  })
+})
+
+describe('a value that is no spelling of a valid one reaches no method', () => {
+  const word = fc.stringMatching(/^[a-z]{0,8}[!?][a-z]{0,8}$/)
+  const object = fc.record({ a: fc.jsonValue({ maxDepth: 1 }) })
+  const noText = fc.oneof(fc.boolean(), object, fc.tuple(object))
+  const noNumber = fc.oneof(word, fc.integer({ max: -1 }), fc.integer({ min: 2 ** 32 + 1, max: 2 ** 40 }))
+  const noCount = fc.oneof(
+    noNumber,
+    fc.nat(9).map((whole) => whole + 0.5),
+  )
+  const inBatch = (fields: object) => call('batch', { messages: [{ body: 'x' }, { body: 'x', ...fields }] })
+  const inQuery = (path: string, body: string) => (fields) =>
+    call(`${path}?${new URLSearchParams(fields)}`, body)
+  const inBody = (path: string, valid: object) => (fields: object) => call(path, { ...valid, ...fields })
+
+  test.each([
+    [
+      'a send',
+      inQuery('messages', 'x'),
+      { delay: noNumber, priority: noCount, deliverAt: word, header: word, max: fc.nat() },
+    ],
+    [
+      'a receive',
+      inQuery('groups/g/receive', ''),
+      { max: noCount, wait: noNumber, invisible: noNumber, delay: fc.nat() },
+    ],
+    [
+      'a batch',
+      inBody('batch', { messages: [{ body: 'x' }] }),
+      { messages: fc.oneof(noText, word, fc.constant([])), tag: word },
+    ],
+    [
+      'a message',
+      inBatch,
+      {
+        body: noText,
+        bodyBase64: fc.oneof(noText, word),
+        tag: noText,
+        keys: noText,
+        messageGroup: noText,
+        idempotencyKey: fc.oneof(noText, fc.constantFrom('é', 'k'.repeat(9_999))),
+        delay: fc.oneof(noText, noNumber),
+        priority: fc.oneof(noText, noCount),
+        deliverAt: fc.oneof(noText, word),
+        properties: fc.oneof(word, fc.boolean(), fc.tuple(word), fc.record({ a: object })),
+        wait: fc.nat(),
+      },
+    ],
+    [
+      'an ack',
+      inBody('groups/g/ack', { receipts: ['r'] }),
+      { receipts: fc.oneof(noText, fc.constantFrom([''], [null], undefined)), invisible: fc.nat(9) },
+    ],
+    [
+      'an extension',
+      inBody('groups/g/extend', { receipts: ['r'], invisible: 9 }),
+      { receipts: noText, invisible: fc.oneof(noText, noNumber, fc.constantFrom(null, undefined)) },
+    ],
+  ])('in %s', async (_, request, invalid) => {
+    expect((await request({})).status).toBe(200)
+    for (const [name, values] of Object.entries({ ...invalid, colour: word })) {
+      const isRefused = fc.asyncProperty(values, (value) => expectRefused(request({ [name]: value }), name))
+      await fc.assert(isRefused, { numRuns: 20 })
+    }
   })
 })
