@@ -17,6 +17,8 @@ import type { CallGate, Ends, RestrictedCall, TransportOptions } from './transpo
 const EMPTY = Buffer.alloc(0)
 /** The window, the state and the output buffers of one decompression. */
 const GUNZIP_BYTES = 96 * 1024
+/** Other values of Content-Encoding are ignored, because many Java programs put a character set there. */
+const COMPRESSION = /\b(?:gzip|deflate|br|zstd|compress|snappy|lz4|bzip2|xz)\b/
 /** For a connection with a body to decompress, resolves when its complete requests have started, which they do in order. */
 const decompressions = new WeakMap<Ends, Promise<void>>()
 
@@ -149,7 +151,7 @@ export class HttpCall {
     if (this.#announcedBytes > this.#bytesMax) return messageTooLarge(this.#announcedBytes, this.#bytesMax)
     const encoding = this.#wire.header('content-encoding')?.toLowerCase() || 'identity'
     this.#isGzip = encoding === 'gzip' || encoding === 'x-gzip'
-    if (this.#isGzip || encoding === 'identity') return undefined
+    if (this.#isGzip || !COMPRESSION.test(encoding)) return undefined
     return new UnreadableRequest(
       'malformed',
       `Content-Encoding ${encoding} is not supported; use gzip or none`,

@@ -195,9 +195,10 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
       })
     }
     await until(() => budget.usedBytes === 0)
-    expect(await open('messages', { 'content-encoding': 'identity' }).finish('x')).toMatchObject({
-      status: 200,
-    })
+    for (const encoding of ['identity', 'UTF-8', 'GBK'])
+      expect(await open('messages', { 'content-encoding': encoding }).finish('x')).toMatchObject({
+        status: 200,
+      })
   })
 
   test('a body of unknown length is not sent if its caller leaves before its end', async () => {
