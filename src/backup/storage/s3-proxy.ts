@@ -1,6 +1,7 @@
 /** Chooses the HTTP proxy for object storage from the environment. No other connection of this program uses a proxy. */
 import { BlockList, isIP } from 'node:net'
 import { unescape } from 'node:querystring'
+import { isLoopback } from '../../rpc/bind-address.ts'
 import { StoreError } from './backup-store.ts'
 
 export interface HttpProxy {
@@ -13,6 +14,8 @@ export interface HttpProxy {
 
 /** `undefined` for a direct connection. A variable in lower case takes precedence. Throws a `StoreError`. */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | undefined {
+  // A proxy would connect to its own loopback interface.
+  if (isLoopback(bareHost(target.hostname))) return undefined
   const name = target.protocol === 'https:' ? 'https_proxy' : 'http_proxy'
   const variable = env[name] ? name : name.toUpperCase()
   const text = env[variable]?.trim() ?? ''

@@ -13,7 +13,7 @@ import { createPki } from '../../support/test-pki.ts'
 
 const HOST = '127.0.0.1'
 const LOGIN = 'user:hidden'
-const tls = await (await createPki()).issue({ type: 'server', hosts: ['b.localhost'] })
+const tls = await (await createPki()).issue({ type: 'server', hosts: ['b.store.invalid'] })
 
 /** Passes every request with `LOGIN` to the bucket, whatever host it names. */
 async function proxyTo({ port }: MockBucket) {
@@ -54,28 +54,29 @@ test.each(['http', 'https'])(
     bucket.fault = ({ headers }, serve) => (headers['proxy-authorization'] ? [400] : serve())
     const { address, targets, sockets } = await proxyTo(bucket)
     const settings = {
-      endpoint: `${scheme}://localhost:${bucket.port}`,
+      endpoint: `${scheme}://store.invalid:${bucket.port}`,
       addressing: 'virtual',
       ca: tls.ca,
     } as const
     const store = bucket.open('a b', settings, { [`${scheme}_proxy`]: `${LOGIN}@${address}` })
     await store.withLock(() => putFile(store, 'a', [Buffer.from('abc')]))
     expect([await text(store.read('a')), sockets.length]).toEqual(['abc', 1])
-    expect(targets[0]).toBe(`${scheme === 'http' ? 'http://' : ''}b.localhost:${bucket.port}`)
+    expect(targets[0]).toBe(`${scheme === 'http' ? 'http://' : ''}b.store.invalid:${bucket.port}`)
   },
 )
 
-test("a command uses the environment's proxy, unless NO_PROXY names the store", async () => {
+test("a command uses the environment's proxy, unless the store is on loopback", async () => {
   const bucket = await MockBucket.start()
   const { address, targets } = await proxyTo(bucket)
   const env = {
-    AWS_ENDPOINT_URL: `http://${HOST}:${bucket.port}`,
     AWS_ACCESS_KEY_ID: 'a',
     AWS_SECRET_ACCESS_KEY: 'b',
     HTTP_PROXY: `http://${LOGIN}@${address}`,
   }
-  for (const NO_PROXY of ['', HOST]) {
-    await (await openStore('s3://b', {}, { ...env, NO_PROXY })).children()
+  for (const host of ['store.invalid', HOST]) {
+    await (
+      await openStore('s3://b', {}, { ...env, AWS_ENDPOINT_URL: `http://${host}:${bucket.port}` })
+    ).children()
     expect(targets).toHaveLength(1)
   }
 })
@@ -90,7 +91,7 @@ test.each([
   async (scheme, start, cause, attempts) => {
     const bucket = await MockBucket.start([], tls)
     const { address, targets } = await proxyTo(bucket)
-    const settings = { endpoint: `${scheme}://other.localhost:${bucket.port}`, ca: tls.ca }
+    const settings = { endpoint: `${scheme}://other.store.invalid:${bucket.port}`, ca: tls.ca }
     const store = bucket.open('g', settings, { [`${scheme}_proxy`]: `${start}@${address}` })
     const shown = await store.children().catch((error: unknown) => inspect(error, { depth: 9 }))
     expect(shown).toContain(`://${address} (${scheme}_proxy) failed`)
@@ -106,7 +107,7 @@ test('a proxy that never answers times out', async () => {
   server.removeAllListeners('connect').on('connect', (_, socket) => socket.resume())
   const store = bucket.open(
     'g',
-    { endpoint: `https://${HOST}:${bucket.port}`, timeoutSeconds: 0.05 },
+    { endpoint: 'https://store.invalid', timeoutSeconds: 0.05 },
     { HTTPS_PROXY: address },
   )
   await expect(store.children()).rejects.toThrow('Proxy connection timed out')
@@ -156,4 +157,8 @@ test.each([
   const isDirect = (NO_PROXY: string): boolean =>
     proxyFor(new URL(`https://${host}`), { HTTPS_PROXY: 'a', NO_PROXY }) === undefined
   expect([...exempting, ...others].filter(isDirect)).toEqual(exempting)
+})
+
+test.each(['localhost:9000', 'b.localhost', '127.0.0.2', '[::1]'])('%s is reached directly', (host) => {
+  expect(proxyFor(new URL(`http://${host}`), { HTTP_PROXY: 'socks5://a' })).toBeUndefined()
 })
