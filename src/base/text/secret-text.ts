@@ -1,6 +1,8 @@
 /** Recognizes secrets in text that an error or a plan is about to print. Pure. */
 
 const HIDDEN = '(hidden)'
+/** The rest of a line is hidden without a search, because `SECRET_STARTS` can take quadratic time. */
+const SEARCHED_LENGTH_MAX = 4_096
 
 /** PEM text, also in base64, and the content of a credentials file. */
 export const SECRET_TEXT = /-----BEGIN|LS0tLS1CRUdJT|secretKey[\\"']*\s*:/
@@ -54,9 +56,10 @@ export function printableLines(lines: readonly string[]): string[] {
       isContinued = line.trimEnd().endsWith('\\') || (isContinued && /^\s*[#;]/.test(line))
       if (isInSecret) return line.slice(0, indent) + HIDDEN
       const starts = SECRET_STARTS.flatMap((pattern) => {
-        const match = pattern.exec(line)
+        const match = pattern.exec(line.slice(0, SEARCHED_LENGTH_MAX))
         return match === null ? [] : match.index + match[0].length
       })
+      if (line.length > SEARCHED_LENGTH_MAX) starts.push(SEARCHED_LENGTH_MAX)
       secretIndent = starts.length === 0 ? undefined : indent
       return starts.length === 0 ? line : line.slice(0, Math.min(...starts)) + HIDDEN
     })

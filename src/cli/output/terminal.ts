@@ -86,8 +86,8 @@ export function note(sentence: string): void {
     locatePages(displayNamesIn === 'nothing' ? sentence : withDisplayNames(sentence)),
   )
   const level = text.startsWith('error:') ? 'error' : /^warning:/i.test(text) ? 'warn' : 'info'
-  // A warning of a member may quote a client.
-  const shown = level === 'warn' ? indentFurtherLines(text) : text
+  // An error or a warning of a member may quote a client.
+  const shown = level === 'info' ? text : indentFurtherLines(text)
   writeText(process.stderr, `${isJournalConnected() ? withPriority(level, shown) : shown}\n`)
 }
 

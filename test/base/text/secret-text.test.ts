@@ -33,3 +33,8 @@ test('a difference shows ordinary lines, and ignores the kind of line end', () =
 test('a URL loses only its password', () => {
   expect(withoutSecrets('s3://a:b/c@d/e http://h:80/a@b')).toBe('s3://a:(hidden)@d/e http://h:80/a@b')
 })
+
+test('the end of a very long line is hidden without being searched', () => {
+  const [shown] = linesOnlyIn('ExecA='.repeat(20_000), '')
+  expect([shown.length < 5_000, shown.endsWith('(hidden)')]).toEqual([true, true])
+})

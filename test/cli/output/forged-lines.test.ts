@@ -39,6 +39,7 @@ test.each(
       missingText('', { waiting: { message: MESSAGE, dueMs: 1, transactionId: '' } }, 0),
     'a table': () => tableText([{ head: 'A', worth: 1, cell: String }], [TEXT]),
     'a list of facts': () => factsText([['A', TEXT]]),
+    'an error': () => noted(`error: ${TEXT}`),
     'a warning': () => noted(`warning: ${TEXT}`),
   }),
 )('%s has no forged line', (_, print) => {
