@@ -518,6 +518,12 @@ export class MachineView {
     return claim && { ...claim, visibleAt: this.#inLog(claim.visibleAt) }
   }
 
+  /** The deliveries of an in-flight message of a FIFO group that used no attempt. */
+  uncountedInLane(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): number {
+    const claim = this.state.groups.consumer(groupId, queue)?.inFlight.get(offset)
+    return claim?.lane === undefined ? 0 : Math.min(claim.uncounted, claim.attempt)
+  }
+
   /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */
   claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[] {
     const claims: ClaimView[] = []

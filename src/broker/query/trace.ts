@@ -63,7 +63,8 @@ export function deliveryStatesOf(
       group: group.name,
       groupId: group.id,
       state,
-      attempt: attemptOf(claim?.attempt ?? 0),
+      attempt:
+        claim === undefined ? 0 : attemptOf(claim.attempt) - view.uncountedInLane(group.id, queue, offset),
       visibleAtMs: claim !== undefined && hasDeadline(claim.visibleAt) ? claim.visibleAt : 0,
       deadLetterTopic: view.topic(name) === undefined ? null : name,
     })

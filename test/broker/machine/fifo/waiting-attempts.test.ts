@@ -1,6 +1,7 @@
 /** A message that only waited behind another uses no attempt. */
 import { expect, test } from 'vitest'
 import { UNCOUNTED_MAX } from '../../../../src/broker/machine/consume/consumer.ts'
+import { deliveryStatesOf } from '../../../../src/broker/query/trace.ts'
 import { type Got, INVISIBLE_MS, OrderScene, type OrderSceneOptions } from '../../support/order-scene.ts'
 
 function sceneOf(options: OrderSceneOptions): OrderScene {
@@ -91,4 +92,14 @@ test('a message that nears the limit of uncounted deliveries is withheld until i
   expect(shown(batch)).toBe('a2#6385')
   scene.ack(batch)
   expect(shown(scene.receive())).toBe('a3#1')
+})
+
+test('the state in a trace has the attempt that the consumer sees', () => {
+  const scene = sceneOf({})
+  scene.receive()
+  scene.later(INVISIBLE_MS)
+  const states = scene
+    .receive()
+    .flatMap(({ queue, offset }) => deliveryStatesOf(scene.machine, queue, offset))
+  expect(states.map(({ attempt }) => attempt)).toEqual([2, 1, 1])
 })
