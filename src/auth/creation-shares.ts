@@ -19,6 +19,8 @@ export class CreationShares {
   readonly #foreignAmounts = new Map<string, number>()
   /** By limit, the growth of this member's creations in progress. */
   readonly #pending = new Map<string, number>()
+  /** The creations in progress. A retry shares the reservation of its original. */
+  readonly #running = new Map<string, { readonly limits: readonly CatalogLimit[]; calls: number }>()
   #recountMono = 0
 
   constructor(catalog: Catalog, clock: Clock) {
@@ -33,14 +35,21 @@ export class CreationShares {
 
   /** Runs `create` or rejects with the refusal. The room is reserved meanwhile, so that a burst cannot exceed the share. */
   async during<T>(principal: Principal, creation: Creation, create: () => Promise<T>): Promise<T> {
-    const limits = this.#catalog(creation)
-    const refusal = this.#refusal(principal, limits)
-    if (refusal !== undefined) throw refusal
-    this.#reserve(limits, 1)
+    const key = JSON.stringify([principal.name, creation.type, creation.name, creation.queueCount])
+    const running = this.#running.get(key) ?? { limits: this.#catalog(creation), calls: 0 }
+    if (running.calls++ === 0) {
+      const refusal = this.#refusal(principal, running.limits)
+      if (refusal !== undefined) throw refusal
+      this.#reserve(running.limits, 1)
+      this.#running.set(key, running)
+    }
     try {
       return await create()
     } finally {
-      this.#reserve(limits, -1)
+      if (--running.calls === 0) {
+        this.#reserve(running.limits, -1)
+        this.#running.delete(key)
+      }
     }
   }
 

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
+import { BrokerError } from '../../src/base/errors.ts'
 import { MEMORY_LIMIT_BYTES_MIN } from '../../src/base/limits.ts'
 import { planMemory } from '../../src/base/memory/memory-plan.ts'
 import { budgetWarnings } from '../../src/broker/memory-budgets.ts'
 import { groupRequest, half, message } from '../support/sim-broker.ts'
-import { AmqpWorld, attachOf } from './support/amqp-world.ts'
+import { AmqpWorld, attachOf, sendOf } from './support/amqp-world.ts'
 import { GROUP, RetentionWorld } from './support/retention-world.ts'
 import { CreationShares } from '../../src/auth/creation-shares.ts'
 import { catalogLimits } from '../../src/broker/catalog/catalog-limits.ts'
@@ -118,3 +119,25 @@ test.each(['subscription', 'queue'] as const)(
     expect(await world.outcomes(attach(b, 'b'))).toEqual(['attached'])
   },
 )
+
+test('the retry of a creation in progress needs no room of its own', async () => {
+  const users = new World()
+  users.put('a', ['Create Topic:*'])
+  const limit = { noun: 'topics', capacity: 1, total: 0, growth: 1, items: () => [] }
+  const shares = new CreationShares(() => [limit], { mono: () => 0 })
+  const create = (name: string) =>
+    shares
+      .during(users.control.principalOf('a', '127.0.0.1'), { type: 'Topic', name }, async () => name)
+      .catch(({ code }) => code)
+  expect(await Promise.all(['t', 't', 'u'].map(create))).toEqual(['t', 't', 'LIMIT_REACHED'])
+  expect(await create('u')).toBe('u')
+})
+
+test("a new JMS priority queue needs room in the sender's share", async () => {
+  const world = await AmqpWorld.start()
+  await world.attach()
+  const connection = await world.open({ user: 'a' })
+  world.sim.host.creationRefusal = (_, { name }) => new BrokerError('LIMIT_REACHED', `no share for ${name}`)
+  const sends = [4, 9].map((priority) => sendOf(connection, { body: 'x', priority }))
+  expect(await world.outcomes(...sends)).toEqual(['done', 'limit: no share for q'])
+})

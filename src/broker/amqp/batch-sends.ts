@@ -94,7 +94,7 @@ export class BatchSends {
           this.#allowance.noteRequest(topic.name, converted.replyTo)
         if (isDelayed) delayed.push(stored)
         const queueId = topic === undefined ? 0 : queueIdOf(topic, converted, connection)
-        const full = queueId >= (topic?.queueCount ?? 1) ? this.#destinations.catalogRefusal() : null
+        const full = topic === undefined ? null : this.#destinations.queueRefusal(topic, queueId, connection)
         if (full !== null) return refusalOf(full)
         messages.push({ topicId: topic?.id ?? 0, temporary: temporary?.id ?? 0, queueId, stored })
       }

@@ -160,6 +160,14 @@ export class Destinations {
     this.#newGroups.set(fields.user, admitted.add(name))
   }
 
+  /** Why a send cannot add the priority queues up to `queueId` to its topic. */
+  queueRefusal({ name, queueCount }: TopicView, queueId: number, { fields }: Connection): BrokerError | null {
+    if (queueId < queueCount) return null
+    const full = this.catalogRefusal()
+    if (full !== null || fields.user === '') return full
+    return this.#options.creationRefusal(fields, { type: 'Topic', name, queueCount: queueId + 1 }) ?? null
+  }
+
   /** Why the batch cannot add consumer groups or priority queues. */
   catalogRefusal(): BrokerError | null {
     if (this.#catalogRefusal === undefined) this.#catalogRefusal = fullCatalogRefusal(this.#options.view)
