@@ -1,4 +1,5 @@
 /** Routes the requests of the HTTP API, and encodes results and errors as JSON. */
+import { credentialsOf } from '../../auth/credentials.ts'
 import type { Clock } from '../../base/ports.ts'
 import { metered } from '../../core/metered-methods.ts'
 import type { RequestMeter } from '../../observe/request-meter.ts'
@@ -37,13 +38,23 @@ export function restHandler(
         refuseWebPage(request)
         throw body
       }
-      await gate.wait()
+      await gate.wait(userOf(request))
       return replyOf(request, 200, await run(methods, request, body, clock.wall()))
     } catch (thrown) {
       const error = httpErrorOf(thrown)
       return replyOf(request, error.status, { json: { error } })
     }
   }
+}
+
+/** With access control, the port has already verified these credentials. */
+function userOf({ context }: HttpRequest): string {
+  const credentials = credentialsOf(
+    context.metadata('authorization'),
+    context.metadata('x-mq-date-time'),
+    context.isTls === true,
+  )
+  return 'accessKey' in credentials ? credentials.accessKey : ''
 }
 
 function run(
