@@ -9,10 +9,10 @@ import { acknowledge, extend, receive } from './consume.ts'
 import { httpErrorOf } from './errors.ts'
 import type { RestCall, RestResult } from './messaging.ts'
 import { OPENAPI } from './openapi.ts'
-import { type Action, grpcPathOf, SERVICE_PATH } from './routes.ts'
+import { type Action, grpcPathOf, routeOf, SERVICE_PATH } from './routes.ts'
 import { AccessDenied, checkedRoute, methodsOf, refuseWebPage } from './screen.ts'
 import { sendBatch, sendOne } from './send.ts'
-import { StartGate } from './start-gate.ts'
+import { RECEIVE_WEIGHT, StartGate } from './start-gate.ts'
 
 const ACTIONS: Readonly<Record<Action, (call: RestCall) => Promise<RestResult>>> = {
   messages: sendOne,
@@ -38,7 +38,7 @@ export function restHandler(
         refuseWebPage(request)
         throw body
       }
-      await gate.wait(userOf(request))
+      await gate.wait(userOf(request), routeOf(request.target)?.action === 'receive' ? RECEIVE_WEIGHT : 1)
       return replyOf(request, 200, await run(methods, request, body, clock.wall()))
     } catch (thrown) {
       const error = httpErrorOf(thrown)

@@ -8,21 +8,23 @@ import { fitsShare } from '../../base/access/fair-share.ts'
 import { RequestRefused } from '../../rpc/transport/request-refused.ts'
 
 export const STARTS_PER_TURN_MAX = 128
+/** A receive costs far more than a merged send, and a new connection needs many turns for its first reply. */
+export const RECEIVE_WEIGHT = 16
 export const UNSTARTED_REQUESTS_MAX = 16_384
 
 export class StartGate {
   /** The waiting requests by user, with the user whose turn is next first. Rule: no list is empty. */
-  readonly #waiting = new Map<string, (() => void)[]>()
+  readonly #waiting = new Map<string, { readonly start: () => void; readonly weight: number }[]>()
   #count = 0
 
   /** Resolves in the order of the user's calls. An empty name has no share. Throws `RequestRefused` if too many wait. */
-  wait(user: string = ''): Promise<void> {
+  wait(user: string = '', weight: number = 1): Promise<void> {
     const own = this.#waiting.get(user) ?? []
     if (!fitsShare({ capacity: UNSTARTED_REQUESTS_MAX, total: this.#count }, user === '' ? 0 : own.length))
       throw new RequestRefused('busy', `${this.#count} HTTP requests are waiting to start`)
     this.#waiting.set(user, own)
     if (this.#count++ === 0) void this.#startAll()
-    return new Promise((start) => void own.push(start))
+    return new Promise((start) => void own.push({ start, weight }))
   }
 
   async #startAll(): Promise<void> {
@@ -37,13 +39,19 @@ export class StartGate {
     const portion = Math.ceil(room / this.#waiting.size)
     // The iteration reaches a user again after it has moved to the end.
     for (const [user, own] of this.#waiting) {
-      const starts = own.splice(0, Math.min(portion, room))
-      for (const start of starts) start()
+      const roomAfter = Math.max(0, room - portion)
+      let started = 0
+      for (const { start, weight } of own) {
+        start()
+        started++
+        room -= weight
+        if (room <= roomAfter) break
+      }
+      own.splice(0, started)
       this.#waiting.delete(user)
       if (own.length > 0) this.#waiting.set(user, own)
-      this.#count -= starts.length
-      room -= starts.length
-      if (room === 0) return
+      this.#count -= started
+      if (room <= 0) return
     }
   }
 }

@@ -1,6 +1,8 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { restHandler } from '../../../src/frontends/http/handler.ts'
 import {
+  RECEIVE_WEIGHT,
   StartGate,
   STARTS_PER_TURN_MAX,
   UNSTARTED_REQUESTS_MAX,
@@ -29,4 +31,20 @@ test('a user who fills the queue leaves room for another', async () => {
   }).toThrow('waiting to start')
   await expect(gate.wait('ann')).resolves.toBeUndefined()
   await Promise.all(waits)
+})
+
+test('a turn starts fewer receives than sends', async () => {
+  const handle = restHandler([], new RequestMeter(), new ManualClock())
+  const request = {
+    method: 'GET',
+    target: '/v1/topics/t/groups/g/receive',
+    context: { metadata: () => undefined },
+  }
+  let answered = 0
+  const replies = Array.from({ length: STARTS_PER_TURN_MAX }, () =>
+    handle(request, Buffer.alloc(0)).then(() => answered++),
+  )
+  await setImmediate()
+  expect(answered).toBe(STARTS_PER_TURN_MAX / RECEIVE_WEIGHT)
+  await Promise.all(replies)
 })
