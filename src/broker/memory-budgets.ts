@@ -28,7 +28,7 @@ export function requireLiteMemory(view: MachineView, topicId: TopicId, count: nu
   throw new BrokerError('LIMIT_REACHED', describe('catalogBytes', view.memoryShare('catalogBytes')))
 }
 
-/** Refuses a new topic, lite topic or consumer group. An existing group may always begin to read a topic. */
+/** Refuses a new topic, lite topic or consumer group. Only the share of its user limits the positions of an existing group. */
 export function catalogRefusal(view: MachineView, { chunks: [head] }: EncodedCommand): BrokerError | null {
   return head !== undefined && createsName(view, head) ? fullCatalogRefusal(view) : null
 }

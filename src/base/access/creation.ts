@@ -6,10 +6,12 @@ interface CatalogName {
   readonly name: string
 }
 
-/** A request for a new topic, consumer group or ledger, or for more queues in a topic. */
+/** A request for a new topic, consumer group or ledger, for more queues in a topic, or for more positions of a group. */
 export interface Creation extends CatalogName {
   /** The queues that a topic is to have. 0 or absent: the default, or as many as it has. */
   readonly queueCount?: number
+  /** The queues that a consumer group begins to read. */
+  readonly positionCount?: number
   /** The creations of this size that are decided together, including this one. The default is 1. */
   readonly count?: number
 }

@@ -8,7 +8,10 @@ import {
   TOPICS_MAX,
 } from '../../base/limits.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import { NAMED_BYTES, QUEUE_BYTES } from '../machine/rows/table-memory.ts'
+import { CURSOR_BYTES, NAMED_BYTES, QUEUE_BYTES } from '../machine/rows/table-memory.ts'
+
+/** Positions find at least this share of the budget free, so a full catalog stops only the consumers of its large holders. */
+const POSITION_ROOM_SHARE = 1 / 64
 
 export interface CatalogState {
   readonly view: MachineView
@@ -17,8 +20,12 @@ export interface CatalogState {
 }
 
 /** See `Catalog`. */
-export function catalogLimits(state: CatalogState, { type, name, queueCount = 0 }: Creation): CatalogLimit[] {
+export function catalogLimits(
+  state: CatalogState,
+  { type, name, queueCount = 0, positionCount }: Creation,
+): CatalogLimit[] {
   const { view } = state
+  if (positionCount !== undefined) return positionLimits(state, positionCount)
   if (type === 'Ledger') {
     const all = Array.from(state.ledgers.ledgers(), (ledger) => ({ type, name: ledger.name, amount: 1 }))
     return all.some((one) => one.name === name)
@@ -45,6 +52,16 @@ function countLimit(
   items: CatalogLimit['items'],
 ): CatalogLimit {
   return { noun, capacity, total, growth: 1, items: () => items().map((item) => ({ ...item, amount: 1 })) }
+}
+
+function positionLimits(state: CatalogState, count: number): CatalogLimit[] {
+  return memoryLimits(state, count * CURSOR_BYTES).map((limit) => {
+    const { capacity, total, growth } = limit
+    return {
+      ...limit,
+      capacity: Math.max(capacity, total + growth + Math.floor(POSITION_ROOM_SHARE * capacity)),
+    }
+  })
 }
 
 function memoryLimits({ view, memory }: CatalogState, growth: number): CatalogLimit[] {

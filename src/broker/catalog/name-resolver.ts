@@ -2,7 +2,8 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
-import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
+import { HTTP_CLIENT_ID, splitClientId } from '../../base/access/client-id.ts'
+import type { Creation } from '../../base/access/creation.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
@@ -30,6 +31,8 @@ export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' 
   /** Creates an unknown group at its first contact. */
   readonly settings: Pick<GroupSettings, 'isOn'>
   readonly peers: () => ConsumerGroupPeers | undefined
+  /** The error for a creation that exceeds a share of the user. */
+  readonly creationRefusal?: (user: string, creation: Creation) => BrokerError | undefined
 }
 
 export class NameResolver {
@@ -73,13 +76,15 @@ export class NameResolver {
 
   /**
    * Ensures that the group exists and that its start in `topic`, if given, is fixed. `startsAtOldest` is the client's
-   * wish, which only a group without a start policy follows. Throws GROUP_NOT_FOUND, or FORBIDDEN for a JMS group.
+   * wish, which only a group without a start policy follows. Throws GROUP_NOT_FOUND, FORBIDDEN for a JMS group, or
+   * LIMIT_REACHED if the new positions exceed the share of `user`.
    */
   async contact(
     name: string,
     topic: TopicView | null,
     startsAtOldest = false,
     clientId = '',
+    user: string = splitClientId(clientId).user,
   ): Promise<GroupView> {
     const { view } = this.#options
     // The filters of other protocols consume what they do not match, which the selectors of a JMS queue leave for others.
@@ -91,6 +96,14 @@ export class NameResolver {
     const known = view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
     if (known === undefined && !this.#options.settings.isOn('groups.autoCreate')) await this.group(name)
+    if (topic !== null && user !== '') {
+      const refusal = this.#options.creationRefusal?.(user, {
+        type: 'Group',
+        name,
+        positionCount: topic.queueCount,
+      })
+      if (refusal !== undefined) throw refusal
+    }
     const askedAt = this.#options.now()
     const found = await this.#copiesOf(name, topic)
     const definition =

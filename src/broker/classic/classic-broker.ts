@@ -176,7 +176,7 @@ export class ClassicBroker extends LeaderJob {
       throw new BrokerError('BAD_REQUEST', `an ordered pop needs a FIFO group, which "${group.name}" is not`)
     }
     await protocols.admitClassic(group)
-    await names.contact(group.name, topic, request.startsAtOldest)
+    await names.contact(group.name, topic, request.startsAtOldest, '', request.user)
     await this.#modes.admit(group, topic, 'POP', request.pollUntilMono)
     const received = await operations.receive({ ...request, clientId: '', autoRenew: false, isPop: true })
     return Promise.all(

@@ -41,7 +41,12 @@ type Earlier = Foundation & Delivery & RetentionParts
 export function wireOperations(parts: Earlier): OperationParts {
   const { options, context, settings, matcher, traffic, protocols, receivers, time } = parts
   const activation = addMaintenance(parts)
-  const names = new NameResolver({ ...context, settings, peers: () => options.host.groupPeers() })
+  const names = new NameResolver({
+    ...context,
+    settings,
+    peers: () => options.host.groupPeers(),
+    creationRefusal: (user, creation) => options.host.creationRefusal?.({ user, peerAddress: '' }, creation),
+  })
   const arrivals = new Arrivals(context.clock)
   const resets = new RecentResets(context.clock)
   const fences = wireFences(parts)

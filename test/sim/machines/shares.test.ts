@@ -133,3 +133,14 @@ test('the topics, queues and groups of one user leave catalog memory for another
   await ask('b', 'CreateTopic', { name: 'b1', messageType: 1, queueCount: 1 })
   await ask('root', 'CreateGroup', { name: 'a-by-root' })
 })
+
+test("the positions of one user's consumer groups leave catalog memory for another user", async () => {
+  const { ask, burst } = await started()
+  await burst(80, 'CreateTopic', (at) => ({ name: `a${at}`, messageType: 1, queueCount: 256 }))
+  const messages: string[] = []
+  for (let at = 0; at < 8; at++)
+    messages.push((await ask('a', 'ReceiveMessage', receiveRequest(`a${at}`, 'a', 1)))[0].status.message)
+  expect(messages.at(-1)).toContain('exceeds the share of user "a"')
+  const [{ status }] = await ask('b', 'ReceiveMessage', receiveRequest('b', 'b', 1))
+  expect(status.code).toBe(Code.MESSAGE_NOT_FOUND)
+})

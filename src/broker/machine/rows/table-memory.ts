@@ -85,7 +85,7 @@ export const NAMED_BYTES = 2_000
 export const QUEUE_BYTES = 4_000
 /** With its queue and a short page. */
 export const LITE_TOPIC_BYTES = 1_800
-const CURSOR_BYTES = 700
+export const CURSOR_BYTES = 700
 /** A user, or a lease with the classic member or lock that it keeps alive. */
 const CLIENT_ROW_BYTES = 600
 /** A stored offset, a policy entry or a subscribed lite topic. */
