@@ -8,6 +8,8 @@ import { canonicalFields, isRecord } from './spellings.ts'
 const REPEATABLE_PARAMETERS = new Set(['key', 'header'])
 const ENCODED = /[%\x80-\xff]/
 const NUMBER = /[-+.\deE]+/y
+/** `JSON.parse` would keep only the last of two such lists. Quotes within a string are escaped, so no text matches. */
+const LIST_FIELD = /"(?:messages|receipts)"\s*:\s*\[/gi
 const EMPTY_JSON = /^(?:\{\s*\}|\[\s*\]|null|)$/
 const EMPTY_JSON_BYTES_MAX = 64
 const MAY_BE_ALTERED = /__proto__|\\u/
@@ -64,6 +66,8 @@ function jsonOf(body: Buffer): unknown {
       'the body is not UTF-8, nor UTF-16 with a byte order mark; use bodyBase64 for a binary message',
     )
   }
+  if ((text.match(LIST_FIELD)?.length ?? 0) > 1)
+    throw badRequest('the body has more than one list of messages or receipts')
   const numberStarts: number[] = []
   const excess = jsonExcess(text, (start) => numberStarts.push(start))
   if (excess !== undefined) throw new HttpError(413, 'PAYLOAD_TOO_LARGE', `the body ${excess}`)
