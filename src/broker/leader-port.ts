@@ -64,6 +64,8 @@ export interface ReceiveRequest {
 }
 
 export interface ReceivedMessage {
+  /** The log position of `stored` when the claim was planned, which is the same on every member. Absent for a retried receive. */
+  readonly position?: number | undefined
   /** The stored message: header and raw bytes. */
   readonly stored: Uint8Array
   readonly queueId: number

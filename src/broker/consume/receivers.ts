@@ -470,7 +470,16 @@ export class Receivers {
           const queueId = view.queue(queue)?.queueId ?? 0
           // A retried receive can return a delivery that has become uncounted.
           const attempt = Math.max(1, attemptOf(message.attempt) - (message.uncounted ?? 0))
-          messages.push({ stored, queueId, offset, attempt, receipt, topic, deadLetter })
+          messages.push({
+            position: pointer?.position,
+            stored,
+            queueId,
+            offset,
+            attempt,
+            receipt,
+            topic,
+            deadLetter,
+          })
         }
       }
       for (const reason of DROP_REASONS)
