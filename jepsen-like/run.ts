@@ -14,6 +14,7 @@ import { checkInjected } from './checkers/injected.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
 import { restoreFromBackup } from './cluster/backup-restore.ts'
 import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restore.ts'
+import { FollowerDeliveryWatch } from './follower-deliveries.ts'
 import { acknowledgedIn, type History, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
@@ -35,6 +36,7 @@ import { readDigests } from './status.ts'
 import { type Judgement, type Machine, mayBeBusy, verdictOfSlow, worstVerdict } from './verdict.ts'
 import { LEDGER_WORKLOAD } from './workloads/ledger.ts'
 import { PURGE } from './workloads/purge.ts'
+import { QUEUE } from './workloads/queue.ts'
 
 const KNOWN_FAULTS = [...FAULTS, ...SITE_FAULTS]
 const BACK_MS_MAX = 10_000
@@ -63,6 +65,9 @@ async function run(at: RunPlace): Promise<RunReport> {
     streams: { members: () => members, seed: options.seed, folder },
   })
   const histories = running.map(({ history }) => history)
+  const followers = mustFollowersDeliver()
+    ? new FollowerDeliveryWatch(() => context.cluster.endpoints)
+    : undefined
   // Make the initial setup durable, so that a power cut loses only later writes.
   context.disks?.sync()
   const prng = new Prng(options.seed)
@@ -83,6 +88,7 @@ async function run(at: RunPlace): Promise<RunReport> {
     ? []
     : [await settledJudgement(context, () => machineOf(stalls, options))]
   await Promise.all(running.map((one) => one.run.stopSending()))
+  if (followers !== undefined && !nemesis.gaveUp) judgements.push(await followers.judge())
   const isWhole = judgements[0]?.verdict === true && context.ended().length === 0 && options.nodes === ''
   const canRestore = isWhole && options.sites !== 2
   // A restore gives all members the same state, and would hide that they had diverged.
@@ -152,6 +158,12 @@ async function run(at: RunPlace): Promise<RunReport> {
     again: commandLine(options),
     folder,
   }
+}
+
+/** The consumers of `queue` use every member. Another build or an existing group may be of an older version. */
+function mustFollowersDeliver(): boolean {
+  const { workloads, build, nodes, upgradeFrom } = options
+  return workloads.includes(QUEUE.name) && build === '' && nodes === '' && upgradeFrom === ''
 }
 
 function whyNoRestore(): string {

@@ -7,6 +7,7 @@ const WAIT_MS = 1_000
 /** The shortest that the broker allows. */
 export const INVISIBLE_MS = 10_000
 const ACK_TRIES = 3
+const SPREAD_MS = 5_000
 
 /** `count` loops receive up to `batch` messages at a time. */
 export interface ConsumerOptions {
@@ -16,6 +17,8 @@ export interface ConsumerOptions {
   readonly batch: number
   /** Selects the messages to leave unacknowledged, so that they are redelivered. */
   readonly leaves?: (message: SeenMessage) => boolean
+  /** Each loop returns to its first member periodically, because faults would gather all loops on one member. */
+  readonly staysSpread?: boolean
   /** While this holds, no receive begins. */
   readonly isPaused?: (() => boolean) | undefined
 }
@@ -28,9 +31,14 @@ export class Consumers {
     const { topic, group, batch, leaves = () => false } = options
     const clients = Array.from({ length: options.count }, (_, n) => workers.light(n + 1))
     const ackers = clients.map(() => workers.process())
+    const spreadAtMs = clients.map(() => performance.now())
     workers.receives(options.count, async (n, process) => {
       const [client, acker] = [clients[n], ackers[n]]
       if (client === undefined || acker === undefined || options.isPaused?.() === true) return false
+      if (options.staysSpread === true && performance.now() - (spreadAtMs[n] ?? 0) > SPREAD_MS) {
+        spreadAtMs[n] = performance.now()
+        client.returnToFirstMember()
+      }
       const answer = await workers.once(process, { f: 'receive' }, async () => {
         const seen = await client.receive(topic, group, batch, WAIT_MS, INVISIBLE_MS)
         return { seen }

@@ -80,6 +80,7 @@ class QueueRun implements RunningWorkload {
       group: flow.group,
       count: RECEIVERS,
       batch: BATCH,
+      staysSpread: setting.groups === undefined,
     })
     // With several groups, a retry may store a second copy in another group. Without retries, any duplicate is a bug.
     const method = setting.groups === undefined ? 'withRetries' : 'once'

@@ -80,7 +80,7 @@ function campaigns() {
     part('sim', 7200, `${SIM} --aims --seeds 1500`),
     part('sim-ledger', 900, `${SIM} --short --ring core --machine ledger --seeds 200`),
     part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
-    part('sim-directed', 1800, `${SIM} --ring directed --seeds 28`),
+    part('sim-directed', 1800, `${SIM} --ring directed --seeds 30`),
     part('sim-machines', 1800, 'MACHINE_SEEDS=200 npx vitest run test/sim/machines'),
     part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
     part('sim-year', 3600, `${SIM} --ring year --seeds 100`),

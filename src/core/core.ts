@@ -17,6 +17,7 @@ import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
 import type { RequestMeter } from '../observe/request-meter.ts'
 import type { Calls } from '../routing/calls/calls.ts'
+import type { FollowerDeliveries } from '../routing/follower-deliveries.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { Links } from '../routing/groups/links.ts'
 import type { TopicRouteCache } from '../routing/groups/topic-routes.ts'
@@ -52,6 +53,8 @@ export interface Core {
   readonly cluster: GroupCluster
   /** Makes and serves calls between members, in any broker group. */
   readonly calls: Calls
+  /** Lets a follower build the replies to its consumers from its own log. */
+  readonly deliveries: FollowerDeliveries
   /** The connections to the other broker groups. */
   readonly links: Links
   readonly routes: TopicRouteCache

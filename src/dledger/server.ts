@@ -14,6 +14,7 @@ import { ApplyLane } from './replication/apply-lane.ts'
 import { CatchUpThrottle } from './replication/catch-up-throttle.ts'
 import { RaftRequests } from './replication/raft-requests.ts'
 import { DiskHealth } from './replication/disk-health.ts'
+import { CommittedRanges } from './log/committed-ranges.ts'
 import { EntryBodies } from './log/entry-bodies.ts'
 import { ForeignRecords } from './log/foreign-records.ts'
 import { divergedText } from './rollback/diverged-file.ts'
@@ -47,6 +48,7 @@ export class DLedgerServer<Reply> {
   /** Every call into storage on behalf of a request goes through it. */
   readonly boundary = new FailStopBoundary((error) => this.#fail(error))
   readonly bytes: LogReads
+  readonly ranges: CommittedRanges
   readonly #options: DLedgerOptions<Reply>
   readonly #raft: RaftCore
   readonly #log: LogStore
@@ -89,6 +91,11 @@ export class DLedgerServer<Reply> {
     this.#raft = options.raft
     this.#log = options.log
     this.bytes = this.boundary.reads(options.log.bytes)
+    this.ranges = new CommittedRanges({
+      ...options,
+      boundary: this.boundary,
+      isReplicating: () => !this.#stopped && this.#refusal === null && this.snapshots.progress === undefined,
+    })
     this.#logWatch = new CommitObserver(options, (error) => this.#fail(error))
     this.#schedule = options.schedule ?? ((run) => void setImmediate(run))
     const status = options.raft.status()
@@ -473,6 +480,7 @@ export class DLedgerServer<Reply> {
 
   #persist(write: Write): void {
     this.#writeLane.enqueue({ id: write.id, hardState: write.hardState, change: this.#changes.of(write) })
+    this.ranges.appended()
   }
 
   #changeRole(change: RoleChange, ready: Ready): void {

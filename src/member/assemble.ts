@@ -36,6 +36,7 @@ import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
 import { RequestMeter } from '../observe/request-meter.ts'
 import type { RoleChange } from '../raft/types.ts'
+import { FollowerDeliveries } from '../routing/follower-deliveries.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import { LiteTakeovers } from '../routing/groups/lite-takeovers.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
@@ -365,6 +366,13 @@ export async function assemble(
     members,
     cluster,
     calls,
+    deliveries: new FollowerDeliveries({
+      ranges: broker.log.ranges,
+      view: machine,
+      calls,
+      budget: overload.budget,
+      clock,
+    }),
     links,
     routes,
     homeGroup,

@@ -95,6 +95,7 @@ export function metricsPage(parts: MemberParts): MetricsPage {
       ...parts.memoryLimit.metrics(),
       ...parts.monitoring.defects.metrics(),
       ...parts.countLimits.metrics(),
+      ...parts.deliveries.metrics(),
       ...quotaMetrics(parts.quotas, parts.quotaExchange.lastRound),
       ...parts.forecaster.metrics(),
       ...parts.tls.metrics(),

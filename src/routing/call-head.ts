@@ -63,6 +63,8 @@ export interface CallHead {
   readonly userAgent: string
   /** The call creates no topic or group automatically, and its receipt handles must be of the topic that it names. */
   readonly isConfined?: boolean
+  /** The call arrived as `REFERENCES_CALL`. The encoded head has no such field, so another broker group cannot set it. */
+  readonly acceptsReferences?: boolean
 }
 
 const methodOf = new Map<number, LeaderMethod>(

@@ -49,3 +49,10 @@ export const CLIENT_CALL: Call<ClientRequest, readonly Uint8Array[]> = {
   lingerMs: ({ head }) => (head.method === 'receiveMessage' ? RECEIVE_LINGER_MS : 0),
   charges: 'request',
 }
+
+/** A receive or pull that the leader may answer with references into the log (`follower-deliveries.ts`). */
+export const REFERENCES_CALL: typeof CLIENT_CALL = {
+  ...CLIENT_CALL,
+  name: 'clientByReference',
+  address: { envelope: 'peer', id: 19 },
+}

@@ -19,7 +19,7 @@ import { QuietLogger } from '../support/manual-clock.ts'
 
 /** The ids by envelope, target and permission. */
 const ADDRESSES = {
-  'peer leader peer': '1 16 17',
+  'peer leader peer': '1 16 17 19 20',
   'peer member peer': '3 4 5 8 12 18 26 27 28 29 30',
   'cluster leader peer': '33',
   'cluster member peer': '32 34',

@@ -247,7 +247,7 @@ export class ClassicOffsets {
   ): Promise<ClassicPulledMessage[]> {
     const { reader } = this.#context
     const pulled: ClassicPulledMessage[] = []
-    for (const { stored, queueId, offset, topic, deadLetter } of messages) {
+    for (const { position, stored, queueId, offset, topic, deadLetter } of messages) {
       requireTokenRange(queue, offset)
       const at = queueOffset(offset)
       const arrivedAtMs = arrivalTime(
@@ -255,7 +255,7 @@ export class ClassicOffsets {
         reader.cachedEntry(queue, at) ?? (await reader.entry(queue, at)),
       )
       const token = queueToken(queue, offset)
-      pulled.push({ stored, queueId, offset, topic, deadLetter, token, arrivedAtMs })
+      pulled.push({ position, stored, queueId, offset, topic, deadLetter, token, arrivedAtMs })
     }
     return pulled
   }

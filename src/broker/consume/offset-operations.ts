@@ -59,6 +59,8 @@ export interface PullRequest extends QueueName {
 }
 
 export interface PulledMessage {
+  /** The log position of `stored` when the read began, which is the same on every member. */
+  readonly position?: number | undefined
   /** The stored message: header and raw bytes. */
   readonly stored: Uint8Array
   readonly queueId: number
@@ -299,6 +301,7 @@ export class QueueReads implements OffsetOperations {
       if (verdict !== 'deliver' || stored === undefined) continue
       bytes += stored.byteLength
       into.messages.push({
+        position: pointer?.position,
         stored,
         queueId: request.queueId,
         offset,

@@ -229,6 +229,8 @@ export const MQTT_RELAY_CURSOR_LEVEL = 16
 export const KEYED_IDENTITY_LEVEL = 16
 /** `setForks` records where restores, recoveries and site failovers have forked the log (`consume/fork-table.ts`). */
 export const FORKS_LEVEL = 16
+/** A leader can answer a follower's receive or pull with references into the log. */
+export const FOLLOWER_DELIVERIES_LEVEL = 16
 /** A queue has release marks, and neither `trim` nor `floor` ends a kept message (`retention/release-mark.ts`). */
 export const RELEASE_MARK_LEVEL = 16
 /** Each group counts its ended messages by reason (`consume/balance.ts`), and commands state the reason. */

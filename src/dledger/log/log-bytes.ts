@@ -51,6 +51,15 @@ export class LogBytes {
     return this.#options.cache.bytesAt(position, size) ?? this.#recentlyRead(position, size)
   }
 
+  /** Whether one record contains the range. Reads assert this, so a range from a peer is checked first. */
+  async isInRecord(position: number, size: number): Promise<boolean> {
+    const { index: records, reader } = this.#options
+    const first = position < records.base.position ? undefined : records.pageAt(position)
+    if (first === undefined) return false
+    const page = records.residentPage(first) ?? (await reader.pageOf(first))
+    return position + size <= page.endOf(page.indexAt(position))
+  }
+
   async #load(position: number, size: number): Promise<Uint8Array> {
     const { index: records, start: logStart, reader, safeEnd } = this.#options
     if (position < records.base.position) throw logStart.gone(`position ${position}`)

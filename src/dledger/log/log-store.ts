@@ -204,6 +204,16 @@ export class LogStore {
     return this.#index.positionOf(index)
   }
 
+  /** See `isIndexInMemory`. */
+  headerCrcOf(index: LogIndex): number {
+    return this.#index.headerCrcOf(index)
+  }
+
+  /** The record that contains `position`; `undefined` if none does or its index is not in memory. */
+  indexAt(position: number): LogIndex | undefined {
+    return this.#index.indexAt(position)
+  }
+
   /** The last record in the segment of `index`, which must be in the log. */
   lastOfSegment(index: LogIndex): LogIndex {
     if (index <= this.#index.base.index) throw this.start.gone(`index ${index}`)

@@ -45,6 +45,8 @@ export interface Call {
   readonly principal: Principal | undefined
   /** The caller lacks Create on what the request could create automatically (broker/catalog/auto-creation.ts). */
   readonly isConfined: boolean
+  /** The entry member is a follower that has asked for references (`LeaderHandler.references`). */
+  readonly acceptsReferences?: boolean
   /** Whether the caller has a permission; always true unless access control is enforced. Not audited: for filters. */
   may(permission: Permission): boolean
   /** For a resource that the request does not name. Audits a refusal, and throws `BrokerError` FORBIDDEN if enforcing. */
@@ -103,7 +105,16 @@ export interface LeaderHandler extends ClientHandler {
    * over, and the leader's `signal` aborts when the client is gone. `undefined`: this request did not ask to wait.
    */
   readonly emptyPoll?: (command: Command) => Reply | undefined
+  /** Lets a follower build the answer from its own log. Not for a handler with an `orderKey`. */
+  readonly references?: ReferenceResolver | undefined
   handle(call: Call, command: Command): Reply | Promise<Reply>
+}
+
+/** The entry member's part of a request whose answer carries messages. */
+export interface ReferenceResolver {
+  isWanted(): boolean
+  /** Turns the leader's reply into the client's. Throws as `FollowerDeliveries.resolve`. */
+  resolve(command: Command, reply: Reply, signal: Signal): Promise<Reply>
 }
 
 /** Runs for another member of the group, or for this one: see `Members`. Clients cannot reach it. */

@@ -6,7 +6,7 @@ import type { CheckRelay } from '../../broker/api/delivery.ts'
 import { clusterOf } from '../../core/cluster-wide.ts'
 import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'
-import { CLIENT_CALL } from '../../routing/client-call.ts'
+import { CLIENT_CALL, REFERENCES_CALL } from '../../routing/client-call.ts'
 import { ClusterCheckRelay } from '../../routing/groups/check-back.ts'
 import { addressOf } from '../../routing/peer-link.ts'
 import { ProducerRelay } from '../../routing/producer-relay.ts'
@@ -25,6 +25,7 @@ import { MemberRoutes } from './member-routes.ts'
 import { isolateNamespaces, watchNamespaces } from './namespace/namespaces.ts'
 import { SharedNames } from './namespace/shared-names.ts'
 import { Proxy } from './proxy.ts'
+import { deliveringCluster } from './receive/delivering-cluster.ts'
 import { apacheRefusal, UNDECODED_PATHS } from './request-checks.ts'
 import { admitRoutedSend } from './send/send-quotas.ts'
 import { localClients } from './session/local-clients.ts'
@@ -32,15 +33,19 @@ import { clientAddresses } from '../../routing/standby-clients.ts'
 import { receiveCharger, waitsForMessages } from './access/receive-shares.ts'
 
 export function proxyFrontEnd(core: Core): FrontEnd {
-  const { config, broker, access, cluster, links, routes, quotas, clock, logger } = core
+  const { config, broker, access, links, routes, quotas, clock, logger } = core
   const context = leaderContextOf(core)
-  const proxy = new Proxy({
+  const proxy: Proxy = new Proxy({
     groups: { links, routes },
     consumerGroupPeers: broker.names.peers,
     access,
     quotas,
     waitingReceives: core.waitingReceives,
-    cluster,
+    cluster: deliveringCluster({
+      ...core,
+      context,
+      release: (head, handles) => proxy.release(head, handles),
+    }),
     context,
     logger: logger.child({ part: 'proxy' }),
   })
@@ -51,6 +56,9 @@ export function proxyFrontEnd(core: Core): FrontEnd {
       ? charge(head, request, () => runLeaderCall(context, head, request, signal))
       : runLeaderCall(context, head, request, signal)
   core.calls.serve(CLIENT_CALL, ({ head, request }, signal) => runHere(head, request, signal))
+  core.calls.serve(REFERENCES_CALL, ({ head, request }, signal) =>
+    runHere({ ...head, acceptsReferences: true }, request, signal),
+  )
   serveForwarded(core.forwarded, access, (head, request, signal, from) =>
     head.method === 'sendMessage' && quotas.isAnySet && broker.log.leading
       ? admitRoutedSend(core, from, request, signal).then(() => runHere(head, request, signal))
@@ -103,6 +111,7 @@ function leaderContextOf(core: Core): LeaderContext {
     deliveryMask: broker.deliveryMask,
     lite: broker.lite,
     watchers: broker.receivers.watchers,
+    deliveries: core.deliveries,
     view: broker.machine,
     budget: core.overload.budget,
     clock: broker.clientClock,

@@ -13,6 +13,7 @@ import type {
 import type { MachineView } from '../../broker/api/state.ts'
 import type { Endpoints } from '../../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../../rpc/limits/byte-budget.ts'
+import type { FollowerDeliveries } from '../../routing/follower-deliveries.ts'
 import type { CallHead } from '../../routing/call-head.ts'
 
 /** Created once per member and shared by all calls. Its settings change online, so it must not be copied. */
@@ -24,6 +25,8 @@ export interface LeaderContext {
   readonly lite: Pick<LiteOperations, 'sync'>
   /** Needed only in a cluster. */
   readonly watchers?: Pick<Watchers, 'watch'>
+  /** Without it, every reply carries its messages. */
+  readonly deliveries?: Pick<FollowerDeliveries, 'refer'>
   readonly view: MachineView
   readonly clock: Clock
   /** Messages are charged to this budget before they are read from the log. Without it, reads are unlimited. */

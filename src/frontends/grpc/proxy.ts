@@ -197,6 +197,13 @@ export class Proxy {
     this.#telemetry.groupsChanged()
   }
 
+  /** Releases, in the background, claims of this broker group that a receive could not pass to its client. */
+  release(head: CallHead, handles: readonly string[]): void {
+    const request = ackRequests.encode({ entries: handles.map((receiptHandle) => ({ receiptHandle })) })
+    const requestKey = this.#requestKeys.next()
+    this.#notifyLeader({ ...head, method: 'release', requestKey }, request, this.#options.context.brokerName)
+  }
+
   /** Ends all waiting long polls without messages. Called on shutdown. */
   endPolls(): void {
     this.#parked.end()

@@ -1,10 +1,10 @@
 /** A client of the gRPC front end of any member, so that its calls pass quotas, forwarding and the choice of a group. */
 import { assert } from '../../../src/base/assert.ts'
 import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
-import { ackRequests } from '../../../src/frontends/grpc/codecs.ts'
+import { ackRequests, pullRequests, pullResponses } from '../../../src/frontends/grpc/codecs.ts'
 import { type Credentials, signatureHeaders } from '../../../src/rpc/client-security.ts'
 import type { Message, Status } from '../../../src/rpc/generated/apache-definition.ts'
-import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import type { AckMessageResponse, SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { sendBytes, v2 } from '../../frontends/grpc/support/facade-world.ts'
 import { readItems, receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 import type { Cluster } from './cluster.ts'
@@ -14,6 +14,7 @@ import { SCRATCH_KEY } from './scratch.ts'
 
 export const INVISIBLE_MS = 10_000
 const DEADLINE_MS = 3000
+const ACK_RESPONSES = v2<AckMessageResponse>('AckMessageResponse')
 const SEND_RESPONSES = v2<SendMessageResponse>('SendMessageResponse')
 
 export class GrpcClient {
@@ -31,7 +32,7 @@ export class GrpcClient {
     const request = sendBytes({
       topic: { name },
       systemProperties: { messageId, messageType: MESSAGE_TYPE_NORMAL },
-      body: Buffer.from(`<${SCRATCH_KEY}>`.padEnd(bytes, '.')),
+      body: Buffer.from(bodyOfSize(bytes)),
     })
     const [reply] = await this.#call(member, 'SendMessage', request)
     return (reply && SEND_RESPONSES.decode(reply).status) ?? undefined
@@ -44,28 +45,44 @@ export class GrpcClient {
     return messages.flatMap(({ systemProperties }) => systemProperties?.messageId ?? [])
   }
 
-  async receive(member: ServiceMember, name: string): Promise<readonly Message[]> {
+  /** Pulls the first queue from its start. */
+  async pull(member: ServiceMember, name: string): Promise<readonly Message[]> {
+    const request = pullRequests.encode({ group: { name }, messageQueue: { topic: { name } }, batchSize: 32 })
+    const items = await this.#call(member, 'PullMessage', request)
+    return items.flatMap((item) => pullResponses.decode(item).message ?? [])
+  }
+
+  /** A receive with a `signal` has an attempt id, so its claims can be released only by their handles. */
+  async receive(member: ServiceMember, name: string, signal?: AbortSignal): Promise<readonly Message[]> {
     const request = receiveBytes({
+      ...(signal && { attemptId: name }),
       group: { name },
       messageQueue: { topic: { name } },
       invisibleDuration: { seconds: INVISIBLE_MS / 1000, nanos: 0 },
       longPollingTimeout: { seconds: 1, nanos: 0 },
     })
-    const items = readItems(await this.#call(member, 'ReceiveMessage', request))
+    const items = readItems(await this.#call(member, 'ReceiveMessage', request, signal))
     return items.flatMap(({ message }) => message ?? [])
   }
 
-  async acknowledge(member: ServiceMember, name: string, messages: readonly Message[]): Promise<void> {
+  async acknowledge(
+    member: ServiceMember,
+    name: string,
+    messages: readonly Message[],
+  ): Promise<Status | undefined> {
     const entries = messages.flatMap(({ systemProperties }) => systemProperties ?? [])
-    if (entries.length > 0)
-      await this.#call(
-        member,
-        'AckMessage',
-        ackRequests.encode({ group: { name }, topic: { name }, entries }),
-      )
+    if (entries.length === 0) return undefined
+    const request = ackRequests.encode({ group: { name }, topic: { name }, entries })
+    const [reply] = await this.#call(member, 'AckMessage', request)
+    return (reply && ACK_RESPONSES.decode(reply).status) ?? undefined
   }
 
-  async #call(member: ServiceMember, name: string, request: Buffer): Promise<readonly Uint8Array[]> {
+  async #call(
+    member: ServiceMember,
+    name: string,
+    request: Buffer,
+    signal = new AbortController().signal,
+  ): Promise<readonly Uint8Array[]> {
     const { service } = member
     if (service === null) return []
     const signature = this.#credentials && signatureHeaders(this.#credentials, this.#cluster.clock.wall())
@@ -76,7 +93,7 @@ export class GrpcClient {
       peer: 'client:1',
       localAddress: 'member:2',
       deadlineMono: service.clock.mono() + DEADLINE_MS,
-      signal: new AbortController().signal,
+      signal,
     }
     const answer = await this.#cluster.callOn(service, async () => {
       if (method?.type === 'unary') return [await method.handle(context, request)]
@@ -87,4 +104,8 @@ export class GrpcClient {
     })
     return answer?.value ?? []
   }
+}
+
+export function bodyOfSize(bytes: number): string {
+  return `<${SCRATCH_KEY}>`.padEnd(bytes, '.')
 }

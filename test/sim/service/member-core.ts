@@ -22,10 +22,12 @@ import { MemberMemory } from '../../../src/member/memory/member-memory.ts'
 import type { ProcessMemory } from '../../../src/member/memory/process-memory.ts'
 import { proxyFrontEnd } from '../../../src/frontends/grpc/front-end.ts'
 import { Calls } from '../../../src/routing/calls/calls.ts'
+import { FollowerDeliveries } from '../../../src/routing/follower-deliveries.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { loneHost, type TestHost } from '../../support/lone-host.ts'
 import type { PeerPort } from './call-network.ts'
+import { type ClassicRead, classicReads } from './classic-reads.ts'
 import type { MemberEnvironment, ServiceMember } from './member.ts'
 import { RAFT_TIMES } from './settings.ts'
 import { stub } from './status.ts'
@@ -38,6 +40,8 @@ export interface MemberCore {
   readonly methods: readonly Method[]
   readonly rules: AccessRules
   readonly quotas: Quotas
+  readonly classicRead: ClassicRead
+  readonly deliveries: FollowerDeliveries
   /** Resolves once this member has applied everything that was acknowledged before the call. */
   caughtUp(signal: AbortSignal): Promise<void>
   leadershipChanged(): void
@@ -123,6 +127,13 @@ export function assembleCore(
   })
   const { links, routes, forwarded } = groups
   const adminParts = { admin: { broker: admin }, queries: {}, process: {} }
+  const deliveries = new FollowerDeliveries({
+    ranges: broker.log.ranges,
+    view: machine,
+    calls,
+    budget: overload.budget,
+    clock,
+  })
   const { grpc } = proxyFrontEnd(
     stub({
       ...parts,
@@ -130,6 +141,7 @@ export function assembleCore(
       links,
       routes,
       forwarded,
+      deliveries,
       overload,
       waitingReceives: new WaitingReceives(planMemory(limitBytes).waitingBytes),
       quotas,
@@ -143,6 +155,8 @@ export function assembleCore(
     methods: grpc?.methods ?? [],
     rules: grpc?.rules ?? new Map(),
     quotas,
+    deliveries,
+    classicRead: classicReads({ ...parts, deliveries, overload }),
     caughtUp,
     leadershipChanged: () => {
       cluster.changed()

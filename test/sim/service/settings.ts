@@ -10,8 +10,8 @@ import type { YearFeature, YearPlan } from './year/plan.ts'
 /** The conditions that have their own load, episode and checks, in `conditions`. */
 export const ENVIRONMENT = ['smallDisks', 'memoryLimit', 'quotas', 'secondGroup', 'backups'] as const
 export const CLIENT_CONDITIONS = ['restarts', 'policies', 'lateGroups'] as const
-/** Only directed seeds have `explorers`, because the clients of the others include them. */
-export const CONDITION_NAMES = [...ENVIRONMENT, ...CLIENT_CONDITIONS, 'explorers'] as const
+/** Only directed seeds have `followers` and `explorers`. The clients of the others include the explorers. */
+export const CONDITION_NAMES = [...ENVIRONMENT, ...CLIENT_CONDITIONS, 'explorers', 'followers'] as const
 
 /** Every fault of the ring. `--without` removes any of them from a seed and leaves the other draws unchanged. */
 export const SERVICE_FAULTS = [
@@ -149,6 +149,7 @@ export const DIRECTED: readonly (readonly ServiceFault[])[] = [
   ['lateGroups'],
   ['explorers'],
   ['explorers', 'smallSteps', 'classicGroups'],
+  ['followers'],
 ]
 
 /** A short seed that runs the episode of each of its conditions once. After the first rotation, some groups upgrade meanwhile. */

@@ -7,6 +7,7 @@ import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import type { ReplyMemory } from '../../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import type { Signal } from '../../../base/signal.ts'
+import type { FollowerDeliveries } from '../../../routing/follower-deliveries.ts'
 import type { TopicRoutes } from '../../../routing/groups/api.ts'
 import type { ReadCounts } from '../../../routing/groups/read-counts.ts'
 import type { Call, Command, Members } from '../api.ts'
@@ -22,6 +23,8 @@ export interface ConsumerContext {
   readonly members: Members
   /** The server's byte budget. */
   readonly budget: { replyMemory(signal: Signal, owner: string): ReplyMemory } | undefined
+  /** Without it, the leader encodes every answer. */
+  readonly deliveries?: FollowerDeliveries
   readonly cluster: string
   readonly brokerName: string
   readonly routes: TopicRoutes

@@ -10,14 +10,14 @@ import { checkInteger } from '../../../base/text/request-rules.ts'
 import { RETRY_PREFIX } from '../../../broker/api/catalog.ts'
 import { type ClassicPopRequest, type PoppedMessage, queueToken } from '../../../broker/api/classic.ts'
 import { queueBacklog } from '../../../broker/api/delivery.ts'
-import { DecompressionBudget } from '../../../broker/api/messages.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { encodeRecord } from '../message/record.ts'
+import { recordBytesMax } from '../message/record.ts'
 import { ANSWER_MS, type ConsumerContext, consumes, requireMayUseGroup } from './context.ts'
 import { classicFilter } from './filters.ts'
 import { offsetInfoOf, type PopReceipt, rebuildsReceipts, writePopReceipt } from './pop-receipt.ts'
+import { encodeRecords, recordResolver, referToRecords, type ReplyRecord } from './reply-records.ts'
 
 /** `ConsumeInitMode.MIN`. */
 const FROM_OLDEST = 0
@@ -35,6 +35,7 @@ export function popHandler(context: ConsumerContext): Handler {
     permissions: consumes,
     timeoutMs: (command) => waitMsOf(command) + ANSWER_MS,
     emptyPoll: (command) => (waitMsOf(command) > 0 ? NOTHING : undefined),
+    references: recordResolver(context),
     handle: (call, command) => pop(context, call, command),
   }
 }
@@ -63,7 +64,9 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
   const memory = budget?.replyMemory(signal, request.group)
   try {
     const messages = await broker.classic.pop({ ...request, memory })
-    return messages.length === 0 ? NOTHING : found(context, request, messages, rebuildsReceipts(command))
+    return messages.length === 0
+      ? NOTHING
+      : found(context, call, request, messages, rebuildsReceipts(command))
   } finally {
     memory?.release()
   }
@@ -75,20 +78,19 @@ async function pop(context: ConsumerContext, call: Call, command: Command): Prom
  */
 function found(
   context: ConsumerContext,
+  call: Call,
   request: ClassicPopRequest,
   messages: readonly PoppedMessage[],
   isRebuilt: boolean,
 ): Reply {
-  const { broker, brokerName, cluster } = context
+  const { broker, brokerName } = context
   const { topic, invisibleMs } = request
   const [popTime, storeAddress] = [broker.now(), context.storeAddress()]
   const queues = broker.machine.topic(topic)?.queues ?? []
-  const decompression = new DecompressionBudget()
-  const body: Uint8Array[] = []
+  const records: ReplyRecord[] = []
   const receipts: PopReceipt[] = []
   const firstDelivery = messages[0]?.receipt.attempt ?? 0
-  let bytes = 0
-  for (const { stored, queueId, offset, attempt, receipt, arrivedAtMs } of messages) {
+  for (const { position, stored, queueId, offset, attempt, receipt, arrivedAtMs } of messages) {
     if (isRebuilt && receipt.attempt !== firstDelivery) break
     const isRetry = queues[queueId] !== receipt.queue
     const popped = {
@@ -99,27 +101,25 @@ function found(
       queueId,
       offset,
     }
-    // Java takes the retry mark from this prefix, and then replaces the topic with the one that it popped.
-    const recordTopic = isRebuilt && isRetry ? RETRY_PREFIX : topic
-    const place = {
-      topic: recordTopic,
+    records.push({
+      position,
+      stored,
+      // Java takes the retry mark from this prefix, and then replaces the topic with the one that it popped.
+      topic: isRebuilt && isRetry ? RETRY_PREFIX : undefined,
       queueId,
       queueOffset: offset,
       commitLogOffset: queueToken(receipt.queue, offset),
-    }
-    const delivery = {
       arrivedAtMs,
       reconsumeTimes: attempt - 1,
       popReceipt: writePopReceipt(popped, brokerName),
-    }
-    const record = encodeRecord({ stored, storeAddress, cluster, ...place, ...delivery }, decompression)
-    bytes += record.byteLength
-    if (bytes > RECEIVE_BYTES_MAX && body.length > 0) break
-    body.push(record)
+    })
     receipts.push(popped)
-    if (decompression.isSpent) break
   }
-  broker.operations.release(messages.slice(body.length).map(({ receipt }) => receipt)).catch(asBrokerError)
+  const answer = { topic, storeAddress, bytesMax: RECEIVE_BYTES_MAX, records }
+  const mayRefer = call.acceptsReferences === true && certainlyFit(records)
+  const { remark, body, count } =
+    (mayRefer ? referToRecords(context, call, answer) : undefined) ?? encodeRecords(context, answer)
+  broker.operations.release(messages.slice(count).map(({ receipt }) => receipt)).catch(asBrokerError)
   const groupId = messages[0]?.receipt.groupId ?? 0
   const restNum = queues.reduce(
     (sum, one) => sum + (queueBacklog(broker.machine, groupId, one)?.ready ?? 0),
@@ -130,9 +130,14 @@ function found(
     invisibleTime: invisibleMs,
     reviveQid: (receipts[0]?.delivery ?? 0) | 0,
     restNum,
-    ...offsetInfoOf(receipts, isRebuilt),
+    ...offsetInfoOf(receipts.slice(0, count), isRebuilt),
   }
-  return { code: ResponseCode.SUCCESS, remark: 'FOUND', fields, body }
+  return { code: ResponseCode.SUCCESS, remark, fields, body }
+}
+
+/** Only the leader can release the messages that an answer has no room for. */
+function certainlyFit(records: readonly ReplyRecord[]): boolean {
+  return records.reduce((sum, { stored }) => sum + recordBytesMax(stored), 0) <= RECEIVE_BYTES_MAX
 }
 
 function waitMsOf(command: Command): number {

@@ -4,12 +4,11 @@ import { BrokerError } from '../../../base/errors.ts'
 import { POLLING_MS_MAX, RECEIVE_BYTES_MAX } from '../../../base/limits.ts'
 import type { ClassicPullResult, ClassicSubscription } from '../../../broker/api/classic.ts'
 import type { QueueName } from '../../../broker/api/delivery.ts'
-import { DecompressionBudget, type MessageFilter } from '../../../broker/api/messages.ts'
+import type { MessageFilter } from '../../../broker/api/messages.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { RemotingError } from '../codec/command.ts'
 import { bigintField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { encodeRecord } from '../message/record.ts'
 import { subscriptionVersion } from '../session/bodies.ts'
 import { addressText } from '../session/registrations.ts'
 import {
@@ -21,6 +20,7 @@ import {
   requireMayUseGroup,
 } from './context.ts'
 import { classicFilter } from './filters.ts'
+import { encodeRecords, recordResolver, referToRecords } from './reply-records.ts'
 
 /** Bits of the request's `sysFlag`. */
 const COMMITS = 1
@@ -45,6 +45,7 @@ export function pullHandlers(context: ConsumerContext): Handler[] {
     // A reader that does not wait would take "no new message" for the end of the queue.
     emptyPoll: (command) =>
       waitMsOf(command) > 0 ? pulls.unread(ResponseCode.PULL_NOT_FOUND, command) : undefined,
+    references: recordResolver(context),
     handle: (call: Call, command: Command) => pulls.pull(call, command),
   }))
 }
@@ -98,7 +99,7 @@ class Pulls {
       if (stored !== undefined && !isSameFilter(stored, this.#subscription(group, queue.topic))) {
         return this.unread(ResponseCode.PULL_RETRY_IMMEDIATELY, command)
       }
-      return this.#reply(command, offset, result)
+      return this.#reply(call, command, offset, result)
     } finally {
       memory?.release()
     }
@@ -111,30 +112,34 @@ class Pulls {
     return { code, fields: fieldsOf(offset, { minOffset, maxOffset: Math.max(offset, nextOffset) }) }
   }
 
-  /** The first message is returned whatever its size. Decompression can make a record larger than what was read. */
-  #reply(command: Command, offset: number, result: ClassicPullResult): Reply {
+  #reply(call: Call, command: Command, offset: number, result: ClassicPullResult): Reply {
     const { status, messages, nextOffset } = result
-    if (messages.length === 0) {
+    const [first] = messages
+    if (first === undefined) {
       const empty = nextOffset > offset ? ResponseCode.PULL_RETRY_IMMEDIATELY : ResponseCode.PULL_NOT_FOUND
       const code = status === 'moved' ? ResponseCode.PULL_OFFSET_MOVED : empty
       return { code, fields: fieldsOf(nextOffset, result) }
     }
-    const { cluster } = this.#context
-    const storeAddress = this.#context.storeAddress()
-    const bytesMax = bytesMaxOf(command)
-    const body: Uint8Array[] = []
-    const decompression = new DecompressionBudget()
-    let bytes = 0
-    for (const { stored, topic, queueId, offset: queueOffset, token, arrivedAtMs } of messages) {
-      if (decompression.isSpent) return found(queueOffset, result, body)
-      const place = { topic, queueId, queueOffset, commitLogOffset: token }
-      const source = { stored, storeAddress, cluster, arrivedAtMs, ...place }
-      const record = encodeRecord(source, decompression)
-      bytes += record.byteLength
-      if (bytes > bytesMax && body.length > 0) return found(queueOffset, result, body)
-      body.push(record)
+    const context = this.#context
+    const records = messages.map(
+      ({ position, stored, queueId, offset: queueOffset, token, arrivedAtMs }) => ({
+        position,
+        stored,
+        queueId,
+        queueOffset,
+        commitLogOffset: token,
+        arrivedAtMs,
+      }),
+    )
+    const answer = {
+      topic: first.topic,
+      storeAddress: context.storeAddress(),
+      bytesMax: bytesMaxOf(command),
+      records,
     }
-    return found(nextOffset, result, body)
+    const { remark, body, count } = referToRecords(context, call, answer) ?? encodeRecords(context, answer)
+    const fields = fieldsOf(messages[count]?.offset ?? nextOffset, result)
+    return { code: ResponseCode.SUCCESS, remark, fields, body }
   }
 
   /** The client never applies SQL92 itself, so a pull is refused rather than served with no filter or an older one. */
@@ -212,10 +217,6 @@ function isSameFilter(one: ClassicSubscription, other: ClassicSubscription | und
 }
 
 type Bounds = Pick<ClassicPullResult, 'minOffset' | 'maxOffset'>
-
-function found(nextOffset: number, bounds: Bounds, body: readonly Uint8Array[]): Reply {
-  return { code: ResponseCode.SUCCESS, remark: 'FOUND', fields: fieldsOf(nextOffset, bounds), body }
-}
 
 function fieldsOf(nextBeginOffset: number, { minOffset, maxOffset }: Bounds): Reply['fields'] {
   return { nextBeginOffset, minOffset, maxOffset, suggestWhichBrokerId: 0 }

@@ -18,6 +18,7 @@ export interface CallFacts {
   /** Absent if access control is off, or if a member makes the request on its own behalf. */
   readonly caller: Caller | undefined
   readonly isConfined: boolean
+  readonly acceptsReferences?: boolean
   readonly dueMono: number
   readonly checked?: Command | undefined
 }
@@ -28,6 +29,7 @@ export class RunningCall implements Call, CallFacts {
   readonly requestKey: Uint8Array
   readonly caller: Caller | undefined
   readonly isConfined: boolean
+  readonly acceptsReferences: boolean
   readonly dueMono: number
   /** The request as the client sent it, if this member has checked its fields. */
   readonly checked: Command | undefined
@@ -43,6 +45,7 @@ export class RunningCall implements Call, CallFacts {
     this.requestKey = facts.requestKey
     this.caller = facts.caller
     this.isConfined = facts.isConfined
+    this.acceptsReferences = facts.acceptsReferences === true
     this.dueMono = facts.dueMono
     this.checked = facts.checked
     this.#clock = clock

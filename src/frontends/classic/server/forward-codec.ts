@@ -18,6 +18,7 @@ import type { CallFacts } from './call.ts'
 const CONFINED = 1
 const ALIAS = 2
 const HAS_CALLER = 4
+const ACCEPTS_REFERENCES = 8
 const MESSAGE_LENGTH_MAX = 2_048
 
 /** A request as the leader decodes it. `identity` is absent where `CallFacts.caller` is, and has no user if the caller had none. */
@@ -39,11 +40,12 @@ export function encodeBatch<One extends Outgoing>(
   remainingMs: number,
   requests: readonly One[],
   failed: (request: One, error: BrokerError) => void,
+  acceptsReferences = false,
 ): Uint8Array[] {
   const chunks = [new Writer(4).uint32(remainingMs).done()]
   for (const request of requests) {
     try {
-      pushRequest(chunks, request)
+      pushRequest(chunks, request, acceptsReferences)
     } catch (error) {
       failed(request, asBrokerError(error, { request: request.command.code }))
     }
@@ -51,11 +53,12 @@ export function encodeBatch<One extends Outgoing>(
   return chunks
 }
 
-function pushRequest(chunks: Uint8Array[], { call, command }: Outgoing): void {
+function pushRequest(chunks: Uint8Array[], { call, command }: Outgoing, acceptsReferences: boolean): void {
   const identity = call.caller?.principal?.identity
   const flags =
     (call.isConfined ? CONFINED : 0) |
     (call.listener === 'alias' ? ALIAS : 0) |
+    (acceptsReferences ? ACCEPTS_REFERENCES : 0) |
     (call.caller ? HAS_CALLER : 0)
   const writer = new Writer(512)
     .raw(call.requestKey)
@@ -83,6 +86,7 @@ export function decodeBatch(bytes: Uint8Array): {
       peer,
       listener: (flags & ALIAS) === 0 ? 'main' : 'alias',
       isConfined: (flags & CONFINED) !== 0,
+      acceptsReferences: (flags & ACCEPTS_REFERENCES) !== 0,
       identity: (flags & HAS_CALLER) === 0 ? undefined : identity,
       command: decodeFrame(bodyOf({ body: reader.bytes32() })),
     })

@@ -288,15 +288,22 @@ export class GroupRequests implements Members {
   }
 
   async #forward({ remainingMs }: RoutedHead, batch: Batch, signal: Signal): Promise<void> {
+    // A request without an order key is alone in its batch.
+    const command = batch.requests[0]?.command
+    const references = command && this.#options.handlers.leader.get(command.code)?.references
     const chunks = encodeBatch(
       remainingMs,
       batch.requests.filter(({ isSettled }) => !isSettled),
       finish,
+      references?.isWanted(),
     )
     const open = batch.requests.filter(({ isSettled }) => !isSettled)
     let results: readonly Result[]
     try {
       results = await this.#options.calls.forward(LEADER_CALL, chunks, { signal })
+      const [reply] = results
+      if (command && references && reply && !(reply instanceof BrokerError))
+        results = [await references.resolve(command, reply, signal)]
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
       if (error.outcome === 'unknown') for (const request of open) request.isUnknown = true

@@ -16,6 +16,7 @@ import type { LeaderPart } from '../leader-context.ts'
 import { checkOffset, checkQueue } from './offset-calls.ts'
 import { NO_NEW_MESSAGE } from './receive-message.ts'
 import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
+import { referenceItems } from './referenced-reply.ts'
 import { OK } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
@@ -41,13 +42,16 @@ export const pullMessage: LeaderPart = async (context, head, request, signal) =>
     memory,
   })
   const pulled = await pulling.finally(() => memory?.release())
+  const referenced = referenceItems(context, head, { group: parameters.group, places: pulled.messages })
+  if (referenced !== undefined)
+    return [...referenced, pullResponses.encode({ nextOffset: pulled.nextOffset })]
   const messages = hasCompressedBody(pulled.messages)
     ? await withPlainBodies(pulled.messages)
     : pulled.messages
   const nextOffset = pulled.messages[messages.length]?.offset ?? pulled.nextOffset
   const next = pullResponses.encode({ nextOffset })
   if (messages.length === 0) return [statusReply(NO_NEW_MESSAGE), next]
-  return [OK_ITEM, ...messages.map((message) => itemOf(message, storeHost)), next]
+  return [OK_ITEM, ...messages.map((message) => pulledItem(message, storeHost)), next]
 }
 
 /** Throws `Refusal` for an invalid request. */
@@ -61,7 +65,8 @@ export function pullParametersOf(request: PullMessageRequest): PullParameters {
   }
 }
 
-function itemOf(message: PulledMessage, storeHost: string): Uint8Array {
+/** One `PullMessageResponse{message}`. */
+export function pulledItem(message: PulledMessage, storeHost: string): Uint8Array {
   return deliverMessage({
     stored: message.stored,
     queueId: message.queueId,

@@ -4,16 +4,16 @@ import type { ReceivedMessage, ReceiveRequest } from '../../../broker/api/delive
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../../base/limits.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import { issueHandle } from './issued-handle.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { receiveRequests } from '../codecs.ts'
-import { deliverMessage } from './deliver-message.ts'
+import { deliveryItems } from './delivery-items.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import { filterOf } from './filter-expression.ts'
 import { requireGroup } from '../access/confinement.ts'
-import type { LeaderContext, LeaderPart } from '../leader-context.ts'
+import type { LeaderPart } from '../leader-context.ts'
 import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
+import { referenceItems } from './referenced-reply.ts'
 import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
 import { deliveryTimestampItem, statusReply } from '../status-reply.ts'
@@ -51,6 +51,8 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
     // The transport charges the reply to the budget in the same turn of the event loop.
     memory?.release()
   }
+  const referenced = referenceItems(context, head, { group: parameters.group, claims: messages })
+  if (referenced !== undefined && !signal.aborted) return [...referenced, ...end(clock.wall())]
   if (hasCompressedBody(messages)) {
     const fitting = await withPlainBodies(messages)
     const surplus = messages.slice(fitting.length).map(({ receipt }) => receipt)
@@ -62,7 +64,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
     return emptyItems(clock.wall())
   }
   if (messages.length === 0) return emptyItems(clock.wall())
-  return [OK_ITEM, ...messages.map((message) => itemOf(message, context)), ...end(clock.wall())]
+  return [OK_ITEM, ...deliveryItems(context, messages), ...end(clock.wall())]
 }
 
 /** Throws `Refusal` for an invalid request. */
@@ -112,16 +114,4 @@ export function statusItems(status: ClientStatus, nowMs: number): readonly Uint8
 
 function end(nowMs: number): readonly Uint8Array[] {
   return [deliveryTimestampItem(nowMs)]
-}
-
-function itemOf(message: ReceivedMessage, context: LeaderContext): Uint8Array {
-  return deliverMessage({
-    stored: message.stored,
-    queueId: message.queueId,
-    offset: message.offset,
-    attempt: message.attempt,
-    receiptHandle: issueHandle(context, message.receipt),
-    storeHost: context.storeHost,
-    deadLetterTopic: message.deadLetter ? message.topic : null,
-  })
 }

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { runServiceSeed } from '../seed.ts'
 import { DIRECTED, drawDirectedSettings, type ServiceFault } from '../settings.ts'
+import { DELIVERY_FAULTS, READERS } from './delivering-followers.ts'
 
 const SENDERS = ['grpc producer', 'classic producer', 'MQTT device', 'AMQP client']
 
@@ -16,6 +17,13 @@ test.each<[string, ServiceFault, string[]]>([
     'a group that first consumes late skips nothing',
     'lateGroups',
     ['grpc', 'amqp', 'pull', 'pop'].map((protocol) => `reached: late ${protocol} group served`),
+  ],
+  [
+    'followers deliver the bodies as sent, also when they lag or a member is killed',
+    'followers',
+    READERS.flatMap((reader) =>
+      DELIVERY_FAULTS.map((fault) => `reached: ${reader} at a follower with ${fault}`),
+    ),
   ],
 ])('%s', { timeout: 300_000 }, async (_, condition, states) => {
   const seed = 1 + DIRECTED.findIndex((conditions) => conditions.includes(condition))

@@ -5,6 +5,7 @@ import { CONDITION_NAMES } from '../settings.ts'
 import { ChangingPolicies } from './changing-policies.ts'
 import { ClientRestarts } from './client-restarts.ts'
 import type { Condition } from './condition.ts'
+import { DeliveringFollowers } from './delivering-followers.ts'
 import { ExplorersAlone } from './explorers-alone.ts'
 import { LateGroups } from './late-groups.ts'
 import { LiveBackups } from './live-backups.ts'
@@ -25,6 +26,7 @@ const CONDITIONS: Readonly<
   policies: ChangingPolicies,
   lateGroups: LateGroups,
   explorers: ExplorersAlone,
+  followers: DeliveringFollowers,
 }
 
 export function conditionsOf(cluster: Cluster): readonly Condition[] {
