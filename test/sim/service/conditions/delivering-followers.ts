@@ -68,6 +68,11 @@ export class DeliveringFollowers implements Condition {
     const [cluster, prng] = [this.#cluster, this.#prng]
     const topic = `delivered-${++this.#serial}`
     await cluster.operator.createTopic(topic)
+    if (reader === 'pop') {
+      await cluster.operator.run('setConsumeMode', ({ broker }) =>
+        broker.classic.setMode({ group: topic, topic, mode: 'POP', shareCount: 0 }),
+      )
+    }
     const [leader] = cluster.leaders
     const follower = prng.pick(cluster.members.filter((member) => member !== leader))
     const deliveries = follower.service?.core.deliveries
@@ -109,6 +114,7 @@ export class DeliveringFollowers implements Condition {
       }
     }
 
+    if (reader === 'classic pull' && fault === 'no fault') await this.#checkCut(leader, follower, topic)
     for (const member of cluster.members) member.start()
     await this.#untilReady()
     if (seen.length === 0) seen = await this.#read(reader, follower, topic)
@@ -118,6 +124,21 @@ export class DeliveringFollowers implements Condition {
     const isFree = fault === 'killed follower' || seen.every(({ attempt }) => attempt === 1)
     assert(isFree, 'a failed read costs no attempt', facts)
     cluster.tally.add(`reached: ${reader} at a follower with ${fault}`)
+  }
+
+  /** A record can be larger than its stored message, so near `maxMsgBytes` the follower ends the answer early. */
+  async #checkCut(leader: ServiceMember, follower: ServiceMember, topic: string): Promise<void> {
+    const fields = { consumerGroup: topic, topic, queueId: 0, maxMsgNums: 32, queueOffset: 0, sysFlag: 4 }
+    const pull = async ({ service }: ServiceMember, maxMsgBytes: number): Promise<[number, unknown]> => {
+      const answer = await service?.core.classicRead({
+        code: RequestCode.PULL_MESSAGE,
+        fields: { ...fields, maxMsgBytes },
+      })
+      return [answer?.body.length ?? 0, answer?.fields['nextBeginOffset']]
+    }
+    const [bytes] = await pull(leader, 0)
+    const isSame = isDeepStrictEqual(await pull(follower, bytes - 1), await pull(leader, bytes - 1))
+    assert(isSame, 'a follower ends an answer where the leader does')
   }
 
   /** Returns the bodies, which differ in length. */

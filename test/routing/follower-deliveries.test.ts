@@ -1,0 +1,134 @@
+/** When a follower trusts its own log. The leader and the follower are two logs on simulated disks. */
+import { expect, test } from 'vitest'
+import { logIndex, term } from '../../src/base/brand.ts'
+import { NEVER_ABORTED } from '../../src/base/signal.ts'
+import { FailStopBoundary } from '../../src/dledger/fail-stop-boundary.ts'
+import { CommittedRanges } from '../../src/dledger/log/committed-ranges.ts'
+import { RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
+import { FollowerDeliveries } from '../../src/routing/follower-deliveries.ts'
+import { ByteBudget } from '../../src/rpc/limits/byte-budget.ts'
+import { append, openLog } from '../support/log-harness.ts'
+import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
+import { SimDisk } from '../support/sim-disk.ts'
+
+const STORED = Buffer.from('the message')
+const OTHER = Buffer.from('another one')
+
+async function pair() {
+  const clock = new ManualClock()
+  const handlers = []
+  const calls = {
+    serve: (_, handler) => handlers.push(handler),
+    forward: (_, request) => handlers[0](request, NEVER_ABORTED),
+  }
+  const member = async () => {
+    const disk = new SimDisk()
+    const log = await openLog(disk, { create: true })
+    const state = { appliedIndex: logIndex(0), floor: 0, level: 16, isReplicating: true }
+    const boundary = new FailStopBoundary((error) => expect.unreachable(error.message))
+    const ranges = new CommittedRanges({
+      log,
+      machine: state,
+      boundary,
+      isReplicating: () => state.isReplicating,
+    })
+    const budget = new ByteBudget(1 << 20, clock, new QuietLogger())
+    const deliveries = new FollowerDeliveries({ ranges, view: state, calls, budget, clock })
+    return { disk, log, state, ranges, budget, deliveries }
+  }
+  const [leader, follower] = [await member(), await member()]
+  const [record] = await append(leader.log, 2, [STORED, OTHER])
+  leader.state.appliedIndex = logIndex(2)
+  const message = { position: record.position + RECORD_HEADER_BYTES, stored: STORED }
+  const references = leader.deliveries.refer([message])
+  const resolve = (asked = references) =>
+    follower.deliveries.resolve(asked, 'g', NEVER_ABORTED, (stored) => {
+      expect(follower.budget.usedBytes).toBe(STORED.length)
+      return Buffer.concat(stored)
+    })
+  return { clock, leader, follower, message, references, resolve }
+}
+
+type Member = Awaited<ReturnType<typeof pair>>['follower']
+
+test('a follower reads an entry that it has not applied, from memory or disk, without the later entries', async () => {
+  const { follower, resolve } = await pair()
+  await append(follower.log, 2, [STORED])
+  expect(await resolve()).toEqual(STORED)
+  follower.log.dropCaches()
+  expect(await resolve()).toEqual(STORED)
+  expect(follower.deliveries.counts).toEqual({ local: 2, fetched: 0 })
+  expect(follower.budget.usedBytes).toBe(0)
+})
+
+test('a reply that overtakes its append waits for it', async () => {
+  const { follower, resolve } = await pair()
+  const reply = resolve()
+  await settle()
+  await append(follower.log, 2, [STORED])
+  follower.ranges.appended()
+  expect(await reply).toEqual(STORED)
+  expect(follower.deliveries.counts).toEqual({ local: 1, fetched: 0 })
+})
+
+test.each<[string, number, Buffer, ((follower: Member) => unknown)?]>([
+  ['has an entry of another term', 1, OTHER],
+  ['has another history in the same term', 2, OTHER],
+  ['is in doubt', 2, STORED, ({ log }) => log.integrity.raiseDoubt(term(2))],
+  ['receives a snapshot', 2, STORED, ({ state }) => (state.isReplicating = false)],
+  ['has a higher floor', 2, STORED, ({ state, log }) => (state.floor = log.end)],
+  ['has a stalled disk', 2, STORED, (follower) => breakDisk(follower, () => new Promise(() => undefined))],
+  [
+    'cannot read its disk',
+    2,
+    STORED,
+    (follower) => breakDisk(follower, () => Promise.reject(new Error('EIO'))),
+  ],
+])('a follower that %s fetches the bytes', async (_, ownTerm, ownBytes, disturb) => {
+  const { clock, follower, resolve } = await pair()
+  await append(follower.log, ownTerm, [ownBytes])
+  await disturb?.(follower)
+  const reply = resolve()
+  await settle()
+  clock.advance(250)
+  expect(await reply).toEqual(STORED)
+  expect(follower.deliveries.counts).toEqual({ local: 0, fetched: 1 })
+  expect(follower.deliveries.wantsReferences).toBe(false)
+})
+
+function breakDisk({ log, disk }: Member, hook: SimDisk['hook']): void {
+  log.dropCaches()
+  disk.hook = hook
+}
+
+test('a member asks for no references until it has caught up, or below level 16', async () => {
+  const { clock, follower, resolve } = await pair()
+  const reply = resolve()
+  await settle()
+  clock.advance(20)
+  expect(await reply).toEqual(STORED)
+  clock.advance(5000)
+  expect(follower.deliveries.wantsReferences).toBe(false)
+  await append(follower.log, 2, [STORED])
+  expect(follower.deliveries.wantsReferences).toBe(true)
+  follower.state.level = 15
+  expect(follower.deliveries.wantsReferences).toBe(false)
+})
+
+test('a leader refers to no message without a position or below the floor', async () => {
+  const { leader, message } = await pair()
+  expect(leader.deliveries.refer([message, { stored: STORED }])).toBeUndefined()
+  leader.state.floor = message.position + 1
+  expect(leader.deliveries.refer([message])).toBeUndefined()
+})
+
+test.each([{ position: 1 << 30 }, { size: 500 }])(
+  'a range outside a record stops no member: %o',
+  async (change) => {
+    const { follower, references, resolve } = await pair()
+    await append(follower.log, 2, [STORED])
+    const reply = resolve({ ...references, ranges: [{ ...references.ranges[0], ...change }] })
+    await expect(reply).rejects.toMatchObject({ code: 'NO_LEADER', outcome: 'unknown' })
+    expect(follower.budget.usedBytes).toBe(0)
+  },
+)
