@@ -27,7 +27,7 @@ const SLOW = [
   // Each of these files takes a second or more.
   'auth/{credentials,mqtt-policy,policy}',
   'broker/machine/{large-counters,machine,model,rows/{loadable,loader},ledger/{machine,move,page}}',
-  'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/pop,dedupe/{dedupe,send-window}}',
+  'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/{pop,claim-range},dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant,settle},lite/{lite,lite-idle},mqtt/{apply-mqtt,limits}}',
   'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/floor,timer/timer-sums}',
   'cli/{command-table,init/init-command,output/text-table}',

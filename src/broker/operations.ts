@@ -30,6 +30,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
+import { CLAIM_RANGES_LEVEL } from './machine/levels.ts'
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
 import type { DirectoryWatch } from './groups/directory-watch.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
@@ -181,7 +182,8 @@ export class Operations implements LeaderOperations {
     this.#requireLeading()
     const receipts = request.receipts.filter((receipt) => receipt !== undefined)
     if (receipts.length === 0) return request.receipts.map(() => false)
-    const reply = await this.#propose({ type: 'ack', request: request.requestKey, receipts })
+    const inRanges = receipts.length > 1 && this.#options.view.level >= CLAIM_RANGES_LEVEL
+    const reply = await this.#propose({ type: 'ack', request: request.requestKey, receipts, inRanges })
     const { valid } = expectReply(reply, 'acked')
     let next = 0
     return request.receipts.map((receipt) => receipt !== undefined && (valid[next++] ?? false))

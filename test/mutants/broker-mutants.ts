@@ -114,8 +114,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
     [
       'hands out what is held',
-      'held.visibleAt > state.timeWithLeader || held.exhausted ||',
-      'held.exhausted ||',
+      'held.visibleAt > state.timeWithLeader || held.exhausted)',
+      'held.exhausted)',
     ],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
   ]),

@@ -25,6 +25,7 @@ export interface ClaimHead {
   readonly client: ClientHash
   readonly invisibleMs: Millis
   readonly autoRenew: boolean
+  readonly inRanges: boolean
 }
 
 /** The plan for one receiver. */

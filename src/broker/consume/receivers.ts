@@ -37,7 +37,7 @@ import type {
   TopicId,
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import { BALANCE_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { BALANCE_LEVEL, CLAIM_RANGES_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
 import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
@@ -396,6 +396,7 @@ export class Receivers {
             client: waiting.receiver.client,
             invisibleMs: request.invisibleMs as Millis,
             autoRenew: request.autoRenew,
+            inRanges: this.#options.view.level >= CLAIM_RANGES_LEVEL,
           }),
         ),
       )

@@ -140,6 +140,8 @@ export interface Claim {
   /** The leader renews the claim while the client is alive. */
   readonly autoRenew: boolean
   readonly parts: readonly ClaimPart[]
+  /** The new messages become ranges, in the log and in the state (`consume/claim-range.ts`). */
+  readonly inRanges?: boolean | undefined
 }
 
 /** A new message that a FIFO group's cursor passes. */
@@ -181,6 +183,8 @@ export interface Ack {
   readonly type: 'ack'
   readonly request: RequestKey
   readonly receipts: readonly Receipt[]
+  /** The log stores the receipts as ranges. The effect is the same. */
+  readonly inRanges?: boolean
 }
 
 export interface ChangeInvisible {

@@ -78,11 +78,11 @@ function transactionFaults(state: MachineState): string[] {
 }
 
 function batchFaults(state: MachineState, key: string, batch: ClaimBatch, faults: string[]): void {
-  rule(faults, batch.claims.size > 0, 'a batch holds claims')
+  rule(faults, batch.claims.size + batch.ranges.length > 0, 'a batch holds claims')
   rule(faults, key === keyText(batch.request), 'a batch is listed under its request')
   rule(faults, batch.client.batches.has(batch), 'a client knows its batches')
   rule(faults, state.clients.get(keyText(batch.client.hash)) === batch.client, 'a holder is listed')
-  for (const claim of batch.claims)
+  for (const claim of [...batch.claims, ...batch.ranges])
     rule(faults, !claim.gone && claim.batch === batch, 'a batch holds live claims')
 }
 
@@ -189,7 +189,9 @@ function consumerFaults(state: MachineState, consumer: Consumer, faults: string[
   rule(faults, cursor <= queue.nextOffset, 'a cursor is not past the end')
   rule(faults, inFlight.size <= IN_FLIGHT_PER_GROUP_QUEUE_MAX, 'what is in flight is limited')
   let before = -1
-  for (const [offset, claim] of inFlight) {
+  rule(faults, [...inFlight.values()].length === inFlight.size, 'what a queue has in flight is counted')
+  for (const claim of inFlight.values()) {
+    const { offset } = claim
     rule(faults, offset > before || consumer.laneSet !== undefined, 'messages in flight stand in order')
     before = offset
     const hasPointer = queue.moved.has(offset) || pageOf(offset) >= (queue.firstPage ?? 0)
@@ -199,13 +201,15 @@ function consumerFaults(state: MachineState, consumer: Consumer, faults: string[
 }
 
 function claimFaults(state: MachineState, claim: Claim, faults: string[]): void {
-  const { consumer, batch } = claim
-  rule(faults, consumer.inFlight.get(claim.offset) === claim && !claim.gone, 'a claim is in flight')
+  const { consumer, batch, range } = claim
+  const row = range ?? claim
+  rule(faults, consumer.inFlight.rangeOf(claim.offset) === range && !row.gone, 'a claim is in flight')
   rule(faults, claim.offset < consumer.cursor, 'messages in flight are before the cursor')
   const inRange = claim.attempt - claim.uncounted <= ATTEMPTS_MAX || consumer.laneSet !== undefined
   rule(faults, claim.attempt >= 0 && inRange, 'attempts are in range')
   rule(faults, claim.attempt > 0 || batch === undefined, 'a held claim has an attempt')
-  rule(faults, batch === undefined || batch.claims.has(claim), 'a batch knows its claims')
+  const isInBatch = range === undefined ? batch?.claims.has(claim) : range.batch.ranges.includes(range)
+  rule(faults, isInBatch !== false, 'a batch knows its claims')
   const listed = batch === undefined || state.batches.get(keyText(batch.request))?.includes(batch) === true
   rule(faults, listed, 'a batch that holds claims is listed')
   const mayBackOff =
@@ -220,11 +224,11 @@ function claimFaults(state: MachineState, claim: Claim, faults: string[]): void 
   if (!hasDeadline(claim.visibleAt)) return
   const list = claim.exhausted ? state.exhausted : consumer.waiting
   const isListed = claim.lane === undefined || (claim.exhausted && claim.lane.open[0] === claim)
-  if (isListed) rule(faults, list.has(claim), 'a claim is listed by its time')
+  if (isListed) rule(faults, list.has(row), 'a claim is listed by its time')
   const due = claim.visibleAt > state.timeWithLeader
-  rule(faults, !due || state.deadlines.has(claim), 'a deadline to come is known')
+  rule(faults, !due || state.deadlines.has(row), 'a deadline to come is known')
   const renewed = due && claim.autoRenew && batch !== undefined
-  if (renewed) rule(faults, batch.client.renewals.has(claim), 'a claim to renew is listed')
+  if (renewed) rule(faults, batch.client.renewals.has(row), 'a claim to renew is listed')
 }
 
 function rule(faults: string[], holds: boolean, sentence: string): void {

@@ -243,3 +243,5 @@ export const JMS_GROUP_NOT_LITE_LEVEL = 16
 export const JMS_GROUP_NOT_FIFO_LEVEL = 16
 /** A FIFO message that only waited behind another uses no attempt (`fifo/waiting-attempts.ts`). */
 export const WAITING_ATTEMPTS_LEVEL = 16
+/** Claims and acknowledgements are ranges (`consume/claim-range.ts`). */
+export const CLAIM_RANGES_LEVEL = 16

@@ -35,7 +35,8 @@ import { REQUEST_KINDS } from './dedupe/request-window.ts'
 import type { Original, SendSlot } from './dedupe/send-page.ts'
 import { entryInPage, pageOf, pointerInPage } from './queue/consume-queue.ts'
 import type { LatePage } from './queue/late-pages.ts'
-import type { Claim, ClientClaims } from './consume/consumer.ts'
+import { type Claim, claimsOfBatch, type ClientClaims, type Range } from './consume/consumer.ts'
+import { dueClaims } from './consume/due-claims.ts'
 import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { isAbandoned } from './catalog/reclaim-groups.ts'
@@ -581,9 +582,7 @@ export class MachineView {
   visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[] {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return []
-    const claims = consumer.waiting.popUntil(this.#withLeader(now), max)
-    for (const claim of claims) consumer.waiting.push(claim)
-    return claims.map((claim) => claim.view())
+    return dueClaims(consumer.waiting, this.#withLeader(now), max).map((claim) => claim.view())
   }
 
   /** The lane of a FIFO group with this key (`laneKeyOf`); `undefined` if it has no open or parked messages. */
@@ -648,7 +647,7 @@ export class MachineView {
   heldBy(client: ClientHash, ofGroup: GroupId | null, max: number): readonly Receipt[] {
     const held: Receipt[] = []
     for (const batch of this.state.clients.get(keyText(client))?.batches ?? []) {
-      for (const claim of batch.claims) {
+      for (const claim of claimsOfBatch(batch)) {
         if (held.length >= max) return held
         const { groupId } = claim.consumer
         if (groupId !== (ofGroup ?? groupId) || claim.visibleAt <= this.state.timeWithLeader) continue
@@ -692,7 +691,7 @@ export class MachineView {
 
   #addRenewable(client: ClientClaims, time: Millis, max: number, into: ClaimView[]): void {
     const { renewals } = client
-    const found: Claim[] = []
+    const found: (Claim | Range)[] = []
     while (into.length < max) {
       const claim = renewals.peek()
       if (claim === undefined || claim.visibleAt >= time) break
@@ -704,7 +703,13 @@ export class MachineView {
       if (isIneligible || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
       found.push(claim)
       const wasHandedOver = claim.visibleAt > claim.firstClaimedAt + RENEW_MS
-      if (wasHandedOver) into.push(claim.view())
+      if (wasHandedOver)
+        into.push(
+          ...claim
+            .claims()
+            .slice(0, max - into.length)
+            .map((one) => one.view()),
+        )
     }
     for (const claim of found) renewals.push(claim)
   }
@@ -722,10 +727,7 @@ export class MachineView {
 
   /** Claims that have exhausted their attempts and are visible at `now`, at most `max`. */
   exhausted(now: Millis, max: number): readonly ClaimView[] {
-    const { exhausted } = this.state
-    const claims = exhausted.popUntil(this.#withLeader(now), max)
-    for (const claim of claims) exhausted.push(claim)
-    return claims.map((claim) => claim.view())
+    return dueClaims(this.state.exhausted, this.#withLeader(now), max).map((claim) => claim.view())
   }
 
   /** Whether `exhausted` would return any claim. */

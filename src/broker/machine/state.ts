@@ -18,7 +18,7 @@ import { Directory } from './cluster/directory.ts'
 import { ClaimHeap } from './consume/claim-heap.ts'
 import type { GroupId, Refused, Reply, TopicId } from './commands.ts'
 import type { ErrorCode } from '../../base/errors.ts'
-import type { Claim, ClaimBatch, ClientClaims, Consumer } from './consume/consumer.ts'
+import type { Claim, ClaimBatch, ClientClaims, Consumer, Range } from './consume/consumer.ts'
 import { CompactionRow } from './retention/compaction.ts'
 import { Deadlines } from './consume/deadlines.ts'
 import { RedrivenOffsets } from './consume/redriven-offsets.ts'
@@ -130,7 +130,7 @@ export class MachineState {
   /** Messages in flight for all groups. */
   inFlight = 0
   readonly deadlines = new Deadlines()
-  readonly exhausted = new ClaimHeap<Claim>()
+  readonly exhausted = new ClaimHeap<Claim | Range>()
   /** The claims of each client, keyed by the `keyText` of its hash. */
   readonly clients = new Map<string, ClientClaims>()
   /** Keyed by the `keyText` of the request. One element, unless another client reused the key after it expired. */
@@ -141,7 +141,6 @@ export class MachineState {
   consumersChanged: string[] = []
   #arrived = new Set<TopicId>()
   #catalogChanged = false
-  #marks = 0
   #level = FIRST_LEVEL
 
   /** Tests can shrink the windows. All members must use the same sizes. */
@@ -185,11 +184,6 @@ export class MachineState {
     if (this.#level >= LIGHT_QUEUES_LEVEL && isLightQueueNumber(this.nextQueue))
       this.nextQueue = LIGHT_QUEUES_END
     return this.nextQueue++
-  }
-
-  /** Returns a fresh value for `Claim.mark`. */
-  nextMark(): number {
-    return ++this.#marks
   }
 
   /**

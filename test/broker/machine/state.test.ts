@@ -30,11 +30,6 @@ test('different bytes have different texts', () => {
   expect(keyText(Uint8Array.of(0, 0))).not.toBe(keyText(Uint8Array.of(0)))
 })
 
-test('no mark is given out twice', () => {
-  const state = new MachineState()
-  expect(new Set([state.nextMark(), state.nextMark(), state.nextMark()]).size).toBe(3)
-})
-
 test('a refusal carries its code', () => {
   expect(refused('BAD_REQUEST', 'why')).toEqual({ type: 'refused', code: 'BAD_REQUEST', message: 'why' })
 })

@@ -133,7 +133,7 @@ function isInRange(part: GrantPart, cursor: number, nextOffset: number, room: nu
 /** The claims that a part names; `undefined` unless they are distinct and all are visible. */
 function returnedOf<Stored>(
   { again, expired }: Pick<GrantPart, 'again' | 'expired'>,
-  claims: ReadonlyMap<number, Stored>,
+  claims: { get(offset: number): Stored | undefined },
   isReturned: (claim: Stored) => boolean,
 ): { readonly again: Stored[]; readonly expired: Stored[] } | undefined {
   const found = [...new Set([...again, ...expired])].flatMap((offset) => claims.get(offset) ?? [])

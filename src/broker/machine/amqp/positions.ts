@@ -99,7 +99,7 @@ function positionOfTemporary({ id, fields, connection, queue, hasVisible }: Temp
 }
 
 function claimViews<Stored>(
-  claims: ReadonlyMap<number, Stored>,
+  claims: { get(offset: number): Stored | undefined; values(): Iterable<Stored> },
   viewOf: (claim: Stored) => PositionClaim,
 ): Pick<Position, 'claims' | 'claimAt'> {
   return {

@@ -181,7 +181,8 @@ function* deliveryItems(
     }
   }
   for (const { queue, groupId, inFlight } of consumers) {
-    for (const [offset, claim] of inFlight) {
+    for (const claim of inFlight.values()) {
+      const { offset } = claim
       if (isRestarted(claim, targets)) continue
       // Deleting the row of a moved message first checks that no other group needs it.
       const cost = queue.moved.has(offset) ? 1 + costOfVisits(state.groups.byId.size) : 1

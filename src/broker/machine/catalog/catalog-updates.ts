@@ -148,7 +148,7 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
       for (const claim of consumer.inFlight.values()) {
         // Only these claims become exhausted, or stop being so.
         const counted = claim.attempt - claim.uncounted
-        if (counted >= fewer && counted < more) listClaim(state, claim)
+        if (counted >= fewer && counted < more) listClaim(state, claim.range ?? claim)
       }
       state.arrived.add(consumer.queue.topicId)
     }

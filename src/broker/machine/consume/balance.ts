@@ -60,7 +60,7 @@ export function advanceCursor(
  */
 export function setCursor(state: MachineState, consumer: Consumer, cursor: QueueOffset): void {
   endMessages(state, consumer, 'requeued', cursor - consumer.cursor)
-  consumer.moveCursor(cursor)
+  consumer.cursor = cursor
   state.rows.touch(consumer)
 }
 

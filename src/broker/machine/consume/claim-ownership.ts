@@ -1,12 +1,19 @@
 /**
  * Tracks the holder of each claim and the indexes that list it. Every change to a claim goes through this file, which
- * keeps rows, heaps and lists consistent.
+ * keeps rows, heaps and lists consistent, and takes a message out of its range when it changes alone.
  */
 import { assert } from '../../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX } from '../../../base/limits.ts'
 import { ClaimHeap } from './claim-heap.ts'
-import { Claim, type ClaimBatch, type ClientClaims, type Consumer, hasDeadline } from './consumer.ts'
+import {
+  Claim,
+  type ClaimBatch,
+  type ClientClaims,
+  type Consumer,
+  hasDeadline,
+  type Range,
+} from './consumer.ts'
 import type { Lane } from '../fifo/lane.ts'
 import { endLaneSet, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
 import { excuseBehindEnded } from '../fifo/waiting-attempts.ts'
@@ -17,27 +24,74 @@ import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { Group } from '../catalog/groups.ts'
 import { BALANCE_LEVEL } from '../levels.ts'
 import { endMessages, endUnread, type Outcome } from './balance.ts'
+import { appendOffsets } from './range-bits.ts'
 import type { SettleReason } from './ended-counts.ts'
 
 /** Creates an in-flight claim with attempt 1. The caller then assigns it to a batch with `hold`. */
 export function addClaim(state: MachineState, consumer: Consumer, offset: QueueOffset): Claim {
   assert(offset < consumer.cursor, 'a message in flight is before the cursor')
   const claim = new Claim(consumer, offset, 1, state.timeWithLeader)
-  consumer.inFlight.set(offset, claim)
+  consumer.inFlight.add(claim)
   state.inFlight++
   consumer.group.inFlight++
   return claim
+}
+
+/** Puts a new or loaded range in flight, and returns the number of its messages. The caller then lists it. */
+export function addRange(state: MachineState, range: Range): number {
+  const { consumer, batch } = range
+  const count = consumer.inFlight.addRange(range)
+  batch.ranges.push(range)
+  state.inFlight += count
+  consumer.group.inFlight += count
+  return count
+}
+
+/** Ends messages of a range. */
+export function endInRange(state: MachineState, range: Range, bits: number, reason: SettleReason): void {
+  const { consumer } = range
+  wakeIfThrottled(state, consumer)
+  countEnded(state, consumer, reason, leaveRange(state, range, bits))
+  if (consumer.queue.moved.size > 0) forgetMoved(state, consumer.queue, appendOffsets([], range.offset, bits))
+}
+
+/** Makes the copy of a message in a range a claim of its own. The caller then reschedules or ends it. */
+function detach(state: MachineState, claim: Claim, range: Range): void {
+  claim.range = undefined
+  range.batch.claims.add(claim)
+  leaveRange(state, range, 1 << (claim.offset - range.offset))
+  claim.consumer.inFlight.add(claim)
+}
+
+function leaveRange(state: MachineState, range: Range, bits: number): number {
+  const { consumer, batch } = range
+  const count = consumer.inFlight.clearBits(range, bits)
+  if (range.bits !== 0) {
+    state.rows.touch(range)
+    return count
+  }
+  state.rows.remove(range)
+  batch.ranges.splice(batch.ranges.indexOf(range), 1)
+  closeIfEmpty(state, batch)
+  consumer.waiting.dropStale()
+  return count
 }
 
 /** Returns the batch of a request and client: the existing one if the request still holds claims, else a new one. */
 export function openBatch(state: MachineState, request: Uint8Array, client: Uint8Array): ClaimBatch {
   const key = keyText(request)
   const sameRequest = state.batches.get(key)
-  const open = sameRequest?.find((batch) => keyText(batch.client.hash) === keyText(client))
+  const open = sameRequest?.find((batch) => batch.client.key === keyText(client))
   if (open !== undefined) return open
   const holder = openClient(state, client)
   // Copy the bytes, which are a view of a much larger entry. (`slice` of a Buffer would not copy.)
-  const batch: ClaimBatch = { request: new Uint8Array(request), client: holder, claims: new Set() }
+  const batch: ClaimBatch = {
+    request: new Uint8Array(request),
+    key,
+    client: holder,
+    claims: new Set(),
+    ranges: [],
+  }
   holder.batches.add(batch)
   if (sameRequest === undefined) state.batches.set(key, [batch])
   else sameRequest.push(batch)
@@ -48,7 +102,7 @@ function openClient(state: MachineState, hash: Uint8Array): ClientClaims {
   const key = keyText(hash)
   let client = state.clients.get(key)
   if (client === undefined) {
-    client = { hash: new Uint8Array(hash), batches: new Set(), renewals: new ClaimHeap() }
+    client = { hash: new Uint8Array(hash), key, batches: new Set(), renewals: new ClaimHeap() }
     state.clients.set(key, client)
   }
   return client
@@ -84,18 +138,18 @@ export function releaseClaim(state: MachineState, claim: Claim): void {
 }
 
 /** Changes when a claim becomes visible. */
-export function moveTo(state: MachineState, claim: Claim, visibleAt: Millis): void {
+export function moveTo(state: MachineState, claim: Claim | Range, visibleAt: Millis): void {
+  if (claim instanceof Claim && claim.range !== undefined) detach(state, claim, claim.range)
   claim.visibleAt = visibleAt
   state.rows.touch(claim)
   listClaim(state, claim)
 }
 
 /** Indexes a claim that is new, rescheduled or loaded. */
-export function listClaim(state: MachineState, claim: Claim): void {
+export function listClaim(state: MachineState, claim: Claim | Range): void {
   claim.turn++
   if (!hasDeadline(claim.visibleAt)) return
-  const { lane } = claim
-  if (lane !== undefined) listInLane(state, claim, lane)
+  if (claim.lane !== undefined) listInLane(state, claim, claim.lane)
   else if (claim.exhausted) state.exhausted.push(claim)
   else claim.consumer.waiting.push(claim)
   if (claim.visibleAt > state.timeWithLeader) state.deadlines.push(claim)
@@ -111,20 +165,26 @@ export function endClaim(state: MachineState, claim: Claim, outcome: Outcome): v
 
 function dropClaim(state: MachineState, claim: Claim, outcome: Outcome): void {
   const { consumer } = claim
-  assert(consumer.inFlight.get(claim.offset) === claim, 'the claim to end is in flight')
-  const wasThrottled = consumer.inFlight.size >= state.inFlightMax(consumer.group.inFlight)
-  if (wasThrottled) state.arrived.add(consumer.queue.topicId)
+  wakeIfThrottled(state, consumer)
   leaveBatch(state, claim)
-  consumer.inFlight.delete(claim.offset)
-  endMessages(state, consumer, outcome, 1)
+  consumer.inFlight.delete(claim)
+  countEnded(state, consumer, outcome, 1)
   if (outcome === 'requeued') consumer.queue.keepAgain(state.rows, claim.offset)
-  state.inFlight--
-  consumer.group.inFlight--
   state.rows.remove(claim)
   // Only the leader reads this heap, so a follower would keep dozens of ended claims for each queue.
   consumer.waiting.dropStale()
   noteWork(consumer)
   forgetMoved(state, consumer.queue, [claim.offset])
+}
+
+function wakeIfThrottled(state: MachineState, { inFlight, group, queue }: Consumer): void {
+  if (inFlight.size >= state.inFlightMax(group.inFlight)) state.arrived.add(queue.topicId)
+}
+
+function countEnded(state: MachineState, consumer: Consumer, outcome: Outcome, count: number): void {
+  endMessages(state, consumer, outcome, count)
+  state.inFlight -= count
+  consumer.group.inFlight -= count
 }
 
 /** Removes a consumed message and the acked messages that directly follow it, so that the lane can proceed. */
@@ -171,33 +231,37 @@ export function endConsumer(state: MachineState, group: Group, consumer: Consume
   if (parent?.messageType === MESSAGE_TYPE_LITE) endLane(state, consumer)
   else if (consumer.laneSet !== undefined) endLaneSet(state, consumer.laneSet)
   const { queue, inFlight, stranded } = consumer
-  const offsets = [...inFlight.keys(), ...stranded]
+  const offsets = [...stranded]
   for (const claim of inFlight.values()) {
-    endMessages(state, consumer, claim.acked ? claim.settledAs : 'skipped', 1)
+    offsets.push(claim.offset)
     leaveBatch(state, claim)
+    inFlight.delete(claim)
+    countEnded(state, consumer, claim.acked ? claim.settledAs : 'skipped', 1)
     state.rows.remove(claim)
   }
-  state.inFlight -= inFlight.size
-  consumer.group.inFlight -= inFlight.size
-  inFlight.clear()
   stranded.clear()
   forgetMoved(state, queue, offsets)
   state.rows.remove(consumer)
 }
 
 function leaveBatch(state: MachineState, claim: Claim): void {
-  const { batch } = claim
+  const { batch, range } = claim
   if (batch === undefined) return
+  if (range !== undefined) detach(state, claim, range)
   claim.batch = undefined
   batch.claims.delete(claim)
-  if (batch.claims.size > 0) return
+  closeIfEmpty(state, batch)
+}
+
+function closeIfEmpty(state: MachineState, batch: ClaimBatch): void {
+  if (batch.claims.size + batch.ranges.length > 0) return
   forgetBatch(state, batch)
   batch.client.batches.delete(batch)
-  if (batch.client.batches.size === 0) state.clients.delete(keyText(batch.client.hash))
+  if (batch.client.batches.size === 0) state.clients.delete(batch.client.key)
 }
 
 function forgetBatch(state: MachineState, batch: ClaimBatch): void {
-  const key = keyText(batch.request)
+  const { key } = batch
   const others = (state.batches.get(key) ?? []).filter((other) => other !== batch)
   if (others.length === 0) state.batches.delete(key)
   else state.batches.set(key, others)

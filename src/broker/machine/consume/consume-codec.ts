@@ -1,8 +1,9 @@
 /** The layouts of claims and acknowledgements. They are written by hand, because `struct` looks up each field by name. */
 import { FLAG, type Layout, list32, readItems } from '../../../base/encoding/layout.ts'
 import { CLIENT, MILLIS, OFFSET, QUEUE_PLACES, QUEUE_RANGES, REQUEST } from '../codec/fields.ts'
-import type { Ack, Claim, ClaimInOrder, ClaimPart, NextMessage } from '../commands.ts'
+import type { Ack, Claim, ClaimInOrder, ClaimPart, Delivery, NextMessage } from '../commands.ts'
 import type { Receipt } from '../primitives.ts'
+import { OFFSET_RANGES, RECEIPT_RANGES } from './range-codec.ts'
 
 export const RECEIPT: Layout<Receipt> = {
   write: (into, { groupId, queue, offset, attempt, deadline }) =>
@@ -18,12 +19,36 @@ export const RECEIPT: Layout<Receipt> = {
 
 export const RECEIPTS = list32(RECEIPT)
 
+export const DELIVERIES = list32<Delivery>({
+  write: (into, { groupId, queue, offset, attempt }) =>
+    into.uint32(groupId).uint32(queue).uint64(offset).uint32(attempt),
+  read: (from) => ({
+    groupId: from.uint32(),
+    queue: from.uint32(),
+    offset: OFFSET.read(from),
+    attempt: from.uint32(),
+  }),
+})
+
 export const ACK: Layout<Ack> = {
   write: (into, { request, receipts }) => {
     REQUEST.write(into, request)
     RECEIPTS.write(into, receipts)
   },
   read: (from) => ({ type: 'ack', request: REQUEST.read(from), receipts: RECEIPTS.read(from) }),
+}
+
+export const ACK_RANGES: Layout<Ack> = {
+  write: (into, { request, receipts }) => {
+    REQUEST.write(into, request)
+    RECEIPT_RANGES.write(into, receipts)
+  },
+  read: (from) => ({
+    type: 'ack',
+    request: REQUEST.read(from),
+    receipts: RECEIPT_RANGES.read(from),
+    inRanges: true,
+  }),
 }
 
 const PARTS = list32<ClaimPart>({
@@ -43,22 +68,42 @@ const PARTS = list32<ClaimPart>({
   },
 })
 
-export const CLAIM: Layout<Claim> = {
-  write: (into, { request, client, groupId, invisibleMs, autoRenew, parts }) => {
-    REQUEST.write(into, request)
-    CLIENT.write(into, client)
-    into.uint32(groupId).uint64(invisibleMs).uint8(Number(autoRenew))
-    PARTS.write(into, parts)
+const RANGE_PARTS = list32<ClaimPart>({
+  write: (into, { queue, start, end, offsets, again }) => {
+    OFFSET_RANGES.write(into.uint32(queue).uint64(start).uint64(end), offsets)
+    OFFSET_RANGES.write(into, again)
   },
   read: (from) => ({
-    type: 'claim',
-    request: REQUEST.read(from),
-    client: CLIENT.read(from),
-    groupId: from.uint32(),
-    invisibleMs: MILLIS.read(from),
-    autoRenew: FLAG.read(from),
-    parts: PARTS.read(from),
+    queue: from.uint32(),
+    start: OFFSET.read(from),
+    end: OFFSET.read(from),
+    offsets: OFFSET_RANGES.read(from),
+    again: OFFSET_RANGES.read(from),
   }),
+})
+
+export const CLAIM = claimWith(PARTS, undefined)
+export const CLAIM_RANGES = claimWith(RANGE_PARTS, true)
+
+function claimWith(partsLayout: Layout<readonly ClaimPart[]>, inRanges: true | undefined): Layout<Claim> {
+  return {
+    write: (into, { request, client, groupId, invisibleMs, autoRenew, parts }) => {
+      REQUEST.write(into, request)
+      CLIENT.write(into, client)
+      into.uint32(groupId).uint64(invisibleMs).uint8(Number(autoRenew))
+      partsLayout.write(into, parts)
+    },
+    read: (from) => ({
+      type: 'claim',
+      request: REQUEST.read(from),
+      client: CLIENT.read(from),
+      groupId: from.uint32(),
+      invisibleMs: MILLIS.read(from),
+      autoRenew: FLAG.read(from),
+      parts: partsLayout.read(from),
+      inRanges,
+    }),
+  }
 }
 
 const LANES = list32<ClaimInOrder['lanes'][number]>({

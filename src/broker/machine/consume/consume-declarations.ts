@@ -7,6 +7,7 @@ import { traceClaimInOrder } from '../fifo/fifo-trace.ts'
 import { claimInOrder } from '../fifo/ordered-claim.ts'
 import {
   BALANCE_LEVEL,
+  CLAIM_RANGES_LEVEL,
   COUNTED_RELEASE_LEVEL,
   EXPIRE_LEVEL,
   FIRST_LEVEL,
@@ -14,7 +15,16 @@ import {
   UNCOUNTED_DELIVERIES_LEVEL,
 } from '../levels.ts'
 import type { MachineState } from '../state.ts'
-import { ACK, CLAIM, CLAIM_IN_ORDER, RECEIPT, RECEIPTS } from './consume-codec.ts'
+import {
+  ACK,
+  ACK_RANGES,
+  CLAIM,
+  CLAIM_IN_ORDER,
+  CLAIM_RANGES,
+  DELIVERIES,
+  RECEIPT,
+  RECEIPTS,
+} from './consume-codec.ts'
 import {
   traceAck,
   traceChangeInvisible,
@@ -37,7 +47,6 @@ import { resetOffsets } from './reset-offsets.ts'
 
 const NOTHING_CLAIMED: Reply = { type: 'claimed', messages: [] }
 
-const DELIVERIES = list32(struct({ groupId: U32, queue: U32, offset: OFFSET, attempt: U32 }))
 const CHANGE_FIELDS = { request: REQUEST, receipt: RECEIPT, invisibleMs: MILLIS }
 const DEAD_ITEMS = list32(struct({ offset: OFFSET, ...POINTER_FIELDS }))
 const REDRIVEN_ITEMS = list32(struct({ ...POINTER_FIELDS, topicId: U32 }))
@@ -46,7 +55,11 @@ const SELECTED_ITEMS = list32(struct({ offset: OFFSET, ...POINTER_FIELDS, topicI
 export const CONSUME_COMMANDS = {
   claim: {
     kind: 7,
-    versions: [{ level: FIRST_LEVEL, layout: CLAIM }],
+    versions: [
+      { level: FIRST_LEVEL, layout: CLAIM },
+      { level: CLAIM_RANGES_LEVEL, layout: CLAIM_RANGES },
+    ],
+    versionOf: ({ inRanges }) => (inRanges === true ? 2 : 1),
     apply: (state, command) => (isPulled(state, command) ? NOTHING_CLAIMED : claim(state, command)),
     diskSpace: 'uses',
     isBulk: false,
@@ -73,7 +86,11 @@ export const CONSUME_COMMANDS = {
   },
   ack: {
     kind: 8,
-    versions: [{ level: FIRST_LEVEL, layout: ACK }],
+    versions: [
+      { level: FIRST_LEVEL, layout: ACK },
+      { level: CLAIM_RANGES_LEVEL, layout: ACK_RANGES },
+    ],
+    versionOf: ({ inRanges }) => (inRanges === true ? 2 : 1),
     apply: ack,
     diskSpace: 'uses',
     isBulk: false,

@@ -15,6 +15,7 @@ import type { Queue } from '../queue/consume-queue.ts'
 import { deliveryNumber } from './delivery-number.ts'
 import { type EndedCounts, SETTLE_REASONS, type SettleReason } from './ended-counts.ts'
 import { type Lane, type Opened, type LaneSet } from '../fifo/lane.ts'
+import { InFlight, type RangeOf } from './in-flight.ts'
 import { Row } from '../rows/rows.ts'
 import {
   CLAIM_LANE_VERSION,
@@ -74,11 +75,8 @@ export class Consumer extends Row {
   readonly queue: Queue
   /** The next message that has never been delivered. Rule: at most the queue's next offset. */
   cursor: QueueOffset
-  /**
-   * In-flight messages by offset. Unless the group is FIFO, the map is in ascending order: new claims are inserted in
-   * that order and redeliveries keep their slot. Rule: all are below the cursor.
-   */
-  readonly inFlight = new Map<QueueOffset, Claim>()
+  /** In ascending order, unless the group is FIFO. Rule: all are below the cursor. */
+  readonly inFlight: InFlight<Claim, Range>
   /** The ordering state for this queue's topic; `undefined` unless the group is FIFO. */
   readonly laneSet: LaneSet<Claim> | undefined
   /** Messages of this queue that are parked in lanes. */
@@ -88,15 +86,13 @@ export class Consumer extends Row {
   /** In a lite topic: how many clients of the group read it. */
   readers = 0
   /** Claims with attempts left and a deadline, by the time they become visible. Empty if the group is FIFO. */
-  readonly waiting = new ClaimHeap<Claim>()
+  readonly waiting = new ClaimHeap<Claim | Range>()
   /** The number of offset resets (`delivery-number.ts`). */
   resets: number
   /** The number of offsets before the cursor that are neither in flight nor parked (`balance.ts`). Derived. */
   settled: number
   /** The number of messages that retention removed before they were delivered to the group. */
   missed: number
-  /** Rule: nothing before it is in flight. */
-  #committed: QueueOffset
 
   constructor(
     group: ConsumerGroup,
@@ -110,31 +106,21 @@ export class Consumer extends Row {
     this.queue = queue
     this.cursor = cursor
     this.settled = cursor
-    this.#committed = cursor
     this.laneSet = group.laneSet(queue.topicId)
+    this.inFlight = new InFlight(this.laneSet === undefined)
     this.resets = history.resets
     this.missed = history.missed
   }
 
-  /**
-   * The offset before which everything is consumed. The search continues from the last result, because reading the first
-   * key of a map costs one step per earlier deletion on every call. On a follower that result can be months old, so the
-   * search takes at most one step for each claim.
-   */
+  /** The offset before which everything is consumed. */
   committed(): QueueOffset {
     if (this.laneSet !== undefined) return this.#committedInOrder(this.laneSet)
-    if (this.inFlight.size === 0) this.#committed = this.cursor
-    for (let steps = 0; this.#committed < this.cursor && !this.inFlight.has(this.#committed); steps++) {
-      const first = steps < this.inFlight.size ? undefined : this.inFlight.keys().next().value
-      this.#committed = first ?? ((this.#committed + 1) as QueueOffset)
-    }
-    return this.#committed
+    return Math.min(this.cursor, this.inFlight.first) as QueueOffset
   }
 
   /** Scans all lanes, so it suits operator queries but not every turn. */
   #committedInOrder(laneSet: LaneSet<Claim>): QueueOffset {
-    let first = this.cursor
-    for (const offset of this.inFlight.keys()) if (offset < first) first = offset
+    let first = Math.min(this.cursor, this.inFlight.first) as QueueOffset
     for (const lane of laneSet.lanes.values()) {
       const parked = lane.parked.firstOf(this.queue.queue)
       if (parked !== undefined && parked < first) first = parked
@@ -144,19 +130,6 @@ export class Consumer extends Row {
 
   get isBalanced(): boolean {
     return this.cursor === this.settled + this.inFlight.size + this.parked
-  }
-
-  /** Only for `setCursor`, which keeps the balance. */
-  moveCursor(cursor: QueueOffset): void {
-    this.cursor = cursor
-    if (cursor < this.#committed) this.#committed = cursor
-  }
-
-  /** Adds a claim that was loaded from a table. */
-  restore(claim: Claim): void {
-    this.inFlight.set(claim.offset, claim)
-    this.settled--
-    if (claim.offset < this.#committed) this.#committed = claim.offset
   }
 
   view(): ConsumerView {
@@ -216,8 +189,8 @@ export class Claim extends Row implements Opened {
   /** It was acked in an earlier delivery and must be redelivered regardless of its attempts. */
   repeat = false
   turn = 0
-  /** Scratch value that detects a claim named twice in one command. */
-  mark = 0
+  /** Set while this object is only a copy of a message in that range (`in-flight.ts`). */
+  range: Range | undefined
 
   constructor(consumer: Consumer, offset: QueueOffset, attempt: number, now: Millis) {
     super()
@@ -237,6 +210,11 @@ export class Claim extends Row implements Opened {
   /** The number of the delivery that holds it: `Delivery.attempt`. */
   get delivery(): number {
     return deliveryNumber(this.attempt, this.consumer.resets)
+  }
+
+  /** As `Range.claims`. */
+  claims(): Claim[] {
+    return [this]
   }
 
   view(): ClaimView {
@@ -277,17 +255,37 @@ export class Claim extends Row implements Opened {
   }
 }
 
+/** First deliveries that share all their state (`claim-range.ts`). The fields are those of `Claim`. */
+export interface Range
+  extends Row,
+    RangeOf<Claim>,
+    Pick<Claim, 'consumer' | 'visibleAt' | 'firstClaimedAt' | 'turn' | 'exhausted'> {
+  readonly batch: ClaimBatch
+  readonly autoRenew: boolean
+  readonly lane?: undefined
+}
+
 /** The claims of one claim command that are still held. */
 export interface ClaimBatch {
   readonly request: Uint8Array
+  /** `keyText` of the request. */
+  readonly key: string
   readonly client: ClientClaims
   readonly claims: Set<Claim>
+  readonly ranges: Range[]
 }
 
 /** The claims that one client holds. */
 export interface ClientClaims {
   readonly hash: Uint8Array
+  /** `keyText` of the hash. */
+  readonly key: string
   readonly batches: Set<ClaimBatch>
   /** Claims that are renewed while the client is alive. */
-  readonly renewals: ClaimHeap<Claim>
+  readonly renewals: ClaimHeap<Claim | Range>
+}
+
+/** All messages of a batch, in no particular order. */
+export function claimsOfBatch({ claims, ranges }: ClaimBatch): Claim[] {
+  return [...claims, ...ranges.flatMap((range) => range.claims())]
 }

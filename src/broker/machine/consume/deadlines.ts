@@ -4,29 +4,29 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import { ClaimHeap } from './claim-heap.ts'
-import type { Claim } from './consumer.ts'
+import type { Claim, Range } from './consumer.ts'
 import type { TopicId } from '../commands.ts'
 
 /** Finds the next deadline in time proportional to the number of due claims. */
 export class Deadlines {
   /** Claims visible after `#askedAfter`, and those pushed since the last query. */
-  #later = new ClaimHeap<Claim>()
+  #later = new ClaimHeap<Claim | Range>()
   /** Claims visible at or before `#askedAfter` that log time has not reached. */
-  #due = new ClaimHeap<Claim>()
+  #due = new ClaimHeap<Claim | Range>()
   #askedAfter = 0
 
   get isEmpty(): boolean {
     return this.#later.size === 0 && this.#due.size === 0
   }
 
-  push(claim: Claim): void {
+  push(claim: Claim | Range): void {
     this.#later.push(claim)
   }
 
   /** Removes the claims that are visible at `now`, and adds their topics to `arrived`. */
   pass(now: Millis, arrived: Set<TopicId>): void {
     if (this.isEmpty) return
-    const wake = (claim: Claim): void => void arrived.add(claim.consumer.queue.topicId)
+    const wake = (claim: Claim | Range): void => void arrived.add(claim.consumer.queue.topicId)
     this.#due.takeUntil(now, wake)
     this.#later.takeUntil(now, wake)
   }
@@ -42,7 +42,7 @@ export class Deadlines {
   }
 
   /** Whether the claim's deadline is tracked. For invariant checks only. */
-  has(claim: Claim): boolean {
+  has(claim: Claim | Range): boolean {
     return this.#later.has(claim) || this.#due.has(claim)
   }
 }

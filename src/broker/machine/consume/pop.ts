@@ -19,12 +19,21 @@ import type {
 } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import type { ClaimRepeat, Expire } from './consume-commands.ts'
-import { type Claim, type ClaimBatch, type Consumer, UNCOUNTED_MAX } from './consumer.ts'
+import {
+  type Claim,
+  type ClaimBatch,
+  claimsOfBatch,
+  type Consumer,
+  type Range,
+  UNCOUNTED_MAX,
+} from './consumer.ts'
 import { deliveryNumber, resetsOf } from './delivery-number.ts'
 import {
   ackOutOfOrder,
   addClaim,
+  addRange,
   endClaim,
+  endInRange,
   releaseClaim,
   hold,
   moveTo,
@@ -34,6 +43,9 @@ import { limitUncounted } from '../fifo/waiting-attempts.ts'
 import { endSubscription } from '../lite/lite-cursors.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { advanceCursor } from './balance.ts'
+import { ClaimRange } from './claim-range.ts'
+import { heldRun } from './held-run.ts'
+import { groupOffsets } from './range-bits.ts'
 import type { SettleReason } from './ended-counts.ts'
 
 const NO_DEADLINE = 0 as Millis
@@ -58,7 +70,8 @@ export function claim(state: MachineState, command: ClaimCommand): Reply {
     if (part.offsets.length + part.again.length > 0) {
       batch ??= openBatch(state, command.request, command.client)
       claimAgain(state, consumer, part, batch, command, messages)
-      claimNew(state, consumer, part, batch, command, messages)
+      if (command.inRanges === true) claimRanges(state, consumer, part, batch, command, messages)
+      else claimNew(state, consumer, part, batch, command, messages)
     }
   }
   state.requests.rememberClaim(command.request, state.timeWithLeader)
@@ -71,7 +84,7 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
     return refused('BAD_REQUEST', `an invisible time is 1 to ${INVISIBLE_MS_MAX} ms`)
   }
   for (const batch of state.batches.get(keyText(command.request)) ?? []) {
-    for (const held of batch.claims) {
+    for (const held of [...batch.claims, ...batch.ranges]) {
       if (held.visibleAt <= state.timeWithLeader) continue
       held.firstClaimedAt = state.timeWithLeader
       // The deadline always increases, so that a release with the old deadline does not match.
@@ -85,7 +98,7 @@ export function claimRepeat(state: MachineState, command: ClaimRepeat): Reply {
 /** The messages that an already applied request still holds, ordered by queue and offset. */
 export function heldUnder(state: MachineState, request: Uint8Array): ClaimedMessage[] {
   return (state.batches.get(keyText(request)) ?? [])
-    .flatMap((batch) => [...batch.claims])
+    .flatMap(claimsOfBatch)
     .filter((held) => held.visibleAt > state.timeWithLeader)
     .sort(byPlace)
     .map(claimed)
@@ -119,14 +132,11 @@ function partHolds(state: MachineState, consumer: Consumer, part: ClaimPart): bo
     if (offset < from || offset >= end) return false
     from = offset + 1
   }
-  const mark = state.nextMark()
   for (const offset of again) {
     const held = consumer.inFlight.get(offset)
-    if (held === undefined || held.visibleAt > state.timeWithLeader || held.exhausted || held.mark === mark)
-      return false
-    held.mark = mark
+    if (held === undefined || held.visibleAt > state.timeWithLeader || held.exhausted) return false
   }
-  return true
+  return again.length <= 1 || new Set(again).size === again.length
 }
 
 function claimAgain(
@@ -162,19 +172,54 @@ function claimNew(
   }
 }
 
+function claimRanges(
+  state: MachineState,
+  consumer: Consumer,
+  { queue, offsets }: ClaimPart,
+  batch: ClaimBatch,
+  { autoRenew, invisibleMs }: ClaimCommand,
+  messages: ClaimedMessage[],
+): void {
+  const now = state.timeWithLeader
+  const deadline = (now + invisibleMs) as Millis
+  for (const { offset, bits } of groupOffsets(offsets)) {
+    const range = new ClaimRange(consumer, batch, offset, bits, autoRenew, now)
+    addRange(state, range)
+    moveTo(state, range, deadline)
+  }
+  const attempt = deliveryNumber(1, consumer.resets)
+  for (const offset of offsets) messages.push({ queue, offset, attempt, uncounted: undefined, deadline })
+}
+
 /** Acknowledges deliveries. Each receipt has its own result. */
 export function ack(state: MachineState, command: Ack): Reply {
   const repeat = state.requests.find(command.request, REQUEST_KINDS.ack, state.timeWithLeader)
   if (repeat >= 0) return { type: 'acked', valid: state.requests.ackAnswer(repeat) }
-  const valid: boolean[] = []
-  for (const receipt of command.receipts) valid.push(ackOne(state, receipt, 'acknowledged'))
+  const valid = ackAll(state, command.receipts, 'acknowledged')
   state.requests.rememberAck(command.request, valid, state.timeWithLeader)
   return { type: 'acked', valid }
 }
 
 /** Like `ack`, but without request deduplication, because it is never retried. */
 export function expire(state: MachineState, { receipts, reason }: Expire): Reply {
-  return { type: 'acked', valid: receipts.map((receipt) => ackOne(state, receipt, reason ?? 'expired')) }
+  return { type: 'acked', valid: ackAll(state, receipts, reason ?? 'expired') }
+}
+
+function ackAll(state: MachineState, receipts: readonly Receipt[], reason: SettleReason): boolean[] {
+  const valid: boolean[] = []
+  while (valid.length < receipts.length) {
+    const receipt = receipts[valid.length] as Receipt
+    const run = heldRun(state, receipts, valid.length)
+    if (run === undefined) {
+      valid.push(ackOne(state, receipt, reason))
+      continue
+    }
+    if (reason === 'acknowledged')
+      state.groups.byId.get(receipt.groupId)?.consumed.add(state.now, run.end - valid.length, 0)
+    endInRange(state, run.range, run.bits, reason)
+    while (valid.length < run.end) valid.push(true)
+  }
+  return valid
 }
 
 function ackOne(state: MachineState, receipt: Receipt, reason: SettleReason): boolean {
@@ -256,7 +301,7 @@ export function releaseClient(state: MachineState, command: ReleaseClient): Repl
   const client = state.clients.get(keyText(command.client))
   if (client === undefined) return DONE
   for (const batch of client.batches) {
-    for (const held of batch.claims) {
+    for (const held of claimsOfBatch(batch)) {
       const ofGroup = command.groupId === null || held.consumer.groupId === command.groupId
       if (ofGroup && held.visibleAt > state.timeWithLeader) releaseClaim(state, held)
     }
@@ -278,16 +323,21 @@ export function renew(state: MachineState, command: Renew): Reply {
   if (command.invisibleMs > INVISIBLE_MS_MAX) {
     return refused('BAD_REQUEST', `an invisible time is at most ${INVISIBLE_MS_MAX} ms`)
   }
-  for (const delivery of command.deliveries) {
-    const held = heldDelivery(state, delivery)
-    if (held === undefined || !held.autoRenew) continue
-    const end = Math.min(
-      state.timeWithLeader + command.invisibleMs,
-      held.firstClaimedAt + RENEW_TOTAL_MS_MAX,
-    ) as Millis
-    if (end > held.visibleAt) moveTo(state, held, end)
+  const { deliveries, invisibleMs } = command
+  for (let at = 0; at < deliveries.length; ) {
+    // Acknowledgements often overtake the renewal that confirms a push consumer's delivery.
+    const run = heldRun(state, deliveries, at, true)
+    const isWhole = run !== undefined && run.bits === run.range.bits
+    const held = isWhole ? run.range : heldDelivery(state, deliveries[at] as Delivery)
+    if (held?.autoRenew === true) extend(state, held, invisibleMs)
+    at = isWhole ? run.end : at + 1
   }
   return DONE
+}
+
+function extend(state: MachineState, held: Claim | Range, invisibleMs: Millis): void {
+  const end = Math.min(state.timeWithLeader + invisibleMs, held.firstClaimedAt + RENEW_TOTAL_MS_MAX) as Millis
+  if (end > held.visibleAt) moveTo(state, held, end)
 }
 
 /** The claim that a delivery holds; `undefined` if it has expired or was superseded. */

@@ -92,7 +92,7 @@ function dropMessagesBelow(
 export function endStranded(state: MachineState, { queue: number, offsets, reason }: EndStranded): Reply {
   const queue = state.topics.queueOfTopic(number)
   if (queue === undefined) return DONE
-  const ended = offsets.filter((offset) => offset < queue.minOffset)
+  const ended = [...new Set(offsets)].filter((offset) => offset < queue.minOffset)
   for (const consumer of consumersOf(state, queue)) {
     for (const claim of ended.flatMap((offset) => consumer.inFlight.get(offset) ?? []))
       endHeld(state, claim, reason)
@@ -288,6 +288,7 @@ export function dropPages(state: MachineState, command: DropPages): Reply {
 
 /** A consumer's in-flight messages below an offset. */
 export function* claimsBefore(consumer: Consumer, end: number): Generator<Claim> {
+  if (consumer.inFlight.first >= end) return
   for (const claim of consumer.inFlight.values()) {
     if (claim.offset < end) yield claim
     // In-flight messages are in offset order, except in a FIFO group.

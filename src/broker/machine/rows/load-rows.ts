@@ -24,7 +24,9 @@ import {
 import { plainPolicy, readAttributes, readOrder } from '../catalog/group-policy.ts'
 import { readTagged } from '../catalog/tagged-attributes.ts'
 import { Group } from '../catalog/groups.ts'
-import { joinBatch, listClaim, openBatch } from '../consume/claim-ownership.ts'
+import { addRange, joinBatch, listClaim, openBatch } from '../consume/claim-ownership.ts'
+import { ClaimRange } from '../consume/claim-range.ts'
+import { lastOffset } from '../consume/range-bits.ts'
 import { Moved } from '../retention/moved.ts'
 import { ParkedPage } from '../fifo/parked.ts'
 import { PullOffset, RESET_STAGES } from '../consume/pull-offset.ts'
@@ -169,7 +171,42 @@ export function readConsumer({ state }: RowSink, row: FoundRow): void {
   state.rows.restore(consumer, row.key, row.value)
 }
 
-/** Reads a claim row. All consumers, and the queue's claims with lower offsets, must be loaded. */
+/** Reads the row of a claim range. All consumers, and the queue's ranges with lower offsets, must be loaded. */
+export function readClaimRange({ state, isDryRun }: RowSink, row: FoundRow): void {
+  const key = new Reader(row.key, KEY_START)
+  const value = new Reader(row.value, VALUE_START)
+  const consumer = state.groups.consumer(key.uint32(), key.uint32())
+  const offset = key.uint64() as QueueOffset
+  const autoRenew = value.uint8() === 1
+  const bits = value.uint32() | 0
+  const visibleAt = value.uint64() as Millis
+  const firstClaimedAt = value.uint64() as Millis
+  const request = value.take(REQUEST_KEY_BYTES)
+  const client = value.take(CLIENT_HASH_BYTES)
+  if (consumer === undefined) throw new BytesError('a claim range refers to a missing consumer')
+  const isInside = consumer.inFlight.isAfterRanges(offset) && lastOffset({ offset, bits }) < consumer.cursor
+  check(
+    key,
+    value,
+    bits !== 0 && isInside && consumer.laneSet === undefined,
+    'a claim range does not fit its consumer',
+  )
+  if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
+  const range = new ClaimRange(
+    consumer,
+    openBatch(state, request, client),
+    offset,
+    bits,
+    autoRenew,
+    firstClaimedAt,
+  )
+  range.visibleAt = visibleAt
+  consumer.settled -= addRange(state, range)
+  listClaim(state, range)
+  state.rows.restore(range, row.key, row.value)
+}
+
+/** Reads a claim row. All consumers and ranges, and the queue's claims with lower offsets, must be loaded. */
 export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const key = new Reader(row.key, KEY_START)
   const value = new Reader(row.value)
@@ -190,7 +227,7 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   if ((laneSet === undefined) !== (laneKey === undefined))
     throw new BytesError('a claim and its consumer disagree on FIFO ordering')
   const inRange = attempt - uncounted <= ATTEMPTS_MAX || laneKey !== undefined
-  const fits = offset < consumer.cursor && inRange
+  const fits = offset < consumer.cursor && inRange && !consumer.inFlight.has(offset)
   check(key, value, fits, 'a claim does not fit its consumer')
   if (isDryRun) return state.rows.digest.addRow(row.key, row.value)
   const claim = new Claim(consumer, offset, attempt, firstClaimedAt)
@@ -200,7 +237,8 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   claim.rejected = (flags & CLAIM_REJECTED) !== 0
   claim.autoRenew = (flags & CLAIM_AUTO_RENEW) !== 0
   if ((flags & CLAIM_HELD) !== 0) joinBatch(state, claim, openBatch(state, request, client))
-  consumer.restore(claim)
+  consumer.inFlight.add(claim)
+  consumer.settled--
   state.inFlight++
   consumer.group.inFlight++
   if (laneSet !== undefined && laneKey !== undefined) {

@@ -14,6 +14,7 @@ import {
   finishLanes,
   type FoundRow,
   readClaim,
+  readClaimRange,
   readClassicGroup,
   readConsumer,
   readEndedCounts,
@@ -46,6 +47,7 @@ import {
   TABLE_BROKER_GROUP,
   TABLE_BULK_OPERATION,
   TABLE_CLAIM,
+  TABLE_CLAIM_RANGE,
   TABLE_CLASSIC_GROUP,
   TABLE_COMPACTION,
   TABLE_CONSUMER,
@@ -99,6 +101,7 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_PAGE,
   TABLE_CONSUMER,
   TABLE_CLAIM,
+  TABLE_CLAIM_RANGE,
   TABLE_DEDUPE,
   TABLE_SEND_PAGE,
   TABLE_REQUEST,
@@ -237,6 +240,7 @@ export class StateLoader {
     findRetryTopics(state)
     yield* this.#each(TABLE_CONSUMER, (row) => readConsumer(sink, row))
     // In-flight messages must be inserted in offset order, whatever order the rows arrived in.
+    yield* this.#eachSorted(TABLE_CLAIM_RANGE, (row) => readClaimRange(sink, row))
     yield* this.#eachSorted(TABLE_CLAIM, (row) => readClaim(sink, row))
     yield* this.#each(TABLE_ENDED_COUNTS, (row) => readEndedCounts(sink, row))
     yield* this.#each(TABLE_MOVED, (row) => readMoved(sink, row))

@@ -22,6 +22,7 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_DEDUPE: 'dedupeIds',
   TABLE_SEND_PAGE: 'dedupeIds',
   TABLE_CLAIM: 'inFlightMessages',
+  TABLE_CLAIM_RANGE: 'inFlightMessages',
   TABLE_PARKED: 'parkedMessages',
   TABLE_MOVED: 'movedRows',
   TABLE_TIMER: 'pendingBytes',

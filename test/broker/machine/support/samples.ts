@@ -153,6 +153,25 @@ export const SAMPLES: readonly Command[] = [
       { queue: 2, start: offset(0), end: offset(0), offsets: [], again: [] },
     ],
   },
+  {
+    type: 'claim',
+    request: Buffer.from(requestKey(1)),
+    client: Buffer.from(clientHash(2)),
+    groupId: 3,
+    invisibleMs: 30_000 as Millis,
+    autoRenew: false,
+    parts: [
+      {
+        queue: 1,
+        start: offset(5),
+        end: offset(40),
+        offsets: [5, 36, 37].map(offset),
+        again: [2, 1].map(offset),
+      },
+    ],
+    inRanges: true,
+  },
+  { type: 'ack', request: Buffer.from(requestKey(3)), receipts: [receipt, receipt], inRanges: true },
   { type: 'ack', request: Buffer.from(requestKey(3)), receipts: [receipt, { ...receipt, attempt: 0 }] },
   { type: 'changeInvisible', request: Buffer.from(requestKey(4)), receipt, invisibleMs: 0 as Millis },
   {

@@ -226,6 +226,7 @@ export class Actor {
       groupId: group?.id ?? 9,
       invisibleMs: random.pick([1, 5000, 60_000]) as Millis,
       autoRenew: random.chance(0.5),
+      inRanges: this.#requests % 4 !== 0,
       parts: group === undefined ? [] : parts(random, machine, group),
     }
   }
