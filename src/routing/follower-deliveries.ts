@@ -6,12 +6,12 @@ import { rethrowInvariant } from '../base/assert.ts'
 import { type Layout, list, NUMBER, struct, U32 } from '../base/encoding/layout.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import { PEER_FRAME_BYTES_MAX } from '../base/limits.ts'
+import type { ReplyMemory } from '../base/memory/memory-port.ts'
 import type { Clock } from '../base/ports.ts'
 import type { Signal } from '../base/signal.ts'
 import { FOLLOWER_DELIVERIES_LEVEL } from '../broker/machine/levels.ts'
 import type { Anchor, AnchoredRanges, CommittedRanges, LogRange } from '../dledger/log/committed-ranges.ts'
 import type { Family } from '../observe/prometheus.ts'
-import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
 import type { Call } from './calls/call.ts'
 import type { Calls } from './calls/calls.ts'
 import { codecOf } from './calls/codecs.ts'
@@ -53,7 +53,7 @@ export interface FollowerDeliveriesOptions {
   readonly ranges: CommittedRanges
   readonly view: { readonly level: number }
   readonly calls: Pick<Calls, 'serve' | 'forward'>
-  readonly budget: Pick<ByteBudget, 'replyMemory'>
+  readonly budget: { replyMemory(signal: Signal, owner?: string): ReplyMemory }
   readonly clock: Clock
 }
 
