@@ -27,6 +27,40 @@ test('it drops the oldest records beyond its limit', () => {
   expect(cache.get(21)).toBeUndefined()
 })
 
+/** A cache whose limit is between 4 and 20 records. `append` adds durable records and returns the last index. */
+function growing(): { readonly cache: TailCache; readonly append: (count: number) => number } {
+  const cache = new TailCache(2000, 400)
+  let last = 0
+  const append = (count: number): number => {
+    for (let n = 0; n < count; n++) cache.push(record(++last))
+    cache.shrink(Number.MAX_SAFE_INTEGER)
+    return last
+  }
+  return { cache, append }
+}
+
+test('the cache stays small for readers that keep up or are beyond its reach', () => {
+  const { cache, append } = growing()
+  expect(cache.get(append(30))).toBeDefined()
+  expect(cache.bytesAt(2800, 10)).toBeDefined()
+  expect(cache.bytesAt(900, 10)).toBeUndefined()
+  append(30)
+  expect(cache.bytes).toBe(400)
+})
+
+test.each([
+  ['index', (cache: TailCache, index: number) => cache.get(index)],
+  ['position', (cache: TailCache, index: number) => cache.bytesAt(100 * (index - 1), 10)],
+])('the cache grows ahead of a reader by %s that falls behind, until it is dropped', (_, read) => {
+  const { cache, append } = growing()
+  for (let behind = 0; behind < 20; behind++) expect(read(cache, append(2) - behind)).toBeDefined()
+  append(30)
+  expect(cache.bytes).toBe(2000)
+  cache.drop(Number.MAX_SAFE_INTEGER)
+  expect(read(cache, append(30) - 6)).toBeUndefined()
+  expect(read(cache, append(30) - 6)).toBeDefined()
+})
+
 test('it never drops what the disk does not hold yet', () => {
   const cache = filled(20)
   cache.shrink(350)
