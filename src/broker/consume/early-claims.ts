@@ -20,12 +20,23 @@ export interface EarlyClaimOptions {
   readonly busy: ReadonlySet<QueueNumber>
 }
 
-/** Hands out the pending messages of one topic to the receivers of one group, each message once. */
+/** The predicted offsets `[start, end)` of one queue that no receiver has got yet. */
+interface Run {
+  readonly queue: QueueNumber
+  start: QueueOffset
+  readonly end: QueueOffset
+}
+
+/**
+ * Hands out the pending messages of one topic to the receivers of one group, each message once. It exhausts one queue
+ * before the next, because a claim costs more for each queue than for each message.
+ */
 export class EarlyClaimPlanner {
   readonly #options: EarlyClaimOptions
   readonly #inFlightMax: number
-  /** The next pending message, counted in the order of proposal. */
-  #next = 0
+  /** How many queues were visited, starting at the queue of the first pending message. */
+  #visitedCount = 0
+  #run: Run | undefined
 
   constructor(options: EarlyClaimOptions) {
     this.#options = options
@@ -34,28 +45,35 @@ export class EarlyClaimPlanner {
 
   /** The parts of one receiver's claim. Empty when no pending message is left that can be claimed. */
   plan(messagesMax: number): ClaimPart[] {
-    const { topic, pendingCount } = this.#options
-    const parts = new Map<QueueNumber, ClaimPart & { end: QueueOffset; offsets: QueueOffset[] }>()
-    for (let count = 0; count < messagesMax && this.#next < pendingCount; this.#next++) {
-      const queue = topic.queues[(topic.nextQueue + this.#next) % topic.writableCount] as QueueNumber
-      const offset = this.#offsetOf(queue, Math.floor(this.#next / topic.writableCount))
-      if (offset === undefined) continue
-      const part = parts.get(queue) ?? { queue, start: offset, end: offset, offsets: [], again: [] }
-      part.offsets.push(offset)
-      part.end = (offset + 1) as QueueOffset
-      parts.set(queue, part)
-      count++
+    const parts: ClaimPart[] = []
+    for (let room = messagesMax; room > 0; ) {
+      const run = this.#run ?? this.#nextRun()
+      if (run === undefined) break
+      const { queue, start } = run
+      const end = Math.min(run.end, start + room) as QueueOffset
+      const offsets: QueueOffset[] = []
+      for (let offset = start; offset < end; offset++) offsets.push(offset)
+      parts.push({ queue, start, end, offsets, again: [] })
+      room -= offsets.length
+      run.start = end
+      this.#run = end < run.end ? run : undefined
     }
-    return [...parts.values()]
+    return parts
   }
 
-  /** The offset of a message that follows `before` other pending ones in its queue; `undefined` if it cannot be claimed. */
-  #offsetOf(queue: QueueNumber, before: number): QueueOffset | undefined {
-    const { view, groupId, busy } = this.#options
-    const consumer = busy.has(queue) ? undefined : view.consumer(groupId, queue)
-    if (consumer === undefined || consumer.cursor !== view.queue(queue)?.nextOffset) return undefined
-    return consumer.inFlight + before < this.#inFlightMax
-      ? ((consumer.cursor + before) as QueueOffset)
-      : undefined
+  /** The pending messages of the next queue in which the group has no backlog and has room for claims. */
+  #nextRun(): Run | undefined {
+    const { view, groupId, topic, pendingCount, busy } = this.#options
+    const { writableCount } = topic
+    while (this.#visitedCount < Math.min(pendingCount, writableCount)) {
+      const turn = this.#visitedCount++
+      const queue = topic.queues[(topic.nextQueue + turn) % writableCount] as QueueNumber
+      const consumer = busy.has(queue) ? undefined : view.consumer(groupId, queue)
+      if (consumer === undefined || consumer.cursor !== view.queue(queue)?.nextOffset) continue
+      const pendingInQueue = Math.ceil((pendingCount - turn) / writableCount)
+      const count = Math.min(pendingInQueue, this.#inFlightMax - consumer.inFlight)
+      if (count > 0) return { queue, start: consumer.cursor, end: (consumer.cursor + count) as QueueOffset }
+    }
+    return undefined
   }
 }

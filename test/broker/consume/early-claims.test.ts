@@ -34,22 +34,26 @@ async function bodiesOf(
   return (await sim.finish(Promise.all(polls))).map((reply) => reply.map(bodyText).toSorted())
 }
 
-test.each([1, 2, 8])('sends and the claims of all groups share one entry, with %i queues', async (queues) => {
-  const sim = await started(queues)
-  await sim.send('t', ['first'])
-  for (const group of ['g', 'h']) await sim.finish(sim.receive({ group }))
-  const polls = await waiting(sim, { messagesMax: 3 }, { messagesMax: 3 }, { group: 'h' })
-  const before = sim.broker.machine.appliedIndex
-  await sim.send('t', ['a', 'b', 'c', 'd', 'e'])
-  expect(sim.broker.receivers.parked).toBe(0)
-  expect(sim.broker.machine.appliedIndex).toBe(before + 1)
-  expect(await bodiesOf(sim, polls)).toEqual([
-    ['a', 'b', 'c'],
-    ['d', 'e'],
-    ['a', 'b', 'c', 'd', 'e'],
-  ])
-  expect(sim.broker.receivers.pendingSends.topics.size).toBe(0)
-})
+test.each([
+  [1, 'abc', 'de'],
+  [2, 'ace', 'bd'],
+  [3, 'abd', 'ce'],
+  [8, 'abc', 'de'],
+])(
+  'all groups claim in the entry of the sends, queue by queue, with %i queues',
+  async (queues, first, second) => {
+    const sim = await started(queues)
+    await sim.send('t', ['first'])
+    for (const group of ['g', 'h']) await sim.finish(sim.receive({ group }))
+    const polls = await waiting(sim, { messagesMax: 3 }, { messagesMax: 3 }, { group: 'h' })
+    const before = sim.broker.machine.appliedIndex
+    await sim.send('t', ['a', 'b', 'c', 'd', 'e'])
+    expect(sim.broker.receivers.parked).toBe(0)
+    expect(sim.broker.machine.appliedIndex).toBe(before + 1)
+    expect((await bodiesOf(sim, polls)).map((bodies) => bodies.join(''))).toEqual([first, second, 'abcde'])
+    expect(sim.broker.receivers.pendingSends.topics.size).toBe(0)
+  },
+)
 
 test.each([1, 2, 8])(
   'a duplicate among the sends loses and repeats nothing, with %i queues',
