@@ -5,8 +5,8 @@ import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { Receiver } from './receive-round.ts'
 
-/** Closed wait lists whose rotation is remembered. */
-const ROTATIONS_MAX = 10_000
+/** Closed wait lists whose history is remembered. */
+const HISTORIES_MAX = 10_000
 
 export const NOTHING_FETCHED: ReadonlyMap<number, Uint8Array> = new Map()
 
@@ -43,6 +43,8 @@ export interface WaitList {
   readonly lite: LiteLongPolls<Waiting> | undefined
   readonly busy: Set<QueueNumber>
   rotation: number
+  /** The last round was a small claim (`small-claims.ts`). */
+  wasSmall: boolean
   loading: boolean
   /** The user of the latest receiver with a filter. A list without one is planned outside the scheduler. */
   owner: Owner | undefined
@@ -60,8 +62,8 @@ export class LongPolls {
   readonly #waitLists = new Map<string, WaitList>()
   /** The wait lists by topic, because an arrival concerns few of them. */
   readonly #byTopic = new Map<TopicId, Set<WaitList>>()
-  /** The rotations of closed wait lists, so that a reopened wait list resumes at the same queue. */
-  readonly #rotations = new Map<string, number>()
+  /** What a reopened wait list resumes with. The list of a single receiver closes after each reply. */
+  readonly #histories = new Map<string, Pick<WaitList, 'rotation' | 'wasSmall'>>()
 
   get size(): number {
     return this.#waitLists.size
@@ -79,20 +81,22 @@ export class LongPolls {
     const key = keyOf({ groupId, topicId })
     let waitList = this.#waitLists.get(key)
     if (waitList === undefined) {
-      const rotation = this.#rotations.get(key) ?? 0
-      const [waiting, busy] = [new Set<Waiting>(), new Set<QueueNumber>()]
+      const history = this.#histories.get(key)
       const lite = isLite ? new LiteLongPolls<Waiting>() : undefined
-      const idle = { loading: false, emptyRounds: 0, paused: false, fetched: NOTHING_FETCHED }
       waitList = {
         groupId,
         topicId,
-        waiting,
+        waiting: new Set(),
         lite,
-        busy,
-        rotation,
+        busy: new Set(),
+        rotation: history?.rotation ?? 0,
+        wasSmall: history?.wasSmall ?? false,
         owner: undefined,
         isScheduled: false,
-        ...idle,
+        loading: false,
+        emptyRounds: 0,
+        paused: false,
+        fetched: NOTHING_FETCHED,
       }
       this.#waitLists.set(key, waitList)
       const others = this.#byTopic.get(topicId)
@@ -111,8 +115,8 @@ export class LongPolls {
     const others = this.#byTopic.get(waitList.topicId)
     others?.delete(waitList)
     if (others?.size === 0) this.#byTopic.delete(waitList.topicId)
-    if (this.#rotations.size >= ROTATIONS_MAX) this.#rotations.clear()
-    this.#rotations.set(key, waitList.rotation)
+    if (this.#histories.size >= HISTORIES_MAX) this.#histories.clear()
+    this.#histories.set(key, { rotation: waitList.rotation, wasSmall: waitList.wasSmall })
   }
 }
 
