@@ -5,8 +5,8 @@ import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { Receiver } from './receive-round.ts'
 
-/** Closed wait lists whose history is remembered. */
-const HISTORIES_MAX = 10_000
+/** Closed wait lists whose rotation is remembered. */
+const ROTATIONS_MAX = 10_000
 
 export const NOTHING_FETCHED: ReadonlyMap<number, Uint8Array> = new Map()
 
@@ -43,8 +43,6 @@ export interface WaitList {
   readonly lite: LiteLongPolls<Waiting> | undefined
   readonly busy: Set<QueueNumber>
   rotation: number
-  /** The last round was a small claim (`small-claims.ts`). */
-  wasSmall: boolean
   loading: boolean
   /** The user of the latest receiver with a filter. A list without one is planned outside the scheduler. */
   owner: Owner | undefined
@@ -62,8 +60,8 @@ export class LongPolls {
   readonly #waitLists = new Map<string, WaitList>()
   /** The wait lists by topic, because an arrival concerns few of them. */
   readonly #byTopic = new Map<TopicId, Set<WaitList>>()
-  /** What a reopened wait list resumes with. The list of a single receiver closes after each reply. */
-  readonly #histories = new Map<string, Pick<WaitList, 'rotation' | 'wasSmall'>>()
+  /** The rotations of closed wait lists, so that a reopened wait list resumes at the same queue. */
+  readonly #rotations = new Map<string, number>()
 
   get size(): number {
     return this.#waitLists.size
@@ -81,22 +79,20 @@ export class LongPolls {
     const key = keyOf({ groupId, topicId })
     let waitList = this.#waitLists.get(key)
     if (waitList === undefined) {
-      const history = this.#histories.get(key)
+      const rotation = this.#rotations.get(key) ?? 0
+      const [waiting, busy] = [new Set<Waiting>(), new Set<QueueNumber>()]
       const lite = isLite ? new LiteLongPolls<Waiting>() : undefined
+      const idle = { loading: false, emptyRounds: 0, paused: false, fetched: NOTHING_FETCHED }
       waitList = {
         groupId,
         topicId,
-        waiting: new Set(),
+        waiting,
         lite,
-        busy: new Set(),
-        rotation: history?.rotation ?? 0,
-        wasSmall: history?.wasSmall ?? false,
+        busy,
+        rotation,
         owner: undefined,
         isScheduled: false,
-        loading: false,
-        emptyRounds: 0,
-        paused: false,
-        fetched: NOTHING_FETCHED,
+        ...idle,
       }
       this.#waitLists.set(key, waitList)
       const others = this.#byTopic.get(topicId)
@@ -115,8 +111,8 @@ export class LongPolls {
     const others = this.#byTopic.get(waitList.topicId)
     others?.delete(waitList)
     if (others?.size === 0) this.#byTopic.delete(waitList.topicId)
-    if (this.#histories.size >= HISTORIES_MAX) this.#histories.clear()
-    this.#histories.set(key, { rotation: waitList.rotation, wasSmall: waitList.wasSmall })
+    if (this.#rotations.size >= ROTATIONS_MAX) this.#rotations.clear()
+    this.#rotations.set(key, waitList.rotation)
   }
 }
 

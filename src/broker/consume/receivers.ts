@@ -281,7 +281,7 @@ export class Receivers {
   #plan(waitList: WaitList, isItsTurn: boolean): void {
     const { view, log, reader, matcher } = this.#options
     if (waitList.waiting.size === 0 || waitList.paused || waitList.loading || !log.leading) return
-    if (this.#smallClaims.isDeferred(waitList) || !hasIdleReceiver(waitList)) return
+    if (this.#smallClaims.isDeferred(waitList)) return
     const group = view.groupById(waitList.groupId)
     const topic = view.topicById(waitList.topicId)
     if (group === undefined || topic === undefined) {
@@ -298,9 +298,6 @@ export class Receivers {
       for (const waiting of waitList.waiting) if (!waiting.claiming) this.#end(waitList, waiting, [])
       return
     }
-    const mustWait = !isItsTurn && !this.#smallClaims.isOpen
-    // A plan visits every queue of the topic, and would most likely be small again and be discarded.
-    if (mustWait && waitList.wasSmall) return this.#smallClaims.defer(waitList)
     const { busy, fetched } = waitList
     const stored: MessageLookup = (pointer) => fetched.get(pointer.position) ?? reader.cachedNoCopy(pointer)
     const [now, liteTurns] = [this.#options.now(), this.#liteTurns]
@@ -326,10 +323,9 @@ export class Receivers {
       } else if (plan.missing.length === 0 && waitList.lite === undefined) break
     }
     if (missing.size > 0) void this.#load(waitList, [...missing.values()])
-    waitList.wasSmall = false
     if (plans.length === 0) return
     const isSmall = missing.size === 0 && isSmallRound(plans) && this.#isUnordered(waitList)
-    if (isSmall && mustWait) {
+    if (isSmall && !isItsTurn && !this.#smallClaims.isOpen) {
       waitList.rotation--
       this.#smallClaims.defer(waitList)
     } else void this.#claim(waitList, plans, isSmall)
@@ -365,11 +361,11 @@ export class Receivers {
 
   /** Proposes the claims of one round; the queues are busy until all of them were applied. */
   async #claim(waitList: WaitList, plans: readonly Planned[], isSmall: boolean): Promise<void> {
-    waitList.wasSmall = isSmall
     if (isSmall) this.#smallClaims.started()
-    for (const { plan } of plans) for (const queue of plan.queues) waitList.busy.add(queue)
+    const queues = new Set(plans.flatMap(({ plan }) => plan.queues))
+    for (const queue of queues) waitList.busy.add(queue)
     const changed = await Promise.all(plans.map((planned) => this.#claimOne(waitList, planned)))
-    for (const { plan } of plans) for (const queue of plan.queues) waitList.busy.delete(queue)
+    for (const queue of queues) waitList.busy.delete(queue)
     this.#waitLists.closeIfEmpty(waitList)
     waitList.emptyRounds = changed.includes(true) ? 0 : waitList.emptyRounds + 1
     if (waitList.emptyRounds > 1) this.#pause(waitList)
@@ -569,11 +565,6 @@ function isOfEarlierAttempt(
   if (first === undefined) return false
   if (early === undefined) return pointerOf(chosen, first) === undefined
   return !early.some(({ queue, offsets }) => queue === first.queue && offsets.includes(first.offset))
-}
-
-function hasIdleReceiver({ waiting }: WaitList): boolean {
-  for (const { claiming } of waiting) if (!claiming) return true
-  return false
 }
 
 /** Whether the round is one reply that has room for more messages. */

@@ -67,7 +67,7 @@ export class Scanner {
     let offset = start
     for (; offset < end && into.length < countMax && !draft.full; offset++) {
       const pointer = this.#pointer(queue, offset)
-      const verdict = draft.filter === ALL_MESSAGES ? 'deliver' : this.screen(draft, queue, offset, pointer)
+      const verdict = this.screen(draft, queue, offset, pointer)
       if (verdict === 'filtered') continue
       if (verdict === 'unknown' || !draft.choose(queue, offset, pointer)) break
       into.push(offset)

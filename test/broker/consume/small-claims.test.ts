@@ -53,24 +53,7 @@ test('a deferred reply carries the messages that arrived meanwhile', async () =>
   )
 })
 
-test('a subscription whose last reply was small queues without a plan, until a reply is full', async () => {
-  const { sim, topics } = await crowded()
-  const [others, last] = [topics.slice(0, SMALL_CLAIMS_MIN), topics.at(-1) ?? '']
-  await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic }))))
-  const entriesOfRound = async (body: string): Promise<number> => {
-    await sim.finish(Promise.all(topics.map((topic) => sim.broker.operations.send(message(topic, body)))))
-    const before = sim.broker.machine.appliedIndex
-    const polls = [
-      ...others.map((topic) => sim.receive({ topic })),
-      sim.receive({ topic: last, messagesMax: 1 }),
-    ]
-    expect((await sim.finish(Promise.all(polls))).flat().map(bodyText)).toEqual(polls.map(() => body))
-    return sim.broker.machine.appliedIndex - before
-  }
-  expect([await entriesOfRound('b'), await entriesOfRound('c')]).toEqual([2, 1])
-})
-
-test('full replies are not deferred', async () => {
+test('full replies are never deferred', async () => {
   const { sim, topics } = await crowded()
   const before = sim.broker.machine.appliedIndex
   await sim.finish(Promise.all(topics.map((topic) => sim.receive({ topic, messagesMax: 1 }))))
