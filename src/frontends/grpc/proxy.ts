@@ -29,7 +29,7 @@ import type { Cluster } from '../../routing/cluster.ts'
 import { clusterRoute } from './cluster-route.ts'
 import { ackRequests, subscriptions } from './codecs.ts'
 import { routeProducerCall } from './send/producer-routing.ts'
-import { SendBatcher } from './send/send-batcher.ts'
+import { SendOrder } from '../../routing/sends/send-order.ts'
 import { DeliveryReports } from './receive/delivery-reports.ts'
 import { refusalReply, runLeaderCall } from './leader-calls.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -46,8 +46,8 @@ import { NO_REQUEST_KEY, RequestKeys } from '../../routing/request-keys.ts'
 import { type ClusterAccess, GroupRouters } from '../../routing/groups/group-routers.ts'
 import { routeSend } from '../../routing/groups/send-routing.ts'
 import { type RoutedCall, Router } from '../../routing/router.ts'
-import { SendMerger } from './send/send-merger.ts'
-import { messageGroupsOf } from './send/send-order.ts'
+import { SendCombiner } from '../../routing/sends/send-combiner.ts'
+import { messageGroupsOf, SEND_FORMAT } from './send/send-format.ts'
 import { writeOf } from './send/send-quotas.ts'
 import { sendTargetOf } from './send/send-target.ts'
 import { Heartbeats } from './session/heartbeats.ts'
@@ -112,8 +112,8 @@ export class Proxy {
   readonly #tasks: Tasks
   readonly #handedOver: DeliveryReports
   readonly #requestKeys = new RequestKeys()
-  readonly #sends = new SendBatcher()
-  readonly #mergers = new WeakMap<Router, SendMerger>()
+  readonly #sends = new SendOrder(SEND_FORMAT)
+  readonly #combiners = new WeakMap<Router, SendCombiner>()
   readonly #calls: Admission
   readonly #receives: Admission
   readonly #parked: ParkedPolls
@@ -409,10 +409,10 @@ export class Proxy {
     const { joined } = this
     const cluster = this.#consumers
     if (call.head.method === 'sendMessage') {
-      if (joined === undefined) return this.#mergerOf(this.#router).call(call)
+      if (joined === undefined) return this.#combinerOf(this.#router).call(call)
       const target = sendTargetOf(call.request)
       return routeSend(joined, isBackup ? { ...target, isBackup } : target, call, (group) =>
-        this.#mergerOf(joined.routerOf(group)),
+        this.#combinerOf(joined.routerOf(group)),
       )
     }
     if (joined === undefined || cluster === undefined) return this.#router.call(call)
@@ -420,17 +420,18 @@ export class Proxy {
     return routeConsumerCall(cluster, call) ?? routeProducerCall(joined, call)
   }
 
-  #mergerOf(router: Router): SendMerger {
-    let merger = this.#mergers.get(router)
-    if (merger === undefined) {
+  #combinerOf(router: Router): SendCombiner {
+    let combiner = this.#combiners.get(router)
+    if (combiner === undefined) {
       // The leader of another group checks access and quotas for one topic in each call.
-      merger = new SendMerger(
+      combiner = new SendCombiner(
+        SEND_FORMAT,
         router,
         () => router === this.#router && this.#options.context.view.level >= MULTI_TOPIC_SENDS_LEVEL,
       )
-      this.#mergers.set(router, merger)
+      this.#combiners.set(router, combiner)
     }
-    return merger
+    return combiner
   }
 
   /** Rejects if the group has left the cluster. */

@@ -5,11 +5,15 @@ import type { SendResult } from '../../../broker/api/delivery.ts'
 import { encodeRecallHandle } from '../../../broker/api/messages.ts'
 import { type CutRequest, cutSendRequest } from './cut-message.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
-import { OK } from '../status.ts'
-import { statusBytes } from '../status-reply.ts'
+import { OK, statusOf } from '../status.ts'
+import { statusBytes, statusReply } from '../status-reply.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
+import { WireReader } from '../../../base/encoding/wire.ts'
+import { isRetryable, isTransientRefusal } from '../../../routing/retry.ts'
+import { SEND_FORMAT } from './send-format.ts'
 
 const OK_BYTES = statusBytes(OK)
+const SEND_ALONE = new Uint8Array(0)
 const NO_RESULT: Partial<SendResult> = {}
 
 // Reused for every response, which is safe because writing is synchronous and the result is copied out.
@@ -34,6 +38,44 @@ export const sendMessage: LeaderPart = async (context, head, request) => {
     const message = `broker group ${context.brokerName} does not have topic "${cut.topic}"`
     throw new BrokerError('WRONG_BROKER_GROUP', message, { outcome: error.outcome, cause: error })
   }
+}
+
+/**
+ * Stores or refuses each message of the request on its own, and returns one response for each. An empty response stands for a
+ * transient refusal, which only a call of its own can report. If one send must be retried, the whole call is, and deduplication
+ * answers for those that were stored.
+ */
+export const sendEach: LeaderPart = async (context, head, request, signal) => {
+  const results = await Promise.allSettled(
+    requestsIn(request).map((one) => sendMessage(context, head, one, signal)),
+  )
+  let retried: BrokerError | undefined
+  let mayBeStored = false
+  const responses = results.map((result) => {
+    if (result.status === 'fulfilled') {
+      mayBeStored = true
+      return result.value[0] ?? SEND_ALONE
+    }
+    const error: unknown = result.reason
+    mayBeStored ||= !SEND_FORMAT.isUndone(error)
+    if (isRetryable(error)) retried = error
+    else if (!isTransientRefusal(error)) return statusReply(statusOf(error))
+    return SEND_ALONE
+  })
+  if (retried === undefined) return responses
+  throw new BrokerError(retried.code, retried.message, {
+    outcome: mayBeStored ? 'unknown' : 'none',
+    cause: retried,
+  })
+}
+
+function requestsIn(joined: Uint8Array): Uint8Array[] {
+  const { buffer, byteOffset } = joined
+  const reader = new WireReader(joined)
+  const requests: Uint8Array[] = []
+  for (let start = 0; reader.next(); start = reader.valueEnd)
+    requests.push(new Uint8Array(buffer, byteOffset + start, reader.valueEnd - start))
+  return requests
 }
 
 /** `SendMessageResponse`: one entry for each message. */

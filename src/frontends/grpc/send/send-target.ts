@@ -31,7 +31,7 @@ function targetOf(bytes: Uint8Array): SendTarget {
 }
 
 /**
- * A delayed or transactional message can have a message group without being ordered. `SendBatcher` merges such sends,
+ * A delayed or transactional message can have a message group without being ordered. `SendOrder` merges such sends,
  * so they are spread by message group: a retry must reach the same broker group whether it is sent alone or merged.
  */
 function spreadOf({ bytes, messageGroup, messageId }: MessageScan): number {

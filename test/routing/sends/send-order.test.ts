@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { Deadline } from '../../../../src/routing/deadline.ts'
-import { messageGroupsOf, SendOrder } from '../../../../src/frontends/grpc/send/send-order.ts'
-import { ManualClock } from '../../../support/manual-clock.ts'
-import { sendRequests } from '../support/facade-world.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import { messageGroupsOf, SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
+import { SendOrder } from '../../../src/routing/sends/send-order.ts'
+import { ENTRY_BYTES_TARGET } from '../../../src/base/limits.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
 
 /** A send that ends when the test says so. */
 function held(): {
@@ -29,7 +31,16 @@ const settled = () => new Promise((resolve) => setImmediate(resolve))
 
 function setUp() {
   const clock = new ManualClock()
-  return { clock, order: new SendOrder(), deadline: () => new Deadline(clock, 100) }
+  const sends = new SendOrder(SEND_FORMAT)
+  const tooLargeToCombine = sendRequests.encode({ messages: [{ body: Buffer.alloc(ENTRY_BYTES_TARGET) }] })
+  const order = {
+    run: (groups: readonly string[], deadline: Deadline, send: () => Promise<string>) =>
+      sends.run(groups, tooLargeToCombine, deadline, async () => Buffer.from(await send())).then(String),
+    get groups() {
+      return sends.groups
+    },
+  }
+  return { clock, order, deadline: () => new Deadline(clock, 100) }
 }
 
 describe('a send to a message group', () => {

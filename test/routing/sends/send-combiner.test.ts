@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { SendMerger } from '../../../../src/frontends/grpc/send/send-merger.ts'
-import { statusOf } from '../../../../src/frontends/grpc/status.ts'
-import { Admission } from '../../../../src/routing/admission.ts'
-import { Deadline } from '../../../../src/routing/deadline.ts'
-import { Router } from '../../../../src/routing/router.ts'
-import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import { ManualClock, settle } from '../../../support/manual-clock.ts'
-import { FakeCluster, headFor, sendRequests, v2 } from '../support/facade-world.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { SendCombiner } from '../../../src/routing/sends/send-combiner.ts'
+import { SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
+import { statusOf } from '../../../src/frontends/grpc/status.ts'
+import { Admission } from '../../../src/routing/admission.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import { Router } from '../../../src/routing/router.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { FakeCluster, headFor, sendRequests, v2 } from '../../frontends/grpc/support/facade-world.ts'
 
 const responses = v2<SendMessageResponse>('SendMessageResponse')
 const OK = { code: 20_000, message: 'OK' }
@@ -48,11 +49,14 @@ function setUp(fault: (ids: string) => Promise<Uint8Array> | undefined = () => u
     calls.push(ids)
     return [await (fault(ids) ?? store(ids))]
   }
-  const merger = new SendMerger(new Router({ cluster: new FakeCluster('here'), clock, runHere }))
+  const combiner = new SendCombiner(
+    SEND_FORMAT,
+    new Router({ cluster: new FakeCluster('here'), clock, runHere }),
+  )
   const send = (request: Uint8Array, clientId = 'client', dueMono = 2_500): Promise<string> => {
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
     const head = headFor('sendMessage', { clientId })
-    return merger.call({ head, request, deadline: new Deadline(clock, dueMono), ...how }).then(
+    return combiner.call({ head, request, deadline: new Deadline(clock, dueMono), ...how }).then(
       ([reply = new Uint8Array()]) => {
         const { status, entries } = responses.decode(reply)
         return `${status?.message} ${entries.map((entry) => `${entry.messageId}${entry.offset}`).join()}`.trim()

@@ -1,12 +1,13 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { statusOf } from '../../../../src/frontends/grpc/status.ts'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { SendBatcher } from '../../../../src/frontends/grpc/send/send-batcher.ts'
-import { Deadline } from '../../../../src/routing/deadline.ts'
-import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import { ManualClock } from '../../../support/manual-clock.ts'
-import { sendRequests, v2 } from '../support/facade-world.ts'
+import { statusOf } from '../../../src/frontends/grpc/status.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { SendOrder } from '../../../src/routing/sends/send-order.ts'
+import { SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { sendRequests, v2 } from '../../frontends/grpc/support/facade-world.ts'
 
 const responses = v2<SendMessageResponse>('SendMessageResponse')
 const settled = () => new Promise((resolve) => setImmediate(resolve))
@@ -50,7 +51,7 @@ class Leader {
 function setUp() {
   const clock = new ManualClock()
   const leader = new Leader()
-  const sends = new SendBatcher()
+  const sends = new SendOrder(SEND_FORMAT)
   const run = (groups: readonly string[], ids: readonly string[], ms = 1_000): Promise<readonly string[]> =>
     sends.run(groups, requestOf(...ids), new Deadline(clock, clock.mono() + ms), leader.send).then(answered)
   return { clock, leader, sends, run }
