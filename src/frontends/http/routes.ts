@@ -23,7 +23,15 @@ export interface Route {
   readonly query: string
 }
 
+/** Admission, screening and the handler each ask for the route of a request. */
+let last: { readonly target: string; readonly route: Route | undefined } | undefined
+
 export function routeOf(target: string): Route | undefined {
+  if (last?.target !== target) last = { target, route: parseRoute(target) }
+  return last.route
+}
+
+function parseRoute(target: string): Route | undefined {
   const [, topic, sending, group = '', consuming, query = ''] = ROUTE.exec(target) ?? []
   return topic === undefined ? undefined : { action: (sending ?? consuming) as Action, topic, group, query }
 }

@@ -1,6 +1,8 @@
 /** Gives the consuming calls of the HTTP API the client id of their worker, and reports the authorized ones to `HttpWorkers`. */
 import { hostOf } from '../../auth/source-address.ts'
 import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
+import { bufferOf } from '../../base/bytes.ts'
+import { WireReader } from '../../base/encoding/wire.ts'
 import { durationMs } from '../../rpc/durations.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type * as Apache from '../../rpc/generated/apache-service.ts'
@@ -17,6 +19,8 @@ const acks = codecOf<Apache.AckMessageRequest>(`${PACKAGE}.AckMessageRequest`)
 const acked = codecOf<Apache.AckMessageResponse>(`${PACKAGE}.AckMessageResponse`)
 const changes = codecOf<Apache.ChangeInvisibleDurationRequest>(`${PACKAGE}.ChangeInvisibleDurationRequest`)
 const changed = codecOf<Apache.ChangeInvisibleDurationResponse>(`${PACKAGE}.ChangeInvisibleDurationResponse`)
+/** Field numbers: `ReceiveMessageResponse.message`, its `system_properties`, and their `receipt_handle`. */
+const RECEIPT_PATH = [2, 3, 12]
 
 type Handler<Reply> = (context: CallContext, request: Buffer) => Promise<Reply>
 
@@ -78,13 +82,25 @@ function readReceive(request: Buffer): TrackedCall<StreamReply> {
     topic: messageQueue?.topic?.name ?? '',
     filter: { expressionType: filterExpression?.type ?? 0, expression: filterExpression?.expression ?? '' },
     changeOf: ({ items }) => {
-      const responses = items.map((item) => received.decode(item))
-      const code = responses[0]?.status?.code
+      const code = items[0] && received.decode(items[0]).status?.code
       if (code !== Code.OK && code !== Code.MESSAGE_NOT_FOUND) return undefined
-      const held = responses.flatMap(({ message }) => message?.systemProperties?.receiptHandle ?? [])
+      const held = items.flatMap((item) => receiptIn(item) ?? [])
       return { ended: [], held, heldMs: durationMs(invisibleDuration) ?? 0 }
     },
   }
+}
+
+/** Skips to the receipt handle, because decoding a message costs far more. */
+function receiptIn(response: Uint8Array): string | undefined {
+  const reader = new WireReader(response)
+  let depth = 0
+  while (reader.next()) {
+    if (reader.field !== RECEIPT_PATH[depth]) continue
+    if (++depth === RECEIPT_PATH.length)
+      return bufferOf(response).toString('utf8', reader.valueStart, reader.valueEnd)
+    reader.reset(reader.valueStart, reader.valueEnd)
+  }
+  return undefined
 }
 
 function readAck(request: Buffer): TrackedCall<Uint8Array> {

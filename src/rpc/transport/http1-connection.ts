@@ -1,14 +1,9 @@
-/** One HTTP/1 connection on the gRPC port. Node parses it, and the port's pings bound how long it waits for its client. */
-import {
-  createServer,
-  type IncomingMessage,
-  maxHeaderSize,
-  type ServerResponse,
-  STATUS_CODES,
-} from 'node:http'
+/** One HTTP/1 connection on the gRPC port. The fast path or Node parses it, and the port's pings bound how long it waits for its client. */
+import { createServer, type IncomingMessage, maxHeaderSize, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { HttpService } from '../service.ts'
+import type { HttpReply, HttpService } from '../service.ts'
 import { HttpCall, type HttpHost } from './http-call.ts'
+import { type BodyReader, Http1FastPath, type RequestHead, responseHead } from './http1-fast-path.ts'
 import { headersTooLarge, UnreadableRequest } from './request-refused.ts'
 import { type CallGate, type Ends, endsOf, type Overflow, type TransportConnection } from './transport.ts'
 
@@ -16,6 +11,8 @@ import { type CallGate, type Ends, endsOf, type Overflow, type TransportConnecti
 const IDLE_PINGS_MAX = 22
 const STALLED_PINGS_MAX = 2
 const PIPELINED_REQUESTS_MAX = 32
+/** Takes the place of the fast path's unanswered request in Node's queue of responses, which keeps them in order. */
+const PLACEHOLDER_REQUEST = Buffer.from('POST / HTTP/1.1\r\nHost: placeholder\r\n\r\n')
 
 export class Http1Connection implements TransportConnection {
   readonly ends: Ends
@@ -36,6 +33,8 @@ export class Http1Connection implements TransportConnection {
   #upload: { readonly request: IncomingMessage; readonly call: HttpCall } | undefined
   /** Why Node has stopped parsing, and the socket's `bytesRead` at that time. */
   #fault: { readonly error: UnreadableRequest; readonly bytesRead: number } | undefined
+  /** Set while the fast path owes a response. Makes its call answer through a response of Node instead. */
+  #adopt: ((response: ServerResponse) => void) | undefined
 
   constructor(host: HttpHost, service: HttpService, socket: Socket, gate: CallGate, overflow?: Overflow) {
     this.ends = endsOf(socket)
@@ -47,11 +46,12 @@ export class Http1Connection implements TransportConnection {
     socket.once('close', () => {
       for (const call of this.#calls) call.closed(false)
     })
-    const serve = this.#serve.bind(this)
-    createServer({ keepAliveTimeout: 0 }, serve)
-      .on('checkContinue', serve)
-      .on('clientError', (error) => this.#failed(error))
-      .emit('connection', socket)
+    const fastPath: Http1FastPath = new Http1FastPath(socket, {
+      // With TLS, the next request can arrive before the write of the last response is confirmed.
+      isReady: () => this.#adopt === undefined && this.#calls.size <= 1 && !this.#isDraining,
+      serve: (head) => this.#serveFast(fastPath, head),
+      fallBack: () => this.#parseWithNode(),
+    })
   }
 
   drain(): void {
@@ -72,7 +72,43 @@ export class Http1Connection implements TransportConnection {
     return this.#calls.size === 0 && this.#socket.bytesRead === this.#answeredBytes
   }
 
+  #serveFast(fastPath: Http1FastPath, { target, headers }: RequestHead): BodyReader {
+    let isAnswered = false
+    let adopted: ServerResponse | undefined
+    const call: HttpCall = new HttpCall(this.#host, this.#service, {
+      method: 'POST',
+      target,
+      ends: this.ends,
+      header: (name) => headers.get(name),
+      forEachHeader: (visit) => headers.forEach((value, name) => visit(name, value)),
+      respond: (reply) => {
+        if (adopted !== undefined) return this.#respond(call, adopted, reply)
+        isAnswered = true
+        this.#adopt = undefined
+        fastPath.respond(reply, this.#isLast(call), (isComplete) => this.#answered(call, isComplete))
+      },
+      proceed: () => undefined,
+      abort: () => this.destroy(),
+    })
+    this.#adopt = (response) => {
+      this.#adopt = undefined
+      adopted = response.on('finish', () => this.#answered(call, true))
+    }
+    this.#start(call)
+    return { data: (chunk) => this.#received(call, chunk, isAnswered), inputEnded: () => call.inputEnded() }
+  }
+
+  #parseWithNode(): void {
+    const serve = this.#serve.bind(this)
+    createServer({ keepAliveTimeout: 0 }, serve)
+      .on('checkContinue', serve)
+      .on('clientError', (error) => this.#failed(error))
+      .emit('connection', this.#socket)
+    if (this.#adopt !== undefined) this.#socket.emit('data', PLACEHOLDER_REQUEST)
+  }
+
   #serve(request: IncomingMessage, response: ServerResponse): void {
+    if (this.#adopt !== undefined) return this.#adopt(response)
     if (this.#calls.size + this.#ignoredCount >= PIPELINED_REQUESTS_MAX) return this.destroy()
     // A client may repeat the requests that follow `Connection: close`, so they must have no effect (RFC 9112, 9.6).
     if (!this.#socket.writable || (this.#isDraining && this.#calls.size > 0)) {
@@ -89,37 +125,51 @@ export class Http1Connection implements TransportConnection {
         const { headers } = request
         for (const name in headers) visit(name, String(headers[name]))
       },
-      respond: ({ status, headers, body }) => {
-        const isLast = this.#isDraining && [...this.#calls].at(-1) === call
-        if (isLast || this.#overflow !== undefined) response.shouldKeepAlive = false
-        response.writeHead(status, headers).end(body)
-      },
+      respond: (reply) => this.#respond(call, response, reply),
       proceed: () => response.writeContinue(),
       abort: () => this.destroy(),
     })
-    this.#pings = 0
-    this.#calls.add(call)
     this.#upload = { request, call }
-    response.on('finish', () => {
-      this.#calls.delete(call)
-      this.#pings = 0
-      this.#answeredBytes = this.#socket.bytesRead
-      call.closed(!this.#socket.destroyed)
-      this.#reportFault()
-      if (this.#isDraining && request.complete) this.drain()
-    })
-    request.on('data', (chunk: Buffer) => {
-      if (!response.headersSent) this.#pings = 0
-      this.#gate.received()
-      call.data(chunk)
-    })
+    response.on('finish', () => this.#answered(call, request.complete))
+    request.on('data', (chunk: Buffer) => this.#received(call, chunk, response.headersSent))
     request.on('end', () => {
       if (this.#upload?.call === call) this.#upload = undefined
       call.inputEnded()
     })
     request.on('error', () => this.destroy())
+    this.#start(call)
+  }
+
+  #start(call: HttpCall): void {
+    this.#pings = 0
+    this.#calls.add(call)
     this.#overflow?.onOtherCall()
     call.start(this.#gate, this.#overflow !== undefined)
+  }
+
+  #received(call: HttpCall, chunk: Buffer, isAnswered: boolean): void {
+    if (!isAnswered) this.#pings = 0
+    this.#gate.received()
+    call.data(chunk)
+  }
+
+  #respond(call: HttpCall, response: ServerResponse, { status, headers, body }: HttpReply): void {
+    if (this.#isLast(call)) response.shouldKeepAlive = false
+    response.writeHead(status, headers).end(body)
+  }
+
+  /** Whether the connection closes after the response to `call`. */
+  #isLast(call: HttpCall): boolean {
+    return this.#overflow !== undefined || (this.#isDraining && [...this.#calls].at(-1) === call)
+  }
+
+  #answered(call: HttpCall, isRequestComplete: boolean): void {
+    this.#calls.delete(call)
+    this.#pings = 0
+    this.#answeredBytes = this.#socket.bytesRead
+    call.closed(!this.#socket.destroyed)
+    this.#reportFault()
+    if (this.#isDraining && isRequestComplete) this.drain()
   }
 
   /** Node's own response has no body, and is lost because Node closes at once. Each later read repeats the error. */
@@ -151,14 +201,7 @@ export class Http1Connection implements TransportConnection {
       ends: this.ends,
       header: () => undefined,
       forEachHeader: () => undefined,
-      respond: ({ status, headers, body }) => {
-        const lines = Object.entries({ ...headers, connection: 'close' }).map(
-          ([name, value]) => `${name}: ${value}\r\n`,
-        )
-        this.#socket.end(
-          `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n${body.toString()}`,
-        )
-      },
+      respond: (reply) => void this.#socket.end(responseHead(reply, true) + reply.body.toString()),
       proceed: () => undefined,
       abort: () => this.destroy(),
     })

@@ -1,0 +1,157 @@
+/** The fast path must be indistinguishable from Node's parser, which a connection uses after its first GET. */
+import { connect, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
+import { connect as connectTls } from 'node:tls'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { HttpRequest, HttpService } from '../../../src/rpc/service.ts'
+import { createAuthority } from '../../../src/rpc/tls/authority.ts'
+import { Http1Connection } from '../../../src/rpc/transport/http1-connection.ts'
+import { Http1FastPath } from '../../../src/rpc/transport/http1-fast-path.ts'
+import { budgetOf, serve, until } from '../support/rpc-world.ts'
+
+const post = (body: string, lines = ''): string =>
+  `POST /a?b HTTP/1.1\r\nHost: h\r\n${lines}Content-Length: ${body.length}\r\n\r\n${body}`
+const ORDINARY = [
+  post(''),
+  post('x\xff'),
+  post(post('inner')),
+  post('y'.repeat(20_000)),
+  post('x', 'Connection: Keep-Alive\r\nUser-Agent: a (b; c)\r\n'),
+  'POST / HTTP/1.1\r\nhost: h\r\n\r\n',
+]
+const UNUSUAL = [
+  ...[
+    'A: 1\r\na: 2',
+    'A:1',
+    'A:  1 ',
+    'A:',
+    'A: \xe9',
+    'Expect: 100-continue',
+    `A: ${'a'.repeat(5_000)}`,
+  ].map((line) => post('x', `${line}\r\n`)),
+  'POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n',
+  `\r\n${post('x')}`,
+]
+const CLOSING = [
+  ...[
+    'Connection: close',
+    'Content-Length: 2',
+    'Transfer-Encoding: chunked',
+    'A : 1',
+    'A: 1\nB: 2',
+    'A: \0',
+  ].map((line) => post('x', `${line}\r\n`)),
+  post('x').replace('1.1', '1.0'),
+  post('x').replace(': 1', ': +1'),
+  post('x').replace('Host: h\r\n', ''),
+]
+
+const echo: HttpService['handle'] = async ({ target, forEachHeader }, content) => {
+  let text = target
+  forEachHeader((name, value) => (text += ` ${name}=${value}`))
+  const body = Buffer.concat([
+    Buffer.from(text),
+    content instanceof Error ? Buffer.from(content.message) : content,
+  ])
+  await setImmediate()
+  return { status: 200, headers: { 'content-length': String(body.length) }, body }
+}
+
+async function responsesTo(chunks: readonly string[], isNodeOnly: boolean): Promise<string> {
+  let output = ''
+  const socket = new Duplex({
+    read: () => undefined,
+    write: (chunk: Buffer, _, done) => ((output += chunk.toString('latin1')), done()),
+  }) as Socket
+  const host = { budget: budgetOf(10_000_000), requestBytesMax: 100_000 }
+  const gate = { admit: () => undefined, received: () => undefined, challenged: () => undefined }
+  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, gate)
+  if (isNodeOnly) {
+    socket.push('GET / HTTP/1.1\r\nHost: h\r\n\r\n')
+    while (output === '') await setImmediate()
+    output = ''
+  }
+  for (const chunk of chunks) {
+    if (chunk === '') await setImmediate()
+    else socket.push(chunk, 'latin1')
+  }
+  while (socket.writable) await setImmediate()
+  connection.destroy()
+  return output.replaceAll(/Date: .* GMT/g, 'Date')
+}
+
+test('only ordinary requests take the fast path', () => {
+  const isFast = (request: string): boolean => {
+    const socket = new Duplex({ read: () => undefined }) as Socket
+    let fellBack = false
+    const reader = { data: () => undefined, inputEnded: () => undefined }
+    void new Http1FastPath(socket, {
+      isReady: () => true,
+      serve: () => reader,
+      fallBack: () => (fellBack = true),
+    })
+    socket.emit('data', Buffer.from(request, 'latin1'))
+    return !fellBack
+  }
+  expect([...ORDINARY, ...UNUSUAL, ...CLOSING].filter(isFast)).toEqual(ORDINARY)
+})
+
+test('requests get the responses that they get from Node, however they are cut into reads', async () => {
+  const request = fc.constantFrom(...ORDINARY, ...ORDINARY, ...ORDINARY, ...UNUSUAL)
+  // `|` separates reads, and an empty read is a pause.
+  const cut = fc.constantFrom('', '|', '||||')
+  const cutRequest = fc
+    .tuple(request, fc.integer({ min: -3, max: -1 }), cut, cut)
+    .map(([text, at, inside, after]) => text.slice(0, at) + inside + text.slice(at) + after)
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(cutRequest, { maxLength: 5 }),
+      fc.constantFrom(...CLOSING),
+      async (requests, last) => {
+        const chunks = (requests.join('') + last).split('|')
+        expect(await responsesTo(chunks, false)).toBe(await responsesTo(chunks, true))
+      },
+    ),
+    { numRuns: 150 },
+  )
+})
+
+/** A connection whose first request is answered after `release`. */
+async function withHeldRequest(isTls = false) {
+  const requests: HttpRequest[] = []
+  let release = (): void => undefined
+  const released = new Promise<void>((resolve) => (release = resolve))
+  const handle: HttpService['handle'] = (request, body) =>
+    requests.push(request) === 1 ? released.then(() => echo(request, body)) : echo(request, body)
+  const certificate = isTls ? await createAuthority('test', Date.now(), 1) : undefined
+  const server = await serve([], { certificate, http: { pathOf: () => '', handle } })
+  const address = { port: server.port, host: '127.0.0.1' }
+  const socket = isTls ? connectTls({ ...address, rejectUnauthorized: false }) : connect(address)
+  socket.write(post('first'))
+  await until(() => requests.length === 1)
+  return { socket, requests, release, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
+}
+
+test.each(['', post('next')])('a disconnect after %j cancels the unanswered request', async (ahead) => {
+  await using held = await withHeldRequest()
+  held.socket.end(ahead)
+  await until(() => held.requests[0].context.signal.aborted)
+  held.release()
+  expect(await held.socket.toArray()).toEqual([])
+})
+
+test.each([false, true])(
+  'a pipelined request starts at once and is answered second (TLS: %s)',
+  async (isTls) => {
+    await using held = await withHeldRequest(isTls)
+    const body = Array.from({ length: 50_000 }, (_, at) => at).join()
+    held.socket.write(post(body, 'Connection: close\r\n'))
+    await until(() => held.requests.length === 2)
+    for (let turn = 0; turn < 10; turn++) await setImmediate()
+    held.release()
+    const output = (await held.socket.toArray()).join('')
+    expect([output.includes('firstHTTP/1.1 200'), output.endsWith(body)]).toEqual([true, true])
+  },
+)
