@@ -7,6 +7,7 @@ import type { Resolution } from './machine/transaction/transaction-commands.ts'
 import type { TransactionId } from './machine/transaction/transaction-id.ts'
 import type { MessageFilter } from './filter/message-filter.ts'
 import type { ReplyMemory } from '../base/memory/memory-port.ts'
+import type { BufferLoan } from '../base/memory/buffer-loan.ts'
 import type { Signal } from '../base/signal.ts'
 
 export interface SendRequest {
@@ -61,6 +62,8 @@ export interface ReceiveRequest {
   readonly signal: Signal
   /** Reserved before messages are read from the log; the caller releases it. */
   readonly memory?: ReplyMemory | undefined
+  /** With a loan, the stored messages may be views of the log's cache, which are valid until the caller ends the loan. */
+  readonly loan?: BufferLoan | undefined
 }
 
 export interface ReceivedMessage {

@@ -133,7 +133,7 @@ export class WireWriter {
 }
 
 /** Returns the end of the varint. */
-function putVarint(into: Uint8Array, start: number, value: number): number {
+export function putVarint(into: Uint8Array, start: number, value: number): number {
   if (!(value >= 0)) broken('a varint value is not negative', { value })
   let at = start
   let rest = value

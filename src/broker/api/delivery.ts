@@ -33,7 +33,7 @@ export type { LiteOperations, SyncLiteRequest } from '../lite/lite-operations.ts
 export { LITE_TOPICS_LISTED_MAX } from '../lite/lite-status.ts'
 export { ClaimHeap, type Timed } from '../machine/consume/claim-heap.ts'
 export { attemptOf } from '../machine/consume/delivery-number.ts'
-export { encodeReceiptHandle, parseReceiptHandle } from '../machine/consume/receipt-handle.ts'
+export { HANDLE_TEXT_BYTES, putReceiptHandle, receiptHandleAt } from '../machine/consume/receipt-handle.ts'
 export type { LiteAction } from '../machine/lite/lite-commands.ts'
 export { readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/timer/timers.ts'
 export { parseTransactionId } from '../machine/transaction/transaction-id.ts'

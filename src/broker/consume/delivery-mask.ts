@@ -29,6 +29,7 @@ export class DeliveryMask {
   /** Unmasks a client's receipt. A plain receipt from before `MASKED_RECEIPTS_LEVEL` stays valid. */
   read(receipt: Receipt): Receipt {
     if (this.#mask === 0 || this.#view.isSinceLastReset(receipt)) return receipt
-    return { ...receipt, attempt: (receipt.attempt ^ this.#mask) >>> 0 }
+    const { groupId, queue, offset, attempt, deadline } = receipt
+    return { groupId, queue, offset, attempt: (attempt ^ this.#mask) >>> 0, deadline }
   }
 }

@@ -38,12 +38,12 @@ import type {
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import { BALANCE_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
-import { isDeadLetterTopic, isRetryTopic } from '../machine/catalog/topics.ts'
+import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
-import { DROP_REASONS, type DropReason, type Selection, verdictOf } from '../delivery/verdict.ts'
+import { DROP_REASONS, type DropReason } from '../delivery/verdict.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
-import { attemptOf } from '../machine/consume/delivery-number.ts'
+import { readClaimed } from './read-claimed.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import { Watchers, type WatchersOptions } from './watchers.ts'
 import type { Matcher } from '../filter/matcher.ts'
@@ -445,43 +445,9 @@ export class Receivers {
     waiting.claiming = true
     try {
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
-      const { memory, filter, user = '' } = waiting.request
+      const { memory } = waiting.request
       if (memory !== undefined) await memory.reserve(bytesOf(chosen))
-      const messages: ReceivedMessage[] = []
-      const drops: Record<DropReason, Receipt[]> = { filtered: [], expired: [], unreadable: [] }
-      const { view, reader, matcher } = this.#options
-      const selection: Selection<'filtered'> = {
-        matches: (stored, pointer) =>
-          filter.readsMessage ? matcher.matches(filter, stored, pointer) : filter.matches(stored),
-        mismatch: 'filtered',
-      }
-      const now = this.#options.now()
-      const topic = view.topicById(waitList.topicId)?.name ?? ''
-      const deadLetter = isDeadLetterTopic(topic)
-      for (const message of claimed) {
-        const { queue, offset, deadline } = message
-        const pointer = pointerOf(chosen, message)
-        const stored = await reader.read(queue, offset, pointer)
-        if (filter.readsMessage && matcher.scheduler.isSpent) await matcher.scheduler.wait(user)
-        const receipt = { groupId: waitList.groupId, queue, offset, attempt: message.attempt, deadline }
-        const verdict = verdictOf(view, selection, queue, pointer, stored, now)
-        if (verdict !== 'deliver') drops[verdict].push(receipt)
-        else if (stored !== undefined) {
-          const queueId = view.queue(queue)?.queueId ?? 0
-          // A retried receive can return a delivery that has become uncounted.
-          const attempt = Math.max(1, attemptOf(message.attempt) - (message.uncounted ?? 0))
-          messages.push({
-            position: pointer?.position,
-            stored,
-            queueId,
-            offset,
-            attempt,
-            receipt,
-            topic,
-            deadLetter,
-          })
-        }
-      }
+      const { messages, drops } = await readClaimed(this.#options, waitList, waiting.request, claimed, chosen)
       for (const reason of DROP_REASONS)
         if (drops[reason].length > 0) this.#drop(reason, drops[reason]).catch(rethrowInvariant)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')

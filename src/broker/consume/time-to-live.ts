@@ -3,7 +3,7 @@
  * sets a user property. Pure.
  */
 import { MESSAGE_TYPE_DELAY } from '../machine/index.ts'
-import { readStoredHeader } from '../machine/queue/stored-message.ts'
+import { hasTimeToLiveBy, readStoredHeader } from '../machine/queue/stored-message.ts'
 import { MessageProperties } from '../filter/sql/message-properties.ts'
 
 /** The user property: whole milliseconds, counted from the store time or, for a delayed message, the due time. */
@@ -13,8 +13,8 @@ const properties = new MessageProperties([TIME_TO_LIVE_PROPERTY])
 
 /** The time at which a stored message expires, or 0 if it never does. */
 export function expiresAtOf(stored: Uint8Array): number {
-  const header = readStoredHeader(stored)
-  if (header?.hasTimeToLive !== true) return 0
+  const header = hasTimeToLiveBy(stored[3] ?? 0) ? readStoredHeader(stored) : undefined
+  if (header === undefined) return 0
   const ttlMs = Number(properties.read(stored)?.[0] ?? Number.NaN)
   if (Number.isNaN(ttlMs)) return 0
   const since = header.messageType === MESSAGE_TYPE_DELAY ? header.value : 0

@@ -2,7 +2,12 @@
 import { crc32 } from '../../base/crc32.ts'
 import { WireReader } from '../../base/encoding/wire.ts'
 import { WireWriter } from '../../base/encoding/wire-writer.ts'
-import { readStoredHeader, TYPED_HEADER_BYTES, writeStoredHeader } from '../machine/queue/stored-message.ts'
+import {
+  isClassicBy,
+  readStoredHeader,
+  TYPED_HEADER_BYTES,
+  writeStoredHeader,
+} from '../machine/queue/stored-message.ts'
 import { CLASSIC_PART_FIELD, classicPartOf, writeClassicPart } from './classic-part.ts'
 import { type Compression, compressionOf, decompressBody, type DecompressionBudget } from './compression.ts'
 
@@ -10,6 +15,7 @@ const BODY_FIELD = 4
 
 /** The algorithm of a classic message's body; `undefined` for a plain body and for a gRPC message. */
 export function classicCompressionOf(stored: Uint8Array): Compression | undefined {
+  if (!isClassicBy(stored[3] ?? 0)) return undefined
   return compressionOf(classicPartOf(stored)?.sysFlag ?? 0)
 }
 

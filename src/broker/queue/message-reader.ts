@@ -1,6 +1,8 @@
 /** Reads messages by queue and offset: the pointer from a page, the bytes from the log, from memory if possible. */
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { BufferLoan } from '../../base/memory/buffer-loan.ts'
+import { smallCopy } from '../../base/memory/small-bytes.ts'
 import { jobOwner, type Scheduler } from '../../base/scheduler.ts'
 import type { Pointer, QueueEntry, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -111,6 +113,22 @@ export class MessageReader {
   /** The stored message, if the log has it in memory. Use it immediately and do not keep it. */
   cachedNoCopy(pointer: Pick<Pointer, 'position' | 'size'>): Uint8Array | undefined {
     return this.#log.bytes.cachedNoCopy(pointer.position, pointer.size)
+  }
+
+  /** The stored messages, if all are in memory and above the floor: views under a loan, or else copies. */
+  allCached(pointers: readonly (Pointer | undefined)[], loan?: BufferLoan): Uint8Array[] | undefined {
+    const floor = this.#view.floors.position
+    const { bytes } = this.#log
+    const messages: Uint8Array[] = []
+    for (const pointer of pointers) {
+      if (pointer === undefined || pointer.position < floor) return undefined
+      const stored = bytes.cachedNoCopy(pointer.position, pointer.size)
+      if (stored === undefined) return undefined
+      messages.push(stored)
+    }
+    if (loan === undefined) return messages.map(smallCopy)
+    for (const stored of messages) loan.add(stored)
+    return messages
   }
 
   /** A copy of the stored message, from memory or from the disk. */

@@ -27,7 +27,8 @@ import type { ClientCommands } from './session/client-commands.ts'
 import type { ClientSessions } from './session/client-sessions.ts'
 import type { Cluster } from '../../routing/cluster.ts'
 import { clusterRoute } from './cluster-route.ts'
-import { ackRequests, subscriptions } from './codecs.ts'
+import { handlesRequest } from './receive/ack-codec.ts'
+import { subscriptions } from './codecs.ts'
 import { routeProducerCall } from './send/producer-routing.ts'
 import { SendBatcher } from './send/send-batcher.ts'
 import { DeliveryReports } from './receive/delivery-reports.ts'
@@ -147,9 +148,8 @@ export class Proxy {
       this.#notifyLeader(headOf(caller, 'clientSeen', this.#requestKeys.next()), NOTHING)
     })
     this.#handedOver = new DeliveryReports(context.clock, (handles) => {
-      const entries = handles.map((receiptHandle) => ({ receiptHandle }))
       const head = headOf(INTERNAL_CALLER, 'handedOver', this.#requestKeys.next())
-      this.#notifyLeader(head, ackRequests.encode({ entries }))
+      this.#notifyLeader(head, handlesRequest(handles))
     })
     this.#telemetry = new Telemetry({
       access: this.#access,

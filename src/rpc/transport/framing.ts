@@ -8,6 +8,7 @@
  * Messages and DATA frames begin and end independently of one another.
  */
 import { broken } from '../../base/assert.ts'
+import { putUint32 } from '../../base/bytes.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import { joinLast } from '../../base/memory/coalesce-chunks.ts'
 import { uint32At } from '../http2/protocol.ts'
@@ -18,6 +19,8 @@ import { GrpcCode, GrpcFailure } from '../service.ts'
 export const HEAD_BYTES = 5
 /** Items up to this size are copied together, larger ones are written as they are. */
 const COPY_BYTES_MAX = 32 * 1024
+/** Below this size, copying framed items together with their neighbors costs less than a write of their own. */
+const IN_PLACE_BYTES_MIN = 8 * 1024
 /** A message may retain a buffer of at most this multiple of its size. */
 const RETAINED_RATIO_MAX = 4
 /** Small items are gathered into chunks of about this size. */
@@ -48,6 +51,12 @@ export function prefixOf(message: Uint8Array): Uint8Array {
   return sharedPrefix
 }
 
+/** Writes the prefix of a message of `length` bytes. */
+export function putPrefix(into: Uint8Array, at: number, length: number): void {
+  into[at] = 0
+  putUint32(into, at + 1, length)
+}
+
 /** One message with its prefix, copied into one buffer. */
 export function framed(message: Uint8Array): Buffer {
   return joined([message])
@@ -59,7 +68,10 @@ export interface Chunk {
   readonly messages: number
 }
 
-/** Frames messages into chunks to write. Small messages are coalesced; large ones are not copied. */
+/**
+ * Frames messages into chunks to write. Small messages are coalesced. Large ones are not copied, nor are messages that
+ * already follow their prefixes in one buffer.
+ */
 export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
   let start = 0
   while (start < messages.length) {
@@ -69,7 +81,7 @@ export function* chunksOf(messages: readonly Uint8Array[]): Generator<Chunk> {
       yield { bytes: Buffer.from(prefixOf(single)), messages: 0 }
       yield { bytes: single, messages: 1 }
     } else {
-      yield { bytes: joined(messages.slice(start, end)), messages: end - start }
+      yield* coalesced(messages.slice(start, end))
     }
     start = end
   }
@@ -87,13 +99,40 @@ function groupEnd(messages: readonly Uint8Array[], start: number): number {
   return messages.length
 }
 
+/** A receive's framed messages lie between a status and a timestamp, so the search for them starts in the middle. */
+function coalesced(messages: readonly Uint8Array[]): Chunk[] {
+  const copied = (start: number, end: number): Chunk[] =>
+    start === end ? [] : [{ bytes: joined(messages.slice(start, end)), messages: end - start }]
+  let start = messages.length >> 1
+  let end = start
+  const { buffer, byteOffset } = messages[start] ?? broken('a group has a message')
+  const memory = new Uint8Array(buffer)
+  const isFramedAt = (at: number, message: Uint8Array): boolean =>
+    message.byteOffset === at + HEAD_BYTES &&
+    message.buffer === buffer &&
+    memory[at] === 0 &&
+    uint32At(memory, at + 1) === message.length
+  let runStart = byteOffset - HEAD_BYTES
+  let runEnd = runStart
+  for (let next = messages[end]; next !== undefined && isFramedAt(runEnd, next); next = messages[++end])
+    runEnd += HEAD_BYTES + next.length
+  for (; start > 0; start--) {
+    const previous = messages[start - 1] as Uint8Array
+    const at = runStart - HEAD_BYTES - previous.length
+    if (!isFramedAt(at, previous)) break
+    runStart = at
+  }
+  if (runEnd - runStart < IN_PLACE_BYTES_MIN) return copied(0, messages.length)
+  const run = { bytes: memory.subarray(runStart, runEnd), messages: end - start }
+  return [...copied(0, start), run, ...copied(end, messages.length)]
+}
+
 function joined(messages: readonly Uint8Array[]): Buffer {
   const bytes = messages.reduce((sum, message) => sum + HEAD_BYTES + message.length, 0)
   const chunk = Buffer.allocUnsafe(bytes)
   let at = 0
   for (const message of messages) {
-    chunk[at] = 0
-    chunk.writeUInt32BE(message.length, at + 1)
+    putPrefix(chunk, at, message.length)
     chunk.set(message, at + HEAD_BYTES)
     at += HEAD_BYTES + message.length
   }

@@ -16,42 +16,57 @@
  * The CRC detects accidents, not attacks. The group's permissions decide who may ack.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
-import { putUint32, putUint64, uint32At, uint64At } from '../../../base/bytes.ts'
-import { crc32 } from '../../../base/crc32.ts'
+import { getUint64, setUint64, utf8, utf8Text, viewOf } from '../../../base/bytes.ts'
+import { crc32Between } from '../../../base/crc32.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
-import { decodeBase64Url, encodeBase64Url } from '../codec/base64url.ts'
+import { putBase64Url, readBase64Url } from '../codec/base64url.ts'
 import type { Receipt } from '../commands.ts'
 
 const HANDLE_VERSION = 1
 const HANDLE_BYTES = 36
+export const HANDLE_TEXT_BYTES = 48
 const CRC_AT = 32
 const UINT64_HIGH_MAX = 0x1f_ffff
 
+// Scratch space, which every use overwrites completely.
+const bytes = new Uint8Array(HANDLE_BYTES)
+const fields = viewOf(bytes)
+
 /** Returns 48 characters of base64url, which are opaque to the client. */
 export function encodeReceiptHandle(receipt: Receipt): string {
-  const bytes = smallBytes(HANDLE_BYTES)
-  bytes[0] = HANDLE_VERSION
-  putUint32(bytes, 4, receipt.groupId)
-  putUint32(bytes, 8, receipt.queue)
-  putUint64(bytes, 12, receipt.offset)
-  putUint32(bytes, 20, receipt.attempt)
-  putUint64(bytes, 24, receipt.deadline)
-  putUint32(bytes, CRC_AT, crc32(bytes.subarray(0, CRC_AT)))
-  return encodeBase64Url(bytes)
+  const text = smallBytes(HANDLE_TEXT_BYTES)
+  putReceiptHandle(text, receipt, receipt.attempt)
+  return utf8Text(text)
+}
+
+/** Writes a handle at the start of `text`, with `deliveryNumber` in place of the receipt's. */
+export function putReceiptHandle(text: Uint8Array, receipt: Receipt, deliveryNumber: number): void {
+  fields.setUint32(0, HANDLE_VERSION << 24)
+  fields.setUint32(4, receipt.groupId)
+  fields.setUint32(8, receipt.queue)
+  setUint64(fields, 12, receipt.offset)
+  fields.setUint32(20, deliveryNumber)
+  setUint64(fields, 24, receipt.deadline)
+  fields.setUint32(CRC_AT, crc32Between(bytes, 0, CRC_AT))
+  putBase64Url(text, bytes)
 }
 
 /** Returns `undefined` for any text that `encodeReceiptHandle` did not produce. */
 export function parseReceiptHandle(text: string): Receipt | undefined {
-  const bytes = decodeBase64Url(text, HANDLE_BYTES)
-  if (bytes === undefined) return undefined
-  if (uint32At(bytes, 0) !== HANDLE_VERSION << 24) return undefined
-  if (uint32At(bytes, CRC_AT) !== crc32(bytes.subarray(0, CRC_AT))) return undefined
-  if (uint32At(bytes, 12) > UINT64_HIGH_MAX || uint32At(bytes, 24) > UINT64_HIGH_MAX) return undefined
+  return text.length === HANDLE_TEXT_BYTES ? receiptHandleAt(utf8(text), 0) : undefined
+}
+
+/** As `parseReceiptHandle`, for the `HANDLE_TEXT_BYTES` bytes at `start`. */
+export function receiptHandleAt(text: Uint8Array, start: number): Receipt | undefined {
+  if (!readBase64Url(bytes, text, start)) return undefined
+  if (fields.getUint32(0) !== HANDLE_VERSION << 24) return undefined
+  if (fields.getUint32(CRC_AT) !== crc32Between(bytes, 0, CRC_AT)) return undefined
+  if (fields.getUint32(12) > UINT64_HIGH_MAX || fields.getUint32(24) > UINT64_HIGH_MAX) return undefined
   return {
-    groupId: uint32At(bytes, 4),
-    queue: uint32At(bytes, 8),
-    offset: uint64At(bytes, 12) as QueueOffset,
-    attempt: uint32At(bytes, 20),
-    deadline: uint64At(bytes, 24) as Millis,
+    groupId: fields.getUint32(4),
+    queue: fields.getUint32(8),
+    offset: getUint64(fields, 12) as QueueOffset,
+    attempt: fields.getUint32(20),
+    deadline: getUint64(fields, 24) as Millis,
   }
 }

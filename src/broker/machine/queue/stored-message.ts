@@ -157,6 +157,11 @@ export function readStoredHeader(bytes: Uint8Array, at = 0): StoredHeader | unde
   }
 }
 
+/** `StoredHeader.hasTimeToLive`, from byte 3 of the header. */
+export function hasTimeToLiveBy(flags: number): boolean {
+  return (flags & FLAG_TIME_TO_LIVE) !== 0
+}
+
 /** `StoredHeader.isClassic`, from byte 3 of the header. */
 export function isClassicBy(flags: number): boolean {
   return (flags & FLAG_CLASSIC) !== 0

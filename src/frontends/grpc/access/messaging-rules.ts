@@ -9,7 +9,6 @@ import type { MessageQueue, Resource, Settings } from '../../../rpc/generated/ap
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { MessageCodec } from '../../../rpc/protos.ts'
 import {
-  ackRequests,
   assignmentRequests,
   changeRequests,
   endTransactionRequests,
@@ -26,6 +25,7 @@ import {
   terminationRequests,
   updateOffsetRequests,
 } from '../codecs.ts'
+import { readAckRequest } from '../receive/ack-codec.ts'
 import { ackRefusal } from '../receive/ack-message.ts'
 import { changeRefusal } from '../receive/change-invisible.ts'
 import { sendTopicOf } from '../send/send-outline.ts'
@@ -53,7 +53,11 @@ export function messagingRules(): AccessRules {
     EndTransaction: rule(endTransactionRequests, publishes),
     QueryAssignment: rule(assignmentRequests, consumes),
     ReceiveMessage: rule(receiveRequests, consumesQueue),
-    AckMessage: rule(ackRequests, consumes, ackRefusal),
+    AckMessage: rule(
+      { decode: readAckRequest },
+      ({ topic, group }) => consumes({ topic: { name: topic }, group: { name: group } }),
+      ackRefusal,
+    ),
     ChangeInvisibleDuration: rule(changeRequests, consumes, changeRefusal),
     ForwardMessageToDeadLetterQueue: rule(forwardRequests, consumes),
     SyncLiteSubscription: rule(syncLiteRequests, consumes),
@@ -78,7 +82,7 @@ export function messagingRules(): AccessRules {
 
 /** `reply` is for responses that echo the request. All others, including TelemetryCommand, need only status field 1. */
 function rule<Request extends object>(
-  requests: MessageCodec<Request>,
+  requests: Pick<MessageCodec<Request>, 'decode'>,
   needs: (request: Request) => readonly Permission[],
   reply?: (request: Uint8Array, status: ClientStatus) => Uint8Array,
 ): AccessRule {

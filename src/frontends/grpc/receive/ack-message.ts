@@ -1,9 +1,9 @@
 /** AckMessage at the leader. Each entry has its own status, and a repeated acknowledgement succeeds. */
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import type { Receipt } from '../../../broker/api/state.ts'
-import { readHandle } from './issued-handle.ts'
+import { ackResponse, readAckRequest } from './ack-codec.ts'
+import { readHandleAt } from './issued-handle.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import type { AckMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { ackRequests, ackResponses, readable } from '../codecs.ts'
 import { invalidHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
@@ -17,41 +17,30 @@ const INVALID = invalidHandle('expired')
 /** Returns one status per entry, in order. Throws `Refusal` for an invalid request. */
 export const ackMessage: LeaderPart = async (context, head, request) => {
   const { operations, view } = context
-  const decoded = ackRequests.decode(request)
-  const topic = checkTopic(decoded.topic?.name)
-  const group = checkGroup(decoded.group?.name)
-  if (decoded.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
+  const outline = readAckRequest(request)
+  const topic = checkTopic(outline.topic)
+  const group = checkGroup(outline.group)
+  if (outline.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
   const groupId = view.group(group)?.id
-  const receipts = decoded.entries.map(({ receiptHandle }): Receipt | undefined => {
-    const receipt = readHandle(context, receiptHandle)
+  const receipts = outline.entries.map(({ handleStart, handleEnd }): Receipt | undefined => {
+    const receipt = readHandleAt(context, request, handleStart, handleEnd)
     if (receipt === undefined || receipt.groupId !== groupId) return undefined
     return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
   })
   const { requestKey, clientId } = head
   const valid = await operations.ack({ requestKey, clientId, receipts })
-  const statuses = decoded.entries.map((_, i) => (valid[i] === true ? OK : INVALID))
-  return [ackReply(decoded, statuses, commonStatus(statuses))]
+  const statuses = receipts.map((_, i) => (valid[i] === true ? OK : INVALID))
+  return [ackResponse(outline, statuses, commonStatus(statuses))]
 }
 
 /** Refuses a whole request. Every entry repeats the status, because clients check entries before the overall status. */
 export function ackRefusal(request: Uint8Array, status: ClientStatus): Uint8Array {
   const decoded = readable(ackRequests, request)
   if (decoded === undefined) return statusReply(status)
-  const statuses = decoded.entries.map(() => status)
-  return ackReply(decoded, statuses, status)
-}
-
-function ackReply(
-  { entries }: AckMessageRequest,
-  statuses: readonly ClientStatus[],
-  status: ClientStatus,
-): Uint8Array {
-  return ackResponses.encode({
+  const entries = decoded.entries.map(({ messageId, receiptHandle }) => ({
+    messageId,
+    receiptHandle,
     status,
-    entries: entries.map(({ messageId, receiptHandle }, i) => ({
-      messageId,
-      receiptHandle,
-      status: statuses[i] ?? null,
-    })),
-  })
+  }))
+  return ackResponses.encode({ status, entries })
 }

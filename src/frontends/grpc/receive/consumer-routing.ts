@@ -13,6 +13,7 @@ import type { MessageQueue } from '../../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction } from '../../../rpc/generated/apache-enums.ts'
 import * as codecs from '../codecs.ts'
 import { commonStatus, statusOf } from '../status.ts'
+import { readAckRequest } from './ack-codec.ts'
 import { ackRefusal } from './ack-message.ts'
 
 type Call = RoutedCall<GroupCallHead>
@@ -39,9 +40,14 @@ export function routeConsumerCall(cluster: ClusterConsumers, call: Call): Promis
 }
 
 async function ack(cluster: ClusterConsumers, call: Call): Promise<Items> {
+  const outline = readAckRequest(call.request)
+  const handles = outline.entries.map(({ handleStart, handleEnd }) =>
+    outline.bytes.toString(undefined, handleStart, handleEnd),
+  )
+  const issuer = cluster.issuerOf(handles[0] ?? '')
+  if (handles.every((handle) => cluster.issuerOf(handle) === issuer)) return at(cluster, issuer, call)
   const decoded = codecs.ackRequests.decode(call.request)
   const parts = cluster.byIssuer(decoded.entries)
-  if (parts.size < 2) return atIssuer(cluster, call, decoded.entries[0] ?? { receiptHandle: '' })
   const replies = await Promise.all(
     [...parts].map(async ([group, entries]) => {
       const request = codecs.ackRequests.encode({ ...decoded, entries })

@@ -2,17 +2,17 @@
 import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../broker/api/delivery.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../../base/limits.ts'
+import { BufferLoan } from '../../../base/memory/buffer-loan.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import { issueHandle } from './issued-handle.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { ReceiveMessageRequest } from '../../../rpc/generated/apache-service.ts'
 import { receiveRequests } from '../codecs.ts'
-import { deliverMessage } from './deliver-message.ts'
+import { deliveryItems } from './delivery-items.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import { filterOf } from './filter-expression.ts'
 import { requireGroup } from '../access/confinement.ts'
-import type { LeaderContext, LeaderPart } from '../leader-context.ts'
+import type { LeaderPart } from '../leader-context.ts'
 import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
 import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
@@ -31,7 +31,19 @@ export type ReceiveParameters = Pick<
 >
 
 /** Releases any messages that were claimed after the caller stopped waiting. */
-export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
+export const receiveMessage: LeaderPart = async (...call) => {
+  const loan = new BufferLoan()
+  try {
+    return await receiveItems(loan, ...call)
+  } finally {
+    loan.end()
+  }
+}
+
+async function receiveItems(
+  loan: BufferLoan,
+  ...[context, head, request, signal]: Parameters<LeaderPart>
+): Promise<readonly Uint8Array[]> {
   const { operations, clock } = context
   const parameters = receiveParametersOf(receiveRequests.decode(request))
   if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
@@ -45,6 +57,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
       pollUntilMono: clock.mono() + head.remainingMs,
       signal,
       memory,
+      loan,
       ...parameters,
     })
   } finally {
@@ -62,7 +75,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
     return emptyItems(clock.wall())
   }
   if (messages.length === 0) return emptyItems(clock.wall())
-  return [OK_ITEM, ...messages.map((message) => itemOf(message, context)), ...end(clock.wall())]
+  return [OK_ITEM, ...deliveryItems(context, messages), ...end(clock.wall())]
 }
 
 /** Throws `Refusal` for an invalid request. */
@@ -112,16 +125,4 @@ export function statusItems(status: ClientStatus, nowMs: number): readonly Uint8
 
 function end(nowMs: number): readonly Uint8Array[] {
   return [deliveryTimestampItem(nowMs)]
-}
-
-function itemOf(message: ReceivedMessage, context: LeaderContext): Uint8Array {
-  return deliverMessage({
-    stored: message.stored,
-    queueId: message.queueId,
-    offset: message.offset,
-    attempt: message.attempt,
-    receiptHandle: issueHandle(context, message.receipt),
-    storeHost: context.storeHost,
-    deadLetterTopic: message.deadLetter ? message.topic : null,
-  })
 }

@@ -6,9 +6,9 @@ import { checkGroup } from '../../../base/text/request-rules.ts'
 import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
 import { claimKeyOf } from '../../../broker/api/delivery.ts'
 import type { MachineView, Receipt } from '../../../broker/api/state.ts'
-import { readHandle } from '../receive/issued-handle.ts'
-import type { AckMessageRequest } from '../../../rpc/generated/apache-service.ts'
-import { ackRequests, heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
+import { type AckOutline, readAckRequest } from '../receive/ack-codec.ts'
+import { readHandleAt } from '../receive/issued-handle.ts'
+import { heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'
 import type { LeaderContext, LeaderPart } from '../leader-context.ts'
 import { OK_REPLY } from '../status-reply.ts'
@@ -42,9 +42,9 @@ export const clientSeen: LeaderPart = () => Promise.resolve([])
  */
 export const release: LeaderPart = async (context, { requestKey }, request) => {
   const { operations, view } = context
-  const { entries, group } = ackRequests.decode(request)
+  const outline = readAckRequest(request)
   const receipts =
-    entries.length > 0 ? receiptsOf(context, entries) : heldUnder(view, requestKey, group?.name ?? '')
+    outline.entries.length > 0 ? receiptsOf(context, outline) : heldUnder(view, requestKey, outline.group)
   // Called without receipts too: only a leader that has applied all earlier entries knows that there are none.
   await operations.release(receipts)
   return []
@@ -52,13 +52,13 @@ export const release: LeaderPart = async (context, { requestKey }, request) => {
 
 /** `request` is an `AckMessageRequest` whose handles reached their clients. */
 export const handedOver: LeaderPart = async (context, _head, request) => {
-  await context.operations.handedOver(receiptsOf(context, ackRequests.decode(request).entries))
+  await context.operations.handedOver(receiptsOf(context, readAckRequest(request)))
   return []
 }
 
-function receiptsOf(context: LeaderContext, entries: AckMessageRequest['entries']): Receipt[] {
+function receiptsOf(context: LeaderContext, { bytes, entries }: AckOutline): Receipt[] {
   return entries
-    .map(({ receiptHandle }) => readHandle(context, receiptHandle))
+    .map(({ handleStart, handleEnd }) => readHandleAt(context, bytes, handleStart, handleEnd))
     .filter((receipt): receipt is Receipt => receipt !== undefined)
 }
 
