@@ -100,3 +100,36 @@ test('small items are written together and large ones as they are', () => {
   ])
   expect(chunks[2]?.bytes).toBe(large)
 })
+
+/** Views of one buffer, in which each message follows its prefix. */
+function framedInPlace(sizes: readonly number[]): Buffer[] {
+  return new MessageReader(LIMIT).push(Buffer.concat(sizes.map((size, i) => framed(Buffer.alloc(size, i)))))
+}
+
+test('messages that already follow their prefixes are written without a copy', () => {
+  const items = framedInPlace([4_000, 4_000, 4_000])
+  const chunks = [...chunksOf([Buffer.from('status'), ...items, Buffer.from('time')])]
+  expect(chunks.map(({ messages }) => messages)).toEqual([1, 3, 1])
+  expect(chunks[1]?.bytes.buffer).toBe(items[0]?.buffer)
+})
+
+test('framed messages that were dropped, shortened or replaced are written as they are now', () => {
+  const changes = fc.constantFrom('none', 'none', 'none', 'drop', 'shorten', 'replace')
+  fc.assert(
+    fc.property(fc.array(fc.tuple(fc.constantFrom(1, 5_000, 20_000, 40_000), changes)), (plan) => {
+      const sizes = plan.map(([size]) => size)
+      const others = framedInPlace(sizes)
+      const items = framedInPlace(sizes).flatMap((item, i) => {
+        const change = plan[i]?.[1]
+        if (change === 'drop') return []
+        if (change === 'replace') return [others[i]?.fill(0xff) ?? item]
+        return [change === 'shorten' ? item.subarray(0, -1) : item]
+      })
+      const chunks = [...chunksOf(items)]
+      expect(Buffer.concat(chunks.map(({ bytes }) => bytes)).compare(Buffer.concat(items.map(framed)))).toBe(
+        0,
+      )
+      expect(chunks.reduce((count, { messages }) => count + messages, 0)).toBe(items.length)
+    }),
+  )
+})
