@@ -2,6 +2,7 @@
 import { wouldCreateGroup } from '../../../broker/api/catalog.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../../../broker/api/delivery.ts'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, RECEIVE_MESSAGES_MAX, RENEW_MS } from '../../../base/limits.ts'
+import { BufferLoan } from '../../../base/memory/buffer-loan.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
@@ -31,7 +32,19 @@ export type ReceiveParameters = Pick<
 >
 
 /** Releases any messages that were claimed after the caller stopped waiting. */
-export const receiveMessage: LeaderPart = async (context, head, request, signal) => {
+export const receiveMessage: LeaderPart = async (...call) => {
+  const loan = new BufferLoan()
+  try {
+    return await receiveItems(loan, ...call)
+  } finally {
+    loan.end()
+  }
+}
+
+async function receiveItems(
+  loan: BufferLoan,
+  ...[context, head, request, signal]: Parameters<LeaderPart>
+): Promise<readonly Uint8Array[]> {
   const { operations, clock } = context
   const parameters = receiveParametersOf(receiveRequests.decode(request))
   if (wouldCreateGroup(context.view, head, parameters.group)) await requireGroup(context, parameters.group)
@@ -45,6 +58,7 @@ export const receiveMessage: LeaderPart = async (context, head, request, signal)
       pollUntilMono: clock.mono() + head.remainingMs,
       signal,
       memory,
+      loan,
       ...parameters,
     })
   } finally {
