@@ -199,7 +199,7 @@ export class Proxy {
 
   /** Releases, in the background, claims of this broker group that a receive could not pass to its client. */
   release(head: CallHead, handles: readonly string[]): void {
-    const request = ackRequests.encode({ entries: handles.map((receiptHandle) => ({ receiptHandle })) })
+    const request = handlesRequest(handles)
     const requestKey = this.#requestKeys.next()
     this.#notifyLeader({ ...head, method: 'release', requestKey }, request, this.#options.context.brokerName)
   }
