@@ -14,6 +14,7 @@ import { filterOf } from './filter-expression.ts'
 import { requireGroup } from '../access/confinement.ts'
 import type { LeaderPart } from '../leader-context.ts'
 import { hasCompressedBody, withPlainBodies } from './plain-bodies.ts'
+import { referenceItems } from './referenced-reply.ts'
 import { refuse } from '../refusal.ts'
 import { OK, type ClientStatus } from '../status.ts'
 import { deliveryTimestampItem, statusReply } from '../status-reply.ts'
@@ -64,6 +65,8 @@ async function receiveItems(
     // The transport charges the reply to the budget in the same turn of the event loop.
     memory?.release()
   }
+  const referenced = referenceItems(context, head, { group: parameters.group, claims: messages })
+  if (referenced !== undefined && !signal.aborted) return [...referenced, ...end(clock.wall())]
   if (hasCompressedBody(messages)) {
     const fitting = await withPlainBodies(messages)
     const surplus = messages.slice(fitting.length).map(({ receipt }) => receipt)
