@@ -17,7 +17,17 @@ export class FrameReader {
 
   /** Takes the next bytes of the connection and hands on every frame that is now whole. */
   push(chunk: Buffer): void {
-    const bytes = this.rest === null ? chunk : Buffer.concat([this.rest, chunk])
+    if (this.rest === null) return this.cut(chunk)
+    // Only the frame that the previous chunk began is copied.
+    const missing =
+      this.rest.length < HEAD_BYTES
+        ? chunk.length
+        : HEAD_BYTES + this.rest.readUIntBE(0, 3) - this.rest.length
+    this.cut(Buffer.concat([this.rest, chunk.subarray(0, missing)]))
+    if (missing < chunk.length) this.cut(chunk.subarray(missing))
+  }
+
+  private cut(bytes: Buffer): void {
     let at = 0
     while (bytes.length - at >= HEAD_BYTES) {
       const start = at + HEAD_BYTES

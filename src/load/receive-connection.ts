@@ -1,20 +1,22 @@
 /**
- * A connection whose receivers take messages, acknowledge each response in one call, and ask again. Of a delivery it reads
+ * A connection whose receivers take messages, acknowledge them, and ask again. Of a delivery it reads
  * only the message id and the receipt handle.
  */
 import { WireError, WireReader } from '../base/encoding/wire.ts'
+import { WireWriter } from '../base/encoding/wire-writer.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import {
   END_STREAM,
   field,
   Frame,
-  frame,
   FRAME_BYTES_MAX,
+  FRAME_HEAD_BYTES,
   GRPC_HEAD_BYTES,
   grpcFrame,
   headersFrame,
   numberField,
   resourceField,
+  STREAM_AT,
   type Target,
 } from './frames.ts'
 import { RawConnection } from './raw-connection.ts'
@@ -35,6 +37,8 @@ export interface Subscription {
   readonly messagesMax: number
   readonly pollSeconds: number
   readonly invisibleSeconds: number
+  /** One call acknowledges one message, as in the official clients, instead of a whole response. */
+  readonly isAckedSingly?: boolean
 }
 
 export interface ReceiveOwner {
@@ -51,7 +55,7 @@ export interface ReceiveOwner {
 /** The requests of one receiver. */
 interface Receiver {
   readonly request: Buffer
-  /** The group and the topic of an `AckMessageRequest`. */
+  /** The gRPC prefix, the group and the topic of an `AckMessageRequest`. */
   readonly ackStart: Buffer
 }
 
@@ -66,6 +70,12 @@ export class ReceiveConnection extends RawConnection {
   readonly #idle: Receiver[]
   readonly #receives = new Map<number, { readonly receiver: Receiver; readonly parts: Buffer[] }>()
   readonly #acks = new Map<number, Ack>()
+  readonly #subscription: Subscription
+  /** The next acknowledgment as a gRPC message, and the number of its entries. */
+  readonly #ack: WireWriter = new WireWriter()
+  #ackEntries = 0
+  /** Reused to join the frames of a response. */
+  readonly #response: WireWriter = new WireWriter()
   #headers: { readonly receive: Buffer; readonly ack: Buffer }
   #askedAt = 0
 
@@ -73,6 +83,7 @@ export class ReceiveConnection extends RawConnection {
   constructor(target: Target, subscription: Subscription, topics: readonly string[], owner: ReceiveOwner) {
     super(target)
     this.#owner = owner
+    this.#subscription = subscription
     this.#silenceMsMax = subscription.pollSeconds * 1000 + SILENCE_MARGIN_MS
     this.#idle = topics.map((topic) => receiverOf(subscription, topic))
     this.#headers = headersOf(target)
@@ -86,7 +97,10 @@ export class ReceiveConnection extends RawConnection {
   /** Starts a receive for each idle receiver that the owner admits. */
   poll(now: number): void {
     if (!this.ready || now < this.pausedUntil) return
+    const { isAckedSingly, messagesMax } = this.#subscription
     for (let receiver = this.#idle.at(-1); receiver !== undefined; receiver = this.#idle.at(-1)) {
+      // A message occupies its receiver's place until its single acknowledgment ends, which bounds the open streams.
+      if (isAckedSingly === true && this.#acks.size > (this.#idle.length - 1) * messagesMax) return
       if (!this.#owner.admit(now)) return
       this.#idle.pop()
       this.#askedAt = now
@@ -109,7 +123,9 @@ export class ReceiveConnection extends RawConnection {
     const receive = this.#receives.get(stream)
     if (receive !== undefined) {
       this.#receives.delete(stream)
-      this.#take(Buffer.concat(receive.parts), receive.receiver)
+      this.#response.clear()
+      for (const part of receive.parts) this.#response.raw(part)
+      this.#take(bufferOf(this.#response), receive.receiver)
       this.#idle.push(receive.receiver)
     }
     const ack = this.#acks.get(stream)
@@ -141,15 +157,21 @@ export class ReceiveConnection extends RawConnection {
   #call(headers: Buffer, request: Buffer): number {
     const stream = this.begin(headers)
     for (let at = 0; at < request.length; at += FRAME_BYTES_MAX) {
-      const part = request.subarray(at, at + FRAME_BYTES_MAX)
-      this.put(frame(Frame.data, at + part.length === request.length ? END_STREAM : 0, part), stream)
+      const end = Math.min(request.length, at + FRAME_BYTES_MAX)
+      this.reserve(FRAME_HEAD_BYTES + end - at)
+      const { out, outUsed } = this
+      out.writeUIntBE(end - at, outUsed, 3)
+      out[outUsed + 3] = Frame.data
+      out[outUsed + 4] = end === request.length ? END_STREAM : 0
+      out.writeUInt32BE(stream, outUsed + STREAM_AT)
+      this.outUsed += FRAME_HEAD_BYTES + request.copy(out, outUsed + FRAME_HEAD_BYTES, at, end)
     }
     return stream
   }
 
   /** Reports the messages of a whole response, and acknowledges them. */
   #take(response: Buffer, { ackStart }: Receiver): void {
-    const entries: Buffer[] = []
+    let messages = 0
     let status = NO_STATUS
     try {
       for (let at = 0; at + GRPC_HEAD_BYTES < response.length; ) {
@@ -158,7 +180,11 @@ export class ReceiveConnection extends RawConnection {
         if (end > response.length) break
         const reader = new WireReader(response, start, end)
         if (reader.next() && reader.field === STATUS) status = statusAt(response, at, end)
-        else if (reader.field === MESSAGE) entries.push(this.#ackEntry(response, reader))
+        else if (reader.field === MESSAGE) {
+          this.#addEntry(response, reader, ackStart)
+          messages += 1
+          if (this.#subscription.isAckedSingly === true) this.#sendAck()
+        }
         at = end
       }
     } catch (error) {
@@ -166,28 +192,45 @@ export class ReceiveConnection extends RawConnection {
       status = { code: 0, message: `a delivery is malformed: ${error.message}` }
     }
     if (status.code !== Code.OK && status.code !== Code.MESSAGE_NOT_FOUND) this.#owner.failed(status, this)
-    this.#owner.receiveEnded(entries.length)
-    if (entries.length === 0) return
-    const stream = this.#call(this.#headers.ack, grpcFrame(Buffer.concat([ackStart, ...entries])))
-    this.#acks.set(stream, { messages: entries.length, failure: NO_STATUS })
+    this.#owner.receiveEnded(messages)
+    if (this.#ackEntries > 0) this.#sendAck()
   }
 
-  /** `reader` stands on a message. Reports it, and returns its `AckMessageEntry`. */
-  #ackEntry(bytes: Buffer, reader: WireReader): Buffer {
+  #sendAck(): void {
+    const request = bufferOf(this.#ack)
+    request.writeUInt32BE(request.length - GRPC_HEAD_BYTES, 1)
+    this.#acks.set(this.#call(this.#headers.ack, request), { messages: this.#ackEntries, failure: NO_STATUS })
+    this.#ackEntries = 0
+  }
+
+  /** Reports the message on which `reader` stands, and adds it to the next acknowledgment. */
+  #addEntry(bytes: Buffer, reader: WireReader, ackStart: Buffer): void {
     reader.reset(reader.valueStart, reader.valueEnd)
     do if (!reader.next()) throw new WireError('it has no system properties')
     while (reader.field !== SYSTEM_PROPERTIES)
     reader.reset(reader.valueStart, reader.valueEnd)
-    let entry: Buffer | undefined
+    let handleStart = 0
+    let handleEnd = 0
     while (reader.next()) {
       const { field: number, valueStart, valueEnd } = reader
       if (number === MESSAGE_ID)
         this.#owner.received(bytes.toString('latin1', valueStart, valueEnd), this.heardAt)
-      else if (number === RECEIPT_HANDLE) entry = field(3, field(2, bytes.subarray(valueStart, valueEnd)))
+      else if (number === RECEIPT_HANDLE) {
+        handleStart = valueStart
+        handleEnd = valueEnd
+      }
     }
-    if (entry === undefined) throw new WireError('it has no receipt handle')
-    return entry
+    if (handleEnd === 0) throw new WireError('it has no receipt handle')
+    if (this.#ackEntries++ === 0) this.#ack.clear().raw(ackStart)
+    const entry = this.#ack.open(3)
+    this.#ack.bytes(2, bytes, handleStart, handleEnd).close(entry)
   }
+}
+
+/** A view that is valid until the next write. */
+function bufferOf(writer: WireWriter): Buffer {
+  const { buffer, byteOffset, length } = writer.view()
+  return Buffer.from(buffer, byteOffset, length)
 }
 
 function headersOf(target: Target): { readonly receive: Buffer; readonly ack: Buffer } {
@@ -208,6 +251,6 @@ function receiverOf(
   ])
   return {
     request: grpcFrame(request),
-    ackStart: Buffer.concat([resourceField(1, group), resourceField(2, topic)]),
+    ackStart: grpcFrame(Buffer.concat([resourceField(1, group), resourceField(2, topic)])),
   }
 }

@@ -74,6 +74,37 @@ test('a refused send is repeated with the same ids, and busy is counted apart fr
   expect(new Set(server.calls.flatMap(({ ids }) => ids)).size).toBe(3)
 })
 
+test.each([
+  [false, [['handle-0', 'handle-1', 'handle-2']]],
+  [true, [['handle-0'], ['handle-1'], ['handle-2']]],
+])('with isAckedSingly %s, a response is acknowledged as %j', async (isAckedSingly, expected) => {
+  const ok = grpcFrame(field(1, numberField(1, Code.OK)))
+  const deliveries = [0, 1, 2].map((n) =>
+    grpcFrame(field(2, field(3, field(12, Buffer.from(`handle-${n}`))), field(4, Buffer.alloc(50_000)))),
+  )
+  const acks: string[][] = []
+  const server = createServer().on('stream', (stream, headers) => {
+    stream.on('error', () => {}).respond({ ':status': 200 })
+    stream.on('data', (request: Buffer) => {
+      if (headers[':path']?.endsWith('AckMessage') === true) {
+        acks.push(request.toString('latin1', 5, 5 + request.readUInt32BE(1)).match(/handle-\d/g) ?? [])
+        stream.end(ok)
+      } else if (deliveries.length > 0) stream.end(Buffer.concat([ok, ...deliveries.splice(0)]))
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const subscription = { group: 'g', messagesMax: 3, pollSeconds: 20, invisibleSeconds: 60, isAckedSingly }
+  const load = new Load({
+    targets: [{ address: `127.0.0.1:${(server.address() as AddressInfo).port}` }],
+    topics: ['t'],
+    backoffMs: 1,
+    consume: { ...subscription, connections: 1, receivers: 1, rate: 0 },
+  })
+  onTestFinished(() => load.stop().then(() => void server.close()))
+  await expect.poll(() => load.tally.consumed, WAIT).toBe(3)
+  expect(acks).toEqual(expected)
+})
+
 test('a send is given up after its last attempt', async () => {
   const server = await serve(() => Code.BAD_REQUEST)
   const { tally } = await produce([server], { attemptsMax: 2 })
