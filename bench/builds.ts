@@ -3,15 +3,22 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { setSecurity } from '../harness/clients/security.ts'
 import { Group, type GroupOptions } from '../harness/group.ts'
 import { loopbackPlaces } from '../harness/member.ts'
 import { serverPorts } from '../harness/ports.ts'
 import { programOf, projectFolder } from '../harness/processes.ts'
 import type * as allocator from '../src/config/allocator.ts'
+import type { ClientSecurity } from '../src/rpc/client-security.ts'
 import type { BenchOptions } from './options.ts'
 
 /** Starts three members of the build in `root`. With `isClassic`, the client ports also serve the Remoting protocol. */
-export async function startBuild(root: string, options: GroupOptions, isClassic = false): Promise<Group> {
+export async function startBuild(
+  root: string,
+  options: GroupOptions,
+  isClassic = false,
+  security?: ClientSecurity,
+): Promise<Group> {
   const prefix = ['env', ...(await allocatorSettings(root))]
   const ports = await serverPorts(3)
   const places = (await loopbackPlaces(3)).map((place, n) => ({
@@ -19,6 +26,7 @@ export async function startBuild(root: string, options: GroupOptions, isClassic 
     prefix,
     endpoint: `127.0.0.1:${ports[n]}`,
   }))
+  if (security !== undefined) for (const { endpoint } of places) setSecurity(endpoint, security)
   return Group.start({
     places,
     program: programOf(root),

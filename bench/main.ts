@@ -4,13 +4,21 @@ import { exitOnSignals } from '../harness/processes.ts'
 const BENCHES: readonly (readonly [name: string, what: string])[] = [
   [
     'compare',
-    'beside NATS and Apache RocketMQ (--peers nats,apache --nats FILE --jars DIR --out FILE --rounds 3)',
+    'sends beside NATS and Apache RocketMQ (--peers nats,apache --nats FILE --jars DIR --out FILE --rounds 3)',
+  ],
+  [
+    'compare --job',
+    'sends with consumers beside NATS and Kafka (--peers nats,kafka|none --rows flow,fan-out,latency,backlog,clients --nats FILE --kafka-jars DIR --push-jars DIR --kafka-warm 75 --java-warm 20 --backlog 60000 --out FILE)',
+  ],
+  [
+    'spread',
+    "the leader's CPU and bytes per delivery with consumers on all members (--baseline DIR [--commit REF] --rows flow,backlog --out FILE)",
   ],
   ['chart', 'the chart and the table of docs/benchmarks.md, from docs/images/peers.json'],
   ['counts', 'calls, allocations and system calls per message against the record (--write --files N)'],
   [
     'floor',
-    'sends beside the least that Node can do (--nats FILE --baseline DIR [--commit REF] --rows single,sync,batch --warm 10 --seconds 2 --rounds 3)',
+    'sends and deliveries beside the least that Node can do (--nats FILE --baseline DIR [--commit REF] --rows single,sync,batch,flow,fan-out,backlog --out FILE --warm 10 --seconds 2 --rounds 3)',
   ],
   [
     'cost',

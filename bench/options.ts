@@ -28,6 +28,8 @@ export interface BenchOptions {
   readonly profile: string
   /** The `nats-server` executable. Empty if not given. */
   readonly nats: string
+  /** The file in which to enter the figures. Empty if not given. */
+  readonly out: string
 }
 
 /**
@@ -51,6 +53,7 @@ export async function withOptions(
       rows: { type: 'string' },
       profile: { type: 'string', default: '' },
       nats: { type: 'string', default: '' },
+      out: { type: 'string', default: '' },
       through: { type: 'string', default: 'leader' },
     },
   })
@@ -67,6 +70,7 @@ export async function withOptions(
     rows: values.rows?.split(','),
     profile: values.profile,
     nats: values.nats,
+    out: values.out,
     through: values.through === 'all' ? 'all' : 'leader',
   })
   if (values.folder === undefined) rmSync(folder, { recursive: true, force: true })

@@ -25,6 +25,7 @@ interface StreamInfo {
 
 export interface NatsServers {
   readonly name: string
+  readonly folder: string
   readonly ports: readonly number[]
   /** Empty without MQTT. */
   readonly mqttAddresses: readonly string[]
@@ -34,28 +35,34 @@ export interface NatsServers {
 
 export async function startNats(program: string, folder: string): Promise<System> {
   const servers = await startNatsServers(program, folder, false)
-  const { name, ports, pids } = servers
-  const [first = 0] = ports
-  const stream = { name: TOPIC, subjects: [TOPIC], num_replicas: NODES, storage: 'file' }
-  await eventually(() => request(first, `$JS.API.STREAM.CREATE.${TOPIC}`, JSON.stringify(stream)))
-  const leaderPort = async (): Promise<number> => {
-    const { leader = '', replicas = [] } =
-      (await request(first, `$JS.API.STREAM.INFO.${TOPIC}`, '')).cluster ?? {}
-    const port = ports.find((_, node) => leader === `n${node}`)
-    if (port !== undefined && replicas.filter(({ current }) => current).length === NODES - 1) return port
-    throw new Error(`the stream has no leader with current replicas: see the logs in ${folder}`)
-  }
+  const { name, pids } = servers
+  await createStream(servers, TOPIC)
   return {
     name,
     setup: '3 nodes, fsync',
     nodes: () => pids.map((pid) => [pid]),
     async send(batch, { seconds, warm, isSynchronous }) {
       const shape = isSynchronous === true ? [1, batch] : [CONNECTIONS, batch * INFLIGHT_PER_CONNECTION]
-      const args = [await eventually(leaderPort), TOPIC, ...shape, warm, seconds]
+      const args = [await leaderPort(servers, `STREAM.INFO.${TOPIC}`), TOPIC, ...shape, warm, seconds]
       return runGenerator([benchProgram('compare/nats-load'), ...args.map(String)], 1, pids)
     },
     close: () => servers.close(),
   }
+}
+
+export async function createStream({ ports: [first = 0] }: NatsServers, name: string): Promise<void> {
+  const stream = { name, subjects: [name], num_replicas: NODES, storage: 'file' }
+  await eventually(() => request(first, `STREAM.CREATE.${name}`, JSON.stringify(stream)))
+}
+
+/** Waits until the stream or consumer that `call` describes has a leader with current replicas. */
+export function leaderPort({ ports, folder }: NatsServers, call: string): Promise<number> {
+  return eventually(async () => {
+    const { leader = '', replicas = [] } = (await request(ports[0] ?? 0, call, '')).cluster ?? {}
+    const port = ports.find((_, node) => leader === `n${node}`)
+    if (port !== undefined && replicas.filter(({ current }) => current).length === NODES - 1) return port
+    throw new Error(`${call} shows no leader with current replicas: see the logs in ${folder}`)
+  })
 }
 
 /** Does not wait for them. With `hasMqtt`, they keep MQTT's sessions and messages in streams of three replicas. */
@@ -84,6 +91,7 @@ export async function startNatsServers(
   })
   return {
     name: `NATS JetStream ${version}`,
+    folder,
     ports,
     mqttAddresses,
     pids: servers.map((server) => server.pid ?? 0),
@@ -102,14 +110,20 @@ function versionOf(program: string): string {
 }
 
 /** One call of the JetStream API on a new connection. */
-async function request(port: number, subject: string, body: string): Promise<StreamInfo> {
+export async function request(
+  port: number,
+  call: string,
+  body: string,
+  msMax = REQUEST_MS_MAX,
+): Promise<StreamInfo> {
+  const subject = `$JS.API.${call}`
   const text = await new Promise<string>((resolve, reject) => {
     const { socket, inbox } = openNats(port, (_token, payload) => {
       resolve(payload)
       socket.destroy()
     })
     socket.on('error', reject).on('close', () => reject(new Error(`no response to ${subject}`)))
-    socket.setTimeout(REQUEST_MS_MAX, () => socket.destroy())
+    socket.setTimeout(msMax, () => socket.destroy())
     socket.write(`PUB ${subject} ${inbox}.0 ${body.length}\r\n${body}\r\n`)
   })
   const info = JSON.parse(text) as StreamInfo

@@ -15,6 +15,8 @@ import { MqttConnection, publishPacket } from '../mqtt/connection.ts'
 
 /** A step must fit into TCP's initial window of 64 KiB, because the growth of that window depends on timing. */
 const BURST = 32
+/** The steps that a backlog lasts, which are as many as `counts` takes. */
+const BACKLOG_STEPS = 20
 const BODY = Buffer.alloc(1024, 'x')
 
 export interface Client {
@@ -35,10 +37,12 @@ export const WORKLOADS: readonly Workload[] = [
   { name: 'grpc-batch', messagesPerStep: BURST, open: grpcSends(16) },
   { name: 'classic-single', messagesPerStep: BURST, open: classicSends },
   { name: 'ledger-batch', messagesPerStep: BURST, open: ledgerAppends },
-  { name: 'grpc-flow', messagesPerStep: BURST, open: grpcFlow },
+  { name: 'grpc-flow', messagesPerStep: BURST, open: grpcFlow(1) },
   { name: 'mqtt-flow', messagesPerStep: BURST, open: mqttFlow },
   { name: 'jms-sync-flow', messagesPerStep: 1, open: jmsFlow },
   { name: 'jms-flow', messagesPerStep: BURST, open: jmsFlow },
+  { name: 'grpc-fan-out', messagesPerStep: BURST, open: grpcFlow(4) },
+  { name: 'grpc-backlog', messagesPerStep: BURST, open: grpcBacklog },
 ]
 
 function grpcSends(batch: number): Workload['open'] {
@@ -80,19 +84,40 @@ async function ledgerAppends({ endpoint }: Member, topic: string, messages: numb
   return { step: () => client.append(request), close: () => client.close() }
 }
 
-async function grpcFlow(leader: Member, topic: string, messages: number): Promise<Client> {
-  const producer = await grpcSends(1)(leader, topic, messages)
-  const consumer = new RawClient(leader.endpoint)
-  const step = async (): Promise<void> => {
-    await producer.step()
-    for (let left = messages; left > 0; ) {
-      const received = await consumer.receive(topic, topic, { batchSize: BURST })
-      const { status } = await consumer.ack(topic, topic, received.messages)
-      if (status?.code !== Code.OK) throw new Error(`receive: ${received.code}, ack: ${status?.message}`)
-      left -= received.messages.length
+function grpcFlow(groups: number): Workload['open'] {
+  return async (leader, topic, messages) => {
+    const producer = await grpcSends(1)(leader, topic, messages)
+    const consumer = new RawClient(leader.endpoint)
+    const step = async (): Promise<void> => {
+      await producer.step()
+      // The groups take turns, because their replies together would exceed TCP's initial window.
+      for (let n = 0; n < groups; n++)
+        await consume(consumer, topic, n === 0 ? topic : `${topic}-${n}`, messages)
     }
+    return { step, close: () => [producer, consumer].forEach((client) => client.close()) }
   }
-  return { step, close: () => [producer, consumer].forEach((client) => client.close()) }
+}
+
+/** A step only receives and acknowledges. When a group has drained the topic, a new one starts over. */
+async function grpcBacklog(leader: Member, topic: string, messages: number): Promise<Client> {
+  const producer = await grpcSends(1)(leader, topic, messages)
+  for (let n = 0; n < BACKLOG_STEPS; n++) await producer.step()
+  producer.close()
+  const consumer = new RawClient(leader.endpoint)
+  let steps = 0
+  return {
+    step: () => consume(consumer, topic, `${topic}-${Math.floor(steps++ / BACKLOG_STEPS)}`, messages),
+    close: () => consumer.close(),
+  }
+}
+
+async function consume(consumer: RawClient, topic: string, group: string, messages: number): Promise<void> {
+  for (let left = messages; left > 0; ) {
+    const received = await consumer.receive(topic, group, { batchSize: Math.min(BURST, left) })
+    const { status } = await consumer.ack(topic, group, received.messages)
+    if (status?.code !== Code.OK) throw new Error(`receive: ${received.code}, ack: ${status?.message}`)
+    left -= received.messages.length
+  }
 }
 
 async function mqttFlow({ mqttEndpoint }: Member, topic: string, messages: number): Promise<Client> {

@@ -26,6 +26,7 @@ const facts = new Map<string, Fact>([
   ...Object.entries(runs).flatMap(([run, figures]) => prefixed(run, figures)),
   ...defaults(),
   ...comparison(),
+  ...jobRatios(),
   ...memoryPlans(),
   ...sizing(),
 ])
@@ -61,6 +62,15 @@ function comparison(): Entry[] {
       ),
     ),
   )
+}
+
+/** dledger relative to a peer in `compare --job`, such as `job.flow.nats.perSecondRatio`. A loss is bold. */
+function jobRatios(): Entry[] {
+  return prefixed('job', runs.job ?? {}).flatMap(([name, ratio]): Entry[] => {
+    if (!name.endsWith('Ratio') || typeof ratio !== 'number') return []
+    const isLoss = name.endsWith('perSecondRatio') ? ratio < 1 : ratio > 1
+    return [[name, isLoss ? `**${ratio.toFixed(2)}**` : ratio.toFixed(2)]]
+  })
 }
 
 /** Such as `memory.512.workingBytes`. Sizes are rounded down to MiB, as in a member's messages. */

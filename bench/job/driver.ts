@@ -1,0 +1,90 @@
+/** Runs turns on a driver process (see `turn.ts`), and measures the servers meanwhile. */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import { killHard, track } from '../../harness/processes.ts'
+import { benchProgram } from '../children.ts'
+import { cpuMicros } from '../cpu.ts'
+import { PeakMemory } from '../peak-memory.ts'
+import { short, sum } from '../report.ts'
+import { type Job, LAG_MAX, type Outcome, type Route, type Turn } from './turn.ts'
+
+const HANG_SECONDS = 90
+
+/** CPU times are per delivery. */
+export interface JobRound extends Outcome {
+  readonly perSecond: number
+  readonly serverCpuMicros: number
+  readonly driverCpuMicros: number
+  /** The peak resident memory of the largest node. */
+  readonly megabytes: number
+}
+
+/** Servers with a driver. */
+export interface Contender {
+  readonly name: string
+  run(job: Job): Promise<JobRound>
+  close(): Promise<void>
+}
+
+export class Driver {
+  readonly process: ChildProcess
+  readonly #name: string
+  readonly #lines: AsyncIterator<string, undefined>
+
+  /** `program` is a file of this directory. */
+  static ofNode(name: string, program: string, args: readonly string[] = [], env = process.env): Driver {
+    return new Driver(name, process.execPath, [benchProgram(`job/${program}`), ...args], env)
+  }
+
+  constructor(name: string, program: string, args: readonly string[], env = process.env) {
+    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'], env })
+    // The next read reports a driver that has exited.
+    child.stdin.on('error', () => undefined)
+    this.#name = name
+    this.#lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+    this.process = track(child)
+  }
+
+  /** `onMark` is called at both ends of the measurement, while the connections are open. */
+  async run(job: Job, route: Route, pids: readonly number[], onMark?: () => void): Promise<JobRound> {
+    const secondsMax = job.warm + job.seconds + HANG_SECONDS
+    const mark = async (request: string): Promise<{ servers: number; driver: number }> => {
+      await this.#ask(request, secondsMax)
+      const cpu = { servers: sum(pids.map(cpuMicros)), driver: cpuMicros(this.process.pid ?? 0) }
+      onMark?.()
+      return cpu
+    }
+    const start = await mark(JSON.stringify({ ...job, ...route, lagMax: LAG_MAX } satisfies Turn))
+    const memory = new PeakMemory(() => pids)
+    const end = await mark('')
+    const megabytes = memory.stop()
+    const outcome = JSON.parse(await this.#ask('', secondsMax)) as Outcome
+    const { deliveries, seconds, p99Ms, failed, lastError } = outcome
+    const perSecond = deliveries / seconds
+    const latency = job.rate > 0 ? `, p99 ${short(p99Ms)} ms` : ''
+    const trouble = failed > 0 ? `, ${failed} FAILED: ${lastError}` : ''
+    console.log(`  ${this.#name}: ${short(perSecond)} deliveries/s${latency}${trouble}`)
+    return {
+      ...outcome,
+      perSecond,
+      serverCpuMicros: (end.servers - start.servers) / deliveries,
+      driverCpuMicros: (end.driver - start.driver) / deliveries,
+      megabytes,
+    }
+  }
+
+  async close(): Promise<void> {
+    await killHard(this.process)
+  }
+
+  async #ask(line: string, secondsMax: number): Promise<string> {
+    const hang = setTimeout(() => this.process.kill('SIGKILL'), 1000 * secondsMax)
+    this.process.stdin?.write(`${line}\n`)
+    const { value } = await this.#lines.next()
+    clearTimeout(hang)
+    if (value !== undefined) return value
+    throw new Error(
+      `the driver of ${this.#name} ${this.process.killed ? `hung for ${secondsMax} s` : 'exited'}`,
+    )
+  }
+}
