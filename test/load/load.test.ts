@@ -75,9 +75,9 @@ test('a refused send is repeated with the same ids, and busy is counted apart fr
 })
 
 test.each([
-  [false, [['handle-0', 'handle-1', 'handle-2']]],
+  [false, [['handle-0', 'handle-1'], ['handle-2']]],
   [true, [['handle-0'], ['handle-1'], ['handle-2']]],
-])('with isAckedSingly %s, a response is acknowledged as %j', async (isAckedSingly, expected) => {
+])('with isAckedSingly %s, two responses are acknowledged as %j', async (isAckedSingly, expected) => {
   const ok = grpcFrame(field(1, numberField(1, Code.OK)))
   const deliveries = [0, 1, 2].map((n) =>
     grpcFrame(field(2, field(3, field(12, Buffer.from(`handle-${n}`))), field(4, Buffer.alloc(50_000)))),
@@ -89,7 +89,7 @@ test.each([
       if (headers[':path']?.endsWith('AckMessage') === true) {
         acks.push(request.toString('latin1', 5, 5 + request.readUInt32BE(1)).match(/handle-\d/g) ?? [])
         stream.end(ok)
-      } else if (deliveries.length > 0) stream.end(Buffer.concat([ok, ...deliveries.splice(0)]))
+      } else if (deliveries.length > 0) stream.end(Buffer.concat([ok, ...deliveries.splice(0, 2)]))
     })
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')

@@ -122,6 +122,11 @@ test('a leader refers to no message without a position or below the floor', asyn
   expect(leader.deliveries.refer([message])).toBeUndefined()
 })
 
+test('an empty reply has no references', async () => {
+  const { leader } = await pair()
+  expect(leader.deliveries.refer([])).toBeUndefined()
+})
+
 test.each([{ position: 1 << 30 }, { size: 500 }])(
   'a range outside a record stops no member: %o',
   async (change) => {

@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest'
 import type { Millis } from '../../../src/base/brand.ts'
+import type { Claim } from '../../../src/broker/machine/consume/consumer.ts'
 import { stateFaults } from '../../../src/broker/machine/invariants.ts'
+import { NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import type { MachineState } from '../../../src/broker/machine/state.ts'
 import { Scene } from './support/scene.ts'
 
 /** A scene's state, with one claim in flight. */
-function stateOf(): MachineState {
+function stateOf(inRanges = false): MachineState {
   const scene = new Scene()
+  if (inRanges) scene.one({ type: 'activate', level: NEWEST_LEVEL })
   scene.send(2)
-  scene.claim({ autoRenew: true })
+  scene.claim({ autoRenew: true, inRanges })
   return (scene.machine as unknown as { state: MachineState }).state
 }
 
@@ -58,5 +61,22 @@ test('each kind of damage is a fault', () => {
     const state = stateOf()
     damage(state)
     expect(stateFaults(state), `damage ${i}`).not.toEqual([])
+  }
+})
+
+test.each<[string, (claim: Claim) => unknown]>([
+  ['what a queue has in flight is counted', ({ consumer }) => consumer.inFlight.size++],
+  ['a batch knows its claims', ({ batch, range }) => (range ? batch.ranges.pop() : batch.claims.clear())],
+  ['a claim is in flight', (claim) => ((claim.range ?? claim).gone = true)],
+  ['a claim is listed by its time', (claim) => (claim.range ?? claim).turn++],
+  ['a deadline to come is known', (claim) => (claim.range ?? claim).turn++],
+  ['a claim to renew is listed', (claim) => (claim.range ?? claim).turn++],
+])('single claims and ranges are checked for the rule: %s', (rule, damage) => {
+  for (const inRanges of [false, true]) {
+    const state = stateOf(inRanges)
+    const claim = state.groups.consumer(1, 1).inFlight.get(0)
+    expect([stateFaults(state), claim.range !== undefined]).toEqual([[], inRanges])
+    damage(claim)
+    expect(stateFaults(state)).toContain(rule)
   }
 })

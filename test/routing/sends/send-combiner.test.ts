@@ -32,7 +32,11 @@ function idsOf(request: Uint8Array): string {
 }
 
 /** A message id is one letter. The leader refuses a request with `x`, and stores any other unless `fault` answers. */
-function setUp(fault: (ids: string) => Promise<Uint8Array> | undefined = () => undefined, callsMax = 1_000) {
+function setUp(
+  fault: (ids: string) => Promise<Uint8Array> | undefined = () => undefined,
+  callsMax = 1_000,
+  knowsSendEach = false,
+) {
   const clock = new ManualClock()
   const admission = new Admission(callsMax, Number.POSITIVE_INFINITY)
   const calls: string[] = []
@@ -44,14 +48,16 @@ function setUp(fault: (ids: string) => Promise<Uint8Array> | undefined = () => u
           status: OK,
           entries: Array.from(ids, (messageId) => ({ status: OK, messageId, offset: ++offset })),
         })
-  const runHere = async (_head: unknown, request: Uint8Array): Promise<Uint8Array[]> => {
+  const runHere = async ({ method }: { method: string }, request: Uint8Array): Promise<Uint8Array[]> => {
     const ids = idsOf(request)
-    calls.push(ids)
+    calls.push(method === 'sendEach' ? `each ${ids}` : ids)
+    if (method === 'sendEach') return Array.from(ids, (id) => (id === 'x' ? new Uint8Array() : store(id)))
     return [await (fault(ids) ?? store(ids))]
   }
   const combiner = new SendCombiner(
     SEND_FORMAT,
     new Router({ cluster: new FakeCluster('here'), clock, runHere }),
+    () => knowsSendEach,
   )
   const send = (request: Uint8Array, clientId = 'client', dueMono = 2_500): Promise<string> => {
     const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
@@ -97,6 +103,23 @@ test.each([
   const { calls, send } = setUp()
   const results = await Promise.all([send(requestOf('a')), send(request), send(requestOf('c'))])
   expect([calls, results[1]]).toEqual([['a', call, 'c'], result])
+})
+
+test.each([
+  ['share a call', 'abc', 'tuv', '111', ['each abc']],
+  ['share no call with another client', 'abc', 'tuv', '112', ['each ab', 'c']],
+  ['share no call with a batch', 'abcd', 'tutv', '1111', ['ac', 'each bd']],
+  ['go alone if a topic has two calls', 'abc', 'tut', '112', ['a', 'b', 'c']],
+  ['are repeated alone if they get no response', 'axb', 'tuv', '111', ['each axb', 'x']],
+])('sends to different topics %s', async (_, ids, topics, clients, expected) => {
+  const { admission, calls, send } = setUp(undefined, undefined, true)
+  const results = Promise.all(Array.from(ids, (id, at) => send(requestOf(id, topics[at]), clients[at])))
+  await settle()
+  expect(calls).toEqual(expected)
+  expect(await results).toEqual(
+    Array.from(ids, (id) => (id === 'x' ? 'refused' : expect.stringContaining(`OK ${id}`))),
+  )
+  expect(admission.count).toBe(0)
 })
 
 test('a refused send does not fail the others', async () => {

@@ -155,3 +155,28 @@ test.each([false, true])(
     expect([output.includes('firstHTTP/1.1 200'), output.endsWith(body)]).toEqual([true, true])
   },
 )
+
+test.each([
+  ['POST', 'accepted'],
+  ['POST', 'refused'],
+  ['PUT', 'accepted'],
+  ['PUT', 'refused'],
+])('a slow upload keeps its connection open only until it is answered: %s, %s', async (method, fate) => {
+  const isRefused = fate === 'refused'
+  let isAnswered = false
+  const socket = new Duplex({
+    read: () => undefined,
+    write: (_chunk, _, done) => ((isAnswered = true), done()),
+  }) as Socket
+  const host = { budget: budgetOf(10_000_000), requestBytesMax: isRefused ? 10 : 1_000 }
+  const gate = { admit: () => undefined, received: () => undefined, challenged: () => undefined }
+  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, gate)
+  socket.push(`${method} / HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n`)
+  for (let sent = 0; sent < 200 && !socket.destroyed; sent++) {
+    socket.push('x')
+    await setImmediate()
+    connection.ping()
+  }
+  expect([isAnswered, socket.destroyed]).toEqual([isRefused, isRefused])
+  connection.destroy()
+})

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import type { Command, Receipt } from '../../../../src/broker/machine/commands.ts'
@@ -38,6 +39,23 @@ test('a receive stays one row through acknowledgements and renewals, and only a 
   scene.ack(receipts)
   expect([rowCounts(scene), scene.visible()]).toEqual([[0, 1], [5]])
 })
+
+test.each([false, true])(
+  'only the acknowledgement at the in-flight limit wakes receivers (ranges: %s)',
+  (inRanges) => {
+    const limit = IN_FLIGHT_PER_GROUP_QUEUE_CONTENDED_MAX
+    const scene = new Scene({ ...SMALL_WINDOWS, inFlightShared: 2 * limit + 1 })
+    scene.one({ type: 'activate', level: NEWEST_LEVEL })
+    scene.send(limit)
+    const receipts = receiptsOf(scene.claim({ inRanges }))
+    expect(scene.machine.inFlightMax(1)).toBe(limit)
+    scene.machine.takeEffects()
+    scene.ack([receipts[0]])
+    expect([...scene.machine.takeEffects().arrived]).toEqual([1])
+    scene.ack([receipts[1]])
+    expect([...scene.machine.takeEffects().arrived]).toEqual([])
+  },
+)
 
 test('stored ranges of format 1 load', () => {
   const pairs = JSON.parse(

@@ -49,6 +49,18 @@ test('the cache stays small for readers that keep up or are beyond its reach', (
 })
 
 test.each([
+  [200, 400],
+  [300, 600],
+  [2000, 2000],
+  [2001, 400],
+])('after a read %i bytes before the end, the cache keeps %i bytes', (behindBytes, keptBytes) => {
+  const { cache, append } = growing()
+  cache.bytesAt(100 * append(30) - behindBytes, 1)
+  append(30)
+  expect(cache.bytes).toBe(keptBytes)
+})
+
+test.each([
   ['index', (cache: TailCache, index: number) => cache.get(index)],
   ['position', (cache: TailCache, index: number) => cache.bytesAt(100 * (index - 1), 10)],
 ])('the cache grows ahead of a reader by %s that falls behind, until it is dropped', (_, read) => {

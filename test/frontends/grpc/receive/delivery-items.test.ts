@@ -164,6 +164,13 @@ test('an item has room for the largest value of every field that the broker adds
   )
 })
 
+test('the items of a reply share one buffer of about their size', () => {
+  const message = messageAt(undefined, storedOf(Buffer.alloc(Buffer.poolSize)))
+  const items = deliveryItems(contextOf(false), [message, message, message])
+  expect(new Set(items.map(({ buffer }) => buffer)).size).toBe(1)
+  expect(items[0].buffer.byteLength).toBeLessThan(3 * (items[0].length + 128))
+})
+
 test('another body at the same position gets its own digest', () => {
   expectReference(['one', 'two', 'one'].map((body) => messageAt(64, storedOf(Buffer.from(body)))))
 })
