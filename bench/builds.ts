@@ -46,8 +46,10 @@ export function baselineOf({ baseline, commit }: BenchOptions): string {
 
 /** Each build runs with the settings that it is deployed with, because they affect CPU time and memory. */
 async function allocatorSettings(root: string): Promise<string[]> {
-  const file = join(root, 'dist', 'cli', 'server', 'allocator.js')
-  if (!existsSync(file)) return []
+  const file = ['config', 'cli/server']
+    .map((folder) => join(root, 'dist', folder, 'allocator.js'))
+    .find(existsSync)
+  if (file === undefined) return []
   const { ALLOCATOR_ENVIRONMENT } = (await import(pathToFileURL(file).href)) as typeof allocator
   return Object.entries(ALLOCATOR_ENVIRONMENT).map(([name, value]) => `${name}=${process.env[name] ?? value}`)
 }
