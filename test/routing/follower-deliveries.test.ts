@@ -62,9 +62,10 @@ test('a follower reads an entry that it has not applied, from memory or disk, wi
 })
 
 test('a reply that overtakes its append waits for it', async () => {
-  const { follower, resolve } = await pair()
+  const { clock, follower, resolve } = await pair()
   const reply = resolve()
   await settle()
+  clock.advance(19)
   await append(follower.log, 2, [STORED])
   follower.ranges.appended()
   expect(await reply).toEqual(STORED)

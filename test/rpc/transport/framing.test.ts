@@ -133,3 +133,9 @@ test('framed messages that were dropped, shortened or replaced are written as th
     }),
   )
 })
+
+test.each([0, 1, 2, 3, 4])('framed message %i stays dropped among others of its size', (dropped) => {
+  const items = framedInPlace(Array(5).fill(5_000)).toSpliced(dropped, 1)
+  const written = Buffer.concat(Array.from(chunksOf(items), ({ bytes }) => bytes))
+  expect(written.compare(Buffer.concat(items.map(framed)))).toBe(0)
+})

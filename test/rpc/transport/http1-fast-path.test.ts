@@ -48,6 +48,8 @@ const CLOSING = [
   post('x').replace('Host: h\r\n', ''),
 ]
 
+const OPEN_GATE = { admit: () => undefined, received: () => undefined, challenged: () => undefined }
+
 const echo: HttpService['handle'] = async ({ target, forEachHeader }, content) => {
   let text = target
   forEachHeader((name, value) => (text += ` ${name}=${value}`))
@@ -66,8 +68,7 @@ async function responsesTo(chunks: readonly string[], isNodeOnly: boolean): Prom
     write: (chunk: Buffer, _, done) => ((output += chunk.toString('latin1')), done()),
   }) as Socket
   const host = { budget: budgetOf(10_000_000), requestBytesMax: 100_000 }
-  const gate = { admit: () => undefined, received: () => undefined, challenged: () => undefined }
-  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, gate)
+  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, OPEN_GATE)
   if (isNodeOnly) {
     socket.push('GET / HTTP/1.1\r\nHost: h\r\n\r\n')
     while (output === '') await setImmediate()
@@ -169,8 +170,7 @@ test.each([
     write: (_chunk, _, done) => ((isAnswered = true), done()),
   }) as Socket
   const host = { budget: budgetOf(10_000_000), requestBytesMax: isRefused ? 10 : 1_000 }
-  const gate = { admit: () => undefined, received: () => undefined, challenged: () => undefined }
-  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, gate)
+  const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, OPEN_GATE)
   socket.push(`${method} / HTTP/1.1\r\nHost: h\r\nContent-Length: 1000\r\n\r\n`)
   for (let sent = 0; sent < 200 && !socket.destroyed; sent++) {
     socket.push('x')
@@ -179,4 +179,22 @@ test.each([
   }
   expect([isAnswered, socket.destroyed]).toEqual([isRefused, isRefused])
   connection.destroy()
+})
+
+test.each(['POST', 'PUT'])('a %s is undone only if its response is not written', async (method) => {
+  for (const error of [undefined, new Error('EPIPE')]) {
+    let lost = 0
+    const socket = new Duplex({ read: () => undefined, write: (_chunk, _, done) => done(error) }) as Socket
+    const host = { budget: budgetOf(10_000_000), requestBytesMax: 1_000 }
+    const handle: HttpService['handle'] = async (request, body) => ({
+      ...(await echo(request, body)),
+      onLost: () => lost++,
+    })
+    const connection = new Http1Connection(host, { pathOf: () => '', handle }, socket, OPEN_GATE)
+    socket.push(post('x').replace('POST', method))
+    for (let turn = 0; turn < 10; turn++) await setImmediate()
+    connection.destroy()
+    await setImmediate()
+    expect(lost).toBe(error === undefined ? 0 : 1)
+  }
 })

@@ -9,7 +9,7 @@ import type { Command, Receipt } from '../../../../src/broker/machine/commands.t
 import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { TABLE_CLAIM, TABLE_CLAIM_RANGE } from '../../../../src/broker/machine/rows/tables.ts'
 import { AnyCommands } from '../support/any-command.ts'
-import { load, SMALL_WINDOWS } from '../support/harness.ts'
+import { load, loadAny, SMALL_WINDOWS } from '../support/harness.ts'
 import { clientHash, requestKey, sendMany } from '../support/messages.ts'
 import { range, receiptsOf, Scene } from '../support/scene.ts'
 
@@ -56,6 +56,17 @@ test.each([false, true])(
     expect([...scene.machine.takeEffects().arrived]).toEqual([])
   },
 )
+
+test.each([false, true])('a stored claim at the cursor is refused (ranges: %s)', (inRanges) => {
+  const scene = started()
+  scene.claim({ inRanges, parts: [{ end: 1 }] })
+  scene.drain()
+  const rows = [...scene.table.values()]
+  const { key } = rows.find((row) => row.key[1] === (inRanges ? TABLE_CLAIM_RANGE : TABLE_CLAIM))
+  // The key ends with the offset.
+  key[key.length - 1] = 1
+  expect(JSON.stringify(loadAny(rows).problems)).toContain('does not fit its consumer')
+})
 
 test('stored ranges of format 1 load', () => {
   const pairs = JSON.parse(

@@ -101,7 +101,7 @@ const storedMessages = fc.oneof(
     .tuple(values, anyNumber, systemFields, outerFields, outerFields, fc.constantFrom('', 'mqtt', 'amqp'))
     .map((parts) => storedOf(...parts)),
   fc
-    .tuple(fc.constantFrom('a', ' a  ü '), fc.constantFrom(0, 1))
+    .tuple(fc.constantFrom('a', ' a  ü ', '  '), fc.constantFrom(0, 1))
     .map(([KEYS, sysFlag]) => storedOne({ KEYS, WAIT: 'true' }, { sysFlag })),
 )
 const receipts = fc.record({
