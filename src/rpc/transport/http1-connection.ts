@@ -50,7 +50,7 @@ export class Http1Connection implements TransportConnection {
       // With TLS, the next request can arrive before the write of the last response is confirmed.
       isReady: () => this.#adopt === undefined && this.#calls.size <= 1 && !this.#isDraining,
       serve: (head) => this.#serveFast(fastPath, head),
-      fallBack: () => this.#parseWithNode(),
+      fallBack: (unread) => this.#parseWithNode(unread),
     })
   }
 
@@ -98,13 +98,15 @@ export class Http1Connection implements TransportConnection {
     return { data: (chunk) => this.#received(call, chunk, isAnswered), inputEnded: () => call.inputEnded() }
   }
 
-  #parseWithNode(): void {
+  #parseWithNode(unread: Buffer): void {
     const serve = this.#serve.bind(this)
     createServer({ keepAliveTimeout: 0 }, serve)
       .on('checkContinue', serve)
       .on('clientError', (error) => this.#failed(error))
       .emit('connection', this.#socket)
-    if (this.#adopt !== undefined) this.#socket.emit('data', PLACEHOLDER_REQUEST)
+    // Behind an unread response Node pauses after the first chunk, and a second one would fail its assertion.
+    const chunk = this.#adopt === undefined ? unread : Buffer.concat([PLACEHOLDER_REQUEST, unread])
+    this.#socket.resume().emit('data', chunk)
   }
 
   #serve(request: IncomingMessage, response: ServerResponse): void {

@@ -36,8 +36,8 @@ export interface FastPathUser {
   isReady(): boolean
   /** Starts a request, which the user answers with `respond`. */
   serve(head: RequestHead): BodyReader
-  /** Attaches Node's parser to the socket, between two requests. */
-  fallBack(): void
+  /** Attaches Node's parser to the socket, between two requests. It must parse `unread` and resume the socket. */
+  fallBack(unread: Buffer): void
 }
 
 export class Http1FastPath {
@@ -101,8 +101,7 @@ export class Http1FastPath {
   #fallBack(chunk: Buffer): void {
     const socket = this.#socket.off('data', this.#read).off('end', this.#ended).pause()
     const unread = socket.readableLength === 0 ? chunk : Buffer.concat([chunk, socket.read() as Buffer])
-    this.#user.fallBack()
-    socket.resume().emit('data', unread)
+    this.#user.fallBack(unread)
   }
 }
 

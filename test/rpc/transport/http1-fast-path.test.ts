@@ -155,3 +155,21 @@ test.each([false, true])(
     expect([output.includes('firstHTTP/1.1 200'), output.endsWith(body)]).toEqual([true, true])
   },
 )
+
+test('requests that are pipelined behind an unread large response are answered in order', async () => {
+  const large = Buffer.alloc(8 * 1024 * 1024)
+  let count = 0
+  const handle: HttpService['handle'] = async (request, body) =>
+    ++count === 1
+      ? { status: 200, headers: { 'content-length': String(large.length) }, body: large }
+      : echo(request, body)
+  await using server = await serve([], { http: { pathOf: () => '', handle } })
+  const socket = connect({ port: server.port, host: '127.0.0.1' })
+  socket.write(post('first'))
+  await until(() => socket.bytesRead > 0)
+  socket.write(post('second') + post('third'))
+  await until(() => count === 3)
+  socket.write(post('fourth', 'Connection: close\r\n'))
+  const output = Buffer.concat(await socket.toArray()).toString('latin1', large.length)
+  expect(output.match(/second|third|fourth/g)).toEqual(['second', 'third', 'fourth'])
+})
