@@ -56,6 +56,8 @@ export async function readClaimed(
       messages.push({ position, stored, queueId, offset, attempt, receipt, topic, deadLetter })
     }
   }
+  // The receive polls on, and could otherwise retain a whole backlog of expired messages.
+  if (messages.length === 0) loan?.end()
   return { messages, drops }
 }
 

@@ -1,5 +1,7 @@
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { type LogPosition, nodeId, type QueueOffset } from '../../../src/base/brand.ts'
+import { BufferLoan } from '../../../src/base/memory/buffer-loan.ts'
+import { bufferPool } from '../../../src/base/memory/buffer-pool.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { traceLog } from '../../../src/broker/query/trace.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
@@ -139,4 +141,19 @@ test('a dead letter that is given back to its group comes though its time is ove
   const until = await sim.finish(deadLetters.planRedrive('g', 10))
   expect(await sim.finish(deadLetters.redrive({ group: 'g', to: '', until }))).toMatchObject({ moved: 1 })
   expect(ids(await receive())).toEqual(['late'])
+})
+
+test('a receive that drops expired messages retains none of their buffers while it polls on', async () => {
+  await send('short', '5000')
+  await sim.run(5_100)
+  const loan = new BufferLoan()
+  const pollUntilMono = sim.clock.mono() + 10_000
+  const receiving = sim.receive({ topic: 'orders', loan, pollUntilMono })
+  await sim.run(1_000)
+  expect(sim.broker.traffic.expiredMessages).toBe(1)
+  using release = vi.spyOn(bufferPool, 'release')
+  loan.end()
+  expect(release.mock.calls.length).toBe(0)
+  await send('endless')
+  expect(ids(await sim.finish(receiving))).toEqual(['endless'])
 })
