@@ -12,7 +12,7 @@ import { refuse } from '../refusal.ts'
 import { commonStatus, OK, type ClientStatus } from '../status.ts'
 import { statusReply } from '../status-reply.ts'
 
-const INVALID = invalidHandle('expired')
+const EXPIRED = invalidHandle('expired')
 
 /** Returns one status per entry, in order. Throws `Refusal` for an invalid request. */
 export const ackMessage: LeaderPart = async (context, head, request) => {
@@ -22,14 +22,18 @@ export const ackMessage: LeaderPart = async (context, head, request) => {
   const group = checkGroup(outline.group)
   if (outline.entries.length === 0) refuse(Code.INTERNAL_SERVER_ERROR, 'no messages to acknowledge')
   const groupId = view.group(group)?.id
-  const receipts = outline.entries.map(({ handleStart, handleEnd }): Receipt | undefined => {
+  const refusals: (ClientStatus | undefined)[] = []
+  const receipts = outline.entries.map(({ handleStart, handleEnd }, i): Receipt | undefined => {
     const receipt = readHandleAt(context, request, handleStart, handleEnd)
-    if (receipt === undefined || receipt.groupId !== groupId) return undefined
-    return isOfOtherTopic(view, head, receipt, topic) ? undefined : receipt
+    if (receipt === undefined) refusals[i] = invalidHandle('unreadable')
+    else if (receipt.groupId !== groupId) refusals[i] = invalidHandle('otherGroup')
+    else if (isOfOtherTopic(view, head, receipt, topic)) refusals[i] = invalidHandle('otherTopic')
+    else return receipt
+    return undefined
   })
   const { requestKey, clientId } = head
   const valid = await operations.ack({ requestKey, clientId, receipts })
-  const statuses = receipts.map((_, i) => (valid[i] === true ? OK : INVALID))
+  const statuses = receipts.map((_, i) => (valid[i] === true ? OK : (refusals[i] ?? EXPIRED)))
   return [ackResponse(outline, statuses, commonStatus(statuses))]
 }
 

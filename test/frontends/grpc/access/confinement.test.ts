@@ -25,8 +25,8 @@ describe.each([
     await at.sim.send(heldTopic, ['m'])
     const [held] = await at.sim.finish(at.sim.receive({ topic: heldTopic, group: heldGroup }))
     const { receipt } = held ?? expect.unreachable()
-    const code = await at.code('u', name, { topic, group, ...withHandle(encodeReceiptHandle(receipt)) })
-    return { code, stand: at.sim.broker.machine.stateOf(receipt.groupId, receipt.queue, receipt.offset) }
+    const { status } = await at.call('u', name, { topic, group, ...withHandle(encodeReceiptHandle(receipt)) })
+    return { ...status, stand: at.sim.broker.machine.stateOf(receipt.groupId, receipt.queue, receipt.offset) }
   }
 
   test('takes a handle of the named topic and group', async () => {
@@ -35,10 +35,11 @@ describe.each([
 
   test.each([
     ['another group', 'a', 'h'],
-    ['another topic of the same group', 'b', 'g'],
-  ])('refuses a handle of %s', async (_what, heldTopic, heldGroup) => {
+    ['another topic', 'b', 'g'],
+  ])('refuses a handle of %s', async (owner, heldTopic, heldGroup) => {
     expect(await present(heldTopic, heldGroup)).toEqual({
       code: Code.INVALID_RECEIPT_HANDLE,
+      message: expect.stringContaining(`belongs to ${owner}`),
       stand: 'inFlight',
     })
   })

@@ -48,6 +48,17 @@ describe('an ack', () => {
     ])
   })
 
+  test('names the cause of each invalid handle', async () => {
+    const at = world()
+    at.operations.onAck = () => Promise.resolve([false, false, false])
+    const { entries } = await ack(at, ackBytes([GOOD.slice(0, -2), GOOD, FOREIGN]))
+    expect(entries.map(({ status }) => status?.message)).toEqual([
+      expect.stringContaining('is not readable'),
+      expect.stringContaining('has expired'),
+      expect.stringContaining('belongs to another group'),
+    ])
+  })
+
   test('of an earlier delivery is told so', async () => {
     const at = world()
     at.operations.onAck = () => Promise.resolve([false])
