@@ -5,10 +5,7 @@ import { utf8, Writer } from '../../../src/base/bytes.ts'
 import { hash64 } from '../../../src/base/encoding/hash64.ts'
 import type { Command, SentMessage } from '../../../src/broker/machine/commands.ts'
 import { COUNTER_LIMITS_LEVEL } from '../../../src/broker/machine/levels.ts'
-import {
-  encodeReceiptHandle,
-  parseReceiptHandle,
-} from '../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../support/receipt-handles.ts'
 import { startKey, TABLE_TIMER_ENDS } from '../../../src/broker/machine/rows/tables.ts'
 import {
   encodeTransactionId,

@@ -39,8 +39,8 @@ async function call(workers: HttpWorkers, [name, request, responses]: Exchange):
   const { path, request: requests, response } = CALLS[name]
   const type = name === 'ReceiveMessage' ? 'serverStream' : 'unary'
   const items = responses.map((one) => response.encode(one))
-  const handle = async ({ onAuthorized, metadata }: CallContext, bytes: Buffer) => {
-    onAuthorized?.({ clientId: metadata('x-mq-client-id') ?? '', userAgent: '' }, bytes)
+  const handle = async (context: CallContext, bytes: Buffer) => {
+    context.onAuthorized?.({ clientId: context.metadata('x-mq-client-id') ?? '', userAgent: '' }, bytes)
     return type === 'unary' ? items[0] : { items }
   }
   const [method] = trackWorkers([{ type, path, handle } as Method], workers)

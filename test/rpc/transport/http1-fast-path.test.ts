@@ -71,7 +71,8 @@ async function responsesTo(chunks: readonly string[], isNodeOnly: boolean): Prom
   const connection = new Http1Connection(host, { pathOf: () => '', handle: echo }, socket, OPEN_GATE)
   if (isNodeOnly) {
     socket.push('GET / HTTP/1.1\r\nHost: h\r\n\r\n')
-    while (output === '') await setImmediate()
+    const isAnswered = (): boolean => output !== ''
+    while (!isAnswered()) await setImmediate()
     output = ''
   }
   for (const chunk of chunks) {

@@ -16,9 +16,8 @@
  * The CRC detects accidents, not attacks. The group's permissions decide who may ack.
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
-import { getUint64, setUint64, utf8, utf8Text, viewOf } from '../../../base/bytes.ts'
+import { getUint64, setUint64, viewOf } from '../../../base/bytes.ts'
 import { crc32Between } from '../../../base/crc32.ts'
-import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { putBase64Url, readBase64Url } from '../codec/base64url.ts'
 import type { Receipt } from '../commands.ts'
 
@@ -32,13 +31,6 @@ const UINT64_HIGH_MAX = 0x1f_ffff
 const bytes = new Uint8Array(HANDLE_BYTES)
 const fields = viewOf(bytes)
 
-/** Returns 48 characters of base64url, which are opaque to the client. */
-export function encodeReceiptHandle(receipt: Receipt): string {
-  const text = smallBytes(HANDLE_TEXT_BYTES)
-  putReceiptHandle(text, receipt, receipt.attempt)
-  return utf8Text(text)
-}
-
 /** Writes a handle at the start of `text`, with `deliveryNumber` in place of the receipt's. */
 export function putReceiptHandle(text: Uint8Array, receipt: Receipt, deliveryNumber: number): void {
   fields.setUint32(0, HANDLE_VERSION << 24)
@@ -51,12 +43,7 @@ export function putReceiptHandle(text: Uint8Array, receipt: Receipt, deliveryNum
   putBase64Url(text, bytes)
 }
 
-/** Returns `undefined` for any text that `encodeReceiptHandle` did not produce. */
-export function parseReceiptHandle(text: string): Receipt | undefined {
-  return text.length === HANDLE_TEXT_BYTES ? receiptHandleAt(utf8(text), 0) : undefined
-}
-
-/** As `parseReceiptHandle`, for the `HANDLE_TEXT_BYTES` bytes at `start`. */
+/** Reads the `HANDLE_TEXT_BYTES` bytes at `start`; `undefined` for any text that `putReceiptHandle` did not write. */
 export function receiptHandleAt(text: Uint8Array, start: number): Receipt | undefined {
   if (!readBase64Url(bytes, text, start)) return undefined
   if (fields.getUint32(0) !== HANDLE_VERSION << 24) return undefined

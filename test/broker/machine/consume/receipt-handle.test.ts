@@ -1,10 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Millis, QueueOffset } from '../../../../src/base/brand.ts'
-import {
-  encodeReceiptHandle,
-  parseReceiptHandle,
-} from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../../support/receipt-handles.ts'
 
 const u32 = fc.integer({ min: 0, max: 2 ** 32 - 1 })
 const receipts = fc.record({

@@ -1,6 +1,6 @@
 /** Handles, ids and automatic creation do not reach beyond the names that a request was authorized for. */
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import {
   encodeTransactionId,
   parseTransactionId,

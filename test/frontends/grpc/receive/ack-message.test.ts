@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { ackMessage, ackRefusal } from '../../../../src/frontends/grpc/receive/ack-message.ts'
 import { statusOf } from '../../../../src/frontends/grpc/status.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {

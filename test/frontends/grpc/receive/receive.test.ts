@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { encodeReceiptHandle } from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { Admission } from '../../../../src/routing/admission.ts'
 import type { CallHead, LeaderMethod } from '../../../../src/routing/call-head.ts'
 import type { LeaderPlace } from '../../../../src/routing/cluster.ts'

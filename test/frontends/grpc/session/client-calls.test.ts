@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../../src/broker/machine/consume/receipt-handle.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import {
   clientSeen,
   contact,
