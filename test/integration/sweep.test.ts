@@ -31,7 +31,6 @@ const AT_ONCE = 32
 const STREAM_MS = 500
 const MESSAGING = 'apache.rocketmq.v2.MessagingService'
 const CONSUMER = { topic: { name: 'mixed' }, group: { name: 'holder' } }
-const SWEEP = { timeout: 300_000 }
 const CALLS = new Map(
   serviceNames().flatMap((name) => Object.values(callsOf(name)).map((call) => [call.path, call])),
 )
@@ -84,14 +83,14 @@ afterEach(async () => {
   expect((await leader.admin.describeMember())?.term).toBe(term)
 })
 
-test('no gRPC request harms a member', SWEEP, async () => {
+test('no gRPC request harms a member', async () => {
   const cases = memberCases()
   const swept = new Set(cases.map(({ path }) => path))
   expect([...CALLS.keys()].filter((path) => !swept.has(path) && !path.includes('.NameServer/'))).toEqual([])
   expect(await sweepCalls(follower.endpoint, cases)).toEqual([])
 })
 
-test('no Remoting request harms a member', SWEEP, async () => {
+test('no Remoting request harms a member', async () => {
   expect(READ_FIELDS.size).toBeGreaterThan(30)
   using wide = await RemotingClient.connect(follower.endpoint, { user })
   using admin = await RemotingClient.connect(follower.endpoint, { user: ADMIN })
@@ -121,7 +120,7 @@ test('no Remoting request harms a member', SWEEP, async () => {
   expect(failures).toEqual([])
 })
 
-test('no gRPC request harms a name server', SWEEP, async () => {
+test('no gRPC request harms a name server', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dledger-sweep-'))
   const server = new NameServerProcess(`127.0.0.1:${await freePort()}`, folder)
   server.start()
