@@ -93,7 +93,7 @@ test('a few seeds pass, and together commit every kind of command', async () => 
     'AMQP transaction rolledBack',
   ]
   expect(states.map((state) => `reached: ${state}`).filter(isMissing)).toEqual([])
-}, 300_000)
+})
 
 test('the same seed gives the same trace', async () => {
   const settings = { ...shortened(7, ['crash', 'mqtt', 'amqp']), faultMs: 20_000 }

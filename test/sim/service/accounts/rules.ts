@@ -28,6 +28,7 @@ export function dischargeOf(step: Step, debt: Debt, copy: Copy, filters: Receive
   if (command.type === 'ack') return command.receipts.some(isOfCopy) && 'acknowledged'
   if (command.type === 'expire')
     return command.receipts.some(isOfCopy) && (command.reason ?? (hasExpired(step, copy) && 'expired'))
+  if (endsAsExpired(command, debt.queue, offset)) return hasExpired(step, copy) && 'expired'
   if (command.type === 'commitOffset' || command.type === 'updateOffset')
     return isOfDebt(command) && offset < command.offset && 'committed'
   if (command.type === 'amqpBatch')
@@ -77,6 +78,16 @@ export function isPurged(command: Command, { queue }: QueueAccount, offset: numb
   return (
     command.type === 'purge' && command.queues.some((one) => one.queue === queue && offset < one.minOffset)
   )
+}
+
+/** Whether retention ends a kept message because its time to live is over, which is no loss. */
+function endsAsExpired(command: Command, { queue }: QueueAccount, offset: number): boolean {
+  if (command.type === 'endStranded')
+    return (
+      command.reason === 'expired' && command.queue === queue && command.offsets.some((one) => one === offset)
+    )
+  const ended = command.type === 'trim' ? command.queues.find((one) => one.queue === queue)?.ended : undefined
+  return ended?.reason === 'expired' && offset >= ended.from
 }
 
 /** Where a reset puts the group; `undefined` if the command is no reset of this position. */
