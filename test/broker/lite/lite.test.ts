@@ -94,9 +94,9 @@ test('what is not acknowledged comes again in its place, and after the last atte
   const [again] = await world.receive('one', { messagesMax: 1 })
   expect(again).toMatchObject({ attempt: 2, offset: 0 })
   await sim.run(10_050, 50)
-  // The first is dead: the second, which came once, goes on.
+  // The first is dead: the second, which only waited, goes on with all its attempts.
   const [second] = await world.receive('one')
-  expect(second).toMatchObject({ attempt: 2, offset: 1 })
+  expect(second).toMatchObject({ attempt: 1, offset: 1 })
   await world.ack(second === undefined ? [] : [second])
   const { machine } = sim.broker
   expect(machine.queue(machine.topic('%DLQ%g')?.queues[0] ?? 0)?.nextOffset).toBe(1)

@@ -120,7 +120,10 @@ export class GroupAccounts {
       const copy = offset < end ? queue.copies.get(offset) : undefined
       if (copy === undefined || copy.position < this.#cluster.lostBelow) continue
       const discharge = dischargeOf(step, debt, copy, this.filters)
-      if (discharge === false) lost.push(copy)
+      // A group that both receives and pulls has consumed what lies before its stored offset, wherever its cursor is.
+      const wasPulled =
+        step.command.type === 'trim' && offset < (group?.pullOffsets.get(queue.queue)?.offset ?? 0)
+      if (discharge === false && !wasPulled) lost.push(copy)
       if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX) {
         const facts = { group: debt.group, message: describe(copy), by: step.command.type }
         assert(discharge !== false || hasExpired(step, copy), 'no kept message is lost', facts)
