@@ -2,6 +2,7 @@
 import { checkMqtt, type Violation, VIOLATIONS } from '../../../jepsen-like/checkers/mqtt.ts'
 import { Fleet } from '../../../jepsen-like/workloads/mqtt-fleet.ts'
 import { assert } from '../../../src/base/assert.ts'
+import { SENDS_CLOSED_KEY } from '../../../src/base/attributes/settings.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { Cluster } from './cluster.ts'
 import type { HolderNetwork } from './holder-network.ts'
@@ -19,6 +20,7 @@ export class MqttClients {
   readonly #cluster: Cluster
   readonly #fleet: Fleet
   readonly #explorer: MqttExplorer
+  readonly #sentWhileClosed = new Set<string>()
 
   constructor(cluster: Cluster) {
     const prng = new Prng(cluster.settings.seed + 5)
@@ -32,7 +34,11 @@ export class MqttClients {
       stayMs: 10_000,
       lagMsMax: 150_000,
       keyOf: (serial) => messageKey(FIRST_SERIAL + serial),
-      onEvent: (event) => cluster.note(JSON.stringify(event)),
+      onEvent: (event) => {
+        cluster.note(JSON.stringify(event))
+        const closed = cluster.leaders[0]?.service?.broker.machine.setting('group', '', SENDS_CLOSED_KEY)
+        if (event.type === 'publish' && closed !== undefined) this.#sentWhileClosed.add(event.key)
+      },
     })
   }
 
@@ -52,7 +58,11 @@ export class MqttClients {
     await this.#fleet.drain(countedLost)
     const faults = this.#cluster.faultPeriods.filter(({ fault }) => !HARMLESS.test(fault))
     const disturbances = [...faults, ...this.network.disturbances]
-    const { violations, counts } = checkMqtt(this.#fleet.events, { disturbances, countedLost })
+    const { violations, counts } = checkMqtt(this.#fleet.events, {
+      disturbances,
+      countedLost,
+      sentWhileClosed: this.#sentWhileClosed,
+    })
     for (const [kind, cases] of Object.entries(violations)) {
       const facts = { count: cases.length, cases: cases.slice(0, 3) }
       assert(cases.length === 0, `there are no ${VIOLATIONS[kind as Violation]}`, facts)
