@@ -112,11 +112,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     ['stores a repeat again', 'if (sent !== undefined) {', 'if (sent !== undefined && i < 0) {'],
   ]),
   ...mutantsOf('broker/machine/consume/pop.ts', 'broker', [
-    [
-      'hands out what is held',
-      'held.visibleAt > state.timeWithLeader || held.exhausted)',
-      'held.exhausted)',
-    ],
+    ['hands out what is held', 'held.visibleAt > state.timeWithLeader || held.exhausted)', 'held.exhausted)'],
     ['takes acks of older deliveries', 'held.delivery === delivery.attempt && held', 'held'],
   ]),
   ...mutantsOf('broker/machine/consume/balance.ts', 'broker', [
