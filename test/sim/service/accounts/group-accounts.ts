@@ -89,6 +89,7 @@ export class GroupAccounts {
           queue,
           source,
           held: new Set(),
+          ended: new Set(),
           cursor,
           isPulled: false,
         })
@@ -103,6 +104,8 @@ export class GroupAccounts {
     const cursor = group && this.#queues.has(queue.queue) ? cursorOf(group, queue) : undefined
     const heldCount = consumer === undefined ? 0 : consumer.inFlight.size + consumer.parked
     debt.isPulled = consumer === undefined
+    const { keptFrom = 0 } = debt
+    debt.keptFrom = step.machine.queue(queue.queue)?.keptFrom
     const now = step.machine.timeWithLeader
     debt.keptSince =
       isKept(step, group, debt) && (cursor ?? 0) >= debt.cursor ? (debt.keptSince ?? now) : undefined
@@ -124,12 +127,13 @@ export class GroupAccounts {
       const wasPulled =
         step.command.type === 'trim' && offset < (group?.pullOffsets.get(queue.queue)?.offset ?? 0)
       if (discharge === false && !wasPulled) lost.push(copy)
-      if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX) {
+      if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX && !(debt.ended.has(offset) && offset < keptFrom)) {
         const facts = { group: debt.group, message: describe(copy), by: step.command.type }
         assert(discharge !== false || hasExpired(step, copy), 'no kept message is lost', facts)
         if (copy.position < step.machine.floors.position)
           this.#cluster.tally.add('accounted: kept beyond its segment')
       }
+      debt.ended.add(offset)
       this.#cluster.tally.add(`accounted: ${discharge || 'counted as lost'}`)
     }
     return cursor !== undefined

@@ -43,6 +43,10 @@ export interface Step {
 
 /** What one queue owes one consumer group: the offsets in `held`, and all from `cursor` on. */
 export interface Debt {
+  /** The offsets that have ended for the group. A reset makes them owed again, but kept only from `keptFrom` on. */
+  readonly ended: Set<number>
+  /** The queue's release mark after the last command. */
+  keptFrom?: number | undefined
   readonly groupId: number
   readonly group: string
   readonly queue: QueueAccount
