@@ -155,7 +155,8 @@ function withByteOutput(command: Command): Command {
 }
 
 function textOf({ index, appendedAtMs, body }: LedgerEntry): string {
-  return `${dim(`${index} ${new Date(appendedAtMs).toISOString()}`)} ${indentFurtherLines(Buffer.from(body).toString())}`
+  const text = Buffer.from(body).toString()
+  return `${dim(`${index} ${new Date(appendedAtMs).toISOString()}`)} ${process.stdout.isTTY ? indentFurtherLines(text) : text}`
 }
 
 /** The body as text, or in base64 when it is none. */

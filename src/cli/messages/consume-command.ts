@@ -101,7 +101,7 @@ async function receiveSome(
 }
 
 /** What `consume` prints for a message. */
-export function deliveryText(delivery: Delivery): string {
+export function deliveryText(delivery: Delivery, isTerminal: boolean = process.stdout.isTTY): string {
   const { queueId, offset, attempt, tag, keys, bornMs } = delivery
   const brokerGroup = brokerGroupOf(delivery)
   const mqttName = delivery.properties[NAME_PROPERTY]
@@ -116,8 +116,8 @@ export function deliveryText(delivery: Delivery): string {
   const text = bodyText(delivery.body)
   const shown =
     text.length > BODY_TEXT_MAX ? `${text.slice(0, BODY_TEXT_MAX)}... (${text.length} characters)` : text
-  // The first line is indented only if it imitates a heading.
-  const body = indentFurtherLines(shown).replace(/^queue \d+ offset/, '  $&')
+  // A pipe gets the body unchanged. The first line is indented only if it imitates a heading.
+  const body = isTerminal ? indentFurtherLines(shown).replace(/^queue \d+ offset/, '  $&') : shown
   return `${bold(`queue ${queueId} offset ${offset}`)}${facts.length === 0 ? '' : `, ${escapeLineBreaks(facts.join(', '))}`}\n${body}`
 }
 
