@@ -28,7 +28,7 @@ const { values } = parseArgs({
     'push-jars': { type: 'string', default: '' },
     seconds: { type: 'string', default: '2' },
     rounds: { type: 'string', default: '3' },
-    warm: { type: 'string', default: '6' },
+    warm: { type: 'string', default: '30' },
     'java-warm': { type: 'string', default: '20' },
     'kafka-warm': { type: 'string', default: '75' },
     backlog: { type: 'string', default: String(JOBS.backlog.backlog) },

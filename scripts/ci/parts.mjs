@@ -25,7 +25,7 @@ const PROTOCOLS = 'queue,classic-pull,mqtt,jms'
 const LEADER_FAULTS = 'kill-leader,kill-all,restart-leader,pause-leader,isolate-leader,split-leader'
 
 /**
- * The full run also fuzzes longer, and gives the property tests new inputs from `seed`.
+ * The full run also fuzzes longer, and gives the property tests and the chaos campaigns new inputs from `seed`.
  * @param {boolean} isFull
  * @param {string} seed
  * @returns {Part[]}
@@ -45,7 +45,7 @@ export function partsOf(isFull, seed) {
       part('jms', 1200, `${INTEROP} --jms`),
       part('counts', 900, 'npm run bench -- counts'),
     ]),
-    ...(isFull ? campaigns() : samples()),
+    ...(isFull ? campaigns(seed) : samples()),
   ]
 }
 
@@ -74,7 +74,7 @@ function samples() {
 
 /** These parts enforce pause bounds and coverage targets, so each runs alone. */
 // biome-ignore format: one part per line
-function campaigns() {
+function campaigns(seed) {
   const shardsOf = (length) => Array.from({ length }, (_, index) => index + 1)
   return [
     part('sim', 7200, `${SIM} --aims --seeds 1500`),
@@ -87,7 +87,8 @@ function campaigns() {
     part('sim-network', 3600, `${SIM} --ring network --seeds 50`),
     part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
     part('sim-operator-sites', 3600, `${SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
-    part('jepsen', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --seed 1 --rate 150`),
+    part('jepsen', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --seed ${seed} --rate 150`),
+    part('jepsen-busy', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --ci --seed $((${seed} + 1)) --rate 100`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),
     part('jepsen-mqtt', 1800, `${JEPSEN} --seed 1 --rate 150 --workload mqtt --once --nemesis transfer-leader,transfer-leader,${LEADER_FAULTS},backup-restore`),

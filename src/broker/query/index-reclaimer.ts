@@ -14,7 +14,7 @@ import type { IndexStore } from './index-store.ts'
 import { estimateOf, groupsToRewrite, type MinOffsetOf, profileOf, type RunEstimate } from './run-profile.ts'
 
 const OWNER = jobOwner('index')
-/** The runs without a profile that one pass reads. Only versions before 0.4 write such runs. */
+/** The runs without a profile that one pass reads. Only versions before 1.0 write such runs. */
 const SURVEYS_MAX = 16
 /** A pass estimates every run, so it ends with a rest of one second for each this many runs. */
 const RUNS_PER_SECOND = 4_096

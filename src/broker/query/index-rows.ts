@@ -11,7 +11,7 @@
  *   5 profile   u8 5, u64 run -> u32 generation, u32 entries, for each sample: u32 queue, u64 offset
  *   6 garbage   u8 6 -> u64 bytes of the rows that were deleted or replaced since the last compaction
  *
- * Versions before 0.4 ignore the generation and rows 5 and 6, so they can still use the index. Pure.
+ * Versions before 1.0 ignore the generation and rows 5 and 6, so they can still use the index. Pure.
  */
 import { queueOffset } from '../../base/brand.ts'
 import { Reader, viewOf, Writer } from '../../base/bytes.ts'

@@ -59,7 +59,7 @@ export class IndexDamaged extends BrokerError {
 interface Run {
   /** Its row's term in the summary's sum. */
   readonly sum: number
-  /** `undefined` if a version before 0.4 wrote the run. */
+  /** `undefined` if a version before 1.0 wrote the run. */
   readonly profile: RunProfile | undefined
 }
 

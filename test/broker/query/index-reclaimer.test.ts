@@ -195,7 +195,7 @@ describe('the files of the index', () => {
     expect(await index.find(wordHash('id-29'))).toEqual(['2:14'])
   })
 
-  test('of version 0.4 open with their rewritten run, profiles and garbage', async () => {
+  test('of version 1.0 open with their rewritten run, profiles and garbage', async () => {
     const index = await openFixture('index-2')
     expect([...index.store.runs]).toMatchObject([
       [2, { profile: { generation: 1, entries: 3, samples: [KEPT, 1, KEPT, 0, KEPT, 1] } }],
