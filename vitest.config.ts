@@ -105,6 +105,9 @@ const PROGRAMS = ['test/interop/programs/*.test.ts']
 /** The commands of docs/tutorials. Only `.ci/run --full` runs them. */
 const TUTORIALS = ['test/tutorials/commands.test.ts']
 
+/** Two hours of traffic and faults. Only `.ci/run --full` runs it. */
+const SOAK = [testFile('soak/soak')]
+
 /** A timeout only guards against a hang, so it is far above what a busy host needs. */
 const TIMEOUT_MS = 600_000
 /** harness/ports.ts has one set of ports for each worker. */
@@ -137,6 +140,7 @@ export default defineConfig({
           ...DIFFERENTIAL,
           ...PROGRAMS,
           ...TUTORIALS,
+          ...SOAK,
         ],
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
@@ -165,6 +169,7 @@ export default defineConfig({
       project('differential', 7, 1, { testTimeout: 900_000, include: DIFFERENTIAL }),
       project('programs', 8, 1, { include: PROGRAMS }),
       project('tutorials', 9, 1, { include: TUTORIALS }),
+      project('soak', 10, 1, { include: SOAK }),
     ],
   },
 })

@@ -1,5 +1,5 @@
 /** A light classic client: it finds queues through a name server, and never retries a Remoting request. */
-import { RemotingClient } from '../../src/frontends/classic/client.ts'
+import { RemotingClient, type RemotingClientOptions } from '../../src/frontends/classic/client.ts'
 import { BrokerError, messageOf } from '../../src/base/errors.ts'
 import type { Command, Request } from '../../src/frontends/classic/codec/command.ts'
 import { decodeFastjson } from '../../src/frontends/classic/codec/fastjson.ts'
@@ -45,11 +45,13 @@ interface Route {
 export class ClassicClient {
   readonly #topic: string
   readonly #group: string
+  readonly #options: RemotingClientOptions
   readonly #connections = new Map<string, Promise<RemotingClient>>()
 
-  constructor(topic: string, group: string) {
+  constructor(topic: string, group: string, options: RemotingClientOptions = {}) {
     this.#topic = topic
     this.#group = group
+    this.#options = options
   }
 
   /** The readable queues of the topic, in a stable order. */
@@ -161,7 +163,7 @@ export class ClassicClient {
   #connectionTo(address: string): Promise<RemotingClient> {
     const known = this.#connections.get(address)
     if (known !== undefined) return known
-    const connecting = RemotingClient.connect(address)
+    const connecting = RemotingClient.connect(address, this.#options)
     this.#connections.set(address, connecting)
     const forget = (): boolean => this.#connections.delete(address)
     connecting.then(({ closed }) => closed).then(forget, forget)

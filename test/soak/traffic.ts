@@ -1,0 +1,66 @@
+/** The flows of a soak, with their topics and their user. */
+import { Flow, type FlowOptions, SMALL_BYTES } from './flow.ts'
+import type { Plan } from './plan.ts'
+import { amqp, classic, grpc, http, mqtt } from './protocols.ts'
+import type { Run } from './run.ts'
+import type { Member, Site } from './site.ts'
+
+const SESSION_MS = 15_000
+const DELAY_MS = 20_000
+/** The values of `apache.rocketmq.v2.MessageType`. */
+const TOPIC_TYPES = { normal: 1, delay: 3 } as const
+
+export async function startTraffic(run: Run, site: Site, plan: Plan): Promise<Flow[]> {
+  await site.cli('user create app --save', site.path('app.yaml'))
+  const commands = ['acl set app Topic:* Group:* --actions Pub,Sub', 'topic update kept --keep-unconsumed']
+  const flows = flowsOf(run, site, plan)
+  const { admin } = site.lasting[0] as Member
+  for (const { topic, protocol } of flows.map(({ options }) => options)) {
+    if (protocol === amqp) commands.push(`amqp queue create ${topic}`)
+    else await admin.createTopic(topic, 1, topic === 'delayed' ? TOPIC_TYPES.delay : TOPIC_TYPES.normal)
+    if (protocol !== amqp && protocol !== mqtt) await admin.createGroup(topic)
+  }
+  await Promise.all(commands.map((command) => site.cli(command)))
+  for (const flow of flows) flow.start().catch(run.abort)
+  return flows
+}
+
+/** Each protocol has two flows, because some leaks need many connections, and others end with their connection. */
+function flowsOf(run: Run, site: Site, plan: Plan): Flow[] {
+  const flow = (options: Pick<FlowOptions, 'topic' | 'protocol'> & Partial<FlowOptions>): Flow =>
+    new Flow(run, {
+      user: site.credentials('app'),
+      caPath: site.path('ca.crt'),
+      members: site.members,
+      sessionMs: SESSION_MS,
+      burstEveryMs: 5_000,
+      bodyBytes: SMALL_BYTES,
+      heldMs: 0,
+      ...options,
+    })
+  const plain = Object.entries({ grpc: grpc(), classic, http, mqtt, amqp }).flatMap(
+    ([name, protocol], at) => {
+      // The home group stores all messages of MQTT and AMQP, and its log should not turn over much faster than the other.
+      const bodyBytes = protocol === mqtt || protocol === amqp ? plan.bodyBytes / 4 : plan.bodyBytes
+      const common = { protocol, bodyBytes, burstEveryMs: 2_000 }
+      const members = [site.lasting[at % site.lasting.length] as Member]
+      return [
+        flow({ ...common, topic: `${name}-lasting`, members, sessionMs: Infinity }),
+        flow({ ...common, topic: `${name}-roaming` }),
+      ]
+    },
+  )
+  // The consumer of the kept messages returns when the oldest has waited long enough, and reads the whole backlog.
+  let backlogEndMs = 0
+  const isConsuming = (): boolean => {
+    if (!kept.isSending || kept.arrivals.missing(run.nowMs - plan.keptMs).length > 0) backlogEndMs = run.nowMs
+    return kept.arrivals.missing(backlogEndMs).length > 0
+  }
+  const kept: Flow = flow({ topic: 'kept', protocol: grpc({ isConsuming }), heldMs: plan.keptMs })
+  return [
+    ...plain,
+    kept,
+    flow({ topic: 'delayed', protocol: grpc({ delayMs: DELAY_MS }), heldMs: DELAY_MS }),
+    flow({ topic: 'retried', protocol: grpc({ attemptMin: 2 }), heldMs: DELAY_MS }),
+  ]
+}
