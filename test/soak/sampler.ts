@@ -35,6 +35,7 @@ export class Sampler {
   }
 
   async sample(atMs: number): Promise<void> {
+    this.#samples++
     const row: Record<string, number> = { atMs: Math.round(atMs) }
     const add = (measure: Measure, subject: string, value: number | undefined): void => {
       const name = `${measure} ${subject}`
@@ -70,7 +71,6 @@ export class Sampler {
           values.length > 0 ? quantile(values.splice(0), 0.5) : undefined,
         )
     }
-    this.#samples++
     appendFileSync(this.#file, `${JSON.stringify(row)}\n`)
   }
 

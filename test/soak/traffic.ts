@@ -2,7 +2,7 @@
 import { Flow, type FlowOptions, SMALL_BYTES } from './flow.ts'
 import type { Plan } from './plan.ts'
 import { amqp, classic, grpc, http, mqtt } from './protocols.ts'
-import type { Run } from './run.ts'
+import { type Run, WAIT_MS_MAX } from './run.ts'
 import type { Member, Site } from './site.ts'
 
 const SESSION_MS = 15_000
@@ -12,15 +12,16 @@ const TOPIC_TYPES = { normal: 1, delay: 3 } as const
 
 export async function startTraffic(run: Run, site: Site, plan: Plan): Promise<Flow[]> {
   await site.cli('user create app --save', site.path('app.yaml'))
-  const commands = ['acl set app Topic:* Group:* --actions Pub,Sub', 'topic update kept --keep-unconsumed']
   const flows = flowsOf(run, site, plan)
   const { admin } = site.lasting[0] as Member
-  for (const { topic, protocol } of flows.map(({ options }) => options)) {
-    if (protocol === amqp) commands.push(`amqp queue create ${topic}`)
-    else await admin.createTopic(topic, 1, topic === 'delayed' ? TOPIC_TYPES.delay : TOPIC_TYPES.normal)
-    if (protocol !== amqp && protocol !== mqtt) await admin.createGroup(topic)
+  const create = async ({ options: { topic: name, protocol } }: Flow): Promise<void> => {
+    if (protocol === amqp) return void (await site.cli(`amqp queue create ${name}`))
+    const messageType = name === 'delayed' ? TOPIC_TYPES.delay : TOPIC_TYPES.normal
+    await admin.call('CreateTopic', { name, queueCount: 1, messageType }, WAIT_MS_MAX)
+    if (protocol !== mqtt) await admin.call('CreateGroup', { name }, WAIT_MS_MAX)
+    if (name === 'kept') await site.cli('topic update kept --keep-unconsumed')
   }
-  await Promise.all(commands.map((command) => site.cli(command)))
+  await Promise.all([site.cli('acl set app Topic:* Group:* --actions Pub,Sub'), ...flows.map(create)])
   for (const flow of flows) flow.start().catch(run.abort)
   return flows
 }
