@@ -12,6 +12,7 @@ const DIRECTORIES = [
   'test/frontends/admin',
   'test/health/findings',
   'test/kubernetes',
+  'test/ci',
   'test/manual',
 ]
 

@@ -25,8 +25,10 @@ const parts = select(partsOf(options.full, seed), options.part)
 const results = new Results(ROOT, hash, options.full)
 // A new seed does not count as a new command.
 const record = new CheckRecord(ROOT, partsOf(true, 'SEED'))
+/** Parts run one at a time, so that each can be fitted into the remaining time. */
+const isTimed = options.seconds !== undefined
 /** The record decides which parts run. */
-const isPlanned = options.seconds !== undefined || options.since !== undefined
+const isPlanned = isTimed || options.since !== undefined
 
 try {
   if (options.help) console.log(USAGE)
@@ -55,15 +57,15 @@ function list() {
 async function run() {
   const resumed = options.resume ? results.passed(parts) : new Map()
   const onStored = options.full ? startRecording(resumed) : () => {}
-  const pending = parts.filter(({ name }) => !resumed.has(name))
-  const first = isPlanned ? nextPart(pending) : pending[0]
+  const pending = dueParts().filter(({ name }) => !resumed.has(name))
+  const first = isTimed ? nextPart(pending) : pending[0]
   // The part `test` shows that `npm test` sets a clone up by itself. Other parts expect a build.
   if (first !== undefined && first.name !== 'test') setUp()
 
   const interruption = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort())
   process.stdout.on('error', () => interruption.abort())
-  const { expected, finished } = isPlanned
+  const { expected, finished } = isTimed
     ? await runPlanned(pending, interruption.signal, onStored)
     : { expected: pending, finished: await runParts(pending, results, interruption.signal, onStored) }
 
@@ -127,6 +129,13 @@ function warnOfUncommittedFiles() {
   const named = files.slice(0, NAMED_FILES_MAX).join(', ') + (files.length > NAMED_FILES_MAX ? ', ...' : '')
   console.error(`The tree has uncommitted changes (${named}), so no result goes into ${RECORD_FILE}.`)
   return true
+}
+
+/** @returns {Part[]} In the order of the run, on which the lanes depend. */
+function dueParts() {
+  if (!isPlanned) return parts
+  const due = new Set(planOf(statesOf(parts, record, options.since), Infinity).map(({ part }) => part))
+  return parts.filter((part) => due.has(part))
 }
 
 /**

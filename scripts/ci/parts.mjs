@@ -18,9 +18,9 @@ const LAB_SHARDS = 4
 const VITEST = 'npx vitest run --project'
 const JEPSEN = `${LTS} npm run jepsen --`
 const INTEROP = `${LTS} npm run interop --`
-const SIM = 'npm run sim --'
 /** A simulation has no deadlines, so it can use the CPU time that real processes leave while they wait. */
-const BACKGROUND_SIM = `nice -n 19 ${SIM} --workers 1`
+const IDLE_SIM = 'nice -n 19 npm run sim --'
+const BACKGROUND_SIM = `${IDLE_SIM} --workers 1`
 const PROTOCOLS = 'queue,classic-pull,mqtt,jms'
 const LEADER_FAULTS = 'kill-leader,kill-all,restart-leader,pause-leader,isolate-leader,split-leader'
 
@@ -45,7 +45,7 @@ export function partsOf(isFull, seed) {
       part('jms', 1200, `${INTEROP} --jms`),
       part('counts', 900, 'npm run bench -- counts'),
     ]),
-    ...(isFull ? campaigns(seed) : samples()),
+    ...(isFull ? [...sharedCampaigns(seed), ...exclusiveCampaigns(seed)] : samples()),
   ]
 }
 
@@ -67,72 +67,88 @@ function samples() {
       part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 16`),
       part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 4`),
       part('sim-year', 1500, `${BACKGROUND_SIM} --ring year --first 2 --seeds 1`),
-      part('sim-operator', 1500, `nice -n 19 ${SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`),
+      part('sim-operator', 1500, `${IDLE_SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`),
     ]),
   ]
 }
 
-/** These parts enforce pause bounds and coverage targets, so each runs alone. */
+/** These parts judge no pauses, so they share the host with the soak. */
 // biome-ignore format: one part per line
-function campaigns(seed) {
-  const shardsOf = (length) => Array.from({ length }, (_, index) => index + 1)
+function sharedCampaigns(seed) {
   return [
-    part('sim', 7200, `${SIM} --aims --seeds 1500`),
-    part('sim-ledger', 900, `${SIM} --short --ring core --machine ledger --seeds 200`),
-    part('sim-service', 3600, `${SIM} --ring service --seeds 20`),
-    part('sim-directed', 1800, `${SIM} --ring directed --seeds 30`),
-    part('sim-machines', 1800, 'MACHINE_SEEDS=200 npx vitest run test/sim/machines'),
-    part('sim-sites', 3600, `${SIM} --ring sites --seeds 100`),
-    part('sim-year', 3600, `${SIM} --ring year --seeds 100`),
-    part('sim-network', 3600, `${SIM} --ring network --seeds 50`),
-    part('sim-operator', 7200, `${SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
-    part('sim-operator-sites', 3600, `${SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
+    ...lane('soak', [part('soak', 9000, `PROPERTY_SEED=${seed} ${LTS} ${VITEST} soak`)]),
+    ...lane('simulators', [
+      part('sim', 14_400, `${IDLE_SIM} --aims --seeds 1500`),
+      part('sim-ledger', 7200, `${IDLE_SIM} --short --ring core --machine ledger --seeds 200`),
+      part('sim-service', 7200, `${IDLE_SIM} --ring service --seeds 20`),
+      part('sim-directed', 7200, `${IDLE_SIM} --ring directed --seeds 30`),
+      part('sim-machines', 7200, 'MACHINE_SEEDS=200 npx vitest run test/sim/machines'),
+      part('sim-sites', 7200, `${IDLE_SIM} --ring sites --seeds 100`),
+      part('sim-year', 7200, `${IDLE_SIM} --ring year --seeds 100`),
+      part('sim-network', 7200, `${IDLE_SIM} --ring network --seeds 50`),
+      part('sim-operator', 7200, `${IDLE_SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
+      part('sim-operator-sites', 7200, `${IDLE_SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
+    ]),
+    ...lane('processes', [
+      part('upgrade', 2400, `${LTS} ${VITEST} upgrade`),
+      part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
+      part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
+      part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
+      part('classic', 1800, `${INTEROP} --classic`),
+      part('classic-old', 1800, `${INTEROP} --classic --client java4-old,java5-old,spring-old,go-old`),
+      part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
+      part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
+      part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
+      // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
+      ...shardsOf(LAB_SHARDS).map((shard) => part(`lab-${shard}`, 3600, `.ci/with-tools lab ${VITEST} lab --shard ${shard}/${LAB_SHARDS}`)),
+      part('guest', 2400, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
+      part('release', 1800, `.ci/with-tools release ${VITEST} release`),
+      { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
+      part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
+      part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
+      part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
+      part('migration', 1200, `${LTS} ${VITEST} migration`),
+      part('differential', 1800, `${LTS} ${VITEST} differential`),
+      part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
+      ...RECOMMENDED_NODES.map((major) =>
+        part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
+    ]),
+  ]
+}
+
+/** These parts enforce pause bounds or saturate two cores, so each runs alone. */
+// biome-ignore format: one part per line
+function exclusiveCampaigns(seed) {
+  return [
     part('jepsen', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --seed ${seed} --rate 150`),
     part('jepsen-busy', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --ci --seed $((${seed} + 1)) --rate 100`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-classic', 1800, `${JEPSEN} --seed 1 --rate 100 --workload classic-orderly --once --nemesis ${LEADER_FAULTS},one-way-to-leader,transfer-leader`),
-    part('jepsen-mqtt', 1800, `${JEPSEN} --seed 1 --rate 150 --workload mqtt --once --nemesis transfer-leader,transfer-leader,${LEADER_FAULTS},backup-restore`),
-    part('jepsen-jms', 1800, `${JEPSEN} --seed 1 --rate 150 --workload jms --once --nemesis transfer-leader,kill-follower,${LEADER_FAULTS},backup-restore`),
+    part('jepsen-mqtt-jms', 1800, `${JEPSEN} --seed 1 --rate 100 --workload mqtt,jms --once --nemesis transfer-leader,transfer-leader,kill-follower,${LEADER_FAULTS},backup-restore`),
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
     part('jepsen-space', 1800, `${JEPSEN} --seed 1 --rate 50 --workload queue,delay,transactions,purge --once --nemesis purge,purge+kill-leader,compact,compact+kill-leader,reserve-reached-all,reserve-reached-follower`),
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
     part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(20)}site-switch-crash,site-switch-crash`),
-    part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
     part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),
-    part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
-    part('interop', 3600, INTEROP),
+    part('interop', 3600, `${INTEROP} --seconds 20`),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
-    part('interop-groups', 5400, `${INTEROP} --groups 2 --ci --rate 15`),
+    part('interop-groups', 3600, `${INTEROP} --groups 2 --topics both --ci --rate 15`),
     part('interop-latency', 1200, `${INTEROP} --groups 2 --topics both --tls off --case prompt`),
     part('deployed', 1800, `${INTEROP} --deployed --form name`),
     part('deployed-lists', 1200, `${INTEROP} --deployed --form addresses,hosts,one`),
     part('deployed-versions', 1200, `${INTEROP} --deployed --form oldest,oldest-one,newest`),
-    part('classic', 1800, `${INTEROP} --classic`),
-    part('classic-old', 1800, `${INTEROP} --classic --client java4-old,java5-old,spring-old,go-old`),
-    part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
-    part('upgrade', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
     part('failover', 1800, `.ci/with-tools failover ${INTEROP} --failover`),
-    part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
-    part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
-    // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
-    ...shardsOf(LAB_SHARDS).map((shard) => part(`lab-${shard}`, 3600, `.ci/with-tools lab ${VITEST} lab --shard ${shard}/${LAB_SHARDS}`)),
-    part('guest', 2400, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
-    part('release', 1800, `.ci/with-tools release ${VITEST} release`),
-    { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
-    part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
-    part('kubernetes', 1800, `.ci/with-tools kubernetes ${VITEST} kubernetes`),
     part('compose', 2400, `.ci/with-tools compose ${VITEST} compose`),
     part('kubelet', 3000, `.ci/with-tools kubelet ${VITEST} kubelet`),
-    part('object-storage', 1200, `.ci/with-tools object-storage ${LTS} ${VITEST} object-storage`),
     part('procedures', 1800, `${LTS} ${VITEST} procedures`),
     part('host-faults', 1800, `${LTS} ${VITEST} host-faults`),
-    part('migration', 1200, `${LTS} ${VITEST} migration`),
-    part('differential', 1800, `${LTS} ${VITEST} differential`),
-    part('tutorials', 3600, `.ci/with-tools http ${LTS} ${VITEST} tutorials`),
-    ...RECOMMENDED_NODES.map((major) =>
-      part(`node${major}`, 600, `.ci/with-tools node${major} npx vitest run test/release/node.test.ts test/broker/message/compression.test.ts`)),
     ...shardsOf(MUTANT_SHARDS).map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
   ]
+}
+
+/** @type {(length: number) => number[]} */
+function shardsOf(length) {
+  return Array.from({ length }, (_, index) => index + 1)
 }
 
 /** @type {(name: string, secondsMax: number, command: string) => Part} */

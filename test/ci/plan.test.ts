@@ -97,6 +97,12 @@ test('a part that the end of the time cuts short keeps its result, and is planne
   expect(rowsOf(await run('--full', '--list', '--for', '1m30s'))).toHaveLength(1)
 })
 
+test('--since without --for runs lanes side by side', async () => {
+  const { run, commit } = repository({ a: { lane: 'x', command: PASS }, b: { lane: 'y', command: PASS } })
+  const { output } = await run('--full', '--since', commit())
+  expect(output.match(/(?<=^=== )\w+(?::| passed)/gm)?.slice(0, 2)).toEqual(['a:', 'b:'])
+})
+
 test('--since accepts a pass at or after a commit, and with --list exits with 0 only if every part has one', async () => {
   const { run, commit, change } = repository({ before: PASS, at: PASS, after: PASS })
   change()
