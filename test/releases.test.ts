@@ -17,6 +17,15 @@ test('the changelog has a section for this version and for each release, with it
   expect(RELEASES.map(({ version }) => version)).not.toContain(PROGRAM_VERSION)
 })
 
+test('each release after the first has only its three headings, with the upgrade steps first', () => {
+  const sections = textOf('CHANGELOG.md').split(/^## /m).slice(1, -1)
+  expect(sections.map((section) => section.match(/^#+ .*/gm))).toEqual(
+    RELEASES.map(() => ['### Before you upgrade', '### New', '### Fixed']),
+  )
+  // No item stands between the line with the commit and the first heading.
+  for (const section of sections) expect(section.split('\n')[4]).toBe('### Before you upgrade')
+})
+
 test('the commands of the manual name the files and the image of this version', () => {
   const pages = [
     'README.md',
