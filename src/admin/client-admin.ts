@@ -64,7 +64,7 @@ const VERIFY = memberCall('clients/verify', json(shownMessage), json<VerifyMessa
 const RECONNECT = memberCall('clients/reconnect', json(ofClient), EMPTY_JSON, ASK_MS_MAX)
 
 /** All clients. */
-export const EVERYBODY: ListClientsRequest = { group: '', topic: '', liteTopic: '', brokerGroups: [] }
+export const ALL_CLIENTS: ListClientsRequest = { group: '', topic: '', liteTopic: '', brokerGroups: [] }
 
 /** A stored message and its place. */
 export interface MessageToVerify {
@@ -210,7 +210,7 @@ export class ClientAdmin {
     remove: () => Promise<unknown>,
   ): Promise<readonly string[]> {
     const [{ clients, unreachable, omitted }, receivers] = await Promise.all([
-      this.list({ ...EVERYBODY, group }),
+      this.list({ ...ALL_CLIENTS, group }),
       this.#receivers(group),
     ])
     await remove()
@@ -325,7 +325,7 @@ export class ClientAdmin {
   async #look(): Promise<void> {
     const { broker, logger } = this.#options
     if (!broker.log.leading) return
-    const { problems: warnings } = await this.#survey({ ...EVERYBODY, role: 'grouped' })
+    const { problems: warnings } = await this.#survey({ ...ALL_CLIENTS, role: 'grouped' })
     for (const { text: warning } of warnings) {
       if (!this.#warnings.some(({ text }) => text === warning))
         logger.warn({ warning }, 'subscriptions of a group differ')

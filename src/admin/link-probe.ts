@@ -5,13 +5,13 @@ import type { Call } from '../routing/calls/call.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { BYTES } from '../routing/calls/codecs.ts'
 
-/** Several full packets, also with jumbo frames. */
+/** The size of a large frame. It fills several packets, also with jumbo frames. */
 export const PROBE_BYTES = 32 * 1024
 export const PROBE_FRAME_MS = 2_000
-/** Covers the longest back-off of a dial. */
+/** The wait for a connection to return. It covers the longest back-off of a dial. */
 const RECONNECT_MS = 3_000
 const RETRY_MS = 100
-/** One lost frame may be due to a connection that ended for another reason. */
+/** A large frame is retried, because one loss may be due to a connection that ended for another reason. */
 const LARGE_TRIES = 2
 
 export const PASSAGES = ['passed', 'lost', 'silent', 'unsupported'] as const

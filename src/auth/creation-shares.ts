@@ -15,7 +15,7 @@ const RECOUNT_MS = 10_000
 export class CreationShares {
   readonly #catalog: Catalog
   readonly #clock: Clock
-  /** By limit and user, what others hold. Until the next count, all growth is charged to the user. */
+  /** What the other users hold, by limit and user. Until the next count, all growth is charged to the user. */
   readonly #foreignAmounts = new Map<string, number>()
   /** By limit, the growth of this member's creations in progress. */
   readonly #pending = new Map<string, number>()

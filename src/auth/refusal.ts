@@ -19,7 +19,7 @@ export class AccessRefusal {
   readonly user: string | undefined
   /** For the audit log. */
   readonly resource: string | undefined
-  /** For the error that reports the refusal. */
+  /** The detail of the error that reports this refusal. */
   readonly detail: ErrorDetail | undefined
 
   constructor(

@@ -1,4 +1,4 @@
-/** Decides whether the consumers of a stopped member's state had finished a message. In doubt, they had not. */
+/** Decides whether the consumers of a stopped member's state had finished a message. An uncertain message counts as unconsumed. */
 import { queueOffset } from '../base/brand.ts'
 import { mqttMessageOf } from '../broker/api/messages.ts'
 import { neededFrom } from '../broker/api/mqtt.ts'

@@ -14,9 +14,12 @@ import { verifiedTables } from './backup-save.ts'
 import { applyRecords, checkedRecords } from './export-messages.ts'
 
 export interface SourceDirectory {
-  /** Its files are only read, but they are renamed and removed, so a real directory needs a view that only records that. */
+  /**
+   * The member's directory. Files are never written, but they are renamed and removed, so a real directory needs a view that
+   * only records those changes.
+   */
   readonly disk: Disk
-  /** A copy of its tables, which is changed; `undefined` if they are too damaged to open. */
+  /** A writable copy of the member's tables; `undefined` if they are too damaged to open. */
   readonly kv: Kv | undefined
   /** Empty tables, for a state from another source. */
   readonly spareKv: Kv
@@ -27,7 +30,7 @@ export interface SourceDirectory {
 
 export type Extent = Pick<Pointer, 'position' | 'size'>
 
-/** Valid only during the callback that receives it. */
+/** The state at the end of a stopped member's log. It is valid only during the callback that receives it. */
 export interface DirectoryState {
   readonly view: MachineView
   readonly ledgers: LedgerMachine
@@ -93,7 +96,7 @@ async function afterSnapshot({ disk, kv, spareKv, logger }: SourceDirectory): Pr
   return isReceived ? spareKv : kv
 }
 
-/** Stops before a damaged record. */
+/** Applies the log to the machine, up to the first damaged record. */
 async function replay(machine: BrokerMachine, kv: Kv, reader: LogReader, lastIndex: number): Promise<void> {
   let isNearDamage = false
   while (machine.appliedIndex < lastIndex) {

@@ -37,7 +37,7 @@ export interface LedgerCounts {
   /** The number of lines. */
   missing: number
   present: number
-  /** Damaged or gone in the directory. */
+  /** The number of entries whose bytes are damaged or missing in the directory. */
   unreadable: number
   /** The ledger has lines, and does not exist in the cluster. */
   needsCreation: boolean

@@ -28,7 +28,7 @@ const DELETED_TOPIC: Origin['creation'] = { messageType: MESSAGE_TYPE_NORMAL, qu
 const OWED = z.object({
   position: z.number().transform(logPosition),
   size: z.number(),
-  /** The retry and dead letter topics that hold it. */
+  /** The retry and dead letter topics that hold the message. */
   holders: z.array(z.string()),
   hasOriginal: z.boolean(),
 })
@@ -54,9 +54,9 @@ export interface TopicCounts {
   undecided: number
   deadLetters: number
   present: number
-  /** Missing, but past their time to live. */
+  /** The messages that the cluster lacks, but whose time to live has ended. */
   expired: number
-  /** Damaged or gone in the directory. */
+  /** The messages whose bytes are damaged or missing in the directory. */
   unreadable: number
 }
 
@@ -153,7 +153,7 @@ class Exporter {
     }
   }
 
-  /** A message that cannot be read counts for `topic`. */
+  /** Reads a stored message. An unreadable one is added to the counts of `topic`. */
   async #read(pointer: Extent, topic: string | undefined): Promise<Uint8Array | undefined> {
     if (pointer.position < this.#state.startPosition) return undefined
     const stored = await this.#state.read(pointer)

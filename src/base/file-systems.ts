@@ -1,6 +1,6 @@
 /** The file systems that a data directory spans (docs/operating/disks.md). */
 
-/** Each may be a link or a mount point. `tls` is not among them, because clients trust its certificate. */
+/** The subdirectories that may be links or mount points. `tls` is not among them, because clients trust its certificate. */
 export const STORE_FOLDERS: readonly string[] = ['log', 'tables', 'index']
 
 export interface FileSystemSpace {

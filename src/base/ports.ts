@@ -91,7 +91,7 @@ export interface KvSnapshot {
 /** The table store: ordered keys, atomic batches. */
 export interface Kv {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
-  /** As `get` for each key, in one call. Absent if that saves nothing. */
+  /** As `get` for each key, in one call. A store omits this method if separate calls are as fast. */
   getMany?(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
   /** Applies all writes or none. Not durable by itself: the log is the source of truth and is replayed. */
   batch(writes: readonly KvWrite[]): Promise<void>

@@ -39,7 +39,7 @@ export function configKeys(schema: z.ZodType): readonly ConfigKey[] {
   return keys
 }
 
-/** Listing the keys takes longer than parsing a file, which needs them. */
+/** Caches the keys of each schema, because listing them takes longer than parsing a file. */
 const KEYS = new WeakMap<z.ZodType, readonly ConfigKey[]>()
 
 function keysBelow(schema: z.ZodType, path: readonly string[]): ConfigKey[] {

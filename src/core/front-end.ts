@@ -62,7 +62,7 @@ export type FrontEndFacts = Partial<Pick<MemberFacts, 'classic' | 'jobs' | 'secu
 
 /** The member puts the request scan, access control and request metrics in front of the methods. */
 export interface GrpcServices {
-  /** At most one front end has it. */
+  /** Authorizes a call from its names alone. At most one front end provides this check. */
   readonly checkNames?: NameCheck
   /** The service names that health and reflection report. */
   readonly names: readonly string[]

@@ -240,7 +240,7 @@ class Member implements RunningMember {
   async #handOver(): Promise<void> {
     const { log } = this.#parts.broker
     log.requests.stopping()
-    // The followers' acknowledgements are forgotten with the leadership.
+    // The followers' acknowledgements are recorded now, because Raft forgets them when this member stops leading.
     this.#parts.rollbacks.observe()
     await log.handOver(AbortSignal.timeout(HAND_OVER_MS))
   }

@@ -6,7 +6,7 @@ import { hasCode } from './has-code.ts'
 /** The top-level entries that a member writes, with their temporary files. Anything else may be the operator's. */
 const STORE_ENTRY =
   /^(?:log|tables|index|tls|lock\.\w+|lock-[\w-]+|(?:meta|identity\.json|restore\.json)(?:\.\w+)?)$/
-/** What only the commands for a stopped member write. */
+/** Matches the entries of a data directory that only the commands for a stopped member write. */
 const OFFLINE_ENTRY = /^(?:failovers\.json(?:\.\w+)?|before-.+-[\da-f]{8}(?:\.\w+)?)$/
 const READ_WRITE = 0o6
 

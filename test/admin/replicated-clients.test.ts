@@ -1,7 +1,7 @@
 /** MQTT and AMQP clients in the list of all clients. */
 import { expect, onTestFinished, test } from 'vitest'
 import { visibleClients } from '../../src/frontends/admin/clients-service.ts'
-import { ClientAdmin, type ClientSource, EVERYBODY } from '../../src/admin/client-admin.ts'
+import { ClientAdmin, type ClientSource, ALL_CLIENTS } from '../../src/admin/client-admin.ts'
 import { replicatedClient } from '../../src/admin/replicated-clients.ts'
 import { amqpClients } from '../../src/frontends/amqp/admin/clients.ts'
 import type { Permission } from '../../src/auth/permission.ts'
@@ -21,7 +21,7 @@ async function start(...more: ClientSource[]) {
   const admin = new ClientAdmin({ ownId, members: () => [ownId], broker, sources, calls, clock, logger })
   const session = await amqp.session({ containerId: 'shop' })
   for (const address of ['orders.in', 'payroll']) await session.receiver(address)
-  return { amqp, admin, list: (filters = {}) => amqp.sim.finish(admin.list({ ...EVERYBODY, ...filters })) }
+  return { amqp, admin, list: (filters = {}) => amqp.sim.finish(admin.list({ ...ALL_CLIENTS, ...filters })) }
 }
 
 test('a JMS consumer is a client of its group, and a browser is not', async () => {
@@ -40,9 +40,9 @@ test('neither the rows nor a filter reveal a destination that the caller may not
   const caller = {
     may: (permission: Permission) => grants([entryOf('List Topic:orders*')], 'main', permission),
   }
-  const shown = JSON.stringify(visibleClients(await list(), caller, EVERYBODY))
+  const shown = JSON.stringify(visibleClients(await list(), caller, ALL_CLIENTS))
   expect([shown.includes('orders'), shown.includes('payroll')]).toEqual([true, false])
-  const request = { ...EVERYBODY, topic: 'payroll' }
+  const request = { ...ALL_CLIENTS, topic: 'payroll' }
   expect(visibleClients(await list(request), caller, request).clients).toEqual([])
 })
 

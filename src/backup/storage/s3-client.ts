@@ -13,7 +13,7 @@ export const PART_BYTES = 8 * 1024 * 1024
 const RETRY_PAUSES_MS = [200, 1_000, 3_000]
 /** The deadline of a request, in multiples of the timeout for silence. It ends a transfer that only trickles. */
 const DEADLINE_TIMEOUTS = 20
-/** These have status 400, but report a request that was damaged on its way. */
+/** The error codes that have status 400, but report a request that was damaged in transit. */
 const TRANSIENT_CODES = new Set(['RequestTimeout', 'BadDigest', 'IncompleteBody', 'ClientDisconnect'])
 /** How Alibaba OSS and Tencent COS refuse a bucket name in the path. */
 const PATH_STYLE_CODES = new Set(['SecondLevelDomainForbidden', 'PathStyleDomainForbidden'])

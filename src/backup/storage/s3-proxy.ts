@@ -7,7 +7,7 @@ import { StoreError } from './backup-store.ts'
 export interface HttpProxy {
   /** The environment variable that names the proxy. */
   readonly variable: string
-  /** Has no credentials, so messages and the debug output of libraries may show it. */
+  /** The proxy's URL without credentials, so that messages and the debug output of libraries may show it. */
   readonly url: URL
   readonly headers: Readonly<Record<string, string>>
 }

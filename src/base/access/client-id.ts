@@ -4,7 +4,7 @@
  */
 import { BrokerError } from '../errors.ts'
 
-/** Ends the ids of HTTP requests. Several processes can share one, so it has no liveness. */
+/** The suffix of the client ids of HTTP requests. Several processes can share such an id, so its liveness is not tracked. */
 export const HTTP_CLIENT_ID = '<http>'
 /** The id of sends whose message ids are idempotency keys. */
 export const KEYED_CLIENT_ID: string = `<keyed>${HTTP_CLIENT_ID}`

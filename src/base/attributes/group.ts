@@ -141,7 +141,7 @@ export const GROUP_OPTIONS = { ...GROUP_NAMED_OPTIONS, ...GROUP_TAGGED_OPTIONS }
 
 export const GROUP_ATTRIBUTES = { ...GROUP_DELIVERY, ...GROUP_OPTIONS }
 
-/** A list of delays, an exponential back-off with all three of its fields, or neither for RocketMQ's table. */
+/** A list of delays, an exponential back-off with all three of its fields, or neither for RocketMQ's default retry delays. */
 export interface BackoffSettings {
   /** The delay of each retry. The last one applies to all further retries. */
   readonly backoffDelaysMs: readonly number[]

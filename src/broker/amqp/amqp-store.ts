@@ -70,7 +70,7 @@ export interface ChangesRequest extends AtIndex {
 export interface Changes extends AtIndex {
   /** The links that may have new messages. */
   readonly ready: readonly number[]
-  /** Ids of ended connections and links, whoever ended them. */
+  /** The ids of the connections and links that have ended, for any reason. */
   readonly ended: readonly number[]
   /**
    * The ids of all connections and links of the requesting member. Set only if the journal no longer reaches back to the

@@ -53,7 +53,7 @@ export interface TopicUpdate extends Partial<TopicSettings> {
 export interface TopicSummary extends TopicSettings {
   readonly name: string
   readonly messageCount: number
-  /** Not part of `messageCount`: in flight or parked below the minimum of their queue. */
+  /** The messages in flight or parked below the minimum offset of their queue. `messageCount` omits them. */
   readonly heldMessages?: number
   readonly createdMs: number
   readonly isStatic?: boolean

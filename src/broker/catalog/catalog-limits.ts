@@ -10,7 +10,10 @@ import {
 import type { MachineView } from '../machine/machine-view.ts'
 import { CURSOR_BYTES, NAMED_BYTES, QUEUE_BYTES } from '../machine/rows/table-memory.ts'
 
-/** Positions find at least this share of the budget free, so a full catalog stops only the consumers of its large holders. */
+/**
+ * The share of the budget that always counts as free for new consumer positions. A full catalog then stops only the consumers
+ * of its largest holders.
+ */
 const POSITION_ROOM_SHARE = 1 / 64
 
 export interface CatalogState {

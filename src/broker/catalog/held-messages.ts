@@ -21,7 +21,7 @@ export class HeldMessages {
     return count
   }
 
-  /** The field of a response, which is absent without any. */
+  /** The `heldMessages` field of a response. It is omitted if the queues have no held message. */
   fieldOf(queues: Iterable<QueueNumber>): { readonly heldMessages?: number } {
     const heldMessages = this.countIn(queues)
     return heldMessages === 0 ? {} : { heldMessages }

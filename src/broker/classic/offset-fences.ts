@@ -80,7 +80,7 @@ export class OffsetFences {
   readonly #given = new Map<string, Given>()
   /** The latest answer to an offset query, by queue number and peer. */
   readonly #queried = new Map<string, Answered>()
-  /** Both by queue number and time of the discontinuity. */
+  /** This map and the next are keyed by queue number and time of the discontinuity. */
   readonly #restoredQueues = new Map<string, RestoredQueue>()
   readonly #commonEnds = new Map<string, QueueOffset>()
 

@@ -71,7 +71,7 @@ export class QueueLocks {
     return this.#context.leases.remainingMs(leaseOf(group, queue), LOCK_LEASE) < 0
   }
 
-  /** The owned id, once no leader of an older version can take it for another client's. */
+  /** The holder's id includes its user from `OWNED_CLIENT_IDS_LEVEL` on. An older leader knows only the bare client id. */
   #holderOf({ user, clientId }: LockRequest): string {
     return this.#context.view.level >= OWNED_CLIENT_IDS_LEVEL ? ownedClientId(user, clientId) : clientId
   }

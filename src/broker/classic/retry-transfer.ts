@@ -48,7 +48,7 @@ async function* toClassic(context: ClassicContext, group: GroupView): AsyncGener
         const dueMs = hasDeadline(visibleAt) ? visibleAt : AT_ONCE
         yield { ...common, source: { kind: 'claim', queue, offset }, dueMs, stored }
       }
-      // Not any retry topic: a copy from `%RETRY%group` into itself would be copied again, forever.
+      // Only `%RETRY%group+topic` holds redriven messages. A copy from `%RETRY%group` into itself would be copied forever.
       const holdsRedriven = topic.name.startsWith(`${RETRY_PREFIX}${group.name}+`)
       const cursor = holdsRedriven ? view.consumer(groupId, queue)?.cursor : undefined
       for await (const { source, stored } of backlog(context, queue, cursor)) {

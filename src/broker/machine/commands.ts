@@ -252,7 +252,7 @@ export interface Floor {
 export interface Trim {
   readonly type: 'trim'
   readonly queues: readonly TrimmedQueue[]
-  /** Present exactly if the queues have more than their offsets. */
+  /** The users whom the access policy bars. Present exactly if `queues` also carries the facts for the release check. */
   readonly barred?: readonly BarredReader[]
 }
 

@@ -10,7 +10,7 @@ interface Copies {
 }
 
 export class CopyAccount {
-  /** By the start of the segment. */
+  /** The copies in each segment, by the segment's start position. */
   readonly #bySegment = new Map<number, Copies>()
 
   add(segmentStart: number, bytes: number, liveBytes: number): void {

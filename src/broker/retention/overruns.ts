@@ -18,7 +18,7 @@ const ROOM_SHARE_MIN = 1 / 256
 export interface Holding<Owner> {
   readonly owner: Owner
   readonly bytes: number
-  /** What the owner was charged before, plus what admission has granted since. A new leader takes all bytes for granted. */
+  /** What the owner was charged before, plus what admission has granted since. A new leader treats all bytes as granted. */
   readonly grantedBytes: number
 }
 

@@ -23,12 +23,12 @@ export class SendPacer {
   readonly health = null
   readonly #options: SendPacerOptions
   readonly #checks: Repeater
-  /** Rule: only the first is `LATE_MS` old or older. */
+  /** The floor's recent progress, oldest first. Rule: only the first sample is `LATE_MS` old or older. */
   #samples: RiseProgress[] = []
   #copiedBytesTotal = 0
-  /** In bytes per millisecond. */
+  /** The rate at which clients may write, in bytes per millisecond. */
   #rate = Number.POSITIVE_INFINITY
-  /** When the rate allows what clients have written so far. */
+  /** The time by which `#rate` covers all bytes that clients have written so far. */
   #paidMono = Number.NEGATIVE_INFINITY
   /** The end of the latest delay. Later answers wait for it, so that answers keep their order. */
   #lastDelay: Promise<void> | undefined

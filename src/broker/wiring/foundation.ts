@@ -23,7 +23,7 @@ import type { GroupSettings } from '../settings/group-settings.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import { Usage } from '../usage/usage.ts'
 
-/** What exists before any job. */
+/** The parts of a broker that are built before its first job. */
 export interface Base {
   readonly options: BrokerOptions
   readonly log: DLedgerServer<Reply>

@@ -97,7 +97,7 @@ function wireFences({ options, context, jobs, time }: Earlier): OffsetFences {
   return new OffsetFences({ ...context, timeWithLeader, forks: () => keeper.forks() })
 }
 
-/** Returns the only one of these jobs that other parts consult. */
+/** Adds the leader's maintenance jobs. Returns the activation job, which other parts consult. */
 function addMaintenance(parts: Earlier): Activation {
   const { options, context, jobs, settings, liveness, room, grace, groupSpace: space } = parts
   const { relay, firstUser = () => undefined } = options

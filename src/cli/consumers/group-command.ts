@@ -11,7 +11,7 @@ import {
 import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
-import { NO_BACKOFF, parseBackoff } from '../options/backoff-option.ts'
+import { DEFAULT_DELAYS, parseBackoff } from '../options/backoff-option.ts'
 import { announceAndConfirm } from '../input/announcement.ts'
 import type { ConfirmOptions } from '../input/confirmation.ts'
 import { previewGroupDeletion } from '../topics/deletion-previews.ts'
@@ -68,7 +68,7 @@ export function addGroupCommand(program: Command): void {
         .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )
   withAttributes(creation, 'create', GROUP_DELIVERY)
-    .addOption(backoffOption().default(NO_BACKOFF, "RocketMQ's: 1s to 2h"))
+    .addOption(backoffOption().default(DEFAULT_DELAYS, "RocketMQ's: 1s to 2h"))
     .addHelpText('before', EXAMPLES)
     .action(create)
   const change = withAttributes(withCommonOptions(group.command('update <NAME>')), 'update', GROUP_OPTIONS)

@@ -74,7 +74,7 @@ async function remove(given: string, options: { readonly yes?: true; readonly js
   const { path, bytes } = await deletableCopy(given)
   if (options.yes !== true && !(await confirmDeletion(`${path} (${bytesText(bytes)}) with its messages`)))
     return
-  // The question may have been open for a long time.
+  // The copy is checked again, because it may have changed while the prompt was open.
   await deleteCopy(await deletableCopy(path))
   say(options.json === true ? JSON.stringify({ path, bytes }) : `Deleted ${path} (${bytesText(bytes)}).`)
 }

@@ -6,7 +6,7 @@ import { confirmDeletion, type ConfirmOptions, confirmOnTerminal, isAsked } from
 
 export interface Preview {
   readonly lines: readonly string[]
-  /** `undefined` if the members do not tell. */
+  /** The number of unconsumed messages; `undefined` if the members do not report it. */
   readonly unconsumed: number | undefined
 }
 
@@ -53,7 +53,7 @@ async function announce(
     if (error.code.endsWith('_NOT_FOUND')) return undefined
     return { lines: [`What will be lost cannot be shown: ${error.message}`], unconsumed: undefined }
   })
-  // An answer that lacks a broker group sets the exit code.
+  // A preview that lacks a broker group sets the exit code, which must reflect only the command itself.
   process.exitCode = exitCode
   const { lines = [], unconsumed = 0 } = found ?? {}
   if (json !== true) for (const line of lines) note(escapeLineBreaks(line))

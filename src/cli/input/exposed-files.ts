@@ -6,7 +6,7 @@ import type { Environment } from '../../config/environment.ts'
 import { SECRET_FILES } from '../../ops/deployment/host-set.ts'
 
 const KEY_OPTIONS = ['backupKeyFile', 'secretFile', 'caKey']
-/** These files need not hold a secret. */
+/** The options that name settings files. Such a file gets a warning only if it holds a secret. */
 const SETTINGS_OPTIONS = ['s3Config', 'groupProfile', 'fromProfile']
 
 /** The profile and the client key depend on the context, so `run-cli.ts` checks them. */

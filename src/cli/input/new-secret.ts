@@ -88,7 +88,7 @@ export async function readSecret(path: string): Promise<string> {
   return secret
 }
 
-/** How this command reaches the group. A client certificate is left out, because it belongs to whoever runs the command. */
+/** How this command reaches the group. A client certificate is left out, because it belongs to the operator. */
 function connectionOf(options: CommonOptions): object {
   const { addresses, given } = endpointsOf(options)
   const tls = configuredTls()

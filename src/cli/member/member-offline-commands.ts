@@ -107,7 +107,7 @@ function doubtRisks({ id, doubtTerm }: DoubtPlan): string[] {
   ]
 }
 
-/** Says what is at stake. Only `--accept-data-loss` consents. */
+/** Returns a callback that shows a plan's risks, and consents only with `--accept-data-loss`. */
 function consentOf<Plan>(
   { json, acceptDataLoss }: GuardedOptions,
   risksOf: (plan: Plan) => readonly string[],

@@ -39,7 +39,7 @@ export function addConsumeCommand(program: Command): void {
 
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
   const { addresses } = endpointsOf(options)
-  // Without another member to move to, waiting is better than failing.
+  // A stalled long poll fails early only if the client has another member to move to.
   const client = new MessagingClient(addresses, addresses.length > 1 ? openPolling : openMessaging)
   const admin = openAdmin(addresses)
   const stop = new AbortController()

@@ -2,8 +2,8 @@
 import type { BackoffSettings } from '../../base/attributes/group.ts'
 import { durationMs } from './duration-option.ts'
 
-/** RocketMQ's table. */
-export const NO_BACKOFF: BackoffSettings = {
+/** Empty values select RocketMQ's default retry delays. */
+export const DEFAULT_DELAYS: BackoffSettings = {
   backoffDelaysMs: [],
   backoffInitialMs: 0,
   backoffMaxMs: 0,
@@ -16,7 +16,7 @@ const HELP = 'give delays such as 1s,5s,30s, or a first and a longest one such a
 export function parseBackoff(text: string): BackoffSettings {
   const exponential = /^(\S+?)\.\.(\S+) ?x(\d+(?:\.\d+)?)$/.exec(text.trim())
   if (exponential === null) {
-    return { ...NO_BACKOFF, backoffDelaysMs: text.split(',').map((delay) => durationMs(delay, HELP)) }
+    return { ...DEFAULT_DELAYS, backoffDelaysMs: text.split(',').map((delay) => durationMs(delay, HELP)) }
   }
   const [, first = '', longest = '', factor] = exponential
   return {

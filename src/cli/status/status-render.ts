@@ -102,7 +102,7 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
   ].join('\n')
 }
 
-/** How far back a message that is sent again is known, and the state of retention: by the word of the leader, or of whoever answers. */
+/** Notes on the deduplication window and on retention, from the leader or else the first member that answers. */
 function notesOf({ members, leaderId }: GroupVerdict): string[] {
   const states = members.flatMap(({ status }) => status ?? [])
   const state = states.find(({ id }) => id === leaderId) ?? states[0]

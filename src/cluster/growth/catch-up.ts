@@ -77,7 +77,7 @@ class CatchUp {
   readonly #access: ClusterAccess
   readonly #survey: Survey
   readonly #current: Survey['inventories']
-  /** The freshest first. */
+  /** The restored and recovered groups, the freshest first. */
   readonly #outdated: readonly GroupInventory[]
   /** All groups in the order in which their state prevails. */
   readonly #ranked: readonly GroupInventory[]

@@ -13,7 +13,10 @@ import type { Keepalive } from '../peers/keepalive-codec.ts'
 /** Keepalives of one tick can arrive on both sides of a tick here, so a lag of one means nothing. */
 const SUSPECT_LAG_TICKS = 2
 const LATE_LAG_TICKS = 3
-/** A link is impaired once its late ticks outnumber the others by this. Redialing one stalled connection takes fewer. */
+/**
+ * A link is impaired once its late ticks outnumber the others by this margin. Redialing one stalled connection takes fewer
+ * ticks.
+ */
 const IMPAIRED_SCORE = 5
 /** An impairment ends after this many ticks in a row that are not late. They include two padded keepalives. */
 const RECOVERY_TICKS = 16

@@ -4,12 +4,12 @@ import type { Logger } from '../../base/ports.ts'
 import { encodeKeepalive } from '../peers/keepalive-codec.ts'
 import { type Arrivals, InboundLink } from './inbound-link.ts'
 
-/** Larger than a jumbo frame, so that it fills a packet on any network, and within TCP's initial window. */
+/** The padding exceeds a jumbo frame, so it fills a packet on any network. It still fits TCP's initial window. */
 export const PADDING_BYTES = 10 * 1024
 const PADDING = new Uint8Array(PADDING_BYTES)
 /** The interval of padded keepalives while a link is suspect. More would add to the load of a slow network. */
 export const SUSPECT_PADDING_TICKS = 8
-/** The interval otherwise, so that an idle group finds a fault before its clients do. */
+/** The interval of padded keepalives while no link is suspect, so that an idle group finds a fault before its clients do. */
 const IDLE_PADDING_TICKS = 64
 /** A gap of this many ticks between two ticks is a pause of the process, in which peers may close its connections. */
 const PAUSE_TICKS = 3
@@ -26,7 +26,7 @@ export interface MonitoredConnection {
 export interface PeerConnections {
   /** As in `InboundLink.tick`. */
   readonly slots: readonly (MonitoredConnection | undefined)[]
-  /** The one among them that carries padding. A network that drops the padding must not block urgent frames. */
+  /** The connection that carries padding. A network that drops the padding must not block urgent frames. */
   readonly bulk: MonitoredConnection | undefined
 }
 

@@ -59,7 +59,7 @@ export class PeerAdmission {
     const fault = this.#faultOf(greeting, status) ?? this.#levelFault(greeting)
     if (fault !== null) return fault
     const before = this.#identity.identity.peers[id]
-    // Another directory is refused for what it is, even while the member is connected.
+    // Only a process with the member's directory id is a duplicate. `admit` refuses another directory with its own reason.
     const isCopy = origin !== undefined && greeting.folderId === before?.folderId
     const duplicate = isCopy ? this.processes.refusalOf(greeting, origin) : null
     if (duplicate !== null) return duplicate

@@ -225,7 +225,7 @@ export class ClusterChannel {
       return { reason, code: isJoined ? 'group-removed' : 'other' }
     }
     if (isSameOrSuccessor(clusterId, recorded)) return undefined
-    // A removed group drains itself, which would outlast a later failover to this branch.
+    // This refusal must not be `group-removed`: the peer would drain itself, and stay drained after a failover to its branch.
     if (supersedes(recorded, clusterId))
       return { reason: `"${group}" knows broker group "${name}" in the later epoch "${recorded}"` }
     return {

@@ -18,7 +18,7 @@ export interface WatchedLog {
 export class ConnectionMonitor {
   readonly #refusals = new Map<NodeId, { readonly problem: Problem; readonly mono: number }>()
   readonly #exited = new Set<NodeId>()
-  readonly #watch = new PeerFailureDetector()
+  readonly #failureDetector = new PeerFailureDetector()
   readonly #log: WatchedLog
   readonly #clock: Clock
   #ownRefusalCode: ProblemCode | undefined
@@ -46,7 +46,7 @@ export class ConnectionMonitor {
   }
 
   changed(event: ConnectionEvent): void {
-    if (this.#watch.sees(event)) {
+    if (this.#failureDetector.provesExit(event)) {
       this.#exited.add(event.peer)
       this.#log.gone(event.peer)
     }

@@ -10,7 +10,7 @@ export class PeerFailureDetector {
   readonly #closed = new Set<NodeId>()
 
   /** Returns true once, for the event that shows that its peer's process has exited. */
-  sees(event: ConnectionEvent): boolean {
+  provesExit(event: ConnectionEvent): boolean {
     switch (event.type) {
       case 'up':
         this.#closed.delete(event.peer)

@@ -4,7 +4,7 @@ import { GatherBuffer } from '../../base/memory/gather-buffer.ts'
 import { FRAME_HEADER_BYTES, writeFrameHeader } from './frame-codec.ts'
 
 const SLAB_BYTES = 64 * 1024
-/** A dial that fails sends only a greeting, and is repeated every second. */
+/** The first slab is small, because a failing dial sends only a greeting and is repeated every second. */
 const FIRST_SLAB_BYTES = 4 * 1024
 
 export class SendBuffer {

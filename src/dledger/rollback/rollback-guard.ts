@@ -205,7 +205,7 @@ export class RollbackGuard {
     const rollback = rollbackOf(this.#ownState(), testimony)
     if (rollback === undefined) return
     await this.#rolledBack(`member ${peer} had seen ${rollback.evidence}`, rollback.doubtTerm)
-    // The new start count ends the evidence, so it follows the doubt.
+    // Raising the start count erases the evidence of the rollback, so the doubt must be durable first.
     await this.#options.storage.identity.startAfter(testimony.seen.startCount)
   }
 

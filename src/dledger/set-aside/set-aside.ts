@@ -86,7 +86,7 @@ async function isContinued(disk: FolderDisk, part: string): Promise<boolean> {
       for (const name of await disk.list(place)) taken.add(`${folder}/${name}`)
   }
   if (left.includes(IDENTITY_PATH)) return taken.size === 0
-  // The check whether the directory is in use writes LevelDB's own log again.
+  // LevelDB's `LOG` files are ignored, because checking whether the directory is in use creates them again.
   return !left.some((path) => taken.has(path) && !/\/LOG(?:\.old)?$/.test(path))
 }
 

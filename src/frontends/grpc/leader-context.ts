@@ -25,7 +25,7 @@ export interface LeaderContext {
   readonly lite: Pick<LiteOperations, 'sync'>
   /** Needed only in a cluster. */
   readonly watchers?: Pick<Watchers, 'watch'>
-  /** Without it, every reply carries its messages. */
+  /** Lets followers build replies from their own logs. If absent, every reply carries its messages. */
   readonly deliveries?: Pick<FollowerDeliveries, 'refer'>
   readonly view: MachineView
   readonly clock: Clock

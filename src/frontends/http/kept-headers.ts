@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import type { HttpRequest } from '../../rpc/service.ts'
 import { badRequest } from './errors.ts'
 
-/** A signature is not among these: it proves one body, and the consumer needs it. */
+/** Matches the names of headers with credentials. A signature is allowed: it proves only one body, and the consumer needs it. */
 const CREDENTIAL =
   /auth(?!or(?!iz))|cookie|token|secret|passw|credential|jwt|(?:api|access|subscription|functions)[-_]?key/
 const PLAIN_TEXT = /^[ -~]*$/

@@ -23,7 +23,7 @@ export interface Route {
   readonly query: string
 }
 
-/** Admission, screening and the handler each ask for the route of a request. */
+/** Caches the last route, because admission, screening and the handler each ask for it. */
 let last: { readonly target: string; readonly route: Route | undefined } | undefined
 
 export function routeOf(target: string): Route | undefined {

@@ -110,7 +110,8 @@ function messageOf(
     messageGroup,
     priority: messageType === MessageType.PRIORITY ? priority : undefined,
     deliveryTimestamp: isDelayed ? durationOf(dueMs) : undefined,
-    // Only transactions use this field, but it counts in every identity. A retry repeats the schedule as given, not `dueMs`.
+    // This transaction field carries the schedule as given into the deduplication identity. `dueMs` cannot, because a retry of
+    // a relative delay changes it.
     orphanedTransactionRecoveryDuration: isDelayed && isKeyed ? durationOf(givenMs) : undefined,
     bodyEncoding: Encoding.IDENTITY,
     bornTimestamp: durationOf(nowMs),

@@ -27,7 +27,7 @@ const seconds = fromWord((word) => {
 const time = fromWord(isoTimeOf)
 const keys: Convert = (value, path) => textsOf(value, path).filter((key) => key !== '')
 
-/** By the folded name. */
+/** The known fields and their converters, keyed by `folded(name)`. */
 const FIELDS = new Map(
   Object.entries<Convert>({
     messages: messagesOf,
@@ -73,7 +73,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Go and .NET write `MessageGroup`, and Python and Ruby `message_group`. */
+/** Normalizes a field name, because Go and .NET write `MessageGroup`, and Python and Ruby `message_group`. */
 function folded(name: string): string {
   return name.toLowerCase().replaceAll(/[_-]/g, '')
 }

@@ -80,7 +80,7 @@ export interface LedgerServiceOptions {
   readonly budget?: ByteBudget
   /** For streams. A unary append is admitted before its broker group is chosen, and so before this service. */
   readonly quotas?: AppendQuotas
-  /** Without it, users have no shares of the ledgers. */
+  /** Enforces each user's share of the ledgers. If absent, users have no shares. */
   readonly access?: AccessControl
   /** The leader and term, as known to this member. */
   readonly leadership: () => { readonly leader: number; readonly term: number }

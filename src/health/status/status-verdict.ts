@@ -38,7 +38,8 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
     ...reported('warning', warningsOf(facts, quorum), commands),
   ]
   const reasons = textsOf(own, 'fault')
-  // A finding that appears only when the standbys are included is theirs. The remedy of the same fault may differ.
+  // A finding belongs to the standbys if it appears only when they are included. Sentences are compared, because the remedy of
+  // the same fault may differ.
   const standbyFaults = (): Finding[] => [
     ...recoveryFindings(listed, standbys, leader),
     ...[...availabilityFindings(facts, quorum), ...digests(answering)].filter(

@@ -9,7 +9,10 @@ import { refuseInUse } from '../../store/folder-lock.ts'
 import { ignoreMissing } from '../../store/has-code.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 
-/** Excludes an export that was written into a copy, and the files of a copy's part on another disk, which has the same name. */
+/**
+ * Matches a member's own top-level entries. It excludes an export that was written into a copy, and the files of a copy's part
+ * on another disk.
+ */
 const OWN_ENTRY = /^(?:(?:identity|restore|failovers|cut)\.json.*|meta(?:\..+)?|lock[.-].+|ballast|tls)$/
 
 /** Throws FOLDER_REFUSED unless `given` is set-aside data that may be deleted. */

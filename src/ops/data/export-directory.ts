@@ -35,7 +35,7 @@ import { refuseUnfinished } from './delete-copy.ts'
 import { DirectoryView } from './directory-view.ts'
 
 const WRITE_BYTES = 1024 * 1024
-/** The result has the warnings. */
+/** The export logs nothing, because its result carries the warnings. */
 const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => SILENT }
 
 export interface ExportRequest {

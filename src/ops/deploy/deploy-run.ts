@@ -45,7 +45,7 @@ export function skippedHosts({ absentHosts, unlistedHosts }: OpenedDeployment): 
   return [...absentHosts, ...unlistedHosts]
 }
 
-/** A disk can be unmounted while a question is open. */
+/** Observes the hosts and checks their mounts again, because a disk can be unmounted while a prompt is open. */
 export async function observe(run: Run): Promise<Map<string, HostFacts>> {
   const facts = await observeHosts(run.deployment.sets, run.claim.agent, presentHosts(run))
   checkMounts(run.deployment.sets, facts, run.claim.proposed.mounts)

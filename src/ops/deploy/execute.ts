@@ -74,7 +74,7 @@ export async function execute({ steps, moves, sets, canary }: Plan, execution: E
       )
     }
   }
-  // The next plan may have to repair the cluster.
+  // A plan of address changes does not wait for health, because the next plan may have to repair the cluster.
   if (moves !== undefined) return
   const names = sets.flatMap(({ groups }) => groups.map(({ name }) => name))
   const waitMs =

@@ -203,7 +203,7 @@ export function namesrvConfig(set: HostSet, host: string): string {
   return RENDERED.get(keyOf(values), () => new Document(values).toString())
 }
 
-/** JSON writes `.inf` and `.nan` as `null`. */
+/** A cache key for the values. It distinguishes `.inf` and `.nan`, which plain JSON writes as `null`. */
 function keyOf(values: unknown): string {
   return JSON.stringify(values, (_, value: unknown) =>
     typeof value === 'number' && !Number.isFinite(value) ? { '': String(value) } : value,

@@ -69,7 +69,7 @@ export interface Ports {
   readonly amqpPlaintext?: number | undefined
 }
 
-/** Who can read an installed file: everybody, root and the service group (`private`), or only the service user (`secret`). */
+/** Who can read an installed file: all users, root and the service group (`private`), or only the service user (`secret`). */
 export type FileAccess = 'public' | 'private' | 'secret'
 
 /** A file in the output directory. Only its owner can read one that is private or secret. */

@@ -12,7 +12,7 @@ const LEADER_POLLS_MAX = 20
 /** The wait for a member to catch up. The change continues in the group after it. */
 export interface Wait {
   readonly msMax: number
-  /** Without it, the new member is not asked for its progress. */
+  /** Receives the new member's progress. If absent, the member is not asked for it. */
   readonly operator: Pick<Operator, 'startProgress'> | undefined
 }
 
@@ -45,7 +45,7 @@ export interface Joined {
   readonly isDone: boolean
 }
 
-/** Only a voter is waited for. */
+/** Adds a member, and waits for it to catch up only if it is to become a voter. */
 export async function addMember(group: MemberGroup, request: AddRequest, wait: Wait): Promise<Joined> {
   const { peer, client, role, site } = request
   const before = await group.call('List', {})

@@ -10,9 +10,9 @@ import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
 import { parseDeploymentYaml } from '../deployment/deployment-yaml.ts'
 import { JOURNAL } from '../restore/restore-journal.ts'
 
-/** On each host. Only root can read it, because settings may hold secrets. */
+/** The path of the record on each host. Only root can read it, because settings may hold secrets. */
 export const RECORD_PATH = '/etc/dledger/applied.json'
-/** In the operator's directory. */
+/** The name of the record's copy in the operator's directory. */
 export const RECORD_FILE = 'applied.json'
 /** A directory that is further ahead of the hosts than this counts as unrelated. */
 const HISTORY_MAX = 100

@@ -23,7 +23,7 @@ export function readLocal(path: string): Local {
   const deployedHosts = (existsSync(path) ? readdirSync(path) : [])
     .filter((name) => existsSync(join(path, name, INSTALL_SCRIPT)))
     .map((name) => (/^[\da-f]*(?:_[\da-f]*){2,}$/.test(name) ? name.replaceAll('_', ':') : name))
-    // The names reach a shell.
+    // Host names are passed to a shell, so names with other characters are dropped.
     .filter((name) => /^[\w:][\w.:-]*$/.test(name))
   const hosts = [
     ...(saved ? hostsIn(saved) : []),

@@ -32,7 +32,7 @@ export interface Found {
   readonly record: DeploymentRecord | undefined
   readonly file: string
   readonly deployment: Deployment
-  /** Of the deployment's hosts that answer. */
+  /** The facts of the deployment's hosts that answer. */
   readonly facts: ReadonlyMap<string, HostFacts>
   /** By host and base name. The hosts with the newest record come first. */
   readonly secrets: ReadonlyMap<string, ReadonlyMap<string, string>>

@@ -22,7 +22,7 @@ import { hostSecrets, writeAdministratorFiles } from './pull-secrets.ts'
 import { findDeployment, type Found } from './pull-survey.ts'
 
 export interface PullRequest {
-  /** Need not exist. */
+  /** The directory to rebuild. It need not exist. */
   readonly directory: string
   /** Any host of the deployment. Needed if the directory names none that answers. */
   readonly host?: string | undefined
@@ -52,7 +52,7 @@ export async function pull({ directory, host }: PullRequest, ports: Ports): Prom
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   const files = new FileKeeper()
   const path = join(directory, DEPLOYMENT_FILE)
-  // Settings may hold secrets.
+  // Only the owner may read the file, because its settings may hold secrets.
   const copy = files.write(path, file, 0o600)
   if (copy !== undefined) ports.operator.report(differenceText(path, copy, file))
   const missing = writeAdministratorFiles(directory, found, files)

@@ -132,7 +132,7 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
   }
 }
 
-/** Returns warnings. */
+/** Runs `checkOtherMembers` for each group to restore, and returns the warnings. */
 async function checkForSecondCluster(
   { directory, claim, cluster, ports, unlistedHosts, absentHosts }: Run,
   targets: readonly Target[],

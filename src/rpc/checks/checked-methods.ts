@@ -36,7 +36,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
   const [, service = '', name = ''] = method.path.split('/')
   const call = callsOf(service)[name] ?? broken('a method has a definition', { path: method.path })
   let compiled: RequestScan | undefined
-  // Most members never get a call of most methods.
+  // The scan is compiled at the first call, because most methods are never called.
   const scan = (): RequestScan => (compiled ??= new RequestScan(call.requestShape(), limits))
   const refuse = async (error: BrokerError): Promise<Uint8Array> => {
     const response = reply?.(call, error)

@@ -219,7 +219,7 @@ export class HttpCall {
     if (this.#state !== 'reading') return
     if (this.#bytes > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], this.#held.bytes)
     this.#buffer.set(chunk, start)
-    // The charge doubles, so the budget does not see the progress in between.
+    // The charge grows only by doubling, so progress between two charges is reported to the budget separately.
     const hasAdvanced = Math.floor(this.#bytes / PROGRESS_BYTES) > Math.floor(start / PROGRESS_BYTES)
     if (hasAdvanced && this.#host.budget.isScarce) this.#held.progressed()
   }

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from 'commander'
 import { expect, test } from 'vitest'
-import { NO_BACKOFF, parseBackoff } from '../../../src/cli/options/backoff-option.ts'
+import { DEFAULT_DELAYS, parseBackoff } from '../../../src/cli/options/backoff-option.ts'
 
 test('a back-off is a list of delays or grows from one to another', () => {
-  expect(parseBackoff('1s, 500ms,2m')).toEqual({ ...NO_BACKOFF, backoffDelaysMs: [1000, 500, 120_000] })
+  expect(parseBackoff('1s, 500ms,2m')).toEqual({ ...DEFAULT_DELAYS, backoffDelaysMs: [1000, 500, 120_000] })
   expect(parseBackoff('1s..1h x1.5')).toEqual({
     backoffDelaysMs: [],
     backoffInitialMs: 1000,

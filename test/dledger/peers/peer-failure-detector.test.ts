@@ -9,21 +9,19 @@ const unreached = (ending: Ending): ConnectionEvent => ({ type: 'unreached', ...
 const up: ConnectionEvent = { type: 'up', ...about }
 
 test('a closed connection and a redial that is turned away show once that the process is gone', () => {
-  const watch = new PeerFailureDetector()
-  expect([down('closed'), unreached('reset'), unreached('reset')].map((event) => watch.sees(event))).toEqual([
-    false,
-    true,
-    false,
-  ])
+  const detector = new PeerFailureDetector()
+  expect(
+    [down('closed'), unreached('reset'), unreached('reset')].map((event) => detector.provesExit(event)),
+  ).toEqual([false, true, false])
 })
 
 test('a connection that was reset and made again shows nothing', () => {
-  const watch = new PeerFailureDetector()
-  expect([down('reset'), up, unreached('reset')].some((event) => watch.sees(event))).toBe(false)
+  const detector = new PeerFailureDetector()
+  expect([down('reset'), up, unreached('reset')].some((event) => detector.provesExit(event))).toBe(false)
 })
 
 test('silence shows nothing, neither of a connection nor of a redial', () => {
-  const watch = new PeerFailureDetector()
-  expect([down('silent'), unreached('reset')].some((event) => watch.sees(event))).toBe(false)
-  expect([down('closed'), unreached('silent')].some((event) => watch.sees(event))).toBe(false)
+  const detector = new PeerFailureDetector()
+  expect([down('silent'), unreached('reset')].some((event) => detector.provesExit(event))).toBe(false)
+  expect([down('closed'), unreached('silent')].some((event) => detector.provesExit(event))).toBe(false)
 })

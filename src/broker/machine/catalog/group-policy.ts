@@ -14,7 +14,7 @@ import type { Millis } from '../../../base/brand.ts'
 import { BytesError, type Reader, type Writer } from '../../../base/bytes.ts'
 import { readTagged, writeTagged } from './tagged-attributes.ts'
 
-/** The delay before redelivery after a failed attempt. `default`: RocketMQ's table. */
+/** The delay before redelivery after a failed attempt. `default` selects RocketMQ's default retry delays. */
 export type RetryBackoff =
   | { readonly kind: 'default' }
   | { readonly kind: 'list'; readonly delaysMs: readonly Millis[] }

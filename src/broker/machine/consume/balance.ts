@@ -15,7 +15,7 @@ import type { MachineState } from '../state.ts'
 import { Consumer } from './consumer.ts'
 import type { EndReason } from './ended-counts.ts'
 
-/** `requeued` is no end: the message waits again, in its own queue or in the group's retry topic. */
+/** Why a message leaves a position. With `requeued`, it waits again in its own queue or in the group's retry topic. */
 export type Outcome = EndReason | 'requeued'
 
 /** Rule: entered = waiting + inFlight + the counts of all reasons. Parked messages are waiting. */
@@ -84,7 +84,7 @@ export function firstUnread(group: Group, { queue, minOffset }: Queue): QueueOff
   return Math.max(cursor ?? 0, stored ?? 0, minOffset) as QueueOffset
 }
 
-/** Call it at the end of each entry. */
+/** Asserts the balance of each position that has changed. It runs at the end of each entry. */
 export function assertBalances({ changedPositions }: MachineState): void {
   for (const consumer of changedPositions)
     assert(consumer.gone || consumer.isBalanced, 'a cursor has passed the settled and the held messages')
@@ -107,7 +107,7 @@ export function balanceOf({ topics }: MachineState, group: Group): Balance {
   return { entered: saturated(entered), waiting, inFlight: group.inFlight, ...counts }
 }
 
-/** A rewind and a skip count a whole queue again, so a client can raise a count far faster than messages arrive. */
+/** Caps a count. A rewind and a skip count a whole queue again, so a client can raise a count far faster than messages arrive. */
 function saturated(count: number): number {
   return Math.min(count, Number.MAX_SAFE_INTEGER)
 }

@@ -74,7 +74,7 @@ export interface ClaimRepeat {
 export interface Expire {
   readonly type: 'expire'
   readonly receipts: readonly Receipt[]
-  /** Absent if the time to live has ended. */
+  /** Why the deliveries end. An absent reason means that their time to live has ended. */
   readonly reason?: 'filtered' | 'skipped'
 }
 

@@ -97,7 +97,7 @@ export class InFlight<Claim extends Placed, Range extends RangeOf<Claim>> {
     return last === undefined || lastOffset(last) < offset
   }
 
-  /** Returns the number of its messages. */
+  /** Adds a range, and returns the number of its messages. */
   addRange(range: Range): number {
     assert(this.isAfterRanges(range.offset), 'ranges ascend')
     const count = bitCount(range.bits)

@@ -45,7 +45,7 @@ function fateOf({ queue }: Consumer, offset: QueueOffset, targets: Targets): 'sk
   return offset < queue.minOffset ? 'kept' : 'requeued'
 }
 
-/** Ends the claim, or makes a kept one as new. */
+/** Ends the claim, or resets its attempts if the restart keeps the message. */
 export function restartClaim(state: MachineState, claim: Claim, targets: Targets): void {
   if (isRestarted(claim, targets)) return
   const fate = claim.acked ? claim.settledAs : fateOf(claim.consumer, claim.offset, targets)

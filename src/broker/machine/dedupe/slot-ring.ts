@@ -199,6 +199,6 @@ export class SlotRing extends PagedRing {
   }
 
   protected override reserve(): void {
-    // `words` grows the array.
+    // Nothing is reserved here, because the getter `words` grows the array on demand.
   }
 }

@@ -8,10 +8,10 @@ import { WAITING_ATTEMPTS_LEVEL } from '../levels.ts'
 import type { MachineState } from '../state.ts'
 import type { Lane } from './lane.ts'
 
-/** The other half of the uncounted deliveries remains for suspensions. */
+/** Waiting may use half of a claim's uncounted deliveries. The other half remains for suspensions. */
 const WAITING_DELIVERIES_MAX = UNCOUNTED_MAX / 2
 
-/** Before a lane is delivered again: its first message has held up all the others. */
+/** Marks the deliveries behind a lane's first message as uncounted. It runs before the lane is delivered again. */
 export function excuseBehindFirst(state: MachineState, { open }: Lane<Claim>): void {
   for (const claim of open) if (claim !== open[0]) excuse(state, claim)
 }
@@ -30,7 +30,7 @@ export function excuseBehindEnded(state: MachineState, ended: Claim, outcome: Ou
   }
 }
 
-/** After a release has taken a delivery back, which may have been excused already. */
+/** Keeps `uncounted` at or below `attempt` after a release, which may take back a delivery that was already uncounted. */
 export function limitUncounted(state: MachineState, claim: Claim): void {
   if (state.level >= WAITING_ATTEMPTS_LEVEL) claim.uncounted = Math.min(claim.uncounted, claim.attempt)
 }

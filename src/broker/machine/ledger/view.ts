@@ -55,7 +55,7 @@ export interface LedgersView {
   isExpiryDue(now: Millis): boolean
 }
 
-/** Hears each accepted entry just before the ledger gets it. Refused appends, repeats and moves are not reported. */
+/** Receives each accepted entry just before it is appended. Refused appends, repeats and moves are not reported. */
 export type AppendObserver = (ledger: LedgerView, position: number, size: number, stampMs: Millis) => void
 
 /** The current usage of each ledger resource that has a count limit. */

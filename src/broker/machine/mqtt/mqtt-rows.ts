@@ -57,7 +57,7 @@ export interface ClusterFields {
   relayQueue: number
   /** In the home group: for each other group, the offset up to which its relay queue has been received. */
   sources: readonly (RelaySource & { readonly end: number })[]
-  /** In another group, from its first `resumeRelay` on. */
+  /** How far a group other than the home group has relayed. Its first `resumeRelay` sets this field. */
   progress: RelayProgress | undefined
 }
 

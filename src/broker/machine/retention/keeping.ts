@@ -20,7 +20,7 @@ export interface KeepingReaders {
   readonly payer: TopicId
   readonly groups: readonly GroupView[]
   readonly forwards: readonly ForwardView[]
-  /** False if only durable subscriptions keep the messages, so that a new group is no reason to. */
+  /** Whether the topic keeps messages for every group, including a new one. False if only durable subscriptions keep them. */
   readonly isForAll: boolean
 }
 

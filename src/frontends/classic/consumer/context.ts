@@ -23,7 +23,7 @@ export interface ConsumerContext {
   readonly members: Members
   /** The server's byte budget. */
   readonly budget: { replyMemory(signal: Signal, owner: string): ReplyMemory } | undefined
-  /** Without it, the leader encodes every answer. */
+  /** Lets followers encode answers from their own logs. If absent, the leader encodes every answer. */
   readonly deliveries?: FollowerDeliveries
   readonly cluster: string
   readonly brokerName: string

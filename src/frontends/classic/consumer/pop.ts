@@ -135,7 +135,7 @@ function found(
   return { code: ResponseCode.SUCCESS, remark, fields, body }
 }
 
-/** Only the leader can release the messages that an answer has no room for. */
+/** Whether all records fit one answer. Otherwise the leader must encode it, because only the leader can release the rest. */
 function certainlyFit(records: readonly ReplyRecord[]): boolean {
   return records.reduce((sum, { stored }) => sum + recordBytesMax(stored), 0) <= RECEIVE_BYTES_MAX
 }

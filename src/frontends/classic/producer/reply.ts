@@ -31,7 +31,7 @@ const BARE_REQUESTER = new RegExp(`(?<=(?:^|\u0002)REPLY_TO_CLIENT\u0001)(?!${OW
 
 /**
  * Writes the sender's user into the return address of a request. The responder copies the address, so the reply can reach
- * only that user, whoever else presents the client id.
+ * only that user, even if another user presents the same client id.
  */
 export function withOwnedRequester(properties: string, user: string): string {
   if (!properties.includes('REPLY_TO_CLIENT')) return properties
@@ -130,7 +130,7 @@ async function pushHere(
   try {
     const request = { code: RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT, fields, body }
     const requester = clientId.startsWith(OWNED) ? splitClientId(clientId.slice(OWNED.length)) : { clientId }
-    // A reply does not name the topic of its request, but whoever sent one may publish somewhere.
+    // A reply does not name the topic of its request, but a requester has Pub on at least one topic.
     const query = { ...requester, permission: onSome('Topic', 'Pub') }
     const { code, remark } = await clients.request(query, request, PUSH_MS)
     if (code === ResponseCode.SUCCESS) return true

@@ -36,7 +36,7 @@ import { writeOf } from './send-quotas.ts'
 import { TopicCreation } from './topic-creation.ts'
 
 const SEND_CODES = [RequestCode.SEND_MESSAGE, RequestCode.SEND_MESSAGE_V2, RequestCode.SEND_BATCH_MESSAGE]
-/** As sent. Even a part of empty messages is converted in milliseconds, and stays below 4 MiB. */
+/** The wire size of one part of a staged batch. Even a part of empty messages must convert in milliseconds, to less than 4 MiB. */
 const STAGED_PART_BYTES = 128 * 1024
 const IDS_PER_SLICE = 8_192
 const LARGE_BATCH_MS = 10_000

@@ -51,7 +51,7 @@ export class TopicCreation {
     if (cluster !== undefined) return this.#createInCluster(cluster, name, queueCount)
     const command = { type: 'createTopic', name, messageType: TOPIC_TYPE_MIXED, queueCount } as const
     const { reply } = await log.propose(encodeCommand(command))
-    // Somebody else may have created it meanwhile, with other settings.
+    // Another request may have created the topic meanwhile, with other settings.
     if (machine.topic(name) === undefined) expectReply(reply, 'topic')
     return names.topic(name)
   }

@@ -65,7 +65,7 @@ export class RemotingServer implements ConnectionHost {
   readonly #connections = new Set<RemotingConnection>()
   readonly #requests = new Admission(REQUESTS_WAITING_MAX, Number.POSITIVE_INFINITY)
   readonly #polls = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
-  /** Pulls and pops have shares (`GroupRequests`), so other long requests must not use up their count. */
+  /** Admits pulls and pops separately, so that other long requests cannot use up their shares (`GroupRequests`). */
   readonly #receives = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
   /** Cancels each call whose signal is in use. */
   readonly #waiting = new Set<() => void>()

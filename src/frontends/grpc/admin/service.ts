@@ -27,7 +27,7 @@ import { codecOf } from '../../../rpc/protos.ts'
 import type { CallContext, Method } from '../../../rpc/service.ts'
 import { typedService } from '../../../rpc/typed-service.ts'
 import type { BrokerAdmin } from '../../../admin/broker-admin.ts'
-import { type ClientAdmin, EVERYBODY } from '../../../admin/client-admin.ts'
+import { type ClientAdmin, ALL_CLIENTS } from '../../../admin/client-admin.ts'
 import type { QueryAdmin } from '../../../admin/query-admin.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { describeAccumulation, runningInfo, timeSpan } from './group-calls.ts'
@@ -165,7 +165,7 @@ export class ApacheAdmin {
   }
 
   async #clients(group: Resource | null | undefined): Promise<readonly ConnectedClient[]> {
-    return (await this.#options.clients.list({ ...EVERYBODY, group: group?.name ?? '', role: 'grouped' }))
+    return (await this.#options.clients.list({ ...ALL_CLIENTS, group: group?.name ?? '', role: 'grouped' }))
       .clients
   }
 

@@ -91,7 +91,7 @@ const DIGEST_HEAD = new WireWriter()
   .view()
   .slice(0, -DIGEST_TEXT_BYTES)
 
-/** One for each reply. */
+/** Writes the items of one reply. */
 export class ItemWriter {
   readonly #storeHost: Uint8Array
   readonly #handle: Uint8Array | null

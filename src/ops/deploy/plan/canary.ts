@@ -8,7 +8,7 @@ import { configMarks, updatesIn } from './plan-marks.ts'
 import { stepText } from './plan-text.ts'
 import type { Canary, Desired, Facts, Step, Update } from './steps.ts'
 
-/** The other steps change the members of a group or their data, which a later deploy cannot take back. */
+/** The steps that a canary plan may have. The others change a group's members or data, which a later deploy cannot undo. */
 const ACCEPTED: readonly Step['type'][] = ['record', 'upload', 'update', 'place', 'backup', 'removeCaKey']
 
 /**

@@ -15,7 +15,7 @@ import type { LevelRise } from './plan-levels.ts'
 import type { Facts, Step, Update } from './steps.ts'
 
 interface Servers {
-  /** `undefined`: name servers. */
+  /** The broker group; `undefined` for the name servers. */
   readonly group: string | undefined
   readonly hosts: readonly string[]
 }

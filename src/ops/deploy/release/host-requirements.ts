@@ -5,14 +5,14 @@ const SYSTEMD_VERSION_MIN = 239
 /** The first version that knows `ProtectProc=`, the newest directive of the units. An older one ignores what it does not know. */
 const SYSTEMD_VERSION_COMPLETE = 247
 
-/** By program, its package. A host cannot be observed or locked without these. */
+/** The programs that observing and locking a host need, each with its package. */
 const BASIC_PROGRAMS = {
   base64: 'coreutils',
   findmnt: 'util-linux',
   flock: 'util-linux',
   sed: 'sed',
 }
-/** By program, its package. The steps and the units run these. */
+/** The programs that the steps and the units run, each with its package. */
 const PROGRAMS = {
   awk: 'gawk or mawk',
   grep: 'grep',

@@ -9,7 +9,7 @@ export const PACKAGE = 'lib/node_modules/dledger'
 export const TOOL_NAMES = ['node-version.cjs', 'unpack.cjs']
 const STAGE = `${RELEASES}/.upload`
 const REPLACED = `${RELEASES}/.replaced`
-/** Has the programs of `TOOL_NAMES` during an upload. */
+/** The directory on a host that has the programs of `TOOL_NAMES` during an upload. */
 const TOOLS = `${STAGE}/tools`
 const RUN_SECONDS_MAX = 120
 

@@ -169,7 +169,7 @@ function filesIn(path: string): string[] {
 }
 
 function compressed(source: Readable): Readable {
-  // The result reports an error of the source.
+  // The callback ignores errors, because the returned stream also fails with an error of the source.
   return pipeline(source, createGzip({ level: 1 }), () => {})
 }
 

@@ -96,7 +96,7 @@ export class History {
     this.#store = store
   }
 
-  /** All events so far. A long history is as large as it is long: whoever has judged it lets go of it. */
+  /** All events so far. The array grows with the history, so a checker should not keep it after its verdict. */
   get events(): readonly HistoryEvent[] {
     return this.#store.all()
   }

@@ -1,6 +1,6 @@
 /** `dledger.v1.Mqtt` through a member of another broker group, with scripted clients. */
 import { afterEach, expect, test } from 'vitest'
-import { EVERYBODY } from '../../../../src/admin/client-admin.ts'
+import { ALL_CLIENTS } from '../../../../src/admin/client-admin.ts'
 import { mqttClients } from '../../../../src/frontends/mqtt/admin/clients.ts'
 import { mqttFamilies } from '../../../../src/health/metrics/home-families.ts'
 import { retentionStatus } from '../../../../src/health/status/describe-member.ts'
@@ -77,7 +77,7 @@ test('the list of all clients has the connected sessions only', async () => {
   await start()
   await subscriber('here', 'a/+')
   await (await subscriber('away', 'a/+')).disconnect()
-  expect([...mqttClients(mqtt.sim.broker.machine, 'home').list(EVERYBODY)]).toMatchObject([
+  expect([...mqttClients(mqtt.sim.broker.machine, 'home').list(ALL_CLIENTS)]).toMatchObject([
     { clientId: 'here', subscriptions: [{ expression: 'a/+' }] },
   ])
 })
