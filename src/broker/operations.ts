@@ -46,8 +46,8 @@ import type { GroupProtocols } from './classic/group-protocols.ts'
 export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'reader'> {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly names: NameResolver
-  /** The cluster was founded by a restore or a failover, so it reuses transaction numbers. */
-  readonly hasPredecessor: boolean
+  /** Whether the cluster was founded by a restore or a failover, and so reuses transaction numbers. */
+  readonly hasPredecessor: () => boolean
   /** Moves a half message up when it is too far back for its commit. */
   readonly mover: TransactionMover
   readonly lite: LiteOperations
@@ -135,7 +135,7 @@ export class Operations implements LeaderOperations {
     if (topic.id !== id.topicId) {
       throw new BrokerError('INVALID_TRANSACTION_ID', `the transaction does not belong to topic "${name}"`)
     }
-    if (this.#options.hasPredecessor) await this.#requireHalfMessage(id, messageId)
+    if (this.#options.hasPredecessor()) await this.#requireHalfMessage(id, messageId)
     for (let moves = 0; moves < MOVES_MAX; moves++) {
       const reply = await this.#propose({ type: 'endTransaction', ...id, resolution })
       if (reply.type !== 'tooFar') return void expectReply(reply, 'ended')

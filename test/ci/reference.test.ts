@@ -8,7 +8,11 @@ const page = textOf(REFERENCE_PATH)
 
 test('every proof is a part of the full run', () => {
   const parts = new Set(partsOf(true, '1').map(({ name }) => name))
-  expect(Object.values(PROOFS).flat().filter((name) => !parts.has(name))).toEqual([])
+  expect(
+    Object.values(PROOFS)
+      .flat()
+      .filter((name) => !parts.has(name)),
+  ).toEqual([])
 })
 
 test('the table is current, apart from the results, which change during a full run', () => {

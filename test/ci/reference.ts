@@ -44,7 +44,12 @@ export function withCurrentTables(
     `\`${part}\`${record[part]?.result === 'passed' ? '' : NOT_PASSED}`
   const rows = Object.entries(PROOFS).map(([feature, parts]) => [
     feature,
-    ...KINDS.map((kind) => parts.filter((part) => kindOf(part) === kind).map(textOfPart).join(', ')),
+    ...KINDS.map((kind) =>
+      parts
+        .filter((part) => kindOf(part) === kind)
+        .map(textOfPart)
+        .join(', '),
+    ),
   ])
   return withGenerated(page, { proofs: table(['Feature', ...KINDS], rows) })
 }

@@ -59,7 +59,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     ...context,
     directory: parts.brokerGroups,
     names,
-    hasPredecessor: options.foundedAt !== undefined,
+    hasPredecessor: () => options.foundedAt !== undefined || context.view.forks.length > 0,
     mover: new TransactionMover(context.view, context.log, context.reader),
     lite,
     receivers,

@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import type { GroupClients } from '../../../../src/cluster/fan-out/group-client.ts'
 import { onSome, onTopic, type Permission } from '../../../../src/auth/permission.ts'
+import { millis } from '../../../../src/base/brand.ts'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import {
   encodeTransactionId,
@@ -292,12 +294,25 @@ test('a recall handle from a lost part of the log does not recall the message th
   expect(await group.ids()).toEqual(['B'])
 })
 
-test.each([8, 12])(
-  'outcome %i of a lost transaction does not end the one that reuses its position',
-  async (outcome) => {
+/** A member that joined after a restore or failover knows the fork only from the log. */
+async function laterMember(): Promise<SimBroker> {
+  const sim = await SimBroker.start()
+  const fork = { index: 1, time: millis(0), timeWithLeader: 0, branchTime: millis(0), otherSiteUntil: 0 }
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'setForks', forks: [fork] })))
+  return sim
+}
+
+test.each([
+  [8, 'founder'],
+  [12, 'founder'],
+  [12, 'later member'],
+])(
+  'outcome %i of a lost transaction does not end the one that reuses its position at a %s',
+  async (outcome, member) => {
+    const start = member === 'founder' ? () => SimBroker.start({ foundedAt: 1 }) : laterMember
     const [lost, group] = [
-      await Group.start(),
-      new Group(await SimBroker.start({ foundedAt: 1 }), 'a', new Map(), true),
+      new Group(await start(), 'a', new Map(), true),
+      new Group(await start(), 'a', new Map(), true),
     ]
     const half = (UNIQ_KEY: string): Request => send({ UNIQ_KEY, TRAN_MSG: 'true', PGROUP: 'shop' }, { f: 4 })
     const [stale, fresh] = [await lost.ask(half('A')), await group.ask(half('B'))]
