@@ -45,6 +45,7 @@ export class DirectoryUsage {
   /** What the index is expected to grow by until it is complete again. */
   #missingIndexBytes = 0
   #pauseMs = RETENTION_CHECK_MS
+  #lastDurationMs = 0
 
   constructor(options: DirectoryUsageOptions) {
     this.#options = options
@@ -99,7 +100,10 @@ export class DirectoryUsage {
     const mono = clock.mono()
     this.#peaks = this.#peaks.filter((peak) => peak.logBytes > logBytes && mono - peak.mono < SETTLE_MS)
     this.#peaks.push({ ...this.size, mono })
-    this.#pauseMs = Math.max(RETENTION_CHECK_MS, PAUSE_FACTOR * (mono - startedMono))
+    // One slow measurement can be a stall of the host or the disk, which says nothing about the cost of the next.
+    const durationMs = mono - startedMono
+    this.#pauseMs = Math.max(RETENTION_CHECK_MS, PAUSE_FACTOR * Math.min(durationMs, this.#lastDurationMs))
+    this.#lastDurationMs = durationMs
   }
 
   async #measureFiles(): Promise<Files> {

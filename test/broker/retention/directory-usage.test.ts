@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { logPosition } from '../../../src/base/brand.ts'
+import { RETENTION_CHECK_MS } from '../../../src/base/limits.ts'
 import { DirectoryUsage } from '../../../src/broker/retention/directory-usage.ts'
 import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
 test('each file counts once toward its part, and set-aside data does not count', async () => {
   const root = await mkdtemp(join(tmpdir(), 'directory-usage-'))
@@ -62,4 +63,32 @@ test('an index that is being rebuilt counts with its former share of the log', a
   isRebuilding = false
   await usage.measure()
   expect(usage.size.otherBytes).toBe(30)
+})
+
+test.each([
+  ['one stalled measurement does not delay the next', [30_000], 4],
+  ['a directory that is always slow to measure is measured less often', [1_000, 1_000, 1_000], 2],
+])('%s', async (_, durationsMs, expected) => {
+  const clock = new ManualClock()
+  let measurements = 0
+  const usage = new DirectoryUsage({
+    disk: {
+      async fileSizes(folder) {
+        if (folder === '.') clock.advance(durationsMs[measurements++] ?? 0)
+        return []
+      },
+    },
+    retained: { span: { start: logPosition(0), end: logPosition(0), segmentBytes: 1_000 } },
+    isIndexRebuilding: () => false,
+    clock,
+    logger: new QuietLogger(),
+  })
+  usage.start()
+  await settle()
+  for (let round = 0; round < 3; round++) {
+    clock.advance(RETENTION_CHECK_MS)
+    await settle()
+  }
+  usage.stop()
+  expect(measurements).toBe(expected)
 })
