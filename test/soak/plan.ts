@@ -31,7 +31,7 @@ export function planOf(minutesText = String(FULL_MINUTES)): Plan {
   return {
     durationMs: minutes * MINUTE_MS,
     isFull,
-    bodyBytes: 192 * 1024 * speedup,
+    bodyBytes: 384 * 1024 * speedup,
     roundMs: (3 * MINUTE_MS) / speedup,
     backupKeepMs: (6 * MINUTE_MS) / speedup,
     keptMs: (15 * MINUTE_MS) / speedup,

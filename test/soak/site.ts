@@ -91,10 +91,13 @@ export class Site {
       await this.#run.until(`all members of ${group} to follow member ${id}`, async () => {
         const states = await Promise.all(members.map(({ admin }) => admin.describeMember()))
         if (states.some((state) => state?.leaderId !== id)) return false
-        const newest = states.map((state) => state?.digests.at(-1))
-        if (new Set(newest.map((sample) => sample?.index)).size > 1) return false
-        if (new Set(newest.map((sample) => sample?.digest)).size === 1) return true
-        throw new Error(`the digests of ${group} differ: ${JSON.stringify(newest)}`)
+        // Under traffic the newest digests are of different entries, so the periodic ones are compared too.
+        const samples = states.flatMap((state) => state?.digests ?? [])
+        const odd = samples.find((a) => samples.some((b) => a.index === b.index && a.digest !== b.digest))
+        if (odd !== undefined) throw new Error(`the digests of ${group} differ at entry ${odd.index}`)
+        return samples.some(({ index }) =>
+          states.every((state) => state?.digests.some((sample) => sample.index === index)),
+        )
       })
     }
   }

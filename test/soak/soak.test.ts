@@ -77,7 +77,6 @@ async function soak(run: Run, site: Site): Promise<void> {
   run.say(await site.cli('status --wait joined --timeout 2m'))
   for (const server of site.servers) server.checkLog()
   for (const member of site.lasting) {
-    expect((await member.admin.describeMember())?.digests.length, 'compared digests').toBeGreaterThan(0)
     const [percent, turnovers] = [100 * sampler.leadingShare(member), sampler.turnovers(member)]
     run.say(
       `${member.server.name} led in ${percent.toFixed(0)}% of the samples; its log turned over ${turnovers.toFixed(1)} times`,

@@ -5,7 +5,7 @@ import { amqp, classic, grpc, http, mqtt } from './protocols.ts'
 import { type Run, WAIT_MS_MAX } from './run.ts'
 import type { Member, Site } from './site.ts'
 
-const SESSION_MS = 15_000
+const SESSION_MS = 30_000
 const DELAY_MS = 20_000
 /** The values of `apache.rocketmq.v2.MessageType`. */
 const TOPIC_TYPES = { normal: 1, delay: 3 } as const
@@ -34,7 +34,7 @@ function flowsOf(run: Run, site: Site, plan: Plan): Flow[] {
       caPath: site.path('ca.crt'),
       members: site.members,
       sessionMs: SESSION_MS,
-      burstEveryMs: 5_000,
+      burstEveryMs: 10_000,
       bodyBytes: SMALL_BYTES,
       heldMs: 0,
       ...options,
@@ -43,7 +43,7 @@ function flowsOf(run: Run, site: Site, plan: Plan): Flow[] {
     ([name, protocol], at) => {
       // The home group stores all messages of MQTT and AMQP, and its log should not turn over much faster than the other.
       const bodyBytes = protocol === mqtt || protocol === amqp ? plan.bodyBytes / 4 : plan.bodyBytes
-      const common = { protocol, bodyBytes, burstEveryMs: 2_000 }
+      const common = { protocol, bodyBytes, burstEveryMs: 4_000 }
       const members = [site.lasting[at % site.lasting.length] as Member]
       return [
         flow({ ...common, topic: `${name}-lasting`, members, sessionMs: Infinity }),
