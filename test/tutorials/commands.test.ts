@@ -3,6 +3,7 @@ import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { SMALL_JVM } from '../../harness/java.ts'
+import { isFree } from '../../harness/ports.ts'
 import { PROGRAM, projectFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
 import { PORT_FLAGS, PORTS } from '../interop/programs/brokers.ts'
@@ -11,7 +12,7 @@ import { type Block, blocksOf, PROGRAMS } from './pages.ts'
 
 test.each(Object.keys(PROGRAMS))('the %s tutorial works on an open and a secured group', async (tutorial) => {
   const [startOpen, setUp, ...steps] = blocksOf(tutorial).filter(({ language }) => language === 'sh')
-  const [startSecured, signIn] = steps.splice(-2)
+  const [sendMany, countReceived, startSecured, signIn] = steps.splice(-4)
   const site = cloneFor(tutorial)
   const terminal = await Terminal.open(site, 'second')
   await terminal.run(`export JAVA_TOOL_OPTIONS="${SMALL_JVM.join(' ')} $JAVA_TOOL_OPTIONS"`)
@@ -24,34 +25,46 @@ test.each(Object.keys(PROGRAMS))('the %s tutorial works on an open and a secured
     cluster.shell.input(start.code)
     await cluster.shell.prints(/kills the leader/)
     for (const line of prepare.code.trim().split('\n')) await terminal.run(line)
-    let printed = ''
-    for (const step of steps) printed += await follow(step, terminal, cluster.shell)
-    // The HTTP tutorial has a fixed trace id in its expected output.
-    if (tutorial !== 'http')
-      expect(printed).toMatch(/sent book (trace=(?!0{32})\w{32})\nprocessed book .* \1/)
+    for (const { file, code } of blocksOf(tutorial)) if (file !== undefined) site.write(file, code)
+    for (const step of steps) {
+      // The pasted program has no credentials, so the page names another command for the secured group.
+      if (name === 'secured' && /hello/i.test(step.code)) await terminal.run('tutorial send orders book')
+      else await follow(step, terminal)
+    }
+    await failOver(sendMany, countReceived, terminal, cluster.shell)
     await cluster.interrupt()
   }
 })
 
-async function follow({ code, output }: Block, terminal: Terminal, cluster: Program): Promise<string> {
-  if (code.includes('$(seq')) return killLeaderDuring(code, terminal, cluster)
+async function follow({ code, output }: Block, terminal: Terminal): Promise<void> {
   const printed = await terminal.run(code)
   expect(printed, code).not.toContain('"error"')
   if (output !== undefined) expect(printed.replace(/trace=\w+/g, 'trace=...'), code).toBe(output)
-  return printed
+  if (output?.startsWith('sent flaky trace='))
+    expect(printed).toMatch(/sent flaky (trace=(?!0{32})\w{32})\nfailed .* \1\nprocessed .* \1/)
 }
 
-async function killLeaderDuring(code: string, terminal: Terminal, cluster: Program): Promise<string> {
-  // Clients connect to member 1 first, so its death also breaks their connections.
+/** Kills the leader during `send`, and keeps it down until a new client has run `receive`. */
+async function failOver(send: Block, receive: Block, terminal: Terminal, cluster: Program): Promise<void> {
+  // Member 1 is the first of the endpoints, so its death also breaks the connections of most clients.
   await terminal.run('npm run -s cli -- member transfer 1')
+  const leaderPid = Number(await cluster.prints(/processes .*member 1 (\d+)/))
+  await cluster.prints(new RegExp(`kill -9 ${leaderPid}\\b(?!.*kill -9)`, 's'))
+  const devPid = Number(/^PPid:\s+(\d+)/m.exec(readFileSync(`/proc/${leaderPid}/status`, 'utf8'))?.[1])
   const kill = async () => {
     await eventually(async () => expect(terminal.printed()).toMatch(/^sent 5\b/m))
-    const pid = await cluster.prints(/^.*kill -9 (\d+)/s)
-    process.kill(Number(pid), 'SIGKILL')
-    await cluster.prints(new RegExp(`pid ${pid}\\) was killed`))
+    process.kill(leaderPid, 'SIGKILL')
   }
-  const [printed] = await Promise.all([terminal.run(code), kill()])
-  return printed
+  // While `dledger dev` is stopped, it cannot restart the member.
+  process.kill(devPid, 'SIGSTOP')
+  try {
+    await Promise.all([follow(send, terminal), kill()])
+    await follow(receive, terminal)
+    expect(await isFree(PORTS.client), 'member 1 is still down').toBe(true)
+  } finally {
+    process.kill(devPid, 'SIGCONT')
+  }
+  await cluster.prints(new RegExp(`pid ${leaderPid}\\) was killed.*was restarted`, 's'))
 }
 
 function cloneFor(tutorial: string): Site {

@@ -13,13 +13,15 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
 export interface Block {
   readonly language: string
   readonly code: string
+  /** The file in which the reader is told to save the block, if it is a complete program. */
+  readonly file: string | undefined
   /** The `text` block that follows, which shows what the commands print. */
   readonly output: string | undefined
 }
 
 export function blocksOf(tutorial: string): Block[] {
   const blocks = textOf(`docs/tutorials/${tutorial}.md`).matchAll(
-    /```(\w+)\n(.*?)```(?:\s+```text\n(.*?)```)?/gs,
+    /(?:Save this as `([^`]+)`:\s+)?```(\w+)\n(.*?)```(?:\s+```text\n(.*?)```)?/gs,
   )
-  return [...blocks].map(([, language = '', code = '', output]) => ({ language, code, output }))
+  return [...blocks].map(([, file, language = '', code = '', output]) => ({ language, code, file, output }))
 }

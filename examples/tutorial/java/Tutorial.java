@@ -25,7 +25,8 @@ import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 
 /** The program of docs/tutorials/java.md. */
 public final class Tutorial {
-  static final ClientServiceProvider PROVIDER = ClientServiceProvider.loadService();
+  static final ClientServiceProvider provider = ClientServiceProvider.loadService();
+  static final ClientConfiguration configuration = configuration();
   static final Tracer TRACER = SdkTracerProvider.builder().build().get("tutorial");
   static final TextMapPropagator PROPAGATOR = W3CTraceContextPropagator.getInstance();
   static final TextMapGetter<MessageView> PROPERTIES = new TextMapGetter<>() {
@@ -60,10 +61,10 @@ public final class Tutorial {
   }
 
   static void send(String topic, String messageGroup, List<String> bodies) throws Exception {
-    try (var producer = PROVIDER.newProducerBuilder().setClientConfiguration(configuration()).setTopics(topic).build()) {
+    try (var producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic).build()) {
       for (String body : bodies) {
         Span span = TRACER.spanBuilder("send").startSpan();
-        var message = PROVIDER.newMessageBuilder().setTopic(topic).setBody(body.getBytes(UTF_8));
+        var message = provider.newMessageBuilder().setTopic(topic).setBody(body.getBytes(UTF_8));
         if (messageGroup != null) message.setMessageGroup(messageGroup);
         PROPAGATOR.inject(Context.current().with(span), message, MessageBuilder::addProperty);
         retrying(() -> producer.send(message.build()));
@@ -75,9 +76,10 @@ public final class Tutorial {
   }
 
   static void consume(String topic, String group) throws Exception {
-    try (var consumer = PROVIDER.newSimpleConsumerBuilder().setClientConfiguration(configuration())
+    var consumer = provider.newSimpleConsumerBuilder().setClientConfiguration(configuration)
         .setConsumerGroup(group).setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
-        .setAwaitDuration(Duration.ofSeconds(3)).build()) {
+        .setAwaitDuration(Duration.ofSeconds(3)).build();
+    try (consumer) {
       while (retrying(() -> consumeOne(consumer))) {}
     }
   }
@@ -107,10 +109,10 @@ public final class Tutorial {
     Set<String> booked = ConcurrentHashMap.newKeySet();
     TransactionChecker checker =
         message -> booked.contains(bodyOf(message)) ? TransactionResolution.COMMIT : TransactionResolution.ROLLBACK;
-    try (var producer = PROVIDER.newProducerBuilder().setClientConfiguration(configuration()).setTopics(topic)
+    try (var producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic)
         .setTransactionChecker(checker).build()) {
       for (String payment : payments) {
-        var message = PROVIDER.newMessageBuilder().setTopic(topic).setBody(payment.getBytes(UTF_8)).build();
+        var message = provider.newMessageBuilder().setTopic(topic).setBody(payment.getBytes(UTF_8)).build();
         var transaction = producer.beginTransaction();
         producer.send(message, transaction);
         if (payment.equals("declined")) {

@@ -5,10 +5,11 @@ import { context, propagation, trace } from '@opentelemetry/api'
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node'
 import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js'
+import { Failover } from './failover.mjs'
 
 const { ENDPOINTS, ACCESS_KEY, SECRET_KEY } = process.env
-const OPTIONS = {
-  endpoints: ENDPOINTS,
+const ADDRESSES = ENDPOINTS.split(';')
+const options = {
   namespace: '',
   requestTimeout: 10_000,
   logger: { debug() {}, info() {}, warn() {}, error: (...parts) => console.error(format(...parts).split('\n')[0]) },
@@ -18,27 +19,28 @@ new NodeTracerProvider().register()
 const tracer = trace.getTracer('tutorial')
 
 async function send(topic, messageGroup, bodies) {
-  const producer = new Producer({ ...OPTIONS, topics: [topic] })
-  await producer.startup()
+  const producers = new Failover(ADDRESSES, (endpoints) => new Producer({ ...options, endpoints, topic }))
   for (const body of bodies) {
     const span = tracer.startSpan('send')
     const carrier = {}
     propagation.inject(trace.setSpan(context.active(), span), carrier)
     const properties = new Map(Object.entries(carrier))
-    await retrying(() => producer.send({ topic, body: Buffer.from(body), messageGroup, properties }))
+    await producers.retrying((producer) => producer.send({ topic, body: Buffer.from(body), messageGroup, properties }))
     span.end()
     console.log(`sent ${body} trace=${span.spanContext().traceId}`)
     await sleep(250) // The pause leaves you time to kill the leader.
   }
-  await producer.shutdown()
+  await producers.shutdown()
 }
 
 async function consume(topic, consumerGroup) {
-  const subscriptions = new Map([[topic, '*']])
-  const consumer = new SimpleConsumer({ ...OPTIONS, consumerGroup, subscriptions, awaitDuration: 3000 })
-  await consumer.startup()
-  while (await retrying(() => consumeOne(consumer))) {}
-  await consumer.shutdown()
+  const consumers = new Failover(ADDRESSES, (endpoints) => {
+    const subscriptions = new Map([[topic, '*']])
+    const consumer = new SimpleConsumer({ ...options, endpoints, consumerGroup, subscriptions, awaitDuration: 3000 })
+    return consumer
+  })
+  while (await consumers.retrying(consumeOne)) {}
+  await consumers.shutdown()
 }
 
 /** Returns whether a message arrived. */
@@ -65,8 +67,8 @@ async function pay(topic, payments) {
   const booked = new Set()
   const { COMMIT, ROLLBACK } = definitions.TransactionResolution
   const checker = { check: async ({ body }) => (booked.has(body.toString()) ? COMMIT : ROLLBACK) }
-  const producer = new Producer({ ...OPTIONS, topics: [topic], checker })
-  await producer.startup()
+  const producers = new Failover(ADDRESSES, (endpoints) => new Producer({ ...options, endpoints, topic, checker }))
+  const producer = await producers.client()
   for (const payment of payments) {
     const transaction = producer.beginTransaction()
     await producer.send({ topic, body: Buffer.from(payment) }, transaction)
@@ -77,20 +79,7 @@ async function pay(topic, payments) {
       await transaction.commit()
     }
   }
-  await producer.shutdown()
-}
-
-/** The library's own retries can run out before it has reconnected. */
-async function retrying(call) {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await call()
-    } catch (error) {
-      if (attempt === 90) throw error
-      console.error(`retrying: ${error}`)
-      await sleep(1000)
-    }
-  }
+  await producers.shutdown()
 }
 
 const [command, topic, ...args] = process.argv.slice(2)
@@ -99,3 +88,4 @@ else if (command === 'ordered') await send(topic, args[0], args.slice(1))
 else if (command === 'pay') await pay(topic, args)
 else if (command === 'consume') await consume(topic, args[0])
 else throw new Error('usage: send|pay TOPIC BODY... | ordered TOPIC MESSAGE_GROUP BODY... | consume TOPIC GROUP')
+process.exit() // The client of a dead member would keep reconnecting.

@@ -3,7 +3,6 @@
 import os
 import sys
 import time
-from contextlib import contextmanager
 
 from opentelemetry import propagate
 from opentelemetry.sdk.trace import TracerProvider
@@ -18,14 +17,17 @@ from rocketmq import (
     TransactionResolution,
 )
 
+from failover import Failover
+
 TLS = "ACCESS_KEY" in os.environ
 CREDENTIALS = Credentials(os.getenv("ACCESS_KEY", ""), os.getenv("SECRET_KEY", ""))
-CONFIGURATION = ClientConfiguration(os.environ["ENDPOINTS"], CREDENTIALS, request_timeout=10)
+# Without TLS, the library takes the whole list and fails over by itself.
+ENDPOINTS = os.environ["ENDPOINTS"].split(";") if TLS else [os.environ["ENDPOINTS"]]
 tracer = TracerProvider().get_tracer("tutorial")
 
 
 def send(topic, message_group, bodies):
-    with running(Producer(CONFIGURATION, (topic,), tls_enable=TLS)) as producer:
+    with clients(lambda configuration: Producer(configuration, [topic], tls_enable=TLS)) as producers:
         for body in bodies:
             with tracer.start_as_current_span("send") as span:
                 message = Message()
@@ -33,7 +35,7 @@ def send(topic, message_group, bodies):
                 if message_group:
                     message.message_group = message_group
                 inject(message)
-                retrying(lambda: producer.send(message))
+                producers.retrying(lambda producer: producer.send(message))
             print(f"sent {body} trace={span.get_span_context().trace_id:032x}", flush=True)
             time.sleep(0.25)  # The pause leaves you time to kill the leader.
 
@@ -46,9 +48,12 @@ def inject(message):
 
 
 def consume(topic, group):
-    subscriptions = {topic: FilterExpression("*")}
-    with running(SimpleConsumer(CONFIGURATION, group, subscriptions, await_duration=3, tls_enable=TLS)) as consumer:
-        while retrying(lambda: consume_one(consumer)):
+    def create(configuration):
+        consumer = SimpleConsumer(configuration, group, {topic: FilterExpression("*")}, await_duration=3, tls_enable=TLS)
+        return consumer
+
+    with clients(create) as consumers:
+        while consumers.retrying(consume_one):
             pass
 
 
@@ -80,7 +85,8 @@ def pay(topic, payments):
         def check(self, message):
             return TransactionResolution.COMMIT if message.body.decode() in booked else TransactionResolution.ROLLBACK
 
-    with running(Producer(CONFIGURATION, (topic,), Checker(), tls_enable=TLS)) as producer:
+    with clients(lambda configuration: Producer(configuration, [topic], Checker(), tls_enable=TLS)) as producers:
+        producer = producers.client()
         for payment in payments:
             message = Message()
             message.topic, message.body = topic, payment.encode()
@@ -93,24 +99,8 @@ def pay(topic, payments):
                 transaction.commit()
 
 
-@contextmanager
-def running(client):
-    client.startup()
-    try:
-        yield client
-    finally:
-        client.shutdown()
-
-
-def retrying(call):
-    """The library's own retries can run out before it has reconnected."""
-    for _ in range(89):
-        try:
-            return call()
-        except Exception as error:
-            print("retrying:", error, file=sys.stderr)
-            time.sleep(1)
-    return call()
+def clients(create):
+    return Failover(ENDPOINTS, lambda endpoints: create(ClientConfiguration(endpoints, CREDENTIALS, request_timeout=10)))
 
 
 match sys.argv[1:]:
