@@ -10,7 +10,7 @@ scrape_configs:
   # The alert rules rely on this job name.
   - job_name: dledger
     # List the `listen.metrics` address of every member of every broker group, and never a load balancer.
-    # `dledger init --groups` prints them.
+    # The README that `dledger init --groups` writes lists them.
     # Members set the labels `cluster`, `group` and `peer_id` themselves. Do not use these names as target labels.
     static_configs:
       - targets: [vm1:5557, vm2:5557, vm3:5557]

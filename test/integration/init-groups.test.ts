@@ -1,5 +1,5 @@
 /**
- * Runs the output of `init --groups` with TLS and access control. The commands come from its units and its printed steps.
+ * Runs the output of `init --groups` with TLS and access control. The commands come from its units and its README.
  * Only the addresses and paths are replaced, so that three hosts fit on one machine. test/lab runs it under systemd.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
@@ -69,13 +69,13 @@ test(
   TEST_MS_MAX,
 )
 
-/** Runs `init`, and moves its hosts to loopback ports and their own directories. Returns the printed steps. */
+/** Runs `init`, and moves its hosts to loopback ports and their own directories. Returns the saved steps. */
 async function generate(): Promise<string> {
   for (const [name, program] of Object.entries({ dledger: PROGRAM, 'dledger-cli': cliProgram() }))
     writeFileSync(join(root, name), `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`, {
       mode: 0o755,
     })
-  const steps = await shell(`dledger init --hosts ${HOSTS.join(',')} --groups 2 --cluster-id c --out ${conf}`)
+  await shell(`dledger init --hosts ${HOSTS.join(',')} --groups 2 --cluster-id c --out ${conf}`)
   const files = readdirSync(conf, { recursive: true, encoding: 'utf8' }).filter((name) =>
     /\.(?:yaml|service)$/.test(name),
   )
@@ -85,7 +85,7 @@ async function generate(): Promise<string> {
       if (!addresses.has(address)) addresses.set(address, `127.0.0.1:${await serverPort()}`)
     writeFileSync(join(conf, name), relocated(text, dirname(name)))
   }
-  return steps
+  return readFileSync(join(conf, 'README'), 'utf8')
 }
 
 function relocated(text: string, host: string): string {

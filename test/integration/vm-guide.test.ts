@@ -64,7 +64,8 @@ async function startGroup(machines: Machines): Promise<void> {
   const printed = await machines.run(WORKSTATION, blocksUnder(GUIDE, START).join(''))
   expect(printed).toContain('dledger deploy conf')
   await refuseForeignDirectory(machines)
-  const commands = printed.split('\n').filter((line) => line.startsWith('    '))
+  const readme = await machines.run(WORKSTATION, 'cat conf/README')
+  const commands = readme.split('\n').filter((line) => line.startsWith('    '))
   await machines.run(WORKSTATION, commands.join('\n'))
 }
 

@@ -26,11 +26,12 @@ async function awaitLeaders(...hosts: readonly string[]): Promise<void> {
 beforeAll(async () => {
   await lab.open()
   await lab.install()
-  const printed = await lab.run('workstation', blocksUnder(PAGE, 'Deploying').join(''))
+  await lab.run('workstation', blocksUnder(PAGE, 'Deploying').join(''))
   // The disks are small.
   const sizes = '\\n  segmentBytes: 64MiB\\n  diskReserveBytes: 64MiB'
   await lab.run('workstation', `sed -i 's/^log:/&${sizes}/' conf/vm?/member-*.yaml`)
-  const steps = printed.split('\n').filter((line) => line.startsWith('    '))
+  const readme = await lab.run('workstation', 'cat conf/README')
+  const steps = readme.split('\n').filter((line) => line.startsWith('    '))
   await lab.run('workstation', steps.join('\n')).catch(async (error: unknown) => {
     console.error(await lab.logs())
     throw error

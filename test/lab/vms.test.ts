@@ -32,13 +32,11 @@ async function faultRules(): Promise<string[]> {
 beforeAll(async () => {
   await lab.open()
   await lab.install()
-  const printed = await lab.run(
-    'workstation',
-    blocksUnder(GUIDE, '2. Generate the files and start the group').join(''),
-  )
+  await lab.run('workstation', blocksUnder(GUIDE, '2. Generate the files and start the group').join(''))
   // The disks are small, and only whole segments can be freed.
   await lab.run('workstation', "echo 'log: { segmentBytes: 64MiB }' | tee -a conf/vm?/member.yaml")
-  const steps = printed.split('\n').filter((line) => line.startsWith('    '))
+  const readme = await lab.run('workstation', 'cat conf/README')
+  const steps = readme.split('\n').filter((line) => line.startsWith('    '))
   await lab.run('workstation', steps.join('\n')).catch(async (error: unknown) => {
     console.error(await lab.logs())
     throw error

@@ -1,12 +1,11 @@
-/** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the remaining steps. */
+/** `init --hosts LIST --out DIR`: generates the files that deploy broker groups, and prints the next command. */
 import { type Command, Option } from 'commander'
-import { shellWord } from '../../base/text/shell-word.ts'
 import { AMQP_DEFAULTS, CONFIG_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
 import { GROUPS_MAX, METRICS_PORT, PORT_MIN, PORT_STEP } from '../../ops/deployment/groups.ts'
 import { SECRET_FILES } from '../../ops/deployment/host-set.ts'
 import { init } from '../../ops/deployment/init.ts'
 import { type InitRequest, SITE_DEFAULT, STANDBY_SITE_DEFAULT } from '../../ops/deployment/init-request.ts'
-import { STEPS_FILE } from '../../ops/deployment/output-directory.ts'
+import { localPath } from '../../ops/deployment/remaining-steps.ts'
 import {
   parseClassicAddresses,
   parseClassicNames,
@@ -197,12 +196,9 @@ async function runInit(request: InitRequest): Promise<void> {
   const result = await init(request, new RealClock())
   if (result.type === 'secrets')
     return say(`Wrote ${result.files.join(', ')} to ${out}. Keep them private and backed up.`)
-  say(
-    `Wrote the files of ${result.hosts.join(', ')} to ${out}, and these steps to its ${STEPS_FILE}.\n${result.steps}\n\nOr let one command install the package and run the numbered steps: ${serverCommand()} deploy ${shellWord(out)}`,
-  )
-  if (result.hasForeignNameServers) {
-    note(
-      'warning: this group has a new CA, so it cannot register at name servers that have another CA or no TLS. Use --ca-dir with their CA, or --insecure.',
-    )
-  }
+  say(`Wrote the files of ${result.hosts.join(', ')} to ${out}.`)
+  say(`${result.stepsPath} has the ports to open, the client settings and the steps for installing by hand.`)
+  for (const notice of result.notices) say(notice)
+  for (const warning of result.warnings) note(`warning: ${warning}`)
+  say(`\nNext, install and start the servers:\n\n    ${serverCommand()} deploy ${localPath(out)}`)
 }

@@ -1,4 +1,5 @@
 /** Generates the directory from which broker groups are deployed. It contacts no host. */
+import { join as joinPath } from 'node:path'
 import type { Clock } from '../../base/ports.ts'
 import { UsageError } from '../exit-codes.ts'
 import { cliCommand, serverCommand } from '../program-path.ts'
@@ -7,20 +8,25 @@ import { DEPLOYMENT_FILE, deploymentText, fileOf } from './deployment-file.ts'
 import { type ExistingCluster, readExistingCluster } from './existing-cluster.ts'
 import { checkPorts } from './groups.ts'
 import { checkApart, checkClassicHosts } from './init-checks.ts'
+import { failoverNotices, securityWarnings } from './init-notices.ts'
 import { hostSetOf, type InitRequest } from './init-request.ts'
-import { hostSetFiles, secretFiles, writeFiles } from './output-directory.ts'
+import { hostSetFiles, secretFiles, STEPS_FILE, writeFiles } from './output-directory.ts'
 import { remainingSteps } from './remaining-steps.ts'
 import { Secrets } from './secrets.ts'
+
+const FOREIGN_NAME_SERVERS =
+  'This group has a new CA, so it cannot register at name servers that have another CA or no TLS. Use --ca-dir with their CA, or --insecure.'
 
 export type InitResult =
   | { readonly type: 'secrets'; readonly files: readonly string[] }
   | {
       readonly type: 'hostSet'
       readonly hosts: readonly string[]
-      /** The text of the steps that remain, which the directory also has. */
-      readonly steps: string
-      /** The groups have a new CA, but use existing name servers, which do not trust that CA. */
-      readonly hasForeignNameServers: boolean
+      /** The file with the ports, the client settings and the steps that `deploy` runs. */
+      readonly stepsPath: string
+      /** What the operator must do besides `deploy`. */
+      readonly notices: readonly string[]
+      readonly warnings: readonly string[]
     }
 
 /** Throws `UsageError`, or `BrokerError` if a directory cannot be read or written. */
@@ -57,7 +63,15 @@ export async function init(given: InitRequest, clock: Pick<Clock, 'wall'>): Prom
   ])
   const hasForeignNameServers =
     secrets !== undefined && request.nameServers !== undefined && request.caDir === undefined
-  return { type: 'hostSet', hosts: set.hosts, steps, hasForeignNameServers }
+  const stepsPath = joinPath(request.out, STEPS_FILE)
+  const notices = [
+    ...(secrets === undefined
+      ? []
+      : [`Keep ${request.out} private and backed up: it holds the keys of the CA and the super user.`]),
+    ...failoverNotices(set, stepsPath),
+  ]
+  const warnings = [...securityWarnings(set), ...(hasForeignNameServers ? [FOREIGN_NAME_SERVERS] : [])]
+  return { type: 'hostSet', hosts: set.hosts, stepsPath, notices, warnings }
 }
 
 /** The request for a further group of a cluster. */

@@ -7,7 +7,7 @@ import { hostFiles } from './host-files.ts'
 import { installScript } from './install-script.ts'
 import type { Secrets } from './secrets.ts'
 
-/** The copy of the printed steps. No host name can equal it, because host names are in lower case. */
+/** The file with the remaining steps. No host name can equal it, because host names are in lower case. */
 export const STEPS_FILE = 'README'
 
 type OutputFile = GeneratedFile<keyof typeof MODES>

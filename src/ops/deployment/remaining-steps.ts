@@ -24,6 +24,7 @@ import {
   TARGET_UNIT,
 } from './host-set.ts'
 import { DEPLOYMENT_FILE } from './deployment-file.ts'
+import { securityWarnings } from './init-notices.ts'
 
 /** The path of `sudo` lacks /usr/local on some distributions. */
 const WITH_PATH = 'env PATH=/usr/local/sbin:/usr/local/bin:/usr/bin:/bin'
@@ -63,19 +64,8 @@ export function remainingSteps(set: HostSet, out: string, cli: string, server: s
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
     `Classic clients connect to a name server, and then to ${isShared(set) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
     ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
-    ...set.groups
-      .flatMap(({ ports }) => ports.mqttPlaintext ?? [])
-      .map(
-        (port) =>
-          `TCP port ${port} takes MQTT passwords and messages unencrypted. Open it only to the network of the devices.`,
-      ),
     ...streamNotes(set, 'amqp', { open: 'TCP', secure: 'TLS' }),
-    ...groups
-      .flatMap(({ ports }) => ports.amqpPlaintext ?? [])
-      .map(
-        (port) =>
-          `TCP port ${port} takes AMQP passwords and messages unencrypted. Open it only to a trusted network.`,
-      ),
+    ...securityWarnings(set),
     ...classicFailoverSteps(set),
     step('Copy and install the files:', [
       ...hosts.map(copy),
@@ -114,7 +104,7 @@ export function remainingSteps(set: HostSet, out: string, cli: string, server: s
         ]
       : []),
     ...(security === 'open'
-      ? [`There is no TLS and no access control: anyone who reaches the ports controls the ${noun}.`]
+      ? []
       : [
           step(
             'Delete the copies, which hold secrets:',
@@ -204,7 +194,7 @@ function consoleNote({ hosts: [host = ''], groups: [{ ports }], security, listen
   return `Without access control, the web console is served on loopback only. To use it, ${rebind}run "ssh -L ${ports.metrics}:${local} ${host}" and open http://${local}.`
 }
 
-/** scp takes a leading dash for an option, and a colon before the first slash for the end of a host name. */
-function localPath(path: string): string {
+/** A path as a shell word. scp takes a leading dash for an option, and a colon before the first slash for the end of a host name. */
+export function localPath(path: string): string {
   return shellWord(/^(?:-|[^/]*:)/.test(path) ? `./${path}` : path)
 }

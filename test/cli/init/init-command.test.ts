@@ -17,6 +17,7 @@ import { Command } from 'commander'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { addInitCommand } from '../../../src/cli/init/init-command.ts'
 import { resolveSecurity } from '../../../src/ops/clients/security.ts'
+import { serverCommand } from '../../../src/ops/program-path.ts'
 import { configWarnings } from '../../../src/config/config-checks.ts'
 import { readCredentialsFile } from '../../../src/config/credentials-file.ts'
 import { loadBrokerConfig, loadNamesrvConfig } from '../../../src/config/config-file.ts'
@@ -34,16 +35,26 @@ beforeEach(() => {
 
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
-/** Runs the command and returns what it printed. */
+/** Runs the command and returns the steps that it saved. */
 async function init(...args: readonly string[]): Promise<string> {
+  await outputOf(...args)
+  return textOf('README')
+}
+
+/** Runs the command and returns what a terminal shows. */
+async function outputOf(...args: readonly string[]): Promise<string> {
   const program = new Command().exitOverride().configureOutput({ writeErr: () => {} })
   addInitCommand(program)
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const writeError = vi
+    .spyOn(process.stderr, 'write')
+    .mockImplementation((text) => process.stdout.write(text))
   try {
     await program.parseAsync(['init', '--out', out, ...args], { from: 'user' })
     return write.mock.calls.map(([text]) => String(text)).join('')
   } finally {
     write.mockRestore()
+    writeError.mockRestore()
   }
 }
 
@@ -90,6 +101,33 @@ test('the numbered steps install, start and add the standbys of every group', as
   expect(steps.match(/^\d(?=\. )/gm)?.join('')).toBe('123456')
 })
 
+test.each([
+  ['a --insecure', [/warning: .*no TLS and no access control/]],
+  ['a,b,c --insecure --groups 3 --standby-hosts x', [/--client-name/]],
+  ['a,b,c --insecure --client-name mq.example', [/Give mq.example a DNS address record/]],
+  ['a,b,c --insecure --classic-name mq.example', [/Classic clients .* DNS/]],
+  ['a,b,c --insecure --classic-address 10.0.0.9/24', [/Classic clients .* floating address/]],
+  [
+    'a --name-servers n:9876 --mqtt-plaintext-port 1883 --amqp-plaintext-port 5672',
+    [
+      /private and backed up/,
+      /warning: .*new CA/,
+      /warning: .*1883 .*unencrypted/,
+      /warning: .*5672 .*unencrypted/,
+    ],
+  ],
+])(
+  'the output for --hosts %s is short, says what needs action, and ends with deploy',
+  async (flags, notices) => {
+    const printed = await outputOf('--hosts', ...flags.split(' '))
+    const lines = printed.trimEnd().split('\n')
+    expect(lines.length).toBeLessThanOrEqual(10)
+    expect(lines.at(-1)).toBe(`    ${serverCommand()} deploy ${out}`)
+    expect(printed).toContain(join(out, 'README'))
+    for (const notice of notices) expect(printed).toMatch(notice)
+  },
+)
+
 test('the saved steps begin with deploy, and put settings where deploy keeps them', async () => {
   await init('--hosts', 'a,b,c', '--insecure', '--classic-address', '10.0.0.9/24')
   expect(textOf('README').split('\n')[0]).toContain(`deploy ${out}`)
@@ -102,7 +140,6 @@ test('no file of a host can found a group, and each run proposes a new cluster i
   const steps = await init('--hosts', 'a,b,c')
   const [clusterId = '', ...others] = clusterIds(steps)
   expect(others).toEqual([])
-  expect(steps).toContain(textOf('README'))
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml')).bootstrap).toBeUndefined()
   for (const name of readdirSync(join(out, 'a'))) expect(textOf('a', name)).not.toContain(clusterId)
   out = join(root, 'second')
@@ -136,7 +173,7 @@ test('the options reach the configuration, the unit and the steps', async () => 
   expect(statSync(join(out, 'b', 'member.yaml')).mode & 0o777).toBe(0o600)
 })
 
-test('--classic-name reaches the configuration and the unit, and prints the delegation', async () => {
+test('--classic-name reaches the configuration and the unit, and the steps have the delegation', async () => {
   const steps = await init(
     '--hosts',
     '10.0.0.1,vm2.example,vm3',
@@ -276,7 +313,7 @@ test('an output path that holds anything is left as it is', async () => {
 })
 
 test('by default everything is on, and no secret is printed or readable by others', async () => {
-  const steps = await init('--hosts', 'a', '--tls-names', 'mq.example')
+  const printed = await outputOf('--hosts', 'a', '--tls-names', 'mq.example')
   expect(loadBrokerConfig(join(out, 'a', 'member.yaml'))).toMatchObject({
     tls: { mode: 'required', caKey: '/etc/dledger/secrets/ca.key' },
     peerTls: { mode: 'required' },
@@ -292,7 +329,7 @@ test('by default everything is on, and no secret is printed or readable by other
   })
   expect(new X509Certificate(textOf('a', 'member.crt')).checkHost('mq.example')).toBe('mq.example')
   const hasSecret = (text: string): boolean => text.includes(user.secretKey) || text.includes('PRIVATE KEY')
-  expect(hasSecret(steps)).toBe(false)
+  expect(hasSecret(printed)).toBe(false)
   const secrets = readdirSync(out, { recursive: true, encoding: 'utf8' }).filter(
     (name) => name !== 'a' && hasSecret(textOf(name)),
   )
@@ -309,7 +346,7 @@ test('by default everything is on, and no secret is printed or readable by other
 })
 
 test('a further group can share the CA, and keep its key off the hosts', async () => {
-  await init('--hosts', 'a', '--secrets-only')
+  await outputOf('--hosts', 'a', '--secrets-only')
   expect(readdirSync(out)).toEqual([
     'admin.yaml',
     'ca.crt',

@@ -1,4 +1,4 @@
-/** `npm run interop -- --deployed`: the official clients, set up as `init` prints, through the death of each member. */
+/** `npm run interop -- --deployed`: the official clients, set up as `init` advises, through the death of each member. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -62,11 +62,11 @@ interface Client {
 async function run(): Promise<void> {
   const folder = createLogFolder('deployed')
   const site = new Site(folder)
-  const printed = new Map<string, string>()
+  const readmes = new Map<string, string>()
   for (const kind of new Set(['name', ...rows.map(({ snippets }) => snippets)] as const))
-    printed.set(kind, await site.init(kind === 'name' ? 'conf' : kind, INIT_FLAGS[kind]))
+    readmes.set(kind, await site.init(kind === 'name' ? 'conf' : kind, INIT_FLAGS[kind]))
   const snippetOf = ({ language, snippets }: Row): string =>
-    new RegExp(`^${language.name}\\b.*\\n.*`, 'im').exec(printed.get(snippets) ?? '')?.[0] ?? ''
+    new RegExp(`^${language.name}\\b.*\\n.*`, 'im').exec(readmes.get(snippets) ?? '')?.[0] ?? ''
   try {
     await site.open(/tls\.mode: (\w+)/.exec(rows.map(snippetOf).join())?.[1])
     await site.administer('topic', 'create', TOPIC)

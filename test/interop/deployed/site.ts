@@ -28,9 +28,10 @@ export class Site {
     return join(this.#folder, 'conf', ...names)
   }
 
-  /** Returns what `init` prints. */
-  init(out: string, flags: readonly string[]): Promise<string> {
-    return run(process.execPath, PROGRAM, 'init', '--out', join(this.#folder, out), ...flags)
+  /** Returns the README that `init` writes. */
+  async init(out: string, flags: readonly string[]): Promise<string> {
+    await run(process.execPath, PROGRAM, 'init', '--out', join(this.#folder, out), ...flags)
+    return readFileSync(join(this.#folder, out, 'README'), 'utf8')
   }
 
   /** Starts the members of the output directory `conf`. Only their paths change, and `tls.mode` if it is given. */

@@ -18,11 +18,12 @@ const REQUEST = {
   namesrvPort: 9876,
 }
 
-test('init returns the steps that it has saved, and dates the certificates by its clock', async () => {
+test('init returns where it has saved the steps, and dates the certificates by its clock', async () => {
   const [out, clock] = [temporaryDirectory(), new ManualClock()]
   const result = await init({ ...REQUEST, out }, clock)
-  const steps = readFileSync(join(out, 'README'), 'utf8').trimEnd()
-  expect(result).toEqual({ type: 'hostSet', hosts: ['a'], steps, hasForeignNameServers: false })
+  const stepsPath = join(out, 'README')
+  expect(result).toMatchObject({ type: 'hostSet', hosts: ['a'], stepsPath, warnings: [] })
+  expect(readFileSync(stepsPath, 'utf8')).toContain('member init')
   for (const name of ['ca.crt', 'a/member.crt', 'a/namesrv.crt']) {
     const { validFrom } = new X509Certificate(readFileSync(join(out, name)))
     expect(Math.abs(clock.wall() - Date.parse(validFrom))).toBeLessThanOrEqual(86_400_000)
