@@ -117,10 +117,12 @@ class Terminal {
   /** Stops the shell's processes, and waits until they have exited. */
   async interrupt(): Promise<void> {
     this.#signal('SIGTERM')
+    // A test that timed out during the failover has left `dledger dev` stopped.
+    this.#signal('SIGCONT')
     await eventually(async () => expect(this.#signal(0)).toBe(false))
   }
 
-  #signal(signal: 'SIGTERM' | 0): boolean {
+  #signal(signal: NodeJS.Signals | 0): boolean {
     try {
       return process.kill(-this.#pid, signal)
     } catch {

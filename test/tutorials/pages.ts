@@ -21,7 +21,12 @@ export interface Block {
 
 export function blocksOf(tutorial: string): Block[] {
   const blocks = textOf(`docs/tutorials/${tutorial}.md`).matchAll(
-    /(?:Save this as `([^`]+)`:\s+)?```(\w+)\n(.*?)```(?:\s+```text\n(.*?)```)?/gs,
+    /(?:Save this in `([^`]+)` as `([^`]+)`:\s+)?```(\w+)\n(.*?)```(?:\s+```text\n(.*?)```)?/gs,
   )
-  return [...blocks].map(([, file, language = '', code = '', output]) => ({ language, code, file, output }))
+  return [...blocks].map(([, directory, name, language = '', code = '', output]) => ({
+    language,
+    code,
+    file: name && `${directory}/${name}`,
+    output,
+  }))
 }

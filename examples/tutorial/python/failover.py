@@ -10,14 +10,13 @@ class Failover:
         """`create` returns a producer or a consumer for one item of `endpoints`."""
         self._endpoints = deque(endpoints)
         self._create = create
-        self._clients = {}
+        self._client = None
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        for client in self._clients.values():
-            client.shutdown()
+        self._shutdown()
 
     def retrying(self, call):
         """Repeats `call(client)` on the next endpoint after an error."""
@@ -34,18 +33,25 @@ class Failover:
         """Returns a started client. Raises if no endpoint lets one start."""
         for _ in range(len(self._endpoints) - 1):
             try:
-                return self._started(self._endpoints[0])
+                return self._started()
             except Exception as error:
                 self._move_on(error)
-        return self._started(self._endpoints[0])
+        return self._started()
 
-    def _started(self, endpoint):
-        if endpoint not in self._clients:
-            client = self._create(endpoint)
+    def _started(self):
+        if self._client is None:
+            client = self._create(self._endpoints[0])
             client.startup()
-            self._clients[endpoint] = client
-        return self._clients[endpoint]
+            self._client = client
+        return self._client
+
+    def _shutdown(self):
+        if self._client is not None:
+            self._client.shutdown()
+            self._client = None
 
     def _move_on(self, error):
-        self._endpoints.rotate(-1)
+        if len(self._endpoints) > 1:
+            self._shutdown()
+            self._endpoints.rotate(-1)
         print(f"retrying on {self._endpoints[0]}: {error}", file=sys.stderr)
