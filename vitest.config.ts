@@ -69,8 +69,11 @@ const LAB = ['test/lab/**/*.test.ts']
 /** Power cuts of a QEMU guest. Only `.ci/run --full` runs them. */
 const GUEST = ['test/machines/guest/*.test.ts']
 
-/** Tests of the package, the archive, the Helm chart, zsh and fish, the Node versions, and kept messages in upgrades. Only `.ci/run --full` runs them. */
+/** Tests of the package, the archive, the Helm chart, zsh and fish, and the Node versions. Only `.ci/run --full` runs them. */
 const RELEASE = ['test/release/**/*.test.ts', testFile('integration/package')]
+
+/** Rolling upgrades from every release. Only `.ci/run --full` runs them. */
+const UPGRADE = ['test/upgrade/*.test.ts']
 
 /** The chart and the manifest against a Kubernetes control plane. Only `.ci/run --full` runs them. */
 const KUBERNETES = ['test/kubernetes/*.test.ts']
@@ -127,6 +130,7 @@ export default defineConfig({
           ...LAB,
           ...GUEST,
           ...RELEASE,
+          ...UPGRADE,
           ...KUBERNETES,
           ...COMPOSE,
           ...KUBELET,
@@ -155,6 +159,7 @@ export default defineConfig({
       project('lab', 4, 1, { testTimeout: 900_000, hookTimeout: 1_200_000, include: LAB }),
       project('guest', 4, 1, { testTimeout: 1_200_000, hookTimeout: 1_200_000, include: GUEST }),
       project('release', 5, 1, { include: RELEASE }),
+      project('upgrade', 5, 1, { testTimeout: 900_000, include: UPGRADE }),
       project('kubernetes', 5, 1, { include: KUBERNETES }),
       project('compose', 5, 1, { hookTimeout: 1_200_000, include: COMPOSE }),
       project('kubelet', 5, 1, { hookTimeout: 1_200_000, include: KUBELET }),

@@ -115,9 +115,9 @@ export class Group {
   }
 
   /** Starts one more member with the group's settings and the next id. It waits to be added to the group. */
-  async grow(place: MemberPlace): Promise<Member> {
+  async grow(place: MemberPlace, program = this.#options.program ?? PROGRAM): Promise<Member> {
     const member = await this.#newMember(Math.max(...this.members.map(({ id }) => id)) + 1, place)
-    member.program = this.#options.program ?? PROGRAM
+    member.program = program
     this.members.push(member)
     this.#configure(member, { ...this.#keysOf(member), ...joiningKeys(member, this.#clusterId) })
     member.start()

@@ -8,16 +8,27 @@ import { expect, vi } from 'vitest'
 import type { Admin } from '../../harness/clients/admin.ts'
 import { query } from '../../harness/clients/classic-calls.ts'
 import { runCli } from '../../harness/clients/cli.ts'
-import { Group } from '../../harness/group.ts'
-import { loopbackPlaces, type Member } from '../../harness/member.ts'
-import { PROGRAM } from '../../harness/processes.ts'
+import { type ConfigKeys, Group } from '../../harness/group.ts'
+import { loopbackPlaces, type Member, type MemberPlace } from '../../harness/member.ts'
+import { freePort } from '../../harness/ports.ts'
+import { PROGRAM, programOf } from '../../harness/processes.ts'
+import type { Release } from '../../harness/releases.ts'
 import { eventually, WAIT } from '../../harness/wait.ts'
+import { releaseBuild } from '../../jepsen-like/builds/build.ts'
 import { transferTo } from '../../jepsen-like/clients/admin.ts'
 import { HOUR_MS, MIB } from '../../src/base/units.ts'
+import {
+  AMQP_LEVEL,
+  CLASSIC_LEVEL,
+  MQTT_LEVEL,
+  NEWEST_LEVEL,
+  RETENTION_GRACE_LEVEL,
+} from '../../src/broker/machine/levels.ts'
 import { type Delivery, MessagingClient, type OutgoingMessage } from '../../src/client/messaging.ts'
 import { RequestCode } from '../../src/frontends/classic/codes.ts'
 import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
 import { connectApplication, sendTexts } from '../support/amqp-application.ts'
+import { editConfig } from './programs.ts'
 
 const SEGMENT_MIB = 64
 /** More than the default of `retention.hours`. */
@@ -32,43 +43,45 @@ const BATCH_MAX = 32
 
 export interface AgingOptions {
   readonly count: number
-  /** Default: this build's. */
-  readonly program?: string
+  /** The release that the members start with. Default: this build. */
+  readonly release?: Release
+  readonly config?: ConfigKeys
   readonly retentionBytes?: number
 }
 
 export class AgingGroup {
   readonly group: Group
   readonly #clockFile: string
+  readonly #options: AgingOptions
   #leader: Member
   #client: MessagingClient
   #aheadMs = 0
 
-  private constructor(group: Group, leader: Member, clockFile: string) {
+  private constructor(group: Group, leader: Member, clockFile: string, options: AgingOptions) {
+    this.#options = options
     this.group = group
     this.#leader = leader
     this.#clockFile = clockFile
     this.#client = this.#newClient()
   }
 
-  /** The members serve all protocols, and grant no grace period after a step of the clocks. */
-  static async start({ count, program = PROGRAM, retentionBytes }: AgingOptions): Promise<AgingGroup> {
+  /** The members serve all protocols of their version, and grant no grace period after a step of the clocks. */
+  static async start(options: AgingOptions): Promise<AgingGroup> {
+    const { count, release, config } = options
     const clockFile = join(mkdtempSync(join(tmpdir(), 'dledger-clock-')), 'ahead-ms')
     writeFileSync(clockFile, '0')
     const places = await loopbackPlaces(count)
+    const level = release?.level ?? NEWEST_LEVEL
     const group = await Group.start({
       places,
-      program,
-      mqtt: true,
-      amqp: true,
-      config: {
-        log: { segmentBytes: SEGMENT_MIB * MIB },
-        retention: { graceHours: 0, bytes: retentionBytes },
-      },
-      memberConfig: (id) => ({ remoting: { listen: places[id - 1]?.endpoint, vip: false, drainMs: 0 } }),
+      program: release && programOf(releaseBuild(release.commit)),
+      mqtt: level >= MQTT_LEVEL,
+      amqp: level >= AMQP_LEVEL,
+      config: { ...config, log: { segmentBytes: SEGMENT_MIB * MIB } },
+      memberConfig: (id) => keysAt(id > count ? NEWEST_LEVEL : level, options, places[id - 1]),
       nodeOptions: () => ['--import', clockModule(clockFile)],
     })
-    const aging = new AgingGroup(group, await group.healthy(), clockFile)
+    const aging = new AgingGroup(group, await group.healthy(), clockFile, options)
     await aging.admin.createTopic(FILLER, 1)
     return aging
   }
@@ -96,12 +109,17 @@ export class AgingGroup {
     await eventually(() => query(this.#leader.endpoint, { code: RequestCode.DELETE_EXPIRED_COMMITLOG }))
   }
 
+  /** Sets the members' clocks ahead. */
+  advance(ms: number): void {
+    this.#aheadMs += ms
+    writeFileSync(`${this.#clockFile}.next`, String(this.#aheadMs))
+    renameSync(`${this.#clockFile}.next`, this.#clockFile)
+  }
+
   /** Lets more than the retention time pass, and waits until an ordinary message has expired. */
   async age(): Promise<void> {
     await this.send(FILLER, ['ordinary'])
-    this.#aheadMs += AGE_MS
-    writeFileSync(`${this.#clockFile}.next`, String(this.#aheadMs))
-    renameSync(`${this.#clockFile}.next`, this.#clockFile)
+    this.advance(AGE_MS)
     await this.#retainUntil(async () => (await this.storedCount(FILLER)) === 0)
     // The round that deleted the message may have been a periodic one, which is still running.
     await this.runRetention()
@@ -119,12 +137,26 @@ export class AgingGroup {
     await this.#retainUntil(() => !segments.some((path) => existsSync(path)))
   }
 
-  /** Stops a member, starts `program` on its data, and waits until the group is healthy. */
-  async restart(member: Member, signal: 'SIGKILL' | 'SIGTERM', program = member.program): Promise<void> {
+  /** Stops a member, starts it again, and waits until the group is healthy. */
+  async restart(member: Member, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     await member.signal(signal)
-    member.program = program
     member.start()
     await this.#follow(await this.group.healthy())
+  }
+
+  /** Restarts a member with this build as a service manager does, and configures the listeners that its release lacked. */
+  async upgrade(member: Member): Promise<void> {
+    const released = member.process
+    member.mqttEndpoint ||= `127.0.0.1:${await freePort()}`
+    member.amqpEndpoint ||= `127.0.0.1:${await freePort()}`
+    editConfig(member, {
+      ...keysAt(NEWEST_LEVEL, this.#options, member),
+      mqtt: { listen: member.mqttEndpoint },
+      amqp: { listen: member.amqpEndpoint },
+    })
+    member.program = PROGRAM
+    await this.restart(member, 'SIGTERM')
+    expect(released?.exitCode).toBe(0)
   }
 
   async lead(member: Member): Promise<void> {
@@ -257,6 +289,15 @@ export class AgingGroup {
 /** `PREFIX-0`, `PREFIX-1` and so on. */
 export function numbered(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => `${prefix}-${n}`)
+}
+
+/** The configuration keys that a version with this format level knows. */
+function keysAt(level: number, { retentionBytes }: AgingOptions, place: MemberPlace | undefined): ConfigKeys {
+  return {
+    retention: { graceHours: level >= RETENTION_GRACE_LEVEL ? 0 : undefined, bytes: retentionBytes },
+    remoting:
+      place && level >= CLASSIC_LEVEL ? { listen: place.endpoint, vip: false, drainMs: 0 } : undefined,
+  }
 }
 
 function receive(

@@ -31,6 +31,7 @@ export async function connectAmqp(endpoint: string, options: object = {}) {
   await unlessEnded(once(connection, 'connection_open'))
   return {
     ended,
+    close: (): void => connection.close(),
     /** Resolves when the server has accepted the message. */
     async send(address: string, message: Message): Promise<void> {
       const sender = connection.open_sender(address)
@@ -46,10 +47,13 @@ export async function connectAmqp(endpoint: string, options: object = {}) {
       sender.close()
     },
     /** The result collects the bodies. */
-    async receive(source: Source): Promise<unknown[]> {
+    async receive(source: Source, onBody?: (body: unknown) => void): Promise<unknown[]> {
       const bodies: unknown[] = []
       const receiver = connection.open_receiver({ source })
-      receiver.on('message', ({ message }: EventContext) => bodies.push(message?.body))
+      receiver.on('message', ({ message }: EventContext) => {
+        bodies.push(message?.body)
+        onBody?.(message?.body)
+      })
       await unlessEnded(
         new Promise((resolve, reject) => {
           receiver.on('receiver_open', () => receiver.source?.address !== undefined && resolve(undefined))

@@ -2,10 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { call, query } from '../../harness/clients/classic-calls.ts'
 import type { Member } from '../../harness/member.ts'
-import { PROGRAM, programOf } from '../../harness/processes.ts'
 import { RELEASES } from '../../harness/releases.ts'
-import { WAIT } from '../../harness/wait.ts'
-import { releaseBuild } from '../../jepsen-like/builds/build.ts'
 import { queueGroupName } from '../../src/base/amqp/names.ts'
 import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { HOUR_MS, MIB } from '../../src/base/units.ts'
@@ -14,6 +11,7 @@ import { RequestCode } from '../../src/frontends/classic/codes.ts'
 import { decodeRecord } from '../frontends/classic/message/classic-messages.ts'
 import { durableTopic } from '../support/amqp-application.ts'
 import { AgingGroup, type AgingOptions, numbered } from '../integration/aging-group.ts'
+import { levelBecomes } from './rolling-upgrade.ts'
 
 const LONG_RETENTION_MS = 90 * 24 * HOUR_MS
 const TEXTS = numbered('kept', 20)
@@ -30,16 +28,16 @@ test('a group of 0.3.0 loses no kept message in a rolling upgrade, while retenti
   // The messages in flight and the parked ones are now below the minimum of their queues.
   expect([await aging.storedCount('jobs'), await aging.storedCount('payments')]).toEqual([0, 0])
 
-  await aging.restart(first, 'SIGTERM', PROGRAM)
+  await aging.upgrade(first)
   await aging.lead(first)
   await aging.turnLogOver()
-  await aging.restart(second, 'SIGTERM', PROGRAM)
+  await aging.upgrade(second)
   await aging.lead(third)
   await aging.turnLogOver()
   await aging.group.sameDigest()
-  await expectLevel(aging, KEPT_MESSAGES_LEVEL)
-  await aging.restart(third, 'SIGTERM', PROGRAM)
-  await expectLevel(aging, NEWEST_LEVEL)
+  await levelBecomes(aging, KEPT_MESSAGES_LEVEL)
+  await aging.upgrade(third)
+  await levelBecomes(aging, NEWEST_LEVEL)
   await aging.turnLogOver()
 
   const jobsGroup = queueGroupName('jobs')
@@ -78,8 +76,8 @@ test('a group of 0.2.0 accepts sends after its upgrade, although a topic with a 
   await aging.admin.call('UpdateTopic', { name: 'audit', retentionMs: LONG_RETENTION_MS })
   await aging.cli('config', 'set', 'retention.hours', '3d')
   await aging.fill('audit', 100)
-  await aging.restart(aging.leader, 'SIGTERM', PROGRAM)
-  await expectLevel(aging, NEWEST_LEVEL)
+  await aging.upgrade(aging.leader)
+  await levelBecomes(aging, NEWEST_LEVEL)
   await aging.runRetention()
   await aging.send('reminders', ['delayed'], { dueMs: aging.now + HOUR_MS })
   await aging.send('audit', ['after the upgrade'])
@@ -89,15 +87,9 @@ test('a group of 0.2.0 accepts sends after its upgrade, although a topic with a 
 async function startRelease(version: string, options: AgingOptions): Promise<AgingGroup> {
   const release = RELEASES.find((one) => one.version === version)
   if (release === undefined) throw new Error(`there is no release ${version}`)
-  const aging = await AgingGroup.start({ ...options, program: programOf(releaseBuild(release.commit)) })
+  const aging = await AgingGroup.start({ ...options, release })
   onTestFinished(() => aging.close())
   return aging
-}
-
-async function expectLevel({ group }: AgingGroup, level: number): Promise<void> {
-  const levels = async (): Promise<number[]> =>
-    [...(await group.states()).values()].map(({ formatLevel }) => formatLevel)
-  await expect.poll(levels, WAIT).toEqual(group.members.map(() => level))
 }
 
 async function keepEveryKind(aging: AgingGroup): Promise<void> {
