@@ -65,6 +65,8 @@ export class Dialer {
   readonly #prng: Prng
   /** Only the `raft` channel has one, so that an outage is logged once. */
   readonly #reachability: ReachabilityLog | null
+  /** Whether another dialer of this peer is refused too, and keeps trying. */
+  readonly #isOtherProbing: () => boolean
   /** The address of the current or next attempt. */
   #address: Address
   /** The address that worked last. Failures of the other one prove nothing about the peer and are not reported. */
@@ -96,6 +98,7 @@ export class Dialer {
     channel: PeerChannel,
     prng: Prng,
     reachability: ReachabilityLog | null = null,
+    isOtherProbing: () => boolean = () => false,
   ) {
     this.#options = options
     this.#handlers = handlers
@@ -103,6 +106,7 @@ export class Dialer {
     this.#channel = channel
     this.#prng = prng
     this.#reachability = reachability
+    this.#isOtherProbing = isOtherProbing
     this.#address = peer
     this.#trusted = peer
   }
@@ -129,6 +133,11 @@ export class Dialer {
   /** Why the last attempt or connection ended. */
   get failure(): string {
     return this.#failure
+  }
+
+  /** Whether either side has refused the other since the last established connection. */
+  get isRefused(): boolean {
+    return this.#refusedBefore !== ''
   }
 
   /** Whether this dialer is for the same peer at the same addresses. */
@@ -396,7 +405,11 @@ export class Dialer {
     const whole = Math.min(max, min * 2 ** Math.min(this.#failures, 20))
     this.#failures++
     const pause = whole * (1 - this.#prng.fraction() / 2)
-    this.#cancelRedial = this.#options.clock.timer(pause, () => this.#dial())
+    this.#cancelRedial = this.#options.clock.timer(pause, () => {
+      // A refusal can last for days, as after a site failover, and each attempt costs both sides a TLS handshake.
+      if (this.isRefused && this.#isOtherProbing()) this.#redialLater()
+      else this.#dial()
+    })
   }
 }
 

@@ -305,7 +305,7 @@ export class Listener {
     this.#handlers.onConnection(event)
   }
 
-  /** A refused peer redials every channel each second, so each peer and reason is logged at a bounded rate. */
+  /** A refused peer redials each second, so each peer and reason is logged at a bounded rate. */
   #refusalLogOf(key: string): RefusalLog {
     const { clock, logger } = this.#options
     const log = this.#refusals.get(key) ?? new RefusalLog(clock, logger, 'peer refused')

@@ -105,7 +105,18 @@ export class PeerTransport {
     const outages = this.#reachability.get(peer.id) ?? new ReachabilityLog(peer.id, clock, logger)
     this.#reachability.set(peer.id, outages)
     const reachability = channel === 'raft' ? outages : null
-    const dialer = new Dialer(this.#options, this.#handlers, peer, channel, this.#prng.split(), reachability)
+    const isOtherProbing = (): boolean =>
+      channel !== 'raft' && this.#dialers.raft.get(peer.id)?.isRefused === true
+    const prng = this.#prng.split()
+    const dialer = new Dialer(
+      this.#options,
+      this.#handlers,
+      peer,
+      channel,
+      prng,
+      reachability,
+      isOtherProbing,
+    )
     this.#dialers[channel].set(peer.id, dialer)
     if (this.#isDialling && !this.#closed) dialer.start()
   }

@@ -231,6 +231,23 @@ describe('dialling', () => {
     expect(pauses[0]).toBeLessThanOrEqual(8)
   })
 
+  test('only one channel redials a peer that refuses, and all connect once it accepts', async () => {
+    await using net = await Net.of(A, B)
+    const b = new Member(net.options(B, { redialMs: { min: 3e6, max: 3e6 } }))
+    b.judge = () => ({ accepted: false, reason: 'superseded', folderRefused: false })
+    await net.add(b)
+    const a = await net.start(A)
+    const refusals = (channel: string) =>
+      a.events.filter((event) => event.type === 'refused' && event.channel === channel).length
+    await until(() => refusals('raft') >= 3 && PEER_CHANNELS.every(refusals), 'every channel is refused')
+    a.events.length = 0
+    await until(() => refusals('raft') >= 8, 'the refusal is repeated')
+    // One dial of each channel may have been under way.
+    expect(PEER_CHANNELS.filter((channel) => refusals(channel) > 1)).toEqual(['raft'])
+    b.judge = () => ({ accepted: true })
+    await until(() => a.connected(B), 'a is connected')
+  })
+
   test('a peer that comes back is dialled at once, not when the pause is over', async () => {
     await using net = await Net.of(A, B)
     const a = await net.start(A, { redialMs: { min: 30_000, max: 30_000 } })
