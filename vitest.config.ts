@@ -91,9 +91,9 @@ const OBJECT_STORAGE = ['test/object-storage/*.test.ts']
 /** Separate, frozen and missing disks, blocked log output, and a reverted disk. Only `.ci/run --full` runs them. */
 const HOST_FAULTS = ['test/host-faults/*.test.ts', testFile('integration/diverged-history')]
 
-/** Whole guides, and the chaos runner from outside. Each starts dozens of processes. Only `.ci/run --full` runs them. */
+/** Whole guides, the handling of backups and data directories, and the chaos runner from outside. Each starts dozens of processes. Only `.ci/run --full` runs them. */
 const PROCEDURES = [
-  testFile('integration/{vm-guide,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}'),
+  testFile('integration/{vm-guide,backups,folders,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}'),
 ]
 
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */

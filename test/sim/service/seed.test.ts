@@ -111,7 +111,7 @@ test('a directed seed with the whole environment passes, and real backup files d
   expect((await runServiceSeed(settings)).hash).toBe(hash)
 }, 300_000)
 
-test('the five seeds of CI have every condition, and an upgrade from each released level', () => {
+test('the first five seeds have every condition, and an upgrade from each released level', () => {
   const all = [1, 2, 3, 4, 5].map((seed) => drawServiceSettings(seed))
   const missing = SERVICE_FAULTS.filter((fault) => all.every(({ faults }) => !faults.has(fault)))
   expect(missing, 'only an episode may be missing').toEqual(['tableLoss'])
