@@ -93,7 +93,9 @@ const HOST_FAULTS = ['test/host-faults/*.test.ts', testFile('integration/diverge
 
 /** Whole guides, the handling of backups and data directories, and the chaos runner from outside. Each starts dozens of processes. Only `.ci/run --full` runs them. */
 const PROCEDURES = [
-  testFile('integration/{vm-guide,backups,folders,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}'),
+  testFile(
+    'integration/{vm-guide,backups,folders,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}',
+  ),
 ]
 
 /** `migrate` with Apache RocketMQ as the old cluster. Only `.ci/run --full` runs it. */

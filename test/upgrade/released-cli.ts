@@ -1,7 +1,8 @@
 /** The CLI of a release, as a script uses it: exit codes and `--json` fields must survive the members' upgrade. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, vi } from 'vitest'
-import { tryCli } from '../../harness/clients/cli.ts'
+import { runCli, tryCli } from '../../harness/clients/cli.ts'
 import { PROGRAM, programOf } from '../../harness/processes.ts'
 import { FIRST_RELEASE, type Release } from '../../harness/releases.ts'
 import { SLOW_WAIT } from '../../harness/wait.ts'
@@ -18,7 +19,7 @@ import {
 import type { AgingGroup } from '../integration/aging-group.ts'
 
 interface Command {
-  /** NAME and FILE are different in each pass. */
+  /** NAME is different in each pass. */
   readonly line: string
   /** Releases below this format level lack the command. */
   readonly level?: number
@@ -57,7 +58,6 @@ const COMMANDS: readonly Command[] = [
   { line: 'mqtt session show lamp', level: MQTT_LEVEL, shows: 'commands/+' },
   { line: 'amqp subscription list', level: AMQP_LEVEL, shows: 'news' },
   { line: 'site status --wait', level: SITES_LEVEL, shows: 'west' },
-  { line: 'snapshot save FILE' },
   { line: 'member transfer' },
 ]
 
@@ -95,12 +95,23 @@ export class ReleasedCli {
     await vi.waitFor(() => this.#check({ line: 'status', ...expected }, ''), SLOW_WAIT)
   }
 
-  async #check({ line, code = 0, shows = '' }: Command, name: string): Promise<void> {
-    const { leader, group } = this.#aging
-    const fill = (text: string): string =>
-      text === 'FILE' ? join(group.folder, `${name}.dls`) : text.replace('NAME', name)
+  /** A CLI verifies each backup that it saves, which it cannot do in a format that is newer than itself. */
+  async checkBackup(): Promise<void> {
+    const file = join(this.#aging.group.folder, 'released.dls')
+    const { code, stderr } = await this.#run(['snapshot', 'save', file])
+    expect(existsSync(file), stderr).toBe(code === 0)
+    if (code === 0) await runCli(['snapshot', 'verify', file])
+    else expect(stderr).toMatch(/newer version|this program knows/)
+  }
+
+  #run(args: readonly string[]): ReturnType<typeof tryCli> {
     const program = programOf(releaseBuild(this.#release.commit))
-    const result = await tryCli([...line.split(' ').map(fill), '--json', '-e', leader.endpoint], { program })
+    return tryCli([...args, '--json', '-e', this.#aging.leader.endpoint], { program })
+  }
+
+  async #check({ line, code = 0, shows = '' }: Command, name: string): Promise<void> {
+    const fill = (text: string): string => text.replace('NAME', name)
+    const result = await this.#run(line.split(' ').map(fill))
     expect(result.code, `${line}: ${result.stderr}${result.stdout}`).toBe(code)
     const output: unknown = code !== 0 && result.stdout === '' ? result.stderr : JSON.parse(result.stdout)
     expect(JSON.stringify(output), line).toContain(fill(shows))

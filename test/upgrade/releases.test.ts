@@ -55,6 +55,7 @@ test.for(RELEASES)(
     for (const state of states) await state.afterRetention?.()
     await digestsAgree(aging)
     await runCli(['snapshot', 'verify', backup])
+    await releasedCli.checkBackup()
   },
 )
 
