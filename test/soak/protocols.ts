@@ -42,7 +42,7 @@ export function grpc({ delayMs, attemptMin = 1, isConsuming = () => true }: Grpc
     atEnd(session, () => void client.close())
     const consumer = client.consumer({ topic, group: topic, invisibleMs: 10_000 })
     poll(session, async () => {
-      if (!isConsuming()) return await sleep(1_000)
+      if (!isConsuming()) return sleep(1_000)
       const messages = (await consumer.receive({ batchSize: 32 })).filter(
         ({ attempt }) => attempt >= attemptMin,
       )
@@ -82,7 +82,7 @@ export function http(session: Session): Send {
   const post = async (path: string, body = '', headers = {}): Promise<string> => {
     signal.throwIfAborted()
     const options = { method: 'POST', agent, headers, auth: `${user.accessKey}:${user.secretKey}` }
-    return await requestText(`https://${addresses.client}/v1/topics/${topic}/${path}`, options, body)
+    return requestText(`https://${addresses.client}/v1/topics/${topic}/${path}`, options, body)
   }
   poll(session, async () => {
     const answer = await post(`groups/${topic}/receive?max=32&wait=10&invisible=10`)
