@@ -112,7 +112,7 @@ test('a step reads only the pages with a message to move, also in a MIXED topic'
     await world.send(numbered(`${page}-`, QUEUE_PAGE_POINTERS).map((body) => message('t', body)))
   }
   const { end } = world.sim.broker.log.retained.span
-  await world.restart({ retention: { ...retention, bytes: end - SEGMENT_BYTES / 2 } })
+  await world.restart({ retention: { ...retention, bytes: end - SEGMENT_BYTES / 2 }, countsOnlyLog: true })
   const { reader } = world.sim.broker
   let looks = 0
   for (const name of ['entry', 'cachedEntry', 'cachedPointer'] as const) {
