@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { withAdmin, withGroupHint, withTopicHint } from '../clients/admin-calls.ts'
 import { scopeOf } from '../clients/cluster-scope.ts'
-import { announceAndConfirm, type Preview } from '../input/announcement.ts'
+import { announceAndConfirm, type Announced, type Preview } from '../input/announcement.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { whole } from '../options/whole-option.ts'
 import { say } from '../output/terminal.ts'
@@ -46,7 +46,8 @@ async function skip(group: string, options: SkipOptions): Promise<void> {
       withGroupHint(client, group, () => client.call('SkipMessage', request)),
     ),
   ).catch(withUpgradeHint)
-  if (options.json === true) say(JSON.stringify({ ...request, skipped }))
+  const lost: Announced = skipped && !deadLetter ? { unconsumedMessages: 1 } : {}
+  if (options.json === true) say(JSON.stringify({ ...request, skipped, ...lost }))
   else if (!skipped) say(`Group ${group} has already finished ${message}.`)
   else say(`${deadLetter ? 'Dead-lettered' : 'Skipped'} ${message} for group ${group}.`)
 }

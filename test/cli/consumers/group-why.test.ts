@@ -25,3 +25,16 @@ test('a skipped message is named with its broker group', async () => {
   await group.parseAsync('skip g --topic t --queue 0 --offset 7 --yes'.split(' '), { from: 'user' })
   expect(write).toHaveBeenCalledWith('Skipped message t[b/0]@7 for group g.\n')
 })
+
+test.each([
+  ['--json', true, 1],
+  ['--json', false, undefined],
+  ['--json --dead-letter', true, undefined],
+])('with %s and skipped = %s, the count of unconsumed messages is %s', async (flags, skipped, count) => {
+  vi.spyOn(AdminClient.prototype, 'call').mockResolvedValue({ skipped })
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const group = new Command()
+  addGroupSkip(group)
+  await group.parseAsync(`skip g --topic t --queue 0 --offset 7 ${flags}`.split(' '), { from: 'user' })
+  expect(JSON.parse(String(write.mock.lastCall?.[0])).unconsumedMessages).toBe(count)
+})
