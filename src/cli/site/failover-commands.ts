@@ -66,7 +66,7 @@ function addSteps(step: Command): void {
     .action(async (path: string, flags: StepFlags) => (await steps()).printLostMessages(path, flags))
   local('follow', 'move a stopped member to the new cluster')
     .argument(...history)
-    .option('--accept-data-loss', 'confirm that entries which the new cluster lacks are deleted')
+    .option('--accept-data-loss', 'confirm that entries which the new cluster lacks are set aside')
     .option(...json)
     .action(async (path: string, flags: StepFlags) => (await steps()).followHistory(path, flags))
 }

@@ -27,7 +27,9 @@ export const IDEMPOTENCY_KEY = z
   .max(MESSAGE_ID_BYTES_MAX)
   .regex(/^[ -~]+$/, 'an idempotency key is printable ASCII and not empty')
   .optional()
-  .describe('Becomes the message id. A retry with the same key and content is stored once.')
+  .describe(
+    'Becomes the message id, or KEY#0, KEY#1 and so on for a whole batch. A retry with the same key and content is stored once.',
+  )
 
 const ATTRIBUTES = {
   tag: TEXT.optional().describe('The tag that consumers filter by.'),
