@@ -2,6 +2,7 @@
 import { JobHealth } from '../../base/health/job-health.ts'
 import { RETENTION_CHECK_MS } from '../../base/limits.ts'
 import type { Clock, FolderDisk, Logger } from '../../base/ports.ts'
+import { DutyCycle } from '../../base/tasks/duty-cycle.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { LOG_FOLDER, segmentStartOf } from '../../dledger/log/files/segment.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
@@ -11,8 +12,8 @@ import { type DirectorySize, logShare } from './size-limit.ts'
 
 /** The time that the index and the tables get to shrink after the log has. */
 const SETTLE_MS = 600_000
-/** The pause between measurements is at least this multiple of their duration. */
-const PAUSE_FACTOR = 100
+/** The longest pause between measurements, because the size limit depends on them. */
+const PAUSE_MS_MAX = SETTLE_MS / 2
 
 export interface DirectoryParts {
   readonly logBytes: number
@@ -45,7 +46,7 @@ export class DirectoryUsage {
   /** What the index is expected to grow by until it is complete again. */
   #missingIndexBytes = 0
   #pauseMs = RETENTION_CHECK_MS
-  #lastDurationMs = 0
+  readonly #dutyCycle = new DutyCycle(RETENTION_CHECK_MS)
 
   constructor(options: DirectoryUsageOptions) {
     this.#options = options
@@ -100,10 +101,7 @@ export class DirectoryUsage {
     const mono = clock.mono()
     this.#peaks = this.#peaks.filter((peak) => peak.logBytes > logBytes && mono - peak.mono < SETTLE_MS)
     this.#peaks.push({ ...this.size, mono })
-    // One slow measurement can be a stall of the host or the disk, which says nothing about the cost of the next.
-    const durationMs = mono - startedMono
-    this.#pauseMs = Math.max(RETENTION_CHECK_MS, PAUSE_FACTOR * Math.min(durationMs, this.#lastDurationMs))
-    this.#lastDurationMs = durationMs
+    this.#pauseMs = Math.min(PAUSE_MS_MAX, this.#dutyCycle.pauseMsAfter(mono - startedMono))
   }
 
   async #measureFiles(): Promise<Files> {

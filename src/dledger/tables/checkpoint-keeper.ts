@@ -10,6 +10,7 @@ import { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk, KvRows, Logger } from '../../base/ports.ts'
 import type { IndexedDigest } from '../../base/row-audit.ts'
 import type { StateMachine } from '../../base/state-machine.ts'
+import { DutyCycle } from '../../base/tasks/duty-cycle.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import {
   readCheckpointIndex,
@@ -26,8 +27,6 @@ import { isCorruption } from './tables-damaged.ts'
 /** The minimum pauses after a failed checkpoint and after a scrub. */
 const RETRY_MS = 5_000
 const SCRUB_PAUSE_MS = 60_000
-/** A pause is also at least this multiple of the preceding work's duration. */
-const PAUSE_FACTOR = 100
 
 export interface CheckpointKeeperOptions {
   readonly disk: Disk
@@ -55,6 +54,8 @@ export class CheckpointKeeper {
   #loadFailure: string | null = null
   #retryMono = 0
   #scrubMono: number
+  readonly #retryCycle = new DutyCycle(RETRY_MS)
+  readonly #scrubCycle = new DutyCycle(SCRUB_PAUSE_MS)
   readonly #writes = new Mutex()
   #isMaintaining = false
   #isScrubbing = false
@@ -138,7 +139,7 @@ export class CheckpointKeeper {
       if (this.#isStopped) return
       if (error instanceof Unloadable) this.#loadFailure = error.message
       else this.#failure = messageOf(error)
-      this.#retryMono = this.#afterPause(began, RETRY_MS)
+      this.#retryMono = this.#afterPause(began, this.#retryCycle)
       this.writeHealth.failed(error)
     }
   }
@@ -235,7 +236,7 @@ export class CheckpointKeeper {
       if (!this.#isStopped) this.scrubHealth.failed(error)
     }
     this.#isScrubbing = false
-    this.#scrubMono = this.#afterPause(began, SCRUB_PAUSE_MS)
+    this.#scrubMono = this.#afterPause(began, this.#scrubCycle)
   }
 
   /** A checkpoint that is damaged or was deleted counts as missing, so that `tick` replaces it from the tables. */
@@ -260,9 +261,9 @@ export class CheckpointKeeper {
     for await (const _ of chunks) this.#throwIfStopped()
   }
 
-  #afterPause(began: number, pauseMsMin: number): number {
+  #afterPause(began: number, cycle: DutyCycle): number {
     const now = this.#options.clock.mono()
-    return now + Math.max(pauseMsMin, PAUSE_FACTOR * (now - began))
+    return now + cycle.pauseMsAfter(now - began)
   }
 
   #throwIfStopped(): void {

@@ -66,9 +66,10 @@ test('an index that is being rebuilt counts with its former share of the log', a
 })
 
 test.each([
-  ['one stalled measurement does not delay the next', [30_000], 4],
-  ['a directory that is always slow to measure is measured less often', [1_000, 1_000, 1_000], 2],
-])('%s', async (_, durationsMs, expected) => {
+  ['one stalled measurement does not delay the next', [30_000], 3, 4],
+  ['a directory that is always slow to measure is measured less often', [1_000, 1_000, 1_000], 3, 2],
+  ['repeated stalls delay the next measurement by at most five minutes', [30_000, 30_000], 31, 3],
+])('%s', async (_, durationsMs, rounds, expected) => {
   const clock = new ManualClock()
   let measurements = 0
   const usage = new DirectoryUsage({
@@ -85,7 +86,7 @@ test.each([
   })
   usage.start()
   await settle()
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < rounds; round++) {
     clock.advance(RETENTION_CHECK_MS)
     await settle()
   }

@@ -85,6 +85,26 @@ test('without room for a checkpoint retention goes on, the lack is reported, and
   expect((await rebuildFrom(sim.disk)).isRebuilt).toBe(true)
 })
 
+test.each([
+  ['scrub', 'read'],
+  ['failed checkpoint', 'write'],
+])('a stall of the disk during one %s does not delay the next', async (_, stalledKind) => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  await fill(sim, 5)
+  let hasStalled = false
+  sim.disk.hook = async ({ kind, path }) => {
+    if (hasStalled || kind !== stalledKind || !path.includes('checkpoint')) return
+    hasStalled = true
+    await new Promise<void>((resolve) => sim.clock.timer(30_000, resolve))
+    if (kind === 'write') throw new SimDiskError('ENOSPC')
+  }
+  if (stalledKind === 'read') await sim.run(90_000, 1_000)
+  sim.disk.lose(CHECKPOINT_PATH)
+  await sim.run(120_000, 1_000)
+  expect(hasStalled).toBe(true)
+  expect((await rebuildFrom(sim.disk)).isRebuilt).toBe(true)
+})
+
 test('damaged tables never become a checkpoint, and no segment goes', async () => {
   const failures: unknown[] = []
   const sim = await startWithTopic({ ...SMALL_RETENTION, failed: (error) => failures.push(error) })
