@@ -81,7 +81,7 @@ function sharedCampaigns(seed) {
       part('sim-ledger', 7200, `${IDLE_SIM} --short --ring core --machine ledger --seeds 200`),
       part('sim-service', 7200, `${IDLE_SIM} --ring service --seeds 20`),
       part('sim-directed', 7200, `${IDLE_SIM} --ring directed --seeds 30`),
-      part('sim-machines', 7200, 'MACHINE_SEEDS=200 npx vitest run test/sim/machines'),
+      part('sim-machines', 7200, 'MACHINE_SEEDS=200 nice -n 19 npx vitest run test/sim/machines'),
       part('sim-sites', 7200, `${IDLE_SIM} --ring sites --seeds 100`),
       part('sim-year', 7200, `${IDLE_SIM} --ring year --seeds 100`),
       part('sim-network', 7200, `${IDLE_SIM} --ring network --seeds 50`),

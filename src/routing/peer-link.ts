@@ -145,6 +145,7 @@ export class PeerLink {
         await this.#guard?.heard(fromId, testimony, true)
         return verdict
       },
+      onRefusedAsDuplicate: (peer, processId) => judge.processes.refusedBy(peer, processId),
       testimonyFor: (peer) => this.#guard?.testimonyFor(peer) ?? NO_TESTIMONY,
       onRaft: (from, body) => {
         if (this.#reach.has(from)) this.#user?.onRaft(from, body)

@@ -133,6 +133,8 @@ export interface PeerHandlers {
    * `accepted`, so that it survives a restart (admission.ts).
    */
   judgePeer(greeting: PeerGreeting, origin: GreetingOrigin): Verdict | Promise<Verdict>
+  /** Reports the process at a peer's address that refused this member as a duplicate. */
+  readonly onRefusedAsDuplicate?: (peer: NodeId, processId: string) => void
   /** Supplies the testimony of each greeting and accepting reply. */
   readonly testimonyFor?: (peer: NodeId) => Uint8Array
   /**

@@ -289,6 +289,7 @@ export class Dialer {
         ...(code !== 'other' && { code }),
         ...(code === 'misaddressed' && { meantFor: this.#peer.id }),
       }
+      if (code === 'duplicate-member') this.#handlers.onRefusedAsDuplicate?.(this.#peer.id, reply.processId)
       this.#refused(connection, 'own', refusal, folderRefused)
       return
     }

@@ -11,14 +11,17 @@ type Claim = GreetingOrigin & Pick<PeerGreeting, 'processId' | 'channel'>
 export class PeerProcesses {
   /** Rule: the open connections of one peer belong to one process. */
   readonly #claims = new Map<NodeId, Claim[]>()
+  /** The process at each peer's address that last refused this member as a duplicate. */
+  readonly #refusers = new Map<NodeId, string>()
 
   /** The refusal of a second process; `null` if the greeting may proceed. */
   refusalOf(
     { fromId, processId, channel }: PeerGreeting,
     { direction, address }: GreetingOrigin,
   ): Verdict | null {
+    const isAtAddress = direction === 'out' || this.#refusers.get(fromId) === processId
     const isRival = (held: Claim): boolean => {
-      if (held.processId !== processId) return direction === 'in' || held.direction === 'out'
+      if (held.processId !== processId) return !isAtAddress || held.direction === 'out'
       // A clone with memory has the same process id. Probes use `bulk`, possibly by another route.
       const wouldReplace = direction === 'in' && held.direction === 'in' && held.channel === channel
       return wouldReplace && channel !== 'bulk' && held.address !== address
@@ -35,6 +38,14 @@ export class PeerProcesses {
         held.connection.end('replaced', "another process answers at the member's address")
     }
     this.#claims.set(fromId, [...this.#open(fromId), { ...origin, processId, channel }])
+  }
+
+  /**
+   * A refusal also shows which process is at the peer's address. Without that, two members that have each admitted a clone
+   * of the other would refuse each other for as long as the clones run.
+   */
+  refusedBy(peer: NodeId, processId: string): void {
+    this.#refusers.set(peer, processId)
   }
 
   /** Whether this process answers at the peer's address. */

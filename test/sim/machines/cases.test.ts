@@ -65,6 +65,20 @@ test('a clone that connects during a reboot yields to the original, which is not
   expect(b.reportsRollback).toBe(false)
 })
 
+test('two members find each other although each has admitted the clone of the other', async () => {
+  const [world, a, b] = await started()
+  world.clone(a)
+  world.clone(b)
+  world.cut = [a.address, b.address]
+  a.restart()
+  b.restart()
+  await world.run(3_000)
+  world.cut = []
+  await world.write(2)
+  await world.healthy()
+  expect([a.reportsRollback, b.reportsRollback]).toEqual([false, false])
+})
+
 test.each(['leader', 'follower'])(
   'a reverted %s reports it and catches up, also a second time',
   async (role) => {

@@ -33,6 +33,8 @@ export class World {
   readonly members: readonly Machine[]
   /** The addresses that no packet reaches or leaves. */
   readonly isolated = new Set<string>()
+  /** The addresses that cannot reach each other. */
+  cut: readonly string[] = []
   /** Each write creates a topic. These are the acknowledged ones. */
   readonly acknowledged: string[] = []
   config: Partial<BrokerConfig> = {}
@@ -40,7 +42,10 @@ export class World {
 
   private constructor(seed: number, count: number) {
     this.prng = new Prng(seed)
-    const isLinked = (from: string, to: string): boolean => !this.isolated.has(from) && !this.isolated.has(to)
+    const isLinked = (from: string, to: string): boolean =>
+      !this.isolated.has(from) &&
+      !this.isolated.has(to) &&
+      !(this.cut.includes(from) && this.cut.includes(to))
     this.network = new SocketNetwork({
       scheduler: this.scheduler,
       prng: this.prng.split(),
