@@ -106,6 +106,9 @@ export function unverified({ topic, from, delayed }: Omit<TopicJob, 'to'>): Topi
   return { topic, unconsumed, delayed: delayed.length, missing: unconsumed + delayed.length, ...nothing }
 }
 
+/** A `queued` message has entered its old queue since it was listed as delayed, and is counted there. */
+type DelayedState = 'uncopied' | 'copied' | 'queued'
+
 class TopicMigration {
   readonly #job: TopicJob
   readonly #options: RunOptions
@@ -189,22 +192,24 @@ class TopicMigration {
     return true
   }
 
-  /** The delayed messages that have no copy from before or after their due time. Each copy stands for only one. */
-  async #uncopiedDelayed(): Promise<DelayedMessage[]> {
+  /** Matches the delayed messages with copies from before or after their due time. Each copy stands for only one. */
+  async #delayedByState(): Promise<Record<DelayedState, DelayedMessage[]>> {
     const { copies } = this.#target
     const used = new Set<Mark | string>()
-    const hasCopy = async ({ digest, dueMs }: DelayedMessage): Promise<boolean> => {
+    const stateOf = async ({ digest, dueMs }: DelayedMessage): Promise<DelayedState> => {
       const dueTimes = copies.dueTimes(digest)
-      if (dueTimes.includes(dueMs)) return true
+      if (dueTimes.includes(dueMs))
+        return dueTimes.indexOf(dueMs) < (this.#matched.get(digest) ?? 0) ? 'queued' : 'copied'
       let copy: Mark | string | undefined = dueTimes.includes(0) && !used.has(digest) ? digest : undefined
       for (const mark of copies.fromQueues(digest))
         if (!used.has(mark) && (await this.#storedMsOf(mark)) > dueMs - EARLY_MS) copy ??= mark
-      if (copy !== undefined) used.add(copy)
-      return copy !== undefined
+      if (copy === undefined) return 'uncopied'
+      used.add(copy)
+      return copy === digest ? 'copied' : 'queued'
     }
-    const uncopied: DelayedMessage[] = []
-    for (const one of this.#job.delayed) if (!(await hasCopy(one))) uncopied.push(one)
-    return uncopied
+    const byState: Record<DelayedState, DelayedMessage[]> = { uncopied: [], copied: [], queued: [] }
+    for (const one of this.#job.delayed) byState[await stateOf(one)].push(one)
+    return byState
   }
 
   /** When the original of a copy entered its old queue; 0 if it is gone. */
@@ -216,7 +221,7 @@ class TopicMigration {
   async #copyDelayed(): Promise<void> {
     const { from } = this.#job
     const places = new Map(from.map((old) => [old, this.#placeOf(old)]))
-    for (const { broker, topic, queueId, offset, dueMs, target } of await this.#uncopiedDelayed()) {
+    for (const { broker, topic, queueId, offset, dueMs, target } of (await this.#delayedByState()).uncopied) {
       const held = from.filter(({ peer, queue }) => peer === broker.peer && queue.topic === target.topic)
       const old = held.find(({ queue }) => queue.queueId === target.queueId) ?? held[0]
       const to = old && places.get(old)
@@ -277,9 +282,9 @@ class TopicMigration {
     await this.#target.forgetDeleted()
     const { from, groups } = this.#job
     const { copies } = this.#target
-    const counts = unverified(this.#job)
-    const missingDelayed = (await this.#uncopiedDelayed()).length
-    const missing = sum(from.map((old) => this.#missing(old, old.unconsumed))) + missingDelayed
+    const { uncopied, copied } = await this.#delayedByState()
+    const counts = unverified({ ...this.#job, delayed: [...uncopied, ...copied] })
+    const missing = sum(from.map((old) => this.#missing(old, old.unconsumed))) + uncopied.length
     const duplicates = sum(
       from.map(({ origin, unconsumed }) => {
         const distinct = sizeOf(unconsumed) - sum(copies.gaps(origin, unconsumed).map(sizeOf))

@@ -71,3 +71,22 @@ test.each([
     expect(await proof()).toMatchObject({ missing })
   },
 )
+
+test.each([
+  ['before', { dueMs: 900 }],
+  ['after', 0],
+])('a message that becomes due during the run counts once if it was copied %s that', async (_, mark) => {
+  const queue = { topic: 'orders', queueId: 0 }
+  const original = originalOf(recordOf(0, { UNIQ_KEY: 'reminder' }), 'orders')
+  const copies = [mark, { dueMs: 9_000 }].map((at) => readRecord(marked(original, ORIGIN, at)))
+  const unconsumed = { start: 0, end: 1 }
+  const peer = peerOf([original.record], unconsumed)
+  const from = [{ origin: ORIGIN, peer, queue, unconsumed, positions: new Map(), firstTopic: undefined }]
+  const delayed = [900, 9_000].map((dueMs) => ({ dueMs, digest: original.digest }) as DelayedMessage)
+  const to = [{ peer: peerOf(copies, { start: 0, end: 2 }), queue }]
+  const proof = await migrateTopic(
+    { topic: 'orders', groups: [], from, delayed, to },
+    { dryRun: true, force: false, onRead() {}, onStored() {} },
+  )
+  expect(await proof()).toMatchObject({ unconsumed: 1, delayed: 1, verified: 2, missing: 0 })
+})
