@@ -8,7 +8,8 @@ import { RequestCode } from '../../src/frontends/classic/codes.ts'
 import { type MessageRecord, propertiesOf } from '../../src/frontends/classic/message/record-reader.ts'
 import type { ClientSecurity } from '../../src/rpc/client-security.ts'
 
-export const BORN_MS = 1_700_000_000_000
+/** Apache RocketMQ discards an open transaction that was born before its retention time. */
+export const BORN_MS = Date.now() - 600_000
 
 export class Broker extends Peer {
   constructor(address: string, security: ClientSecurity = {}) {
