@@ -103,7 +103,7 @@ export class DiskGuard {
     return this.#fileSystems.find(({ folders }) => folders.includes('log')) ?? this.space
   }
 
-  /** A suffix for a sentence about `space`: which of several disks is meant, and whether it lacks inodes. Usually empty. */
+  /** A suffix for a sentence about `space`: which of several disks is meant, and why `df` may show more room. Usually empty. */
   get detail(): string {
     const fullest = this.#fullest
     if (fullest === undefined) return ''
@@ -111,7 +111,9 @@ export class DiskGuard {
     const name = folder === '.' ? 'the data directory' : `${folder}/`
     if (this.#usableBytes(fullest) < fullest.freeBytes)
       return ` (the disk of ${name} is out of inodes: see df -i)`
-    return this.#fileSystems.length > 1 ? ` (the disk of ${name})` : ''
+    const disk = this.#fileSystems.length > 1 ? `the disk of ${name}` : undefined
+    if (this.#sharedBy > 1) return ` (log.diskSharedBy gives it 1/${this.#sharedBy} of ${disk ?? 'the disk'})`
+    return disk === undefined ? '' : ` (${disk})`
   }
 
   /** The size of the log's disk; Infinity until it has been measured. */

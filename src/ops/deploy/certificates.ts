@@ -46,7 +46,7 @@ export async function neededSecrets(
     )
   if (!trusted.every(isKept) && !renewsAll)
     refuse(
-      `${host} trusts a CA certificate that ${caPath} lacks. Copy it there, or remove it from the hosts with --renew-certificates.`,
+      `${host} trusts a CA certificate that ${caPath} lacks. If the host was deployed from another directory, use that one, or rebuild it with "dledger pull NEW_DIRECTORY --host ${host}". If you are replacing the CA, copy the certificate into that file, or remove it from the hosts with --renew-certificates.`,
     )
 
   const servers = [

@@ -53,7 +53,10 @@ export function writeFiles(out: string, files: readonly OutputFile[]): void {
   const created: string[] = []
   try {
     mkdirSync(out, { recursive: true })
-    if (readdirSync(out).length > 0) throw new Error('it is not empty, and init never overwrites files')
+    if (readdirSync(out).length > 0)
+      throw new Error(
+        'it is not empty, and init never overwrites files. Deploy the existing files, or choose another --out',
+      )
     for (const directory of new Set(files.map(({ name }) => posix.dirname(name)))) {
       if (directory === '.') continue
       mkdirSync(join(out, directory), { mode: 0o700 })

@@ -32,6 +32,7 @@ test('members on one file system each count their share of it', async () => {
   disk.capacityBytes = 12 << 20
   const guard = new DiskGuard(disk, 4 << 20, new ManualClock(), new QuietLogger(), 4)
   expect(await guard.currentSpace()).toMatchObject({ freeBytes: 3 << 20, totalBytes: 3 << 20 })
+  expect(guard.detail).toBe(' (log.diskSharedBy gives it 1/4 of the disk)')
   expect(() => guard.requireSpace()).toThrow('has 3 MiB left and keeps 4 MiB')
 })
 

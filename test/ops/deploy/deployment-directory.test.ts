@@ -210,7 +210,9 @@ describe('certificates', () => {
       'does not trust the new CA yet',
     )
     expect(await needed({ inDirectory: both })).toEqual(['ca.crt'])
-    await expect(needed({ inDirectory: next, onHost })).rejects.toThrow('trusts a CA certificate')
+    await expect(needed({ inDirectory: next, onHost })).rejects.toThrow(
+      /trusts a CA certificate.*another directory/,
+    )
     await expect(needed({ inDirectory: next, onHost, renewsAll: true })).rejects.toThrow('keep that CA until')
     expect(await needed({ inDirectory: both, onHost, renewsAll: true })).toEqual(['ca.key', ...PAIRS])
     expect(certificatesIn(both['ca.crt'])).toHaveLength(2)

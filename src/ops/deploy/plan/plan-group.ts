@@ -142,7 +142,7 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
 export function checkLeaderForAddition({ groups }: Facts): void {
   if (![...groups.values()].some(({ list }) => list))
     refuse(
-      'a group can only be added while the cluster has a leader, which confirms that the group is new. Deploy first without that edit.',
+      'a group can only be added while the cluster has a leader, which confirms that the group is new. Deploy first without that edit, or repeat the command if the members only answered slowly.',
     )
 }
 
@@ -199,7 +199,7 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
   const beside = set.dataDirectory + GROUPS_SUFFIX
   if (facts.lacksGroupsDisk && data.startsWith(beside))
     refuse(
-      `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on.`,
+      `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on. If each group then has its own disk, also set log.diskSharedBy to null in the settings.`,
     )
   if (facts.damaged.has(name))
     throw new BrokerError(

@@ -85,7 +85,9 @@ test('a further group is not put beside the data disk', async () => {
   const model = await deployed()
   model.host('b').lacksGroupsDisk = true
   expect((await model.plan(ONE)).steps).toEqual([])
-  await expect(model.plan(TWO)).rejects.toThrow('Mount a disk at /var/lib/dledger-groups')
+  await expect(model.plan(TWO)).rejects.toThrow(
+    /Mount a disk at \/var\/lib\/dledger-groups.*log.diskSharedBy/,
+  )
 })
 
 test('a member that has returned since the planning is not stopped while another is down', async () => {
