@@ -23,3 +23,29 @@ test('a clone with the memory of a process does not replace its connection, and 
   connection.ended = true
   expect(processes.refusalOf(greeting, { ...origin, address: 'b' })).toBeNull()
 })
+
+test.each([
+  ['in', 'in', 'another', false],
+  ['in', 'in', 'second', true],
+  ['in', 'out', 'another', true],
+  ['out', 'in', 'second', false],
+  ['out', 'out', 'another', false],
+] as const)(
+  'with the first process connected %s, the second connects %s after a refusal by %s: admitted is %s',
+  (held, direction, refuser, isAdmitted) => {
+    const processes = new PeerProcesses()
+    const member = {
+      fromId: nodeId(2),
+      channel: 'raft',
+      folderId: 'f',
+      startCount: 1,
+      level: 1,
+      version: '',
+    } as const
+    const origin = { address: 'a', connection: { ended: false, end: () => undefined } }
+    processes.admitted({ ...member, processId: 'first' }, { ...origin, direction: held })
+    processes.refusedBy(member.fromId, refuser)
+    const refusal = processes.refusalOf({ ...member, processId: 'second' }, { ...origin, direction })
+    expect(refusal === null).toBe(isAdmitted)
+  },
+)

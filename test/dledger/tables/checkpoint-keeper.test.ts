@@ -160,3 +160,21 @@ test('a checkpoint that an earlier process wrote is not relied on until it has l
   expect(sim.broker.machine.floor).toBeGreaterThan(sim.log.start.span.start)
   expect(sim.log.base.index).toBe(index)
 })
+
+test.each([
+  ['scrubs', 'read', 60_000],
+  ['failed checkpoints', 'write', 5_000],
+])('%s are separated by a pause', async (_, watchedKind, pauseMs) => {
+  const sim = await startWithTopic(SMALL_RETENTION)
+  await fill(sim, 5)
+  const times = new Set<number>()
+  sim.disk.hook = ({ kind, path }) => {
+    if (kind !== watchedKind || !path.includes('checkpoint')) return
+    times.add(sim.clock.mono())
+    if (kind === 'write') throw new SimDiskError('ENOSPC')
+  }
+  if (watchedKind === 'write') sim.disk.lose(CHECKPOINT_PATH)
+  await sim.run(150_000, 1_000)
+  const gaps = [...times].map((mono, at, all) => mono - (all[at - 1] ?? mono))
+  expect(Math.max(...gaps)).toBeGreaterThanOrEqual(pauseMs)
+})
