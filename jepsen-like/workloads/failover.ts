@@ -115,9 +115,9 @@ class FailoverRun implements RunningWorkload, ForkObserver {
   async drain(): Promise<void> {
     this.#paused = undefined
     const endpoints = this.#workers.setting.addresses.join()
-    const kept = await this.#keysFrom(0)
+    const kept = await this.#allKeys()
     for (const file of this.#files) await runCli(['produce', '--resend', file, '--endpoints', endpoints])
-    const rescued = await this.#keysFrom(kept.length)
+    const rescued = (await this.#allKeys()).slice(kept.length)
     const end = kept.length + rescued.length
     await this.#workers.drain(() => Math.max(...this.#readers.map(({ offset }) => end - offset)))
     const consumed = new Map(this.#readers.map(({ name, keys }) => [`the ${name} classic consumer`, keys]))
@@ -190,12 +190,13 @@ class FailoverRun implements RunningWorkload, ForkObserver {
       await until(`the ${name} consumer did not get ${key}`, () => keys.has(key))
   }
 
-  async #keysFrom(start: number): Promise<string[]> {
+  /** Starts at 0, because the broker moves a new connection's first offset back to the last failover. */
+  async #allKeys(): Promise<string[]> {
     const client = this.#workers.light(0)
     const end = await eventually(() => client.lengthOf(TOPIC), HANG_MS)
     const keys: string[] = []
-    while (start + keys.length < end) {
-      const offset = start + keys.length
+    while (keys.length < end) {
+      const offset = keys.length
       const seen = await eventually(
         () => client.pull(TOPIC, ownName('auditors'), offset, PULL_BATCH, ROUTE_MS),
         HANG_MS,
