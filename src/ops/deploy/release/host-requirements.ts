@@ -1,6 +1,9 @@
 /** The programs and the systemd version that a host needs, and the script that looks for them. */
 
-/** The first version that finds the program of `ExecStart=` by its name, and that knows `@system-service`. */
+/**
+ * The first version that finds the program of `ExecStart=` by its name, and that knows `@system-service`. `Type=exec` is
+ * from 240, but the 239 of RHEL 8 has a backport.
+ */
 const SYSTEMD_VERSION_MIN = 239
 /** The first version that knows `ProtectProc=`, the newest directive of the units. An older one ignores what it does not know. */
 const SYSTEMD_VERSION_COMPLETE = 247
