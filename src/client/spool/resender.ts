@@ -1,6 +1,7 @@
 /**
  * Empties the spool. The sends of one topic are stored in the order in which they were spooled. Consecutive sends are
- * merged into batches, so that the spool drains faster than a producer can fill it.
+ * merged into batches, so that the spool drains faster than a producer can fill it. A topic whose sends are refused with
+ * UNAUTHENTICATED is suspended for a pause: the user may lack a permission on that topic alone, and may yet get it.
  */
 import { join } from 'node:path'
 import { appendTo } from '../../base/collections.ts'
@@ -15,7 +16,7 @@ const ROUND_FILES_MAX = 64
 const ROUND_BYTES_MAX = 4 * 1024 * 1024
 const RETRY_PAUSE_MS = 1_000
 /** These are faults of the client's settings or state. They say nothing about a message, so it stays pending. */
-const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'UNAUTHENTICATED', 'TLS_FAILED']
+const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'TLS_FAILED']
 
 interface Spooled {
   readonly file: SpoolFile
@@ -30,6 +31,10 @@ export class Resender {
   readonly #store: SpoolStore
   readonly #directory: string
   readonly #signal: AbortSignal
+  /** The topic of each file that has been read, so that the files of a suspended topic are not read again. */
+  readonly #topicKeys = new WeakMap<SpoolFile, string>()
+  /** The monotonic time at which the suspension of a topic ends, by its key. */
+  readonly #suspensions = new Map<string, number>()
 
   /** `signal` aborts when the client closes. */
   constructor(connection: Connection, store: SpoolStore, directory: string, signal: AbortSignal) {
@@ -41,23 +46,34 @@ export class Resender {
 
   /** Resends or rejects the oldest pending sends. Waits out failures, and returns early only when the client closes. */
   async round(): Promise<void> {
-    const files = this.#store.oldest(ROUND_FILES_MAX, ROUND_BYTES_MAX)
+    // Rule: suspensions end only here, so a round never takes a send whose predecessor it has skipped.
+    const nowMono = this.#connection.options.clock.mono()
+    for (const [key, endMono] of this.#suspensions) if (endMono <= nowMono) this.#suspensions.delete(key)
+    const files = this.#store.oldest(ROUND_FILES_MAX, ROUND_BYTES_MAX, (file) => this.#isSuspended(file))
+    if (files.length === 0) return this.#connection.pause(RETRY_PAUSE_MS, this.#signal)
     const sends = await Promise.all(files.map((file) => this.#persist(() => this.#store.read(file))))
     if (this.#signal.aborted) return
     const intact: Spooled[] = []
     for (const [i, file] of files.entries()) {
       const send = sends[i]
-      if (send !== undefined) intact.push({ file, send })
-      else
-        await this.#reject(
-          file,
-          new DledgerError('SPOOL_DAMAGED', 'its file is corrupt', { outcome: 'unknown' }),
-        )
+      if (send === undefined) {
+        const reason = new DledgerError('SPOOL_DAMAGED', 'its file is corrupt', { outcome: 'unknown' })
+        await this.#reject(file, reason)
+        continue
+      }
+      this.#topicKeys.set(file, topicKeyOf(send))
+      intact.push({ file, send })
     }
     await Promise.all(batchesOf(intact).map((batch) => this.#resend(batch)))
   }
 
+  #isSuspended(file: SpoolFile): boolean {
+    const key = this.#topicKeys.get(file)
+    return key !== undefined && this.#suspensions.has(key)
+  }
+
   async #resend(batch: Batch): Promise<void> {
+    if (this.#isSuspended(batch[0].file)) return
     const send = { ...batch[0].send, messages: batch.flatMap((spooled) => spooled.send.messages) }
     const result = await this.#persist(() =>
       transmit(this.#connection, send, {}).catch((thrown: unknown) => {
@@ -69,6 +85,9 @@ export class Resender {
     if (result === undefined) return
     if (!(result instanceof DledgerError)) {
       await this.#persist(() => this.#store.remove(batch.map(({ file }) => file)))
+    } else if (result.code === 'UNAUTHENTICATED') {
+      this.#suspensions.set(topicKeyOf(send), this.#connection.options.clock.mono() + RETRY_PAUSE_MS)
+      this.#connection.options.report(result)
     } else if (batch.length === 1) {
       await this.#reject(batch[0].file, result)
     } else {
@@ -99,6 +118,10 @@ export class Resender {
       }
     }
   }
+}
+
+function topicKeyOf({ namespace, topic }: Send): string {
+  return JSON.stringify([namespace, topic])
 }
 
 function isRefusal(error: DledgerError): boolean {

@@ -92,11 +92,12 @@ export class SpoolStore {
     return this.#writing
   }
 
-  /** The oldest pending files within both limits, and at least one if there is any. */
-  oldest(filesMax: number, bytesMax: number): SpoolFile[] {
+  /** The oldest pending files that are not skipped, within both limits, and at least one if there is any. */
+  oldest(filesMax: number, bytesMax: number, isSkipped?: (file: SpoolFile) => boolean): SpoolFile[] {
     const files: SpoolFile[] = []
     let bytes = 0
     for (const file of this.#pending) {
+      if (isSkipped?.(file) === true) continue
       bytes += file.bytes
       if (files.length === filesMax || (files.length > 0 && bytes > bytesMax)) break
       files.push(file)

@@ -12,12 +12,15 @@ import { until } from '../../support/stepped-clock.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
-  const broker = { isUp: false, refusal: 0, stored: [] as string[], requests: 0 }
+  const broker = { isUp: false, refusal: 0, deniedTopic: '', stored: [] as string[], requests: 0 }
   const group = fakeGroup(({ request, options }) => {
     if (!broker.isUp) throw dropped()
     broker.requests++
     if (broker.refusal !== 0) return { status: { code: broker.refusal, message: 'refused' } }
-    const ids = (request as SendMessageRequest).messages.map((message) => message.systemProperties?.messageId)
+    const { messages } = request as SendMessageRequest
+    if (messages[0]?.topic?.name === broker.deniedTopic)
+      return { status: { code: Code.UNAUTHORIZED, message: 'no Pub permission' } }
+    const ids = messages.map((message) => message.systemProperties?.messageId)
     if (ids.includes('bad')) return { status: { code: 40_004, message: 'illegal tag' } }
     broker.stored.push(...ids.map((id) => `${options.metadata?.['x-mq-client-id']}/${id}`))
     return { status: OK, entries: ids.map((messageId) => ({ messageId, offset: 0 })) }
@@ -68,6 +71,25 @@ test('spooled sends stay pending while the credentials are refused', async () =>
   client.broker.refusal = 0
   await client.spooler.flush()
   expect(client.broker.stored).toEqual(['first/1'])
+})
+
+test('a topic without permission keeps its sends in order, and delays no other topic', async () => {
+  const client = await start(new SimDisk())
+  const ids = Array.from({ length: 200 }, (_, i) => `denied${i}`)
+  for (const id of ids) await client.send(id, 'denied')
+  await client.send('behind')
+  Object.assign(client.broker, { isUp: true, deniedTopic: 'denied' })
+  await until(() => client.broker.stored.length === 1)
+  await client.send('last', 'denied')
+  await client.send('later')
+  await until(() => client.broker.stored.length === 2)
+  expect(client.broker.stored).toEqual(['first/behind', 'first/later'])
+  expect(client.reports.at(-1)).toMatchObject({ code: 'UNAUTHENTICATED' })
+
+  client.broker.deniedTopic = ''
+  await client.spooler.flush()
+  expect(client.broker.stored.slice(2)).toEqual([...ids, 'last'].map((id) => `first/${id}`))
+  expect(client.spooler.status()).toMatchObject({ pending: 0, rejected: 0 })
 })
 
 test('after a restart, sends keep their order and the client id that deduplicates them', async () => {
