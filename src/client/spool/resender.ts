@@ -33,8 +33,9 @@ export class Resender {
   readonly #signal: AbortSignal
   /** The topic of each file that has been read, so that the files of a suspended topic are not read again. */
   readonly #topicKeys = new WeakMap<SpoolFile, string>()
-  /** The monotonic time at which the suspension of a topic ends, by its key. */
-  readonly #suspensions = new Map<string, number>()
+  readonly #suspendedKeys = new Set<string>()
+  /** All suspensions end one pause after the latest, so that many refused topics leave time for the topics behind them. */
+  #resumeMono = 0
 
   /** `signal` aborts when the client closes. */
   constructor(connection: Connection, store: SpoolStore, directory: string, signal: AbortSignal) {
@@ -47,8 +48,7 @@ export class Resender {
   /** Resends or rejects the oldest pending sends. Waits out failures, and returns early only when the client closes. */
   async round(): Promise<void> {
     // Rule: suspensions end only here, so a round never takes a send whose predecessor it has skipped.
-    const nowMono = this.#connection.options.clock.mono()
-    for (const [key, endMono] of this.#suspensions) if (endMono <= nowMono) this.#suspensions.delete(key)
+    if (this.#connection.options.clock.mono() >= this.#resumeMono) this.#suspendedKeys.clear()
     const files = this.#store.oldest(ROUND_FILES_MAX, ROUND_BYTES_MAX, (file) => this.#isSuspended(file))
     if (files.length === 0) return this.#connection.pause(RETRY_PAUSE_MS, this.#signal)
     const sends = await Promise.all(files.map((file) => this.#persist(() => this.#store.read(file))))
@@ -69,7 +69,7 @@ export class Resender {
 
   #isSuspended(file: SpoolFile): boolean {
     const key = this.#topicKeys.get(file)
-    return key !== undefined && this.#suspensions.has(key)
+    return key !== undefined && this.#suspendedKeys.has(key)
   }
 
   async #resend(batch: Batch): Promise<void> {
@@ -86,7 +86,8 @@ export class Resender {
     if (!(result instanceof DledgerError)) {
       await this.#persist(() => this.#store.remove(batch.map(({ file }) => file)))
     } else if (result.code === 'UNAUTHENTICATED') {
-      this.#suspensions.set(topicKeyOf(send), this.#connection.options.clock.mono() + RETRY_PAUSE_MS)
+      this.#suspendedKeys.add(topicKeyOf(send))
+      this.#resumeMono = this.#connection.options.clock.mono() + RETRY_PAUSE_MS
       this.#connection.options.report(result)
     } else if (batch.length === 1) {
       await this.#reject(batch[0].file, result)

@@ -12,14 +12,16 @@ import { until } from '../../support/stepped-clock.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
-  const broker = { isUp: false, refusal: 0, deniedTopic: '', stored: [] as string[], requests: 0 }
+  const broker = { isUp: false, refusal: 0, deniedPrefix: '-', stored: [] as string[], requests: 0 }
   const group = fakeGroup(({ request, options }) => {
     if (!broker.isUp) throw dropped()
     broker.requests++
     if (broker.refusal !== 0) return { status: { code: broker.refusal, message: 'refused' } }
     const { messages } = request as SendMessageRequest
-    if (messages[0]?.topic?.name === broker.deniedTopic)
+    if (messages[0]?.topic?.name?.startsWith(broker.deniedPrefix) === true) {
+      group.clock.now += 400
       return { status: { code: Code.UNAUTHORIZED, message: 'no Pub permission' } }
+    }
     const ids = messages.map((message) => message.systemProperties?.messageId)
     if (ids.includes('bad')) return { status: { code: 40_004, message: 'illegal tag' } }
     broker.stored.push(...ids.map((id) => `${options.metadata?.['x-mq-client-id']}/${id}`))
@@ -73,12 +75,12 @@ test('spooled sends stay pending while the credentials are refused', async () =>
   expect(client.broker.stored).toEqual(['first/1'])
 })
 
-test('a topic without permission keeps its sends in order, and delays no other topic', async () => {
+test('a topic without permission keeps its sends in order, and blocks no other topic', async () => {
   const client = await start(new SimDisk())
   const ids = Array.from({ length: 200 }, (_, i) => `denied${i}`)
   for (const id of ids) await client.send(id, 'denied')
   await client.send('behind')
-  Object.assign(client.broker, { isUp: true, deniedTopic: 'denied' })
+  Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied' })
   await until(() => client.broker.stored.length === 1)
   await client.send('last', 'denied')
   await client.send('later')
@@ -86,10 +88,19 @@ test('a topic without permission keeps its sends in order, and delays no other t
   expect(client.broker.stored).toEqual(['first/behind', 'first/later'])
   expect(client.reports.at(-1)).toMatchObject({ code: 'UNAUTHENTICATED' })
 
-  client.broker.deniedTopic = ''
+  client.broker.deniedPrefix = '-'
   await client.spooler.flush()
   expect(client.broker.stored.slice(2)).toEqual([...ids, 'last'].map((id) => `first/${id}`))
   expect(client.spooler.status()).toMatchObject({ pending: 0, rejected: 0 })
+})
+
+test('a send passes refused topics whose refusals take longer than their suspension', async () => {
+  const client = await start(new SimDisk())
+  for (let i = 0; i < 5 * 64; i++) await client.send(`m${i}`, `denied${Math.floor(i / 64)}`)
+  await client.send('behind')
+  Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied' })
+  await until(() => client.broker.stored.length > 0)
+  expect(client.broker.stored).toEqual(['first/behind'])
 })
 
 test('after a restart, sends keep their order and the client id that deduplicates them', async () => {
