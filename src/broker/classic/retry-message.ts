@@ -4,6 +4,7 @@
  * was first sent back, or 0 if that is not known.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { timeToLiveStartOf } from '../consume/time-to-live.ts'
 import { MESSAGE_TYPE_NORMAL } from '../machine/index.ts'
 import {
   readStoredHeader,
@@ -23,14 +24,31 @@ export function originTokenOf({ messageType, hash }: StoredHeader): bigint | und
   return messageType === MESSAGE_TYPE_NORMAL && hash !== 0n ? hash : undefined
 }
 
-/** A copy with this count. `token` is that of `stored`. Throws DATA_DAMAGED if `stored` is not a message. */
-export function retryMessage(stored: Uint8Array, reconsumeTimes: number, token = 0n): Uint8Array {
+/**
+ * A copy with this count. `token` is that of `stored`. The copy expires when `stored` does, so `canExpire` is false for a
+ * message from a queue in which nothing expires. Throws DATA_DAMAGED if `stored` is not a message.
+ */
+export function retryMessage(
+  stored: Uint8Array,
+  reconsumeTimes: number,
+  token = 0n,
+  canExpire = true,
+): Uint8Array {
   const header = readStoredHeader(stored)
   if (header === undefined) throw new BrokerError('DATA_DAMAGED', 'the message to send back is malformed')
   const rest = stored.subarray(header.headerBytes)
   const copy = new Uint8Array(TYPED_HEADER_BYTES + rest.byteLength)
   const hash = reconsumeTimesOf(stored) > 0 ? header.hash : token
-  writeStoredHeader(copy, { ...header, messageType: MESSAGE_TYPE_NORMAL, value: reconsumeTimes, hash })
+  const hasTimeToLive = canExpire && header.hasTimeToLive === true
+  writeStoredHeader(copy, {
+    ...header,
+    messageType: MESSAGE_TYPE_NORMAL,
+    value: reconsumeTimes,
+    hash,
+    hasTimeToLive,
+    // The count replaces the due time of a delayed message, from which its time to live runs.
+    storedAtMs: hasTimeToLive ? timeToLiveStartOf(header) : header.storedAtMs,
+  })
   copy.set(rest, TYPED_HEADER_BYTES)
   return copy
 }

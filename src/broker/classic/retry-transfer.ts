@@ -5,6 +5,7 @@
 import { millis, queueOffset } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { dropUnreadableClaims, trimUnreadable } from '../consume/skip-unreadable.ts'
+import { canExpireIn } from '../delivery/verdict.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { Requeue } from '../machine/classic/classic-commands.ts'
 import type { QueueNumber } from '../machine/commands.ts'
@@ -38,13 +39,15 @@ async function* toClassic(context: ClassicContext, group: GroupView): AsyncGener
   for (const topic of topics.flatMap((id) => view.topicById(id) ?? [])) {
     if (!group.isPulled(topic.id)) continue
     for (const queue of topic.queues) {
+      const copyOf = (stored: Uint8Array, reconsumeTimes: number): Uint8Array =>
+        retryMessage(stored, reconsumeTimes, 0n, canExpireIn(view, queue))
       for (const { offset, attempt, visibleAt } of view.claimsIn(groupId, queue, BATCH_MESSAGES_MAX)) {
         const read = await reader.read(queue, offset)
         if (read === undefined) {
           await dropUnreadableClaims(context, [{ groupId, queue, offset }])
           continue
         }
-        const stored = retryMessage(read, attemptOf(attempt))
+        const stored = copyOf(read, attemptOf(attempt))
         const dueMs = hasDeadline(visibleAt) ? visibleAt : AT_ONCE
         yield { ...common, source: { kind: 'claim', queue, offset }, dueMs, stored }
       }
@@ -53,7 +56,7 @@ async function* toClassic(context: ClassicContext, group: GroupView): AsyncGener
       const cursor = holdsRedriven ? view.consumer(groupId, queue)?.cursor : undefined
       for await (const { source, stored } of backlog(context, queue, cursor)) {
         // A redriven message gets all its attempts again.
-        yield { ...common, source, dueMs: AT_ONCE, stored: retryMessage(stored, 0) }
+        yield { ...common, source, dueMs: AT_ONCE, stored: copyOf(stored, 0) }
       }
     }
   }

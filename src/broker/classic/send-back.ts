@@ -1,6 +1,7 @@
 /** Messages that classic consumers send back: a retry in `%RETRY%group` after a delay, or a dead letter. */
 import { type LogPosition, millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { canExpireIn } from '../delivery/verdict.ts'
 import { backoffMs } from '../machine/catalog/group-policy.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { MESSAGE_TYPE_DELAY } from '../machine/index.ts'
@@ -24,8 +25,9 @@ type Target = SendBackResult['target']
 /** See `ClassicBroker.sendBack`. */
 export async function sendBack(context: ClassicContext, request: SendBackRequest): Promise<SendBackResult> {
   const { token, delayLevel, delayLevelsMs, maxReconsumeTimes, requestKey } = request
-  const message = parseToken(token)?.kind === 'queue' ? await messageOfToken(context, token) : undefined
-  if (message === undefined) {
+  const parsed = parseToken(token)
+  const message = parsed?.kind === 'queue' ? await messageOfToken(context, token) : undefined
+  if (parsed?.kind !== 'queue' || message === undefined) {
     await context.names.confirm()
     throw new BrokerError('OFFSET_NOT_FOUND', `no message has the commit log offset ${token}`)
   }
@@ -36,7 +38,8 @@ export async function sendBack(context: ClassicContext, request: SendBackRequest
     (delayLevel === 0 ? backoffMs(group.policy.backoff, before) : undefined) ??
     delayLevelsMs[Math.min(delayLevel || FIRST_RETRY_LEVEL + before, delayLevelsMs.length) - 1] ??
     0
-  const stored = retryMessage(message.stored, Math.min(before + 1, RECONSUME_TIMES_MAX), token)
+  const canExpire = canExpireIn(context.view, parsed.queue)
+  const stored = retryMessage(message.stored, Math.min(before + 1, RECONSUME_TIMES_MAX), token, canExpire)
   return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
 }
 

@@ -3,7 +3,7 @@
  * sets a user property. Pure.
  */
 import { MESSAGE_TYPE_DELAY } from '../machine/index.ts'
-import { hasTimeToLiveBy, readStoredHeader } from '../machine/queue/stored-message.ts'
+import { hasTimeToLiveBy, readStoredHeader, type StoredHeader } from '../machine/queue/stored-message.ts'
 import { MessageProperties } from '../filter/sql/message-properties.ts'
 
 /** The user property: whole milliseconds, counted from the store time or, for a delayed message, the due time. */
@@ -16,7 +16,9 @@ export function expiresAtOf(stored: Uint8Array): number {
   const header = hasTimeToLiveBy(stored[3] ?? 0) ? readStoredHeader(stored) : undefined
   if (header === undefined) return 0
   const ttlMs = Number(properties.read(stored)?.[0] ?? Number.NaN)
-  if (Number.isNaN(ttlMs)) return 0
-  const since = header.messageType === MESSAGE_TYPE_DELAY ? header.value : 0
-  return Math.max(header.storedAtMs, since) + ttlMs
+  return Number.isNaN(ttlMs) ? 0 : timeToLiveStartOf(header) + ttlMs
+}
+
+export function timeToLiveStartOf({ messageType, storedAtMs, value }: StoredHeader): number {
+  return messageType === MESSAGE_TYPE_DELAY ? Math.max(storedAtMs, value) : storedAtMs
 }

@@ -12,15 +12,18 @@ import { groupLags } from '../../../src/health/metrics/group-lag-families.ts'
 import { measureLags } from '../../../src/health/metrics/lag-families.ts'
 import { TotalLag } from '../../../src/health/monitor/total-lag.ts'
 import type { Readiness } from '../../../src/broker/consume/watchers.ts'
+import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
 import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscriptions.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
 import { sentCount } from '../../../src/broker/machine/dedupe/send-command.ts'
-import { encodeCommand, plainPolicy } from '../../../src/broker/machine/index.ts'
+import { encodeCommand, MESSAGE_TYPE_DELAY, plainPolicy } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { nodeId } from '../../../src/base/brand.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import {
   delayed,
   half,
@@ -350,6 +353,60 @@ describe('send-back', () => {
     const { messages } = await world.pull(0, RETRY)
     expect([bodiesOf(messages), messages.map(({ stored }) => reconsumeTimesOf(stored))]).toEqual([['m'], [0]])
     expect(await world.lag()).toBe(1)
+  })
+
+  describe('with a time to live of 5 s', () => {
+    async function start(delayMs = 0): Promise<World> {
+      const world = await World.start({}, delayMs > 0 ? MESSAGE_TYPE_DELAY : 1)
+      const nowMs = world.sim.broker.now()
+      const deliveryTimestamp = { seconds: Math.floor((nowMs + delayMs) / 1000), nanos: 0 }
+      const draft = draftMessage({
+        body: Buffer.from('m'),
+        userProperties: { [TIME_TO_LIVE_PROPERTY]: '5000' },
+        systemProperties: systemOf(delayMs > 0 ? { deliveryTimestamp } : {}),
+      })
+      await world.send(cutSendRequest(sendBytes(draft), 'client', nowMs))
+      await world.wait(delayMs + 500)
+      return world
+    }
+
+    test('a retry expires', async () => {
+      const world = await start()
+      await world.sendBack(await world.first(0))
+      await world.wait(6_000)
+      expect(await world.pull(0, RETRY)).toMatchObject({ messages: [], nextOffset: 1 })
+    })
+
+    test('a retry of a delayed message expires 5 s after the delivery time', async () => {
+      const world = await start(20_000)
+      await world.sendBack(await world.first(0))
+      await world.wait(500)
+      expect(bodiesOf((await world.pull(0, RETRY)).messages)).toEqual(['m'])
+      await world.wait(6_000)
+      expect((await world.pull(0, RETRY)).messages).toEqual([])
+    })
+
+    test('a redriven dead letter does not expire, nor does its retry', async () => {
+      const world = await start()
+      await world.sendBack(await world.first(0), -1)
+      await world.wait(6_000)
+      const { deadLetters } = world.sim.broker
+      const until = await world.sim.finish(deadLetters.planRedrive('g', 10))
+      await world.sim.finish(deadLetters.redrive({ group: 'g', to: '', until }))
+      await world.wait(2_500)
+      await world.sendBack(await world.first(0, RETRY))
+      await world.wait(500)
+      expect(bodiesOf((await world.pull(0, RETRY)).messages)).toEqual(['m', 'm'])
+    })
+
+    test('a dead letter that its reader sends back does not expire', async () => {
+      const world = await start()
+      await world.sendBack(await world.first(0), -1)
+      await world.wait(6_000)
+      await world.sendBack(await world.first(0, DEAD))
+      await world.wait(500)
+      expect(bodiesOf((await world.pull(0, RETRY)).messages)).toEqual(['m'])
+    })
   })
 
   test('a token that leads to no message is refused', async () => {
