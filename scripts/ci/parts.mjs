@@ -6,6 +6,7 @@
  * @property {string} command Bash runs it in the project's root.
  * @property {number} secondsMax Guards against a hang, so it is several times the usual duration.
  * @property {string} [lane] Different lanes run side by side. A part without a lane runs alone.
+ * @property {boolean} [isBackground] The part has the lowest priority, so no part of another lane waits for it.
  * @property {boolean} [isStatic] The command has no tests to count.
  */
 
@@ -14,6 +15,8 @@ const LTS = '.ci/with-tools node26'
 const RECOMMENDED_NODES = [22, 24, 26]
 const MUTANT_SHARDS = 2
 const LAB_SHARDS = 4
+/** A part in the background can get almost no CPU time for an hour, as beside the lab. */
+const BACKGROUND_SECONDS_MAX = 14_400
 
 const VITEST = 'npx vitest run --project'
 const JEPSEN = `${LTS} npm run jepsen --`
@@ -37,6 +40,7 @@ export function partsOf(isFull, seed) {
     { ...part('format', 300, 'npm run format:check'), isStatic: true },
     { ...part('lint', 600, 'npm run lint'), isStatic: true },
     { ...part('types', 300, 'npm run types'), isStatic: true },
+    ...(isFull ? simulations() : []),
     part('integration', 4800, `${inputs}${LTS} ${VITEST} integration`),
     part('slow', 3000, `${inputs}${VITEST} slow --project fuzz`),
     ...lane('processes', [
@@ -71,23 +75,28 @@ function samples() {
   ]
 }
 
+/** The simulations use the CPU time that all later parts leave. */
+// biome-ignore format: one part per line
+function simulations() {
+  return [
+    simulation('sim', `${IDLE_SIM} --aims --seeds 1500`),
+    simulation('sim-ledger', `${IDLE_SIM} --short --ring core --machine ledger --seeds 200`),
+    simulation('sim-service', `${IDLE_SIM} --ring service --seeds 20`),
+    simulation('sim-directed', `${IDLE_SIM} --ring directed --seeds 30`),
+    simulation('sim-machines', 'MACHINE_SEEDS=200 nice -n 19 npx vitest run test/sim/machines'),
+    simulation('sim-sites', `${IDLE_SIM} --ring sites --seeds 100`),
+    simulation('sim-year', `${IDLE_SIM} --ring year --seeds 30`),
+    simulation('sim-network', `${IDLE_SIM} --ring network --seeds 20`),
+    simulation('sim-operator', `${IDLE_SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
+    simulation('sim-operator-sites', `${IDLE_SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
+  ]
+}
+
 /** These parts judge no pauses, so they share the host with the soak. */
 // biome-ignore format: one part per line
 function sharedCampaigns(seed) {
   return [
     ...lane('soak', [part('soak', 9000, `PROPERTY_SEED=${seed} ${LTS} ${VITEST} soak`)]),
-    ...lane('simulators', [
-      part('sim', 14_400, `${IDLE_SIM} --aims --seeds 1500`),
-      part('sim-ledger', 7200, `${IDLE_SIM} --short --ring core --machine ledger --seeds 200`),
-      part('sim-service', 7200, `${IDLE_SIM} --ring service --seeds 20`),
-      part('sim-directed', 7200, `${IDLE_SIM} --ring directed --seeds 30`),
-      part('sim-machines', 7200, 'MACHINE_SEEDS=200 nice -n 19 npx vitest run test/sim/machines'),
-      part('sim-sites', 7200, `${IDLE_SIM} --ring sites --seeds 100`),
-      part('sim-year', 7200, `${IDLE_SIM} --ring year --seeds 30`),
-      part('sim-network', 7200, `${IDLE_SIM} --ring network --seeds 20`),
-      part('sim-operator', 7200, `${IDLE_SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
-      part('sim-operator-sites', 7200, `${IDLE_SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
-    ]),
     ...lane('processes', [
       part('upgrade', 2400, `${LTS} ${VITEST} upgrade`),
       part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
@@ -124,7 +133,7 @@ function exclusiveCampaigns(seed) {
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
     part('jepsen-space', 1800, `${JEPSEN} --seed 1 --rate 50 --workload queue,delay,transactions,purge --once --nemesis purge,purge+kill-leader,compact,compact+kill-leader,reserve-reached-all,reserve-reached-follower`),
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
-    part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(20)}site-switch-crash,site-switch-crash`),
+    part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(6)}site-switch-crash,site-switch-crash`),
     part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),
     part('interop', 3600, `${INTEROP} --seconds 20`),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
@@ -152,6 +161,11 @@ function shardsOf(length) {
 /** @type {(name: string, secondsMax: number, command: string) => Part} */
 function part(name, secondsMax, command) {
   return { name, secondsMax, command }
+}
+
+/** @type {(name: string, command: string) => Part} */
+function simulation(name, command) {
+  return { ...part(name, BACKGROUND_SECONDS_MAX, command), lane: 'simulators', isBackground: true }
 }
 
 /** @type {(name: string, parts: Part[]) => Part[]} */

@@ -19,7 +19,8 @@ const GRACE_SECONDS = 20
 const TIMEOUT_CODE = 124
 
 /**
- * A part waits for the earlier parts of its lane. A part without a lane waits for all earlier parts and runs alone.
+ * A part waits for the earlier parts of its lane. A part without a lane waits for all earlier parts and runs alone,
+ * apart from the background lane.
  * @param {Part[]} parts
  * @param {Results} results
  * @param {AbortSignal} signal
@@ -50,8 +51,10 @@ export async function runParts(parts, results, signal, onStored) {
   }
   const planned = []
   for (const part of parts) {
-    const earlier = planned.filter(({ lane }) => !lane || !part.lane || lane === part.lane)
-    planned.push({ lane: part.lane, done: runAfter(earlier, part) })
+    const earlier = planned.filter(
+      ({ lane, isBackground }) => lane === part.lane || (!isBackground && (!lane || !part.lane)),
+    )
+    planned.push({ ...part, done: runAfter(earlier, part) })
   }
   await Promise.all(planned.map(({ done }) => done))
   return finished

@@ -102,6 +102,17 @@ test('lanes run side by side, and a part without a lane runs alone', async () =>
   )
 })
 
+test('no part waits for a background lane, except those of that lane', async () => {
+  const background = { lane: 'x', isBackground: true }
+  const { output } = await repository({
+    first: PASS,
+    a: { ...background, command: `until ls ci-runs/*/last/result.json; do sleep 0.05; done; ${PASS}` },
+    b: { ...background, command: PASS },
+    last: PASS,
+  }).run()
+  expect(output.match(/(?<=^=== )\w+ passed/gm)?.join(' ')).toBe('first passed last passed a passed b passed')
+})
+
 test('a process that a part leaves behind is killed', async () => {
   const { root, run } = repository({ a: `sleep 1000 &>/dev/null & echo $! >pid.log; ${PASS}` })
   await run()
