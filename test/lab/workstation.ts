@@ -57,9 +57,10 @@ export class Workstation {
     expect(read.match(new RegExp(`${name}-\\d+`, 'g'))?.sort()).toEqual(sent.sort())
   }
 
-  /** The servers' processes, and when each installed file last changed. */
+  /** The running servers' processes, and when each installed file last changed. A unit that keeps failing has no lasting process. */
   footprint(hosts: readonly string[]): Promise<string[]> {
-    const script = `systemctl show --property MainPID 'dledger-broker*' dledger-namesrv | sort
+    const script = `systemctl list-units --state running --plain --no-legend 'dledger-broker*' dledger-namesrv.service |
+  cut -d' ' -f1 | xargs -r systemctl show --property MainPID | sort
 find /etc/dledger /etc/systemd/system /usr/local/bin -printf '%p %C@\\n' 2>&1 || true`
     return Promise.all(hosts.map((host) => this.#lab.asRoot(host, script)))
   }
