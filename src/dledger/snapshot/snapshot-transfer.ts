@@ -55,6 +55,8 @@ export class SnapshotTransfer {
   readonly #source: SnapshotSource
   readonly #offers: SnapshotOffers
   readonly #receiver: SnapshotReceiver
+  /** Whether this member leads, and sends the peer entries that retention keeps. */
+  readonly #hasCaughtUp: (peer: NodeId) => boolean
 
   constructor(options: SnapshotTransferOptions) {
     const { raft, clock, message, report, link } = options
@@ -70,6 +72,12 @@ export class SnapshotTransfer {
       configurationAt: (index) => raft.configurationAt(index),
     })
     this.#source = new SnapshotSource({ freeze: () => this.freeze(), clock })
+    const isAboveFloor = (index: LogIndex): boolean =>
+      index + 1 >= options.log.start.firstOfSegment(options.machine.floor)
+    this.#hasCaughtUp = (peer) =>
+      raft
+        .status()
+        .peers.some((one) => one.peer === peer && one.state === 'replicate' && isAboveFloor(one.matchIndex))
     this.#offers = new SnapshotOffers({
       link,
       clock,
@@ -78,7 +86,7 @@ export class SnapshotTransfer {
       report,
       stateAt: (needed, peer) => this.#source.atLeast(needed, peer),
       release: (peer) => this.#source.release(peer),
-      isAboveFloor: (index) => index + 1 >= options.log.start.firstOfSegment(options.machine.floor),
+      isAboveFloor,
       neighbours: (peer) => neighboursOf(peer, raft.head().configuration.configuration),
       isNeeded: (peer, term) => {
         const status = raft.status()
@@ -102,10 +110,14 @@ export class SnapshotTransfer {
     return this.#freezer.heldFrom
   }
 
-  /** Ends the transfers that hold the log below `floor` for peers that may not. These start again from a newer snapshot. */
+  /**
+   * Ends the holds of the log below `floor` for peers that have caught up, which an offer does not always learn, and for
+   * peers that may not hold it. The latter start again from a newer snapshot.
+   */
   releaseExpired(floor: LogPosition, mayHold: (peer: NodeId) => boolean): void {
     if ((this.heldFrom ?? floor) >= floor) return
-    for (const peer of this.#source.receivers) if (!mayHold(peer)) void this.#source.release(peer)
+    for (const peer of this.#source.receivers)
+      if (!mayHold(peer) || this.#hasCaughtUp(peer)) void this.#source.release(peer)
   }
 
   /** `undefined` unless this member is receiving a snapshot. */

@@ -137,10 +137,22 @@ describe('a member that lacks what is gone', () => {
     expect(leader.server?.retained.span.start).toBe(3 * SEGMENT)
     await group.run(20_000)
     expect(behind.statesTaken).toBeGreaterThan(0)
-    await group.run(90_000)
-    await fill(group, 1)
-    await group.until('it goes then', () => leader.server?.retained.span.start === 6 * SEGMENT)
+    await group.until(
+      'it has caught up',
+      () => behind.server !== null && behind.machine.floor === 6 * SEGMENT,
+    )
+    await group.run(1_000)
+    expect(leader.server?.retained.span.start).toBe(6 * SEGMENT)
     await expectEqual(group)
+  })
+
+  test('holds no segment once it has caught up', async () => {
+    const { group, leader, behind } = await withOneBehind()
+    group.isolate(behind, false)
+    await group.until('it is back', () => behind.statesTaken === 1 && behind.server !== null)
+    await fill(group, 60)
+    await raise(group, 6 * SEGMENT)
+    expect(leader.server?.retained.span.start).toBe(6 * SEGMENT)
   })
 })
 
