@@ -41,7 +41,8 @@ export const BROKEN: readonly Broken[] = [
       'if (lastTerm >= 0) return lastIndex >= 0',
     ]),
     workload: 'queue',
-    nemesis: 'isolate-follower+kill-leader,isolate-follower+kill-leader,isolate-follower+kill-leader',
+    // The bug shows only if the stale member is the first to campaign, which is chance in each round.
+    nemesis: Array.from({ length: 8 }, () => 'isolate-follower+kill-leader').join(),
     shows: /lost|ended by itself|the states differ/,
   },
   {
@@ -99,6 +100,7 @@ export const BROKEN: readonly Broken[] = [
       ],
       // The loader would otherwise notice the stale cursor, and rebuild the tables from the log.
       ['broker/machine/rows/load-rows.ts', 'offset < consumer.cursor && inRange', 'inRange'],
+      ['broker/machine/rows/load-rows.ts', ' && lastOffset({ offset, bits }) < consumer.cursor', ''],
     ),
     workload: 'queue',
     nemesis: 'kill-all,kill-all,kill-all,kill-all',
