@@ -30,6 +30,8 @@ export class LogInspector {
 
   /** Inspects the files until the run ends. */
   async run(): Promise<void> {
+    // A segment can be written and deleted between two inspections.
+    this.#cluster.watchdog.floorListeners.push(() => this.#searchFiles())
     for (;;) {
       this.inspect()
       await this.#cluster.sleep(INSPECT_EVERY_MS)
@@ -37,6 +39,12 @@ export class LogInspector {
   }
 
   inspect(): Extent {
+    const extent = this.#searchFiles()
+    this.#extents.push(extent)
+    return extent
+  }
+
+  #searchFiles(): Extent {
     let { start = 0, end = 0 } = this.#extents.at(-1) ?? {}
     for (const { id, directory } of this.#cluster.members) {
       let first: number | undefined
@@ -53,9 +61,7 @@ export class LogInspector {
       }
       start = Math.max(start, first ?? 0)
     }
-    const extent = { atMs: this.#cluster.nowMs, start, end }
-    this.#extents.push(extent)
-    return extent
+    return { atMs: this.#cluster.nowMs, start, end }
   }
 
   /** The start of the segment in which a message was first stored. */

@@ -36,6 +36,8 @@ const FAILING = { count: 3, ms: 10_000 }
 export class Watchdog {
   /** The ends of the segments that were compacted. */
   readonly compactedEnds = new Set<number>()
+  /** Called when a member has applied a new floor, before it deletes segments. */
+  readonly floorListeners: (() => void)[] = []
   readonly #cluster: Cluster
   /** The digest of each cluster id and index at which some member wrote its tables. */
   readonly #digests = new Map<string, string>()
@@ -67,6 +69,11 @@ export class Watchdog {
     this.#replayEnds.set(machine, this.#appliedIndex)
     after(machine, 'apply', (replies, { index }, data) => this.#applied(index, data, replies))
     after(machine, 'apply', () => this.compactedEnds.add(machine.compactedTo))
+    let { floor } = machine
+    after(machine, 'apply', () => {
+      if (machine.floor !== floor) for (const listener of this.floorListeners) listener()
+      floor = machine.floor
+    })
     after(machine, 'drain', () => this.checkDigest(machine, clusterId))
     // Simulated time does not advance during a promise loop, so only a hook inside the loop can stop it.
     after(machine, 'queue', () => this.#step())
