@@ -7,7 +7,8 @@ import { traceLog } from '../../../src/broker/query/trace.ts'
 import { messageIdOf } from '../../../src/broker/queue/stored-field.ts'
 import { ALL_MESSAGES as ALL } from '../../../src/broker/filter/tag-filter.ts'
 import { verdictOf } from '../../../src/broker/delivery/verdict.ts'
-import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
+import { retryMessage } from '../../../src/broker/classic/retry-message.ts'
+import { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
 import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
@@ -123,6 +124,11 @@ test('the time of a delayed message begins when it is due', () => {
   const all = { matches: () => true, mismatch: 'filtered' } as const
   const at = (now: number) => verdictOf(sim.broker.machine, all, 0, undefined, stored, now)
   expect([at(dueMs + 1_999), at(dueMs + 2_000)]).toEqual(['deliver', 'expired'])
+})
+
+test('a classic retry expires with its message', () => {
+  const stored = Buffer.concat(cut('m', '2000').messages)
+  expect(expiresAtOf(retryMessage(stored, 1))).toBe(sim.broker.now() + 2_000)
 })
 
 test('a time to live that is no number of milliseconds is refused', () => {

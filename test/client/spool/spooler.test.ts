@@ -12,13 +12,20 @@ import { until } from '../../support/stepped-clock.ts'
 
 /** A client whose broker starts out down, refuses the id `bad`, and does not deduplicate. */
 async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK_BYTES) {
-  const broker = { isUp: false, refusal: 0, deniedPrefix: '-', stored: [] as string[], requests: 0 }
+  const broker = {
+    isUp: false,
+    refusal: 0,
+    deniedPrefix: '-',
+    refusalsLeft: Infinity,
+    stored: [] as string[],
+    requests: 0,
+  }
   const group = fakeGroup(({ request, options }) => {
     if (!broker.isUp) throw dropped()
     broker.requests++
     if (broker.refusal !== 0) return { status: { code: broker.refusal, message: 'refused' } }
     const { messages } = request as SendMessageRequest
-    if (messages[0]?.topic?.name?.startsWith(broker.deniedPrefix) === true) {
+    if (messages[0]?.topic?.name?.startsWith(broker.deniedPrefix) === true && broker.refusalsLeft-- > 0) {
       group.clock.now += 400
       return { status: { code: Code.UNAUTHORIZED, message: 'no Pub permission' } }
     }
@@ -92,6 +99,15 @@ test('a topic without permission keeps its sends in order, and blocks no other t
   await client.spooler.flush()
   expect(client.broker.stored.slice(2)).toEqual([...ids, 'last'].map((id) => `first/${id}`))
   expect(client.spooler.status()).toMatchObject({ pending: 0, rejected: 0 })
+})
+
+test('no send overtakes a refused one if the permission is granted during the suspension', async () => {
+  const client = await start(new SimDisk())
+  const ids = Array.from({ length: 200 }, (_, i) => `m${i}`)
+  for (const id of ids) await client.send(id, 'denied')
+  Object.assign(client.broker, { deniedPrefix: 'denied', refusalsLeft: 1 })
+  await client.recover()
+  expect(client.broker.stored).toEqual(ids.map((id) => `first/${id}`))
 })
 
 test('a send passes refused topics whose refusals take longer than their suspension', async () => {

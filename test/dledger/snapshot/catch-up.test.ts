@@ -142,7 +142,7 @@ describe('a member that lacks what is gone', () => {
       () => behind.server !== null && behind.machine.floor === 6 * SEGMENT,
     )
     await group.run(1_000)
-    expect(leader.server?.retained.span.start).toBe(6 * SEGMENT)
+    expect([leader.server?.retained.span.start, behind.statesTaken]).toEqual([6 * SEGMENT, 1])
     await expectEqual(group)
   })
 
