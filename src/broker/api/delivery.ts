@@ -1,6 +1,7 @@
 /** Sending, receiving and acknowledging on the leader, with lite topics and transactions. */
 export { claimKeyOf } from '../consume/claim-keys.ts'
 export { clientHash } from '../consume/client-liveness.ts'
+export type { ClientStarts } from '../consume/client-starts.ts'
 export {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,

@@ -11,6 +11,7 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import type { BrokerContext } from '../context.ts'
 import {
   type ConsumerGroupPeers,
+  type ClusterStart,
   clusterStart,
   definitionIn,
   type PeerCopies,
@@ -134,7 +135,7 @@ export class NameResolver {
   }
 
   /** The input of `startOffset` for the positions that no contact fixes: those of pulls, and those in lite topics. */
-  async startOf(name: string, topic: TopicView): Promise<GroupStart> {
+  async startOf(name: string, topic: TopicView): Promise<ClusterStart> {
     const askedAt = this.#options.now()
     const found = await this.#copiesOf(name, topic)
     return clusterStart(this.#options.view.group(name), found, askedAt)

@@ -9,6 +9,7 @@ import type { Signal } from '../../base/signal.ts'
 import type { CreateGroup } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView } from '../machine/view.ts'
+import { type ClientStarts, clientStartsOf } from './client-starts.ts'
 import type { GroupStart } from './group-start.ts'
 
 /** One broker group's copy of a consumer group. */
@@ -21,6 +22,7 @@ export interface ConsumerGroupCopy {
   readonly readsTopic: boolean
   /** A contact creates an equal group, which can be reclaimed like this one. */
   readonly isAutomatic?: boolean
+  readonly clientStarts: ClientStarts
 }
 
 /** What the other broker groups know of a consumer group. */
@@ -64,6 +66,7 @@ export function localCopy(
     ageMs: Math.max(0, now - Math.min(group.createdAt, group.startTimes.get(id) ?? Infinity)),
     readsTopic:
       group.topics.includes(id) || queues.some((queue) => view.pullOffset(group.id, queue) !== undefined),
+    clientStarts: clientStartsOf(group),
     ...(group.automatic !== undefined && !group.fifo && { isAutomatic: true }),
   }
 }
@@ -71,6 +74,8 @@ export function localCopy(
 export interface ClusterStart extends GroupStart {
   /** The creation of the oldest copy that is known, in log time. */
   readonly startedAt: Millis
+  /** The starts of the classic clients that the other broker groups know. */
+  readonly peerClientStarts: ClientStarts
 }
 
 /** `askedAt` is the log time just before the peers were asked. */
@@ -84,8 +89,13 @@ export function clusterStart(
   const startedAt = millis(Math.min(askedAt, group?.createdAt ?? askedAt, ...times))
   // A broker group that did not answer may have an older copy, unless a reader has asked it or an operator created all copies.
   const isKnown = isComplete || policy.from === 'latest' || copies.some(({ readsTopic }) => readsTopic)
-  if (!isKnown) return { policy, startedAt, readFrom: millis(0) }
-  return { policy, startedAt, readFrom: group === undefined && copies.length === 0 ? undefined : startedAt }
+  const peerClientStarts = {
+    hasOwn: copies.some(({ clientStarts }) => clientStarts.hasOwn),
+    hasDefault: copies.some(({ clientStarts }) => clientStarts.hasDefault),
+  }
+  const start = { policy, startedAt, peerClientStarts }
+  if (!isKnown) return { ...start, readFrom: millis(0) }
+  return { ...start, readFrom: group === undefined && copies.length === 0 ? undefined : startedAt }
 }
 
 /** The definition that an operator gave the consumer group in another broker group. */

@@ -3,8 +3,9 @@
  *
  *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1;
  *            4: it can store tagged attributes, which are otherwise left out)
- *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic), u64 age
- *            in ms, u8 version and body of the `createGroup` command that creates an equal copy
+ *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic, 8 and 16 the
+ *            fields of `ClientStarts`), u64 age in ms, u8 version and body of the `createGroup` command that
+ *            creates an equal copy
  */
 import { withDefaults } from '../../base/attributes/attribute.ts'
 import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
@@ -15,6 +16,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
 import { VERSIONED_GROUP } from '../../broker/api/catalog.ts'
 import {
+  type ClientStarts,
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
   localCopy,
@@ -30,6 +32,8 @@ import { codecOf } from '../calls/codecs.ts'
 const READS_TOPIC = 1
 const AUTOMATIC = 2
 const TAGGED_ATTRIBUTES = 4
+const OWN_START = 8
+const DEFAULT_START = 16
 
 interface CopyRequest {
   readonly group: string
@@ -89,7 +93,8 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
       if (copy === undefined) return []
       const untagged = (knownFlags & TAGGED_ATTRIBUTES) === 0 && withDefaults(GROUP_TAGGED_OPTIONS)
       const isAutomatic = copy.isAutomatic === true && (knownFlags & AUTOMATIC) !== 0
-      return [{ ...copy, definition: { ...copy.definition, ...untagged }, isAutomatic }]
+      const clientStarts = clientStartsIn(clientStartFlags(copy.clientStarts) & knownFlags)
+      return [{ ...copy, definition: { ...copy.definition, ...untagged }, isAutomatic, clientStarts }]
     })
   }
 
@@ -100,7 +105,8 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
     const { directory, ownGroup } = this.#links
     const tagged = this.#view.level >= TAGGED_ATTRIBUTES_LEVEL ? TAGGED_ATTRIBUTES : 0
-    const request = { group, topic: topic ?? '', knownFlags: READS_TOPIC | AUTOMATIC | tagged }
+    const knownFlags = READS_TOPIC | AUTOMATIC | OWN_START | DEFAULT_START | tagged
+    const request = { group, topic: topic ?? '', knownFlags }
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
     const shards = topic === undefined ? undefined : this.#routes.cached(topic)?.shards
@@ -138,8 +144,10 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   }
 }
 
-function encodeCopy({ definition, ageMs, readsTopic, isAutomatic = false }: ConsumerGroupCopy): Uint8Array {
-  const flags = (readsTopic ? READS_TOPIC : 0) | (isAutomatic ? AUTOMATIC : 0)
+function encodeCopy(copy: ConsumerGroupCopy): Uint8Array {
+  const { definition, ageMs, readsTopic, isAutomatic = false, clientStarts } = copy
+  const flags =
+    (readsTopic ? READS_TOPIC : 0) | (isAutomatic ? AUTOMATIC : 0) | clientStartFlags(clientStarts)
   const writer = new Writer(128).uint8(flags).uint64(Math.ceil(ageMs))
   VERSIONED_GROUP.write(writer, definition)
   return writer.done()
@@ -156,5 +164,14 @@ function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
     ageMs,
     readsTopic: (flags & READS_TOPIC) !== 0,
     isAutomatic: (flags & AUTOMATIC) !== 0,
+    clientStarts: clientStartsIn(flags),
   }
+}
+
+function clientStartFlags({ hasOwn, hasDefault }: ClientStarts): number {
+  return (hasOwn ? OWN_START : 0) | (hasDefault ? DEFAULT_START : 0)
+}
+
+function clientStartsIn(flags: number): ClientStarts {
+  return { hasOwn: (flags & OWN_START) !== 0, hasDefault: (flags & DEFAULT_START) !== 0 }
 }

@@ -86,6 +86,24 @@ test.each([
   expect([policy?.attemptsMax, policy?.denyBroadcast]).toEqual([3, denyBroadcast])
 })
 
+test.each([
+  [['CONSUME_FROM_TIMESTAMP'], undefined],
+  [['CONSUME_FROM_LAST_OFFSET'], 0],
+  [['CONSUME_FROM_TIMESTAMP', 'CONSUME_FROM_LAST_OFFSET'], 0],
+])(
+  'before their first heartbeat, clients that asked elsewhere for %j start at %s',
+  async (starts, offset) => {
+    const { a, b } = await linked()
+    await send(b, 'old')
+    for (const consumeFromWhere of starts) {
+      const client = { clientId: consumeFromWhere, address: '', language: 'JAVA', version: 409 }
+      const mode = { consumeType: 'CONSUME_PASSIVELY', consumeFromWhere, isBroadcasting: false }
+      await a.finish(a.broker.classic.register('g', { ...client, ...mode }, []))
+    }
+    expect(await b.finish(b.broker.classic.startOffset('g', { topic: 't', queueId: 0 }))).toBe(offset)
+  },
+)
+
 function send(sim: SimBroker, body: string): Promise<unknown> {
   return sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.storeTime())))
 }

@@ -202,6 +202,36 @@ test('a broker group that is added later starts a group at the time of its start
   expect(reply.fields['offset']).toBe('3')
 })
 
+const [FIRST, LAST, TIME] = ['FIRST_OFFSET', 'LAST_OFFSET', 'TIMESTAMP'].map((name) => `CONSUME_FROM_${name}`)
+
+test.each([
+  { elsewhere: [TIME], here: 'no group', code: 22 },
+  { elsewhere: [FIRST, TIME], here: 'no group', code: 22 },
+  { elsewhere: [TIME], here: 'default', code: 22 },
+  { elsewhere: [LAST], here: 'no group', code: 0 },
+  { elsewhere: [TIME, LAST], here: 'default', code: 0 },
+  { elsewhere: [], here: 'default', code: 0 },
+  { elsewhere: [TIME], here: 'earliest', code: 0 },
+  { elsewhere: [TIME], here: 'a client', code: 0 },
+] as const)(
+  'a query gets code $code if only other broker groups have heard $elsewhere, and this one has $here',
+  async ({ elsewhere, here, code }) => {
+    const others = await Promise.all(elsewhere.map((from) => withMessages('*', { consumeFromWhere: from })))
+    const copies = others.flatMap(
+      ({ sim }) => localCopy(sim.broker.machine, 'g', 't', sim.broker.now()) ?? [],
+    )
+    const group = await ConsumerHarness.start()
+    const { sim } = group
+    await sim.send('t', ['old'])
+    if (here === 'a client') await group.heartbeat(new FakeConnection(2), 'b', { consumeFromWhere: LAST })
+    else if (here !== 'no group') await sim.finish(sim.admin.createGroup(groupRequest('g', here, 0, 3)))
+    const peers = { isJoined: true, copiesOf: () => Promise.resolve({ copies, isComplete: true }) }
+    sim.host.groupPeers = () => peers
+    const reply = await group.ask(GET_OFFSET)
+    expect([reply.code, reply.fields['offset']]).toEqual([code, code === 0 ? '0' : undefined])
+  },
+)
+
 test('only a pull that waits gets "no new message" when its time is over, and keeps its offset', async () => {
   const handler = (await withMessages()).member(1).handlers.find(({ code }) => code === pull().code)
   const emptyPoll = handler?.at === 'leader' ? handler.emptyPoll : undefined
