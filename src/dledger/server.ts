@@ -153,6 +153,7 @@ export class DLedgerServer<Reply> {
       settled: () => this.retained.drained(),
       message: (from, message) => this.#input({ type: 'message', from, message }),
       report: (peer, index, ok) => this.#input({ type: 'snapshotReported', peer, index, ok }),
+      unreachable: (peer) => this.unreachable(peer),
     })
     this.#pace = new BatchPacer(options.clock, () => this.#wake(), CatchUpThrottle.of(options))
     this.#sender = new PeerSender(options, (input) => this.#input(input))

@@ -46,6 +46,8 @@ export interface SnapshotTransferOptions extends SnapshotOptions {
   /** Delivers a message to the core. */
   readonly message: (from: NodeId, message: InMessage) => void
   readonly report: (peer: NodeId, index: LogIndex, ok: boolean) => void
+  /** Tells the core that the peer receives no appends. */
+  readonly unreachable: (peer: NodeId) => void
 }
 
 export class SnapshotTransfer {
@@ -55,6 +57,7 @@ export class SnapshotTransfer {
   readonly #source: SnapshotSource
   readonly #offers: SnapshotOffers
   readonly #receiver: SnapshotReceiver
+  readonly #unreachable: (peer: NodeId) => void
   /** Whether this member leads, and sends the peer entries that retention keeps. */
   readonly #hasCaughtUp: (peer: NodeId) => boolean
 
@@ -62,6 +65,7 @@ export class SnapshotTransfer {
     const { raft, clock, message, report, link } = options
     const { signal } = this.#stop
     const logger = options.logger.child({ part: 'state' })
+    this.#unreachable = options.unreachable
     this.#settled = async () => {
       await options.settled()
       // The disk is asked only in doubt, so that a member with a hung disk can still be backed up.
@@ -135,7 +139,11 @@ export class SnapshotTransfer {
     this.#stop.signal.throwIfAborted()
     const call = decodeSnapshotCall(request)
     if (call.type === 'rows') return this.#source.rows(call, from)
-    if (call.type === 'wanted') return encodeHead(await this.#source.atLeast(call.needed, from))
+    if (call.type === 'wanted') {
+      // The peer is starting with a damaged log, so its earlier progress must not count as having caught up.
+      this.#unreachable(from)
+      return encodeHead(await this.#source.atLeast(call.needed, from))
+    }
     return encodeOfferAnswer(await this.#receiver.offered(from, call))
   }
 

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { type SimMember, SimGroup, TINY } from '../../support/sim-group.ts'
 import { decodeRaft } from '../../../src/dledger/peers/index.ts'
+import { encodeSnapshotCall } from '../../../src/dledger/snapshot/snapshot-calls.ts'
 import { segmentsOf } from '../../support/log-harness.ts'
 
 const SEGMENT = TINY.segmentBytes ?? 0
@@ -153,6 +154,65 @@ describe('a member that lacks what is gone', () => {
     await fill(group, 60)
     await raise(group, 6 * SEGMENT)
     expect(leader.server?.retained.span.start).toBe(6 * SEGMENT)
+  })
+})
+
+describe('the hold of a snapshot', () => {
+  /** The receiver is cut off during its transfer, and the floor passes the snapshot by more than one append. */
+  async function interrupted(): ReturnType<typeof withOneBehind> {
+    const { group, leader, behind } = await withOneBehind(1_000)
+    group.isolate(behind, false)
+    await group.until('the transfer begins', () =>
+      sideFiles(behind).some((path) => path.includes('.segment')),
+    )
+    group.isolate(behind, true)
+    await fill(group, 150)
+    await raise(group, 11 * SEGMENT)
+    return { group, leader, behind }
+  }
+
+  test('lasts while the receiver replicates entries below the floor', async () => {
+    const { group, leader, behind } = await interrupted()
+    const server = leader.server ?? expect.fail('the leader runs')
+    group.linkDelayMs = 50
+    group.isolate(behind, false)
+    await group.until('the snapshot is installed', () => behind.statesTaken === 1)
+    await group.until('the receiver replicates', () =>
+      server.status.peers.some(({ peer, state }) => peer === behind.id && state === 'replicate'),
+    )
+    group.isolate(behind, true)
+    await group.run(500)
+    expect(server.retained.span.start).toBe(3 * SEGMENT)
+    group.isolate(behind, false)
+    await expectEqual(group)
+    expect([server.retained.span.start, behind.statesTaken]).toEqual([11 * SEGMENT, 1])
+  })
+
+  test('lasts while a member that had caught up replaces its damaged log at startup', async () => {
+    const group = await SimGroup.start(3, 1, TINY)
+    await fill(group, 65)
+    const leader = await group.leader()
+    const server = leader.server ?? expect.fail('the leader runs')
+    const damaged = group.members.find((member) => member !== leader) ?? expect.fail('a follower exists')
+    group.crash(damaged)
+    server.unreachable(damaged.id)
+    // The member's last reply arrives after the loss of the connection, and ends the probe.
+    await group.run(100)
+    expect(server.status.peers.map(({ state }) => state)).toEqual(['replicate', 'replicate'])
+    const needed = leader.machine.appliedIndex
+    await server.snapshots.answer(damaged.id, encodeSnapshotCall({ type: 'wanted', needed }))
+    await raise(group, 3 * SEGMENT)
+    expect(server.retained.span.start).toBe(0)
+  })
+
+  test('outlasts the leadership, because a receiver changes its source only at the next offer', async () => {
+    const { group, leader } = await interrupted()
+    group.isolate(leader, true)
+    await group.until('the leader steps down', () => leader.server?.leading === false)
+    await group.run(1_000)
+    expect(leader.server?.retained.span.start).toBe(3 * SEGMENT)
+    await group.run(75_000)
+    expect(leader.server?.retained.span.start).toBe(11 * SEGMENT)
   })
 })
 
