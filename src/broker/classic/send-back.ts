@@ -52,7 +52,8 @@ export async function sendRetry(context: ClassicContext, request: SendRetryReque
   const isOrderly = (group.classic?.locks.size ?? 0) > 0
   const isDead = isOrderly || reconsumeTimes > retriesMax(group, request.maxReconsumeTimes)
   if (!isDead) requireFirstTopic(context, request.stored)
-  const stored = retryMessage(request.stored, reconsumeTimes)
+  // A dead letter does not wait for its due time, which a time to live would make its store time.
+  const stored = retryMessage(request.stored, reconsumeTimes, 0n, !isDead)
   return store(context, { group, requestKey, stored, delayMs }, isDead ? 'dead' : 'retry')
 }
 

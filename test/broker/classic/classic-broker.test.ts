@@ -399,6 +399,18 @@ describe('send-back', () => {
       expect(bodiesOf((await world.pull(0, RETRY)).messages)).toEqual(['m', 'm'])
     })
 
+    test('a delayed retry that becomes a dead letter has no store time in the future', async () => {
+      const world = await start()
+      const [nowMs, delayMs] = [world.sim.broker.now(), 7_200_000]
+      const deliveryTimestamp = { seconds: Math.floor((nowMs + delayMs) / 1000), nanos: 0 }
+      const system = { messageType: MESSAGE_TYPE_DELAY, deliveryTimestamp }
+      const stored = storedFor(system, { [TIME_TO_LIVE_PROPERTY]: '5000' }, 'm', nowMs)
+      const retry = { group: 'g', stored, reconsumeTimes: 3, maxReconsumeTimes: 2, delayMs }
+      await world.sim.finish(world.classic.sendRetry({ ...retry, requestKey: requestKey() }))
+      const { messages } = await world.pull(0, DEAD)
+      expect(messages.map((one) => readStoredHeader(one.stored)?.storedAtMs)).toEqual([nowMs])
+    })
+
     test('a dead letter that its reader sends back does not expire', async () => {
       const world = await start()
       await world.sendBack(await world.first(0), -1)
