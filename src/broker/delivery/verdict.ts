@@ -42,8 +42,11 @@ export function expiryIn(view: MachineView, queue: QueueNumber, stored: Uint8Arr
   return expiresAtMs > 0 && canExpireIn(view, queue) ? expiresAtMs : NEVER
 }
 
-/** Dead letters and redriven messages (`%RETRY%group+topic`) do not expire. Classic retries (`%RETRY%group`) do. */
 export function canExpireIn(view: MachineView, queue: QueueNumber): boolean {
-  const name = view.topicById(view.queue(queue)?.topicId ?? 0)?.name ?? ''
+  return canExpireInTopic(view.topicById(view.queue(queue)?.topicId ?? 0)?.name ?? '')
+}
+
+/** Dead letters and redriven messages (`%RETRY%group+topic`) do not expire. Classic retries (`%RETRY%group`) do. */
+export function canExpireInTopic(name: string): boolean {
   return !isDeadLetterTopic(name) && !(isRetryTopic(name) && name.includes('+'))
 }

@@ -253,6 +253,30 @@ test.for([0, 50])('the next leader completes a restore whose leader crashed afte
   expect((await receive(sim)).map(bodyText)).toEqual(['a', 'b'])
 })
 
+test.each([
+  { names: { name }, restored: 0 },
+  { names: { name: '%DLQ%g' }, restored: 1 },
+  { names: { name, savedName: '%DLQ%g' }, restored: 1 },
+  { names: { name, savedName: '%RETRY%g+orders' }, restored: 1 },
+  { names: { name, savedName: '%RETRY%g' }, restored: 0 },
+])('$restored message is restored after its time to live with $names', async ({ names, restored }) => {
+  const sim = await start()
+  const stored = storedFor({}, { MESSAGE_TTL_MS: '5000' }, 'm', 1_000)
+  const dead = { group: 'g', stored: storedFor({}), reconsumeTimes: 1, maxReconsumeTimes: 0, delayMs: 0 }
+  await sim.finish(sim.broker.classic.sendRetry({ ...dead, requestKey: requestKey() }))
+  const [leader, target] = [new TopicRestore(sim.broker), { count: 1, writableCount: 1 }]
+  const copying = {
+    ...names,
+    leader,
+    target,
+    scratch: new SimKv(),
+    savedAtMs: 9_000,
+    onProgress: () => undefined,
+  }
+  const counts = await sim.finish(copyMissing(each([{ ...BATCH, stored }]), copying))
+  expect(counts).toMatchObject({ restored, expired: 1 - restored })
+})
+
 function copyTo(leader, saved, target) {
   const copying = { name, leader, target, scratch: new SimKv(), savedAtMs: 0, onProgress: () => undefined }
   return copyMissing(each(saved.map((message) => ({ ...BATCH, ...message }))), copying)
