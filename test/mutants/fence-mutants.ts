@@ -6,7 +6,7 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
     [
       'ends the offset fence with a commit below the fork',
       '    const safeOffset = stored ?? commonEnd',
-      '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > time) return undefined\n    const safeOffset = stored ?? commonEnd',
+      '    if (groupId !== undefined && (view.pullOffset(groupId, number)?.storedAt ?? 0) > time) return undefined\n    const safeOffset = stored ?? commonEnd',
     ],
     [
       'admits the stale offset of a consumer whose peer has pulled that far',
@@ -55,6 +55,10 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
     ],
   ]),
   ...mutantsOf('broker/consume/offset-operations.ts', null, [
-    ['serves a gRPC pull at a stale offset', 'fence?.admits(request.offset) === false', 'false'],
+    [
+      'serves a gRPC pull at a stale offset',
+      'fence?.admits(request.offset) === false',
+      'fence?.admits(0) === false',
+    ],
   ]),
 ]

@@ -70,7 +70,7 @@ export const SITE_MUTANTS: readonly Mutant[] = [
     [
       'broker/classic/offset-fences.ts',
       '    const safeOffset = stored ?? commonEnd',
-      '    if ((view.pullOffset(groupId, number)?.storedAt ?? 0) > (forks.at(-1)?.time ?? Infinity)) return undefined\n    const safeOffset = stored ?? commonEnd',
+      '    if (groupId !== undefined && (view.pullOffset(groupId, number)?.storedAt ?? 0) > (forks.at(-1)?.time ?? Infinity)) return undefined\n    const safeOffset = stored ?? commonEnd',
     ],
     ['broker/classic/offset-fences.ts', 'isRecent ? queue.minOffset : commonEnd', 'commonEnd'],
   ),

@@ -159,6 +159,14 @@ const HISTORIES: Record<string, (site: Site) => Promise<void>> = {
     await site.failOver(VOTER)
     await site.fill(2)
   },
+  'a failover of the active site, and another just before its fence ends': async (site) => {
+    await site.fill(2)
+    await site.failOver(VOTER)
+    await site.sim.run(STALE_OFFSETS_MS - 20_000, 20_000)
+    await site.failOver(STANDBY)
+    await site.fill(2)
+    await site.sim.run(60_000, 20_000)
+  },
   'a failover and the election of a member that joined later': async (site) => {
     await site.failOver(STANDBY)
     await site.fill(4)
