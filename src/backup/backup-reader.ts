@@ -104,7 +104,9 @@ async function pointAt(directory: BackupDirectory, timeMs: number): Promise<Rest
   if (backup === undefined || next === undefined || !continues(next, backup)) {
     const ranges = timeRanges(directory).map(({ firstMs, lastMs }) => `${iso(firstMs)} to ${iso(lastMs)}`)
     const message = `${directory.path} cannot restore ${iso(timeMs)}; it covers ${ranges.join(', ') || 'no time'}`
-    throw new BrokerError('BAD_REQUEST', message)
+    const isAfterNewest = backup !== undefined && next === undefined
+    const remedy = isAfterNewest ? '. If the group still runs, one more backup covers later times' : ''
+    throw new BrokerError('BAD_REQUEST', message + remedy)
   }
   let last: RestorePoint['last'] = backup.last
   for await (const records of recordsBetween(directory, backup, backup.last, next.last)) {

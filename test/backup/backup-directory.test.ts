@@ -146,9 +146,10 @@ test('a time between two backups restores the entries up to it, and a time outsi
   const last = await backUp()
   expect(await delivered({ time })).toEqual([...names(20), 'wanted'])
   expect(await delivered({ time: time - 1 })).toEqual(names(20))
-  for (const outside of [backup.savedAtMs - 1, last.backup.savedAtMs + 1]) {
-    await expect(delivered({ time: outside })).rejects.toThrow(/cannot restore .* it covers/)
-  }
+  await expect(delivered({ time: backup.savedAtMs - 1 })).rejects.toThrow(/cannot restore .* it covers .*Z$/)
+  await expect(delivered({ time: last.backup.savedAtMs + 1 })).rejects.toThrow(
+    /cannot restore .* it covers .*Z\. If the group still runs, one more backup covers later times$/,
+  )
   const [directory, folder] = [await BackupDirectory.read(path), spareFolder()]
   const frames = framesAt(directory, await choosePoint(directory, { time }))
   await replayBackup(frames, { ...folder, limits: SMALL_LOG }, undefined)

@@ -70,7 +70,7 @@ export async function restoreTopic(
   if (groups.length === 0)
     throw new BrokerError(
       'BAD_REQUEST',
-      `the backup has no topic "${name}": choose a point before its deletion with --time or --backup`,
+      `the backup has no topic "${name}": choose a point at which it existed with --time or --backup. If it is newer than the last backup, take one more first`,
     )
   if (groups.every(({ restored, present }) => restored + present === 0))
     io.note('warning: the backup has no message to restore; --time or --backup chooses an earlier point')
