@@ -147,7 +147,6 @@ const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'con
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/browser/', 'test/browser uses the pages in Chromium'],
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
-  ['dledger/rollback/rollback-guard.ts', 'test/sim/machines reverts whole members'],
   ['cli/dledger.ts', 'test/host-faults/log-output.test.ts starts its servers'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(

@@ -7,6 +7,9 @@ import { parseTransactionId } from '../../src/broker/machine/index.ts'
 import { headerOf } from '../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
 import { segmentPath } from '../../src/dledger/log/files/segment.ts'
+import { readPage } from '../../src/dledger/snapshot/row-pages.ts'
+import { RowsFile } from '../../src/dledger/snapshot/rows-file.ts'
+import { SIDE_ENDING, SideFiles } from '../../src/dledger/snapshot/side-files.ts'
 import { ClusterMessages } from '../../src/ops/data/cluster-messages.ts'
 import { copyMissing } from '../../src/ops/topic-restore/copy-missing.ts'
 import { exportOf } from '../support/set-aside.ts'
@@ -202,3 +205,21 @@ test('the marks are additional fields of a line of version 1', () => {
   const lines = readFileSync('test/formats/exported-messages-1-marked.jsonl', 'utf8').trim().split('\n')
   expect(lines.map((line) => parseExportedLine(line, 'a line').consumed)).toEqual([true, false, false])
 })
+
+test.each(['state.taken', 'state.moving'])(
+  'a snapshot whose installation stopped at %s is exported',
+  async (marker) => {
+    const sim = await start()
+    await send(sim, 'in the snapshot')
+    const source = await stopped(sim)
+    const { disk, kv } = source
+    for (const name of await disk.list('log')) await disk.rename(`log/${name}`, `log/${name}${SIDE_ENDING}`)
+    const rows = await RowsFile.open(new SideFiles(disk))
+    await rows.append(await readPage(kv.snapshot(), null, Number.POSITIVE_INFINITY))
+    await rows.close()
+    await (await disk.open(`log/${marker}`, { create: true })).close()
+    // The tables are replaced between the two markers.
+    const { lines, warnings } = await exportOf({ ...source, kv: marker === 'state.taken' ? new SimKv() : kv })
+    expect([fields(lines), warnings]).toEqual([[['in the snapshot']], []])
+  },
+)

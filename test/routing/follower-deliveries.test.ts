@@ -138,3 +138,14 @@ test.each([{ position: 1 << 30 }, { size: 500 }])(
     expect(follower.budget.usedBytes).toBe(0)
   },
 )
+
+test('a defect in building a reply is not reported as a lost leader', async () => {
+  const { follower, references } = await pair()
+  await append(follower.log, 2, [STORED])
+  const defect = new TypeError('a defect')
+  const reply = follower.deliveries.resolve(references, 'g', NEVER_ABORTED, () => {
+    throw defect
+  })
+  await expect(reply).rejects.toBe(defect)
+  expect(follower.budget.usedBytes).toBe(0)
+})

@@ -218,3 +218,14 @@ test('the preview of a longer --retention counts the released messages that it d
     'the retention of topic t would not cover 3 messages that it has already released',
   ])
 })
+
+test('the preview of a cleared --retention does not count expired messages that are in flight', async () => {
+  const world = await filled({ retentionMs: 100 * HOUR_MS }, 0)
+  const { sim } = world
+  await sim.finish(sim.broker.operations.send(message('t', 'expired', '', sim.broker.now() - 101 * HOUR_MS)))
+  expect(await sim.finish(sim.receive())).toHaveLength(1)
+  await sendLarge(world)
+  expect(await preview(sim, { name: 't', retentionMs: 0 })).toMatchObject([
+    { releasedMessages: 1, unconsumedMessages: 1 },
+  ])
+})

@@ -110,3 +110,11 @@ test('a reset that is refused does not make the group a reader of the topic', as
   await expect(reset('latest', 0, 9)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(sim.broker.machine.group('g')?.topics).toEqual([])
 })
+
+test('a group that does not pull is also reset in the queues beyond the read count', async () => {
+  await reset('latest')
+  const counts = { queueCount: 0, writeQueueCount: 1, readQueueCount: 1 }
+  await sim.finish(sim.admin.updateTopic({ name: 't', permission: 0, ...counts }))
+  expect(await reset('earliest')).toEqual(both(0))
+  expect(await bodies()).toEqual(['a', 'b', 'c', 'd'])
+})

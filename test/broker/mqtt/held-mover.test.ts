@@ -201,3 +201,39 @@ test('a full disk refuses publishes first and then every batch, and retention st
   // The unacknowledged will `gone` has expired in the newest segment.
   await expectKept(world, [], 1)
 })
+
+test('a relay queue keeps relayed messages only until its group becomes the home group', async () => {
+  const sim = await SimBroker.start()
+  const { log, classic, machine } = sim.broker
+  await sim.finish(sim.admin.createTopic('orders', 1, 8))
+  await sim.finish(log.propose(encodeCommand(joinAs('a'))))
+  await sim.finish(
+    log.propose(encodeCommand({ type: 'setBrokerGroup', group: knownGroup('b'), isOwn: false })),
+  )
+  for (const id of ['1', '2']) {
+    const send = classicSend({ UNIQ_KEY: id, originMqttTopic: 'orders/1' }, { requestKey: requestKey() })
+    await sim.finish(classic.send(storeMessages(send)))
+  }
+  const progress = {
+    home: { name: 'b', clusterId: 'b-1' },
+    ownClusterId: 'a-1',
+    start: 0,
+    cursor: 0,
+    forks: [],
+  }
+  await sim.finish(
+    proposeSteps(log, [
+      { type: 'resumeRelay', progress },
+      { type: 'relayed', end: 1 },
+    ]),
+  )
+  expect(machine.mqtt.relayQueue?.minOffset).toBe(0)
+  const { epoch } = machine.mqtt.cluster.fields
+  await sim.finish(
+    proposeSteps(log, [
+      { type: 'takeRole', epoch },
+      { type: 'relayed', end: 2 },
+    ]),
+  )
+  expect([machine.mqtt.relayQueue?.minOffset, machine.mqtt.counters.fields.lost]).toEqual([2, 0])
+})

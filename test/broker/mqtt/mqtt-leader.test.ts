@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { MQTT_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { MQTT_LEVEL, MQTT_REPEATS_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { SEGMENT_BYTES, SMALL_RETENTION } from '../../support/derived-data.ts'
 import { connectOf, progressOf, subscribeOf } from '../machine/support/mqtt-scene.ts'
 import { MqttWorld, publicationOf, publishOf } from '../support/mqtt-world.ts'
@@ -142,4 +142,13 @@ test('a device that retains all it can in one batch leaves memory for others, an
   await world.subscribe(await world.connect('service', { user: 'backend' }), 'lamps/hall')
   const again = await world.connect('17', { user: 'fleet' })
   expect(await world.submit(publishOf(again, 'cars/17/more', 'x', RETAINED))).toEqual(['memoryLimit'])
+})
+
+test.each([
+  [MQTT_REPEATS_LEVEL - 1, 'malformed'],
+  [MQTT_REPEATS_LEVEL, 'done'],
+])('the report of a repeat at level %i is %s', async (level, outcome) => {
+  const world = await MqttWorld.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  const connection = await world.connect('c')
+  expect(await world.submit({ type: 'repeat', connection, receipt: 1, fingerprint: 1 })).toEqual([outcome])
 })

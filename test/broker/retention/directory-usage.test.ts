@@ -93,3 +93,24 @@ test.each([
   usage.stop()
   expect(measurements).toBe(expected)
 })
+
+test('a log that shrinks keeps the share of its peak for ten minutes', async () => {
+  const clock = new ManualClock()
+  const span = { start: logPosition(0), end: logPosition(900), segmentBytes: 100 }
+  const index = { name: '1.ldb', identity: '1', bytes: 100 }
+  const usage = new DirectoryUsage({
+    disk: { fileSizes: async (folder) => (folder === 'index' ? [index] : []) },
+    retained: { span },
+    isIndexRebuilding: () => false,
+    clock,
+    logger: new QuietLogger(),
+  })
+  const shareAfter = async (ms: number): Promise<number> => {
+    clock.advance(ms)
+    await usage.measure()
+    return usage.logShare
+  }
+  expect(await shareAfter(3_600_000)).toBe(0.9)
+  span.start = logPosition(600)
+  expect([await shareAfter(599_999), await shareAfter(1)]).toEqual([0.9, 0.75])
+})

@@ -38,3 +38,18 @@ test('answers wait in order for what clients wrote, and not at all before the fl
   expect(seen).toEqual(['', 'small', 'small', 'small,huge,last'])
   expect(pacer.pace(answer)).toBe(answer)
 })
+
+test('the start and the end of pacing are each logged once', () => {
+  const [clock, logger] = [new ManualClock(), new QuietLogger()]
+  const progress = { floor: 0, dueFloor: 1_000, toleranceBytes: 10 }
+  const pacer = new SendPacer({ progress: () => progress, clock, logger })
+  pacer.start()
+  for (let second = 0; second < 60; second++) {
+    if (second === 30) progress.floor = progress.dueFloor
+    pacer.appended(8_000, 0)
+    clock.advance(1_000)
+  }
+  pacer.stop()
+  expect(logger.phrases).toEqual(['sends are slowed until retention catches up'])
+  expect(logger.events).toEqual([{ phrase: 'sends are no longer slowed for retention' }])
+})

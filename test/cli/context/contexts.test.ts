@@ -75,3 +75,8 @@ test('a faulty context is an error, and never selects another cluster', async ()
   writeFileSync(path(FILE), '{')
   await expect(select()).rejects.toThrow('contexts.json is invalid')
 })
+
+test('the current context stays when another is deleted', async () => {
+  await run('delete', 'test')
+  expect(await select()).toMatchObject({ endpoints: 'prod:1' })
+})

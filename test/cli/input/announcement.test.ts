@@ -128,3 +128,19 @@ test('a drain names the topics that keep messages, and the remedy', async () => 
     /b holds 7 kept messages.\n  topic orders keeps 7 messages until consumed\n.*topic purge TOPIC --broker-groups b/,
   )
 })
+
+test('a shorter retention time needs consent at the terminal, and a longer one does not', async () => {
+  const keyboard = Object.assign(new PassThrough(), { isTTY: true }).end('n\n')
+  vi.spyOn(process, 'stdin', 'get').mockReturnValue(keyboard as never)
+  const screen = Object.assign(new PassThrough(), { isTTY: true })
+  for (const name of ['stdout', 'stderr'] as const)
+    vi.spyOn(process, name, 'get').mockReturnValue(screen as never)
+  const responses = {
+    DescribeTopic: { summary: { messageCount: 2, retentionMs: 7_200_000 } },
+    Preview: { keeping: [] },
+  }
+  const declined = await run('topic update t --retention 1h', responses)
+  expect(declined).toMatch(/2 messages.*will be deleted, consumed or not/)
+  expect(declined).not.toContain('<UpdateTopic>')
+  expect(await run('topic update t --retention 3h', responses)).toContain('<UpdateTopic>')
+})

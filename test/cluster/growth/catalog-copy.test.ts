@@ -44,3 +44,15 @@ test.each([true, false])('a consumer group that reads a topic keeps its FIFO set
   })
   expect((await world.inventory('b')).consumerGroups).toEqual(target.consumerGroups)
 })
+
+test('a copy of only the missing items leaves a consumer group with another FIFO setting alone', async () => {
+  const world = await World.start('a', 'b')
+  const group = groupRequest('g', 'earliest', 0, 9)
+  for (const name of 'ab')
+    await world.finish(world.at(name).sim.admin.createGroup({ ...group, fifo: name === 'a' }))
+  const [source, target] = [await world.inventory('a'), await world.inventory('b')]
+  const access = { at: (name: string) => world.at(name).steps } as unknown as ClusterAccess
+  const copying = copyCatalog(access, source, target, { onlyMissing: true, dryRun: false })
+  expect(await world.finish(copying)).toEqual({ changes: [], warnings: [] })
+  expect((await world.inventory('b')).consumerGroups).toEqual(target.consumerGroups)
+})

@@ -315,3 +315,16 @@ test('a sync leaves the kept copy of a former topic without the placement of its
   expect(changes).toEqual([])
   expect(machine(world, 'b').topic('t')?.placement).toBeUndefined()
 })
+
+test('a restored group takes the keys of a topic that its only owner has deleted', async () => {
+  const world = await start()
+  await world.restore(await world.backUp('b'))
+  await world.finish(world.at('a').admin.remove({ group: 'b', force: true, dryRun: false }, NEVER))
+  await world.join(['a', 'b'])
+  expect(machine(world, 'b').topic('f')?.placement?.groups).toEqual(['a'])
+  const backup = await world.backUp('b')
+  await world.finish(world.at('a').sim.admin.deleteTopic('f'))
+  await world.restore(backup, 'b-3')
+  await world.join(['a', 'b'])
+  expect(machine(world, 'b').topic('f')?.placement?.groups).toEqual(['b'])
+})

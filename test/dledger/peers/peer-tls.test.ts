@@ -246,3 +246,12 @@ test('a handshake that a black hole has stalled is reset, and is not blamed on t
   expect([endings[0], a.transport.tlsFailure(B)]).toEqual(['ECONNRESET', ''])
   expect(a.events[0]).toMatchObject({ type: 'unreached', ending: 'silent' })
 })
+
+test('a connection that ends after its handshake is not blamed on the TLS settings', async () => {
+  await using net = await Net.of(A, B)
+  const [a, b] = [await start(net, A, 'required'), await start(net, B, 'required')]
+  await until(() => linked(a, b), 'the members are connected')
+  net.wire(A, B).cut()
+  await until(() => a.has('down', { channel: 'raft', direction: 'out' }), 'the connection ends')
+  expect(a.transport.tlsFailure(B)).toBe('')
+})

@@ -38,3 +38,7 @@ test('a testimony that is cut short or out of range is ignored', () => {
   for (let end = 0; end < bytes.length; end++) expect(decodeTestimony(bytes.subarray(0, end))).toBeUndefined()
   expect(decodeTestimony(encodeTestimony({ ...TOLD, currentTerm: Number.MAX_SAFE_INTEGER }))).toBeUndefined()
 })
+
+test('a rollback needs no doubt if the log has an entry of a later term than the witness knows', () => {
+  expect(rollbackOf({ ...OWN, startCount: 2, term: 6, lastTerm: 6 }, TOLD)).toMatchObject({ doubtTerm: null })
+})

@@ -5,6 +5,8 @@ import { Prng } from '../../../src/base/prng.ts'
 import { cutOfflineLog, openOfflineLog } from '../../../src/dledger/log/offline-log.ts'
 import { IdentityStore } from '../../../src/dledger/membership/identity-store.ts'
 import { finishCut, readCut, setAsideLogEnd } from '../../../src/dledger/set-aside/log-cut.ts'
+import { ALL_ROWS_END, ALL_ROWS_START } from '../../../src/dledger/snapshot/row-pages.ts'
+import { writeCheckpoint } from '../../../src/dledger/tables/checkpoint-file.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
 import { copyOn, exportOf } from '../../support/set-aside.ts'
 import { SimBroker, SMALL_LOG } from '../../support/sim-broker.ts'
@@ -100,4 +102,14 @@ test('the first version of cut.json is read', async () => {
     movedPosition: 393_216,
     movesCheckpoint: false,
   })
+})
+
+test('tables at the base of the log keep the whole log in the copy, despite a later checkpoint', async () => {
+  const disk = sim.disk.copy()
+  await writeCheckpoint(disk, sim.broker.machine.appliedIndex, sim.kv.scan(ALL_ROWS_START, ALL_ROWS_END))
+  const log = await openLog(disk)
+  const member = { disk, clock, logger: new QuietLogger(), tablesIndex: log.index.base.index }
+  await setAsideLogEnd(member, log, fork, CLUSTER)
+  const copy = await copyOn(disk, `before-${CLUSTER}`)
+  expect(copy.paths().filter((path) => path.endsWith('.segment'))).toHaveLength(4)
 })

@@ -535,3 +535,11 @@ describe('a value that is no spelling of a valid one reaches no method', () => {
     }
   })
 })
+
+test.each(['messages', 'messages?delay=5'])(
+  'a send to %s without an idempotency key has no transaction field',
+  async (target) => {
+    const { sent } = await call(target, 'x')
+    expect(sent[0].systemProperties.orphanedTransactionRecoveryDuration).toBeFalsy()
+  },
+)

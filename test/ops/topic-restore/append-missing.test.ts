@@ -293,3 +293,23 @@ test('an entry that is cut, altered, too large or newer is refused by its number
   ])
     expect(() => parseAnyLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
 })
+
+test('a ledger needs creation only if the cluster lacks it', async () => {
+  const { old, active } = await forked()
+  expect((await old.compareWith(active)).counts).toMatchObject([{ missing: 0, needsCreation: false }])
+  expect((await old.compareWith(await Site.start())).counts).toMatchObject([
+    { missing: 2, needsCreation: true },
+  ])
+})
+
+test.each([
+  ['tick lost', 'tick'],
+  ['tick lost tick', 'tick tick'],
+])('of the lines "%s", a ledger that was trimmed to "%s" gets the one that it lacks', async (saved, kept) => {
+  const { old, active, fork } = await forked()
+  await old.append(saved.split(' '))
+  await active.append(['meanwhile', ...kept.split(' ')])
+  await active.call('Trim', { ledger, firstIndex: 4 })
+  await active.resend(await old.exportAfter(fork))
+  expect(await active.texts()).toEqual([...kept.split(' '), 'lost'])
+})

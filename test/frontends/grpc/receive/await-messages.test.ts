@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { awaitMessages } from '../../../../src/frontends/grpc/receive/await-messages.ts'
 import type { CallHead } from '../../../../src/routing/call-head.ts'
 import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
@@ -34,4 +35,13 @@ test('a probe adds no reader where the receive would be refused', async () => {
   await sim.finish(sim.admin.updateTopic({ name: 't', permission: Permission.WRITE }))
   await probe(broker, 'g')
   expect(sim.admin.describeTopic('t').groups).toEqual([])
+})
+
+test('a probe does not make a group of classic consumers a reader', async () => {
+  const broker = await RetentionWorld.start()
+  const { sim } = broker
+  const groupId = sim.broker.machine.group('g')?.id
+  await sim.finish(sim.broker.log.propose(encodeCommand({ type: 'setProtocol', groupId, isClassic: true })))
+  await probe(broker, 'g')
+  expect(sim.broker.machine.group('g')?.topics).toEqual([])
 })

@@ -69,3 +69,14 @@ test('with two groups the canary is the host that leads neither, and later comma
     'note: revision 2 is a canary on c. A deploy without --canary reaches all hosts.',
   ])
 })
+
+test('the canary is a voter, even if only the standbys lead no group', async () => {
+  const [station, conf] = [new Workstation(), directoryWith()]
+  edit(conf, 'hosts: [a, b, c]', 'sites: {east: [a, b, c], west: [d, e, f]}')
+  edit(conf, 'single}', 'single}, {name: g1}, {name: g2}')
+  await station.deploy(conf)
+  station.model.groups.get('g1').leaderId = 2
+  station.model.groups.get('g2').leaderId = 3
+  edit(conf, 'info', 'error')
+  expect((await station.deploy(conf, { canary })).canary.host).toMatch(/^[abc]$/)
+})
