@@ -23,9 +23,9 @@ export async function appendMissing(
   saved: () => AsyncIterable<ExportedEntry>,
   appending: Appending,
 ): Promise<AppendCounts> {
-  const { ledger, common, client, onStored } = appending
+  const { ledger, common, retention, client, onStored } = appending
   const running = await requireLedger(appending)
-  const isMissing = await findMissing(saved(), await running.entriesAfter(common))
+  const isMissing = await findMissing(saved(), await running.entriesAfter(common), retention)
   const counts = { appended: 0, present: 0 }
   const batch: ExportedEntry[] = []
   let [number, bytes] = [0, 0]
@@ -78,16 +78,24 @@ async function requireLedger({
 }
 
 /** For each saved entry, whether it must be appended. */
-async function findMissing(saved: AsyncIterable<ExportedEntry>, matches: EntryMatches): Promise<boolean[]> {
+async function findMissing(
+  saved: AsyncIterable<ExportedEntry>,
+  matches: EntryMatches,
+  { entriesMax, bytesMax, dropOldest }: Appending['retention'],
+): Promise<boolean[]> {
   const isMissing: boolean[] = []
-  let oldestAt = -1
+  let [oldestAt, restBytes] = [-1, 0]
   for await (const { body } of saved) {
     if (oldestAt < 0 && matches.afterGap !== undefined && Buffer.compare(body, matches.afterGap) === 0)
       oldestAt = isMissing.length
+    if (oldestAt >= 0) restBytes += body.length
     isMissing.push(!(await matches.take(body)))
   }
-  // A ledger that begins with the rest of the file has had the earlier lines, and has deleted them since.
-  if (oldestAt >= 0 && !isMissing.includes(true, oldestAt)) isMissing.fill(false)
+  // Bodies can repeat, so a ledger that begins with the rest of the file need not have had the earlier lines. They are
+  // left out only if the rest alone fills the ledger, because the exported ledger has then dropped them too.
+  const hasRest = oldestAt >= 0 && !isMissing.includes(true, oldestAt)
+  const isFilled = isMissing.length - oldestAt >= entriesMax || restBytes >= bytesMax
+  if (hasRest && dropOldest && isFilled) isMissing.fill(false)
   return isMissing
 }
 

@@ -304,6 +304,7 @@ test('a ledger needs creation only if the cluster lacks it', async () => {
 
 test.each([
   ['tick lost', 'tick'],
+  ['lost tick', 'tick'],
   ['tick lost tick', 'tick tick'],
 ])('of the lines "%s", a ledger that was trimmed to "%s" gets the one that it lacks', async (saved, kept) => {
   const { old, active, fork } = await forked()
@@ -312,4 +313,21 @@ test.each([
   await active.call('Trim', { ledger, firstIndex: 4 })
   await active.resend(await old.exportAfter(fork))
   expect(await active.texts()).toEqual([...kept.split(' '), 'lost'])
+})
+
+test('a ledger that drops its oldest entries gets a line that the later lines would not displace', async () => {
+  const { old, active, fork } = await forked({ entriesMax: 2, whenFull: 1 })
+  await old.append(['lost', 'tick'])
+  await active.append(['meanwhile', 'tick', 'other'])
+  expect(await active.resend(await old.exportAfter(fork))).toEqual({ appended: 1, present: 1 })
+  expect(await active.texts()).toEqual(['other', 'lost'])
+})
+
+test('a file that exceeds the bytes of a ledger that drops its oldest entries is appended once', async () => {
+  const { old, active, fork } = await forked({ bytesMax: 4_096, whenFull: 1 })
+  for (let n = 0; n < 60; n++) await old.append([`${n}`.padEnd(100)])
+  const lines = await old.exportAfter(fork)
+  for (let end = 10; end <= 60; end += 10) await active.resend(lines.slice(end - 10, end))
+  expect((await active.texts()).length).toBeLessThan(60)
+  expect(await active.resend(lines)).toEqual({ appended: 0, present: 60 })
 })
