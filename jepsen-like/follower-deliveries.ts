@@ -1,10 +1,13 @@
 /** Checks that the consumers of a run exercised the deliveries that followers build from their own logs. */
 import { securityOf } from '../harness/clients/security.ts'
+import { sleep } from '../harness/wait.ts'
 import { openClient } from '../src/rpc/client.ts'
 import type { AdminCalls } from '../src/rpc/generated/admin-types.ts'
 import type { Judgement } from './verdict.ts'
 
 const SAMPLE_MS = 2_000
+const FIRST_SAMPLE_MS = 200
+const FIRST_DELIVERY_MS_MAX = 10_000
 const SAMPLE = /^rocketmq_dledger_follower_deliveries_total\{.*source="(local|fetched)".*\} (\d+)$/gm
 
 /** Samples the members' counters throughout a run, because a killed member forgets them. */
@@ -25,6 +28,18 @@ export class FollowerDeliveryWatch {
       const last = this.#last.get(key) ?? 0
       this.#sums[source === 'local' ? 'local' : 'fetched'] += count < last ? count : count - last
       this.#last.set(key, count)
+    }
+  }
+
+  /**
+   * Waits a bounded time for the first delivery. A fault that stops all members erases their counters, and the consumers
+   * then gather at the member that starts first, which often becomes the leader.
+   */
+  async awaitFirst(): Promise<void> {
+    const end = performance.now() + FIRST_DELIVERY_MS_MAX
+    while (this.#sums.local === 0 && performance.now() < end) {
+      await sleep(FIRST_SAMPLE_MS)
+      await this.#sampleAll()
     }
   }
 

@@ -68,6 +68,7 @@ async function run(at: RunPlace): Promise<RunReport> {
   const followers = mustFollowersDeliver()
     ? new FollowerDeliveryWatch(() => context.cluster.endpoints)
     : undefined
+  await followers?.awaitFirst()
   // Make the initial setup durable, so that a power cut loses only later writes.
   context.disks?.sync()
   const prng = new Prng(options.seed)

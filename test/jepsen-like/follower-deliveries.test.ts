@@ -15,3 +15,14 @@ test('the deliveries of a member count across its restarts', async () => {
   for (const count of [5, 7, 2, 0]) watch.add('a', page('local', count))
   expect(await watch.judge()).toMatchObject({ verdict: true, details: [expect.stringContaining('read 9 ')] })
 })
+
+test('the wait before the first fault lasts until a follower has delivered', async () => {
+  let samples = 0
+  const watch = new FollowerDeliveryWatch(() => {
+    watch.add('a', page('local', samples++))
+    return []
+  })
+  await watch.awaitFirst()
+  expect(samples).toBeGreaterThanOrEqual(2)
+  await watch.judge()
+})
