@@ -28,7 +28,8 @@ export const BROKEN: readonly Broken[] = [
       ['dledger/log/disk-log.ts', 'this.#mark.advance(this.#end)', ''],
     ),
     workload: 'offsets',
-    nemesis: 'power-cut-all',
+    // A cut loses nothing if the torn write of one member happens to keep all its sectors.
+    nemesis: 'power-cut-all,power-cut-all,power-cut-all',
     // "did not settle": all members know that a record existed, and wait for a peer that still has it.
     shows: /lost|is the place of|did not settle/,
   },

@@ -62,6 +62,8 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
     writeFileSync(file, mutated(readFileSync(file, 'utf8'), bug))
   }
   finish(root, folder)
+  // The control run uses bundles, and members start much more slowly without them.
+  execFileSync(process.execPath, [join(root, 'scripts', 'bundle.mjs'), join(folder, 'dist')])
 }
 
 /** Defaults `upgradeFrom` to the last release if the faults include a rolling upgrade and git has that commit. */
