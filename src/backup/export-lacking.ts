@@ -4,14 +4,21 @@
  *
  * A retry, a dead letter and an entry of an MQTT feed are not messages of their own: each marks its original as unconsumed.
  * Only if the topic no longer has the original is the message exported from there, under the topic that it was sent to.
+ * Once its time to live has ended, only the groups that hold it without expiry may get it, so it goes to their dead letter topics.
  */
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { logPosition } from '../base/brand.ts'
 import { utf8, utf8Text } from '../base/bytes.ts'
 import type { Kv } from '../base/ports.ts'
-import { holdsOldMessages, isDeadLetterTopic, MESSAGE_TYPE_NORMAL } from '../broker/api/catalog.ts'
-import { expiresAtOf } from '../broker/api/delivery.ts'
+import {
+  DEAD_LETTER_PREFIX,
+  holdsOldMessages,
+  isDeadLetterTopic,
+  MESSAGE_TYPE_NORMAL,
+  retryTopicName,
+} from '../broker/api/catalog.ts'
+import { canExpireInTopic, expiresAtOf } from '../broker/api/delivery.ts'
 import { messageIdOf, topicOf } from '../broker/api/messages.ts'
 import { fingerprintOf, headerOf } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
@@ -136,8 +143,9 @@ class Exporter {
         const { holders, hasOriginal, ...pointer } = OWED.parse(JSON.parse(utf8Text(value)))
         const stored = hasOriginal ? undefined : await this.#read(pointer, undefined)
         const topic = stored && (topicOf(stored) ?? holders[0])
-        if (stored === undefined || topic === undefined || (await this.#isPresent(stored, topic, holders)))
-          continue
+        if (stored === undefined || topic === undefined) continue
+        // An expired message is looked up for each group separately.
+        if (await this.#isPresent(stored, topic, this.#isExpired(stored) ? [] : holders)) continue
         await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders, ...UNCONSUMED })
       }
     }
@@ -171,13 +179,27 @@ class Exporter {
     return false
   }
 
-  async #export({ topic, queueId, stored, kind, holders, consumed, consumedBy }: Found): Promise<void> {
-    const { group, nowMs, write } = this.#target
-    const counts = this.#countsOf(topic)
-    if ((expiresAtOf(stored) || Number.POSITIVE_INFINITY) <= nowMs) {
-      counts.expired++
-      return
+  #isExpired(stored: Uint8Array): boolean {
+    return (expiresAtOf(stored) || Number.POSITIVE_INFINITY) <= this.#target.nowMs
+  }
+
+  #export(found: Found): Promise<void> {
+    return this.#isExpired(found.stored) ? this.#exportExpired(found) : this.#write(found)
+  }
+
+  async #exportExpired({ topic: original, stored, holders }: Found): Promise<void> {
+    const owners = new Set(holders.filter((holder) => !canExpireInTopic(holder)).map(ownerOf))
+    if (owners.size === 0) this.#countsOf(original).expired++
+    for (const owner of owners) {
+      const topic = DEAD_LETTER_PREFIX + owner
+      if (await this.#isPresent(stored, topic, [retryTopicName(owner, original)])) continue
+      await this.#write({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
     }
+  }
+
+  async #write({ topic, queueId, stored, kind, holders, consumed, consumedBy }: Found): Promise<void> {
+    const { group, write } = this.#target
+    const counts = this.#countsOf(topic)
     const saved = this.#state.view.topic(topic)
     const creation = saved === undefined ? DELETED_TOPIC : creationOf(saved)
     const deadLetterOf = holders.filter(isDeadLetterTopic).map(ownerOf)

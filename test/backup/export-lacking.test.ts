@@ -26,8 +26,8 @@ async function start(options = {}): Promise<SimBroker> {
   return sim
 }
 
-async function send(sim: SimBroker, body: string, system = {}) {
-  const stored = storedFor({ messageId: body.trim(), ...system }, {}, body)
+async function send(sim: SimBroker, body: string, system = {}, properties = {}) {
+  const stored = storedFor({ messageId: body.trim(), ...system }, properties, body, sim.broker.now())
   const messageTypes = new Set([headerOf(stored).messageType])
   const request = {
     topic,
@@ -68,11 +68,11 @@ function exportAgainst(source, sims: readonly SimBroker[]) {
   return exportOf(source, (name, fingerprint) => cluster.takeMatch(name, fingerprint))
 }
 
-async function resend(sim: SimBroker, lines: readonly string[]): Promise<void> {
+async function resend(sim: SimBroker, lines: readonly string[], name = topic): Promise<void> {
   async function* messages() {
     yield* lines.map((line) => parseExportedLine(line, 'a line')).filter(({ undecided }) => !undecided)
   }
-  const copying = { name: topic, target: { count: 1, writableCount: 1 }, savedAtMs: 0, onProgress: () => {} }
+  const copying = { name, target: { count: 1, writableCount: 1 }, savedAtMs: 0, onProgress: () => {} }
   await sim.finish(
     copyMissing(messages(), { ...copying, leader: new TopicRestore(sim.broker), scratch: new SimKv() }),
   )
@@ -151,6 +151,37 @@ test('a dead letter whose original is gone returns to the topic that it was sent
   await resend(running, lines)
   expect((await exportAgainst(source, [running])).lines).toEqual([])
 })
+
+test.each(['kept', 'purged'])(
+  'past its time to live, a dead or redriven message whose original is %s returns to each group as a dead letter, once',
+  async (original) => {
+    const [sim, running] = [await start(), await start()]
+    for (const body of ['acked', 'dead']) await send(sim, body, {}, { MESSAGE_TTL_MS: '60000' })
+    for (const group of ['g', 'redriven']) await consume(sim, group, 1, 1)
+    await sim.run(15_000, 500)
+    if (original === 'purged') await sim.finish(sim.broker.retention.purge.run(topic))
+    const until = [{ queueId: 0, offset: 1 }]
+    await sim.finish(sim.broker.deadLetters.redrive({ group: 'redriven', to: '', until }))
+    const source = { nowMs: sim.broker.now() + 60_000, ...(await stopped(sim)) }
+
+    const { lines, topics } = await exportAgainst(source, [running])
+    expect(fields(lines, 'topic', 'queueId', 'consumed', 'undecided', 'deadLetterOf')).toEqual([
+      ['dead', '%DLQ%g', 0, false, false, ['g']],
+      ['dead', '%DLQ%redriven', 0, false, false, ['redriven']],
+    ])
+    expect(topics).toMatchObject([
+      ...(original === 'kept' ? [{ topic, missing: 0, expired: 1 }] : []),
+      { topic: '%DLQ%g', missing: 1, deadLetters: 1 },
+      { topic: '%DLQ%redriven', missing: 1, deadLetters: 1 },
+    ])
+    for (const [at, line] of lines.entries()) {
+      const { topic: name, creation } = JSON.parse(line)
+      await running.finish(running.admin.createTopic(name, creation.messageType, creation.queueCount))
+      await resend(running, [line], name)
+      expect((await exportAgainst(source, [running])).lines).toEqual(lines.slice(at + 1))
+    }
+  },
+)
 
 test('dead letters that share their id with other messages are all exported', async () => {
   const sim = await start()

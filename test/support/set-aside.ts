@@ -24,7 +24,7 @@ export interface SimExport {
 
 /** By default, the cluster has no message. */
 export function exportOf(
-  source: { disk: SimDisk; kv: SimKv | undefined; limits: Omit<LogShape, 'segmentBytes'> },
+  source: { disk: SimDisk; kv: SimKv | undefined; limits: Omit<LogShape, 'segmentBytes'>; nowMs?: number },
   takeMatch: LackingExport['takeMatch'] = async () => false,
 ): Promise<SimExport> {
   const own = { disk: source.disk.copy(), kv: source.kv?.copy(), spareKv: new SimKv() }
@@ -37,7 +37,7 @@ export function exportOf(
         group: 'a',
         takeMatch,
         scratch: new SimKv(),
-        nowMs: 0,
+        nowMs: source.nowMs ?? 0,
         write,
       })
       return { lines, topics, warnings: state.warnings }

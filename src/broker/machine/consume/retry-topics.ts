@@ -17,8 +17,7 @@ export function retryTopic(state: MachineState, group: Group, topic: Topic): Top
   const known = state.topics.byId.get(group.retryTopics.get(topic.id) ?? 0)
   if (known !== undefined) return known
   if (state.topics.byId.size >= TOPICS_MAX) return undefined
-  const name = `${RETRY_PREFIX}${group.name}${SEPARATOR}${topic.name}`
-  const made = addTopic(state, name, MESSAGE_TYPE_NORMAL, 1)
+  const made = addTopic(state, retryTopicName(group.name, topic.name), MESSAGE_TYPE_NORMAL, 1)
   group.retryTopics.set(topic.id, made.id)
   group.topics = [...group.topics, made.id]
   state.rows.touch(group)
@@ -61,4 +60,8 @@ export function endRetryTopicsOf(state: MachineState, topic: Topic): void {
 function remove(state: MachineState, id: number): void {
   const topic = state.topics.byId.get(id)
   if (topic !== undefined) removeTopic(state, topic)
+}
+
+export function retryTopicName(group: string, topic: string): string {
+  return `${RETRY_PREFIX}${group}${SEPARATOR}${topic}`
 }
