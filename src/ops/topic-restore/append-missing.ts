@@ -1,6 +1,5 @@
 /** Appends the exported entries that a running ledger lacks, in their order. The ledger itself is the only record of progress. */
 import { createHash } from 'node:crypto'
-import type { EntryMatches } from '../../backup/export-lacking-entries.ts'
 import type { EntryOrigin, ExportedEntry } from '../../backup/exported-entry.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { ENTRY_BYTES_TARGET, LEDGER_APPEND_ENTRIES_MAX } from '../../base/limits.ts'
@@ -23,9 +22,9 @@ export async function appendMissing(
   saved: () => AsyncIterable<ExportedEntry>,
   appending: Appending,
 ): Promise<AppendCounts> {
-  const { ledger, common, retention, client, onStored } = appending
+  const { ledger, client, onStored } = appending
   const running = await requireLedger(appending)
-  const isMissing = await findMissing(saved(), await running.entriesAfter(common), retention)
+  const isMissing = await findMissing(saved(), running, appending)
   const counts = { appended: 0, present: 0 }
   const batch: ExportedEntry[] = []
   let [number, bytes] = [0, 0]
@@ -77,26 +76,32 @@ async function requireLedger({
   )
 }
 
-/** For each saved entry, whether it must be appended. */
+/** For each saved entry, whether it must be appended. Throws ILLEGAL_OPERATION if a wrong guess could delete entries. */
 async function findMissing(
   saved: AsyncIterable<ExportedEntry>,
-  matches: EntryMatches,
-  { entriesMax, bytesMax, dropOldest }: Appending['retention'],
+  running: ClusterLedger,
+  { ledger, common }: Appending,
 ): Promise<boolean[]> {
+  const { retention } = running
+  const matches = await running.entriesAfter(common)
   const isMissing: boolean[] = []
-  let [oldestAt, restBytes] = [-1, 0]
-  for await (const { body } of saved) {
+  let [oldestAt, oldestIndex, restBytes] = [-1, 0, 0]
+  for await (const { index, body } of saved) {
     if (oldestAt < 0 && matches.afterGap !== undefined && Buffer.compare(body, matches.afterGap) === 0)
-      oldestAt = isMissing.length
+      [oldestAt, oldestIndex] = [isMissing.length, index]
     if (oldestAt >= 0) restBytes += body.length
     isMissing.push(!(await matches.take(body)))
   }
-  // Bodies can repeat, so a ledger that begins with the rest of the file need not have had the earlier lines. They are
-  // left out only if the rest alone fills the ledger, because the exported ledger has then dropped them too.
-  const hasRest = oldestAt >= 0 && !isMissing.includes(true, oldestAt)
-  const isFilled = isMissing.length - oldestAt >= entriesMax || restBytes >= bytesMax
-  if (hasRest && dropOldest && isFilled) isMissing.fill(false)
-  return isMissing
+  const lacksOnlyStart = oldestAt >= 0 && isMissing.includes(true) && !isMissing.includes(true, oldestAt)
+  if (!lacksOnlyStart || retention?.whenFull !== WhenFull.WHEN_FULL_DROP_OLDEST) return isMissing
+  // The rest alone fills the ledger, so it would have displaced the earlier lines.
+  if (isMissing.length - oldestAt >= retention.entriesMax || restBytes >= retention.bytesMax)
+    return isMissing.fill(false)
+  // Bodies can repeat, so a ledger that begins with the rest of the file need not have had the earlier lines.
+  throw new BrokerError(
+    'ILLEGAL_OPERATION',
+    `ledger "${ledger}" may have had the file's first entries and dropped them, and they could displace newer ones. If you have resent this file before, delete that ledger's lines; otherwise keep those with an "index" below ${oldestIndex}. Then repeat the command`,
+  )
 }
 
 /** An append with an unknown outcome can commit after the next attempt has read the ledger. */

@@ -14,14 +14,20 @@ export const LEDGER_CALL = { timeoutMs: 30_000 }
 export class ClusterLedger implements RunningLedger {
   readonly firstIndex: number
   readonly lastIndex: number
+  readonly retention: LedgerStatus['retention']
   readonly #name: string
   readonly #client: LedgerClient
   /** Counts the entries by digest, because they may not fit in memory. */
   readonly #scratch: Kv
 
-  private constructor({ name, firstIndex, lastIndex }: LedgerStatus, client: LedgerClient, scratch: Kv) {
+  private constructor(
+    { name, firstIndex, lastIndex, retention }: LedgerStatus,
+    client: LedgerClient,
+    scratch: Kv,
+  ) {
     this.firstIndex = firstIndex
     this.lastIndex = lastIndex
+    this.retention = retention
     this.#name = name
     this.#client = client
     this.#scratch = scratch

@@ -315,12 +315,39 @@ test.each([
   expect(await active.texts()).toEqual([...kept.split(' '), 'lost'])
 })
 
-test('a ledger that drops its oldest entries gets a line that the later lines would not displace', async () => {
+test('a ledger that drops its oldest entries gets a line that it may have had only without the later lines', async () => {
   const { old, active, fork } = await forked({ entriesMax: 2, whenFull: 1 })
   await old.append(['lost', 'tick'])
   await active.append(['meanwhile', 'tick', 'other'])
-  expect(await active.resend(await old.exportAfter(fork))).toEqual({ appended: 1, present: 1 })
+  const lines = await old.exportAfter(fork)
+  await expect(active.resend(lines)).rejects.toThrow('"index" below 4')
+  expect(await active.resend(lines.slice(0, 1))).toEqual({ appended: 1, present: 0 })
   expect(await active.texts()).toEqual(['other', 'lost'])
+})
+
+test('a repeated resend displaces no newer entry', async () => {
+  const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
+  await old.append([...'abcdef'])
+  const lines = await old.exportAfter(fork)
+  await active.resend(lines)
+  await active.append(['live'])
+  await expect(active.resend(lines)).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
+  expect(await active.texts()).toEqual(['e', 'f', 'live'])
+})
+
+test('a file is appended once to a ledger that is smaller than the exported one', async () => {
+  const [{ old }, active] = [await forked(), await Site.start()]
+  await active.call('CreateLedger', { name: ledger, retention: { entriesMax: 1, whenFull: 1 } })
+  const lines = await old.exportAfter(0)
+  await active.resend(lines)
+  expect(await active.resend(lines)).toEqual({ appended: 0, present: 2 })
+})
+
+test('a ledger that drops its oldest entries and begins with the whole file lacks nothing', async () => {
+  const { old, active, fork } = await forked({ entriesMax: 2, whenFull: 1 })
+  await old.append(['lost'])
+  await active.append(['meanwhile', 'lost', 'live'])
+  expect(await active.resend(await old.exportAfter(fork))).toEqual({ appended: 0, present: 1 })
 })
 
 test('a file that exceeds the bytes of a ledger that drops its oldest entries is appended once', async () => {
