@@ -4,7 +4,8 @@
  *
  * A retry, a dead letter and an entry of an MQTT feed are not messages of their own: each marks its original as unconsumed.
  * Only if the topic no longer has the original is the message exported from there, under the topic that it was sent to.
- * Once its time to live has ended, only the groups that hold it without expiry may get it, so it goes to their dead letter topics.
+ *
+ * A dead letter or redriven message with a time to live outlives its original, so it is exported under its group's dead letter topic.
  */
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
@@ -18,7 +19,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   retryTopicName,
 } from '../broker/api/catalog.ts'
-import { canExpireInTopic, expiresAtOf } from '../broker/api/delivery.ts'
+import { canExpireInTopic, expiresAtOf, wasSentWithTimeToLive } from '../broker/api/delivery.ts'
 import { messageIdOf, topicOf } from '../broker/api/messages.ts'
 import { fingerprintOf, headerOf } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
@@ -71,7 +72,7 @@ export interface TopicCounts {
 export async function exportLacking(state: DirectoryState, target: LackingExport): Promise<TopicCounts[]> {
   const exporter = new Exporter(state, target)
   const topics = [...state.view.topics()]
-  for (const topic of topics.filter(({ name }) => holdsOldMessages(name))) await exporter.noteOwedIn(topic)
+  for (const topic of topics.filter(({ name }) => holdsOldMessages(name))) await exporter.visitHolder(topic)
   for await (const pointer of owedToMqtt(state)) await exporter.noteOwed(pointer, undefined)
   for (const topic of topics.filter(({ name }) => !holdsOldMessages(name))) await exporter.exportTopic(topic)
   await exporter.exportOwed()
@@ -98,12 +99,14 @@ class Exporter {
     this.#target = target
   }
 
-  async noteOwedIn(topic: TopicView): Promise<void> {
+  async visitHolder(topic: TopicView): Promise<void> {
     const readers = readersOf(this.#state, topic)
     for await (const { pointer, place } of savedPointers(this.#state, topic)) {
       const stored = await this.#read(pointer, topic.name)
       if (stored === undefined || consumptionOf(this.#state, readers, place, stored).consumed) continue
-      await this.noteOwed(pointer, topic.name)
+      if (wasSentWithTimeToLive(stored) && expiryInTopic(topic.name, stored) === Number.POSITIVE_INFINITY)
+        await this.#exportAsDeadLetter(stored, topic.name)
+      else await this.noteOwed(pointer, topic.name)
     }
   }
 
@@ -143,9 +146,8 @@ class Exporter {
         const { holders, hasOriginal, ...pointer } = OWED.parse(JSON.parse(utf8Text(value)))
         const stored = hasOriginal ? undefined : await this.#read(pointer, undefined)
         const topic = stored && (topicOf(stored) ?? holders[0])
-        if (stored === undefined || topic === undefined) continue
-        // An expired message is looked up for each group separately.
-        if (await this.#isPresent(stored, topic, this.#isExpired(stored) ? [] : holders)) continue
+        if (stored === undefined || topic === undefined || (await this.#isPresent(stored, topic, holders)))
+          continue
         await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders, ...UNCONSUMED })
       }
     }
@@ -159,6 +161,13 @@ class Exporter {
       if (topic === undefined || stored === undefined || (await this.#isPresent(stored, topic))) continue
       await this.#export({ topic, queueId, stored, kind: 'undecided', holders: [], ...UNCONSUMED })
     }
+  }
+
+  async #exportAsDeadLetter(stored: Uint8Array, holder: string): Promise<void> {
+    const owner = ownerOf(holder)
+    const topic = DEAD_LETTER_PREFIX + owner
+    if (await this.#isPresent(stored, topic, [holder, retryTopicName(owner, topicOf(stored) ?? '')])) return
+    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
   }
 
   /** Reads a stored message. An unreadable one is added to the counts of `topic`. */
@@ -179,27 +188,13 @@ class Exporter {
     return false
   }
 
-  #isExpired(stored: Uint8Array): boolean {
-    return (expiresAtOf(stored) || Number.POSITIVE_INFINITY) <= this.#target.nowMs
-  }
-
-  #export(found: Found): Promise<void> {
-    return this.#isExpired(found.stored) ? this.#exportExpired(found) : this.#write(found)
-  }
-
-  async #exportExpired({ topic: original, stored, holders }: Found): Promise<void> {
-    const owners = new Set(holders.filter((holder) => !canExpireInTopic(holder)).map(ownerOf))
-    if (owners.size === 0) this.#countsOf(original).expired++
-    for (const owner of owners) {
-      const topic = DEAD_LETTER_PREFIX + owner
-      if (await this.#isPresent(stored, topic, [retryTopicName(owner, original)])) continue
-      await this.#write({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
-    }
-  }
-
-  async #write({ topic, queueId, stored, kind, holders, consumed, consumedBy }: Found): Promise<void> {
-    const { group, write } = this.#target
+  async #export({ topic, queueId, stored, kind, holders, consumed, consumedBy }: Found): Promise<void> {
+    const { group, nowMs, write } = this.#target
     const counts = this.#countsOf(topic)
+    if (expiryInTopic(topic, stored) <= nowMs) {
+      counts.expired++
+      return
+    }
     const saved = this.#state.view.topic(topic)
     const creation = saved === undefined ? DELETED_TOPIC : creationOf(saved)
     const deadLetterOf = holders.filter(isDeadLetterTopic).map(ownerOf)
@@ -237,6 +232,10 @@ class Exporter {
     this.counts.set(topic, counts)
     return counts
   }
+}
+
+function expiryInTopic(topic: string, stored: Uint8Array): number {
+  return (canExpireInTopic(topic) && expiresAtOf(stored)) || Number.POSITIVE_INFINITY
 }
 
 /** A classic consumer's retry has other bytes than its original, but the same topic, id and body. Producers can reuse an id. */

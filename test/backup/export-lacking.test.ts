@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseExportedLine } from '../../src/backup/exported-message.ts'
 import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
+import { queueToken } from '../../src/broker/classic/message-token.ts'
 import { parseTransactionId } from '../../src/broker/machine/index.ts'
 import { headerOf } from '../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
@@ -19,6 +20,7 @@ import { SimMqtt } from '../support/sim-mqtt.ts'
 import { storedFor } from '../support/stored.ts'
 
 const topic = 'orders'
+const TTL = { MESSAGE_TTL_MS: '60000' }
 
 async function start(options = {}): Promise<SimBroker> {
   const sim = await SimBroker.start(options)
@@ -47,6 +49,19 @@ async function consume(sim: SimBroker, group: string, count: number, attemptsMax
     .slice(0, count)
     .map(({ receipt }) => receipt)
   await sim.finish(sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
+}
+
+/** The messages have a time to live, and are dead letters of group `g`. */
+async function withDeadLetters(...bodies: string[]): Promise<SimBroker> {
+  const sim = await start()
+  for (const body of bodies) await send(sim, body, {}, TTL)
+  await consume(sim, 'g', 0, 1)
+  await sim.run(15_000, 500)
+  return sim
+}
+
+function redrive(sim: SimBroker, group: string, to = '') {
+  return sim.finish(sim.broker.deadLetters.redrive({ group, to, until: [{ queueId: 0, offset: 1 }] }))
 }
 
 async function stopped(sim: SimBroker) {
@@ -156,12 +171,11 @@ test.each(['kept', 'purged'])(
   'past its time to live, a dead or redriven message whose original is %s returns to each group as a dead letter, once',
   async (original) => {
     const [sim, running] = [await start(), await start()]
-    for (const body of ['acked', 'dead']) await send(sim, body, {}, { MESSAGE_TTL_MS: '60000' })
+    for (const body of ['acked', 'dead']) await send(sim, body, {}, TTL)
     for (const group of ['g', 'redriven']) await consume(sim, group, 1, 1)
     await sim.run(15_000, 500)
     if (original === 'purged') await sim.finish(sim.broker.retention.purge.run(topic))
-    const until = [{ queueId: 0, offset: 1 }]
-    await sim.finish(sim.broker.deadLetters.redrive({ group: 'redriven', to: '', until }))
+    await redrive(sim, 'redriven')
     const source = { nowMs: sim.broker.now() + 60_000, ...(await stopped(sim)) }
 
     const { lines, topics } = await exportAgainst(source, [running])
@@ -170,9 +184,9 @@ test.each(['kept', 'purged'])(
       ['dead', '%DLQ%redriven', 0, false, false, ['redriven']],
     ])
     expect(topics).toMatchObject([
-      ...(original === 'kept' ? [{ topic, missing: 0, expired: 1 }] : []),
       { topic: '%DLQ%g', missing: 1, deadLetters: 1 },
       { topic: '%DLQ%redriven', missing: 1, deadLetters: 1 },
+      ...(original === 'kept' ? [{ topic, missing: 0, expired: 2 }] : []),
     ])
     for (const [at, line] of lines.entries()) {
       const { topic: name, creation } = JSON.parse(line)
@@ -182,6 +196,40 @@ test.each(['kept', 'purged'])(
     }
   },
 )
+
+test('dead letters with a time to live are exported in order, even if the cluster has originals that have yet to expire', async () => {
+  const [sim, running] = [await withDeadLetters('z', 'a'), await start()]
+  for (const body of ['z', 'a']) await send(running, body, {}, TTL)
+  expect(fields((await exportAgainst(await stopped(sim), [running])).lines, 'topic')).toEqual([
+    ['z', '%DLQ%g'],
+    ['a', '%DLQ%g'],
+  ])
+})
+
+test.each(['', 'other'])('a dead letter that the cluster has redriven to "%s" is present', async (to) => {
+  const [sim, running] = [await withDeadLetters('dead'), await withDeadLetters('dead')]
+  for (const one of to === '' ? [running] : [sim, running]) {
+    await one.finish(one.admin.createTopic('other', TOPIC_TYPES.MIXED, 1))
+    await redrive(one, 'g', to)
+  }
+  expect((await exportAgainst(await stopped(sim), [running])).lines).toEqual([])
+})
+
+test('a classic retry outlives its time to live only if it was redriven', async () => {
+  const sim = await withDeadLetters('redriven')
+  await redrive(sim, 'g')
+  await send(sim, 'retried', {}, TTL)
+  const { machine, classic, operations } = sim.broker
+  const receipts = (await sim.finish(sim.receive({ topic, group: 'g' }))).map(({ receipt }) => receipt)
+  for (const [offset, name] of [`%RETRY%g+${topic}`, topic].entries()) {
+    const token = queueToken(machine.topic(name).queues[0], offset)
+    const retry = { delayLevel: 1, delayLevelsMs: [3_600_000], maxReconsumeTimes: 9 }
+    await sim.finish(classic.sendBack({ requestKey: requestKey(), group: 'g', token, ...retry }))
+  }
+  await sim.finish(operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
+  const { lines } = await exportOf({ nowMs: sim.broker.now() + 60_000, ...(await stopped(sim)) })
+  expect(fields(lines, 'topic')).toEqual([['redriven', '%DLQ%g']])
+})
 
 test('dead letters that share their id with other messages are all exported', async () => {
   const sim = await start()

@@ -15,8 +15,17 @@ const properties = new MessageProperties([TIME_TO_LIVE_PROPERTY])
 export function expiresAtOf(stored: Uint8Array): number {
   const header = hasTimeToLiveBy(stored[3] ?? 0) ? readStoredHeader(stored) : undefined
   if (header === undefined) return 0
-  const ttlMs = Number(properties.read(stored)?.[0] ?? Number.NaN)
+  const ttlMs = timeToLiveOf(stored)
   return Number.isNaN(ttlMs) ? 0 : timeToLiveStartOf(header) + ttlMs
+}
+
+/** Also true for a copy whose header exempts it from expiry. */
+export function wasSentWithTimeToLive(stored: Uint8Array): boolean {
+  return !Number.isNaN(timeToLiveOf(stored))
+}
+
+function timeToLiveOf(stored: Uint8Array): number {
+  return Number(properties.read(stored)?.[0] ?? Number.NaN)
 }
 
 export function timeToLiveStartOf({ messageType, storedAtMs, value }: StoredHeader): number {
