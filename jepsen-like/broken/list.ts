@@ -102,6 +102,14 @@ export const BROKEN: readonly Broken[] = [
       // The loader would otherwise notice the stale cursor, and rebuild the tables from the log.
       ['broker/machine/rows/load-rows.ts', 'offset < consumer.cursor && inRange', 'inRange'],
       ['broker/machine/rows/load-rows.ts', ' && lastOffset({ offset, bits }) < consumer.cursor', ''],
+      // A claim beyond the stale cursor would fail an assertion before any message is delivered twice.
+      ...['const range = new ClaimRange(', 'const claim = new Claim('].map(
+        (text): Change => [
+          'broker/machine/rows/load-rows.ts',
+          text,
+          `if (!isDryRun) return state.rows.digest.addRow(row.key, row.value)\n  ${text}`,
+        ],
+      ),
     ),
     workload: 'queue',
     nemesis: 'kill-all,kill-all,kill-all,kill-all',
