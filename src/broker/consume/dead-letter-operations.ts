@@ -211,7 +211,7 @@ export class DeadLetters {
     }
     const topic = view.topic(name ?? '')
     if (topic === undefined)
-      return `dead letter ${at}: topic "${name}" does not exist; name another with --to`
+      return `dead letter ${at}: topic "${name}" does not exist; name another with --to, or add it with "topic create" or "topic extend"`
     if (isRetryTopic(topic.name)) {
       return `dead letter ${at}: nothing can be sent back through "${name}"; name a topic that the group reads`
     }

@@ -44,6 +44,8 @@ export type Shard = Pick<Copying, 'leader' | 'target'>
 export interface ClusterCopying<Message> extends Omit<Copying, keyof Shard> {
   /** A message that any of the shards holds is present. */
   readonly shards: readonly Shard[]
+  /** Other topics whose messages also count as present. */
+  readonly otherTopics?: readonly Pick<Copying, 'name' | 'leader'>[]
   /** Chooses one of `shards` for a missing message. */
   readonly route: (message: Message) => Shard
 }
@@ -68,6 +70,8 @@ export async function copyMissingAmong<Message extends SavedMessage>(
   let heldCount = 0
   for (const { leader, target } of shards)
     if (target !== undefined) heldCount += await countHeld({ ...copying, leader }, session)
+  for (const other of copying.otherTopics ?? [])
+    heldCount += await countHeld({ ...copying, ...other }, session)
   const counts = { restored: 0, delayed: 0, present: 0, expired: 0 }
   const batches = new Map<string, Batch>()
   const sequences = new Map<Shard, number>()

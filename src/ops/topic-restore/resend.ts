@@ -8,6 +8,8 @@ import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { unless } from '../../base/tasks/unless.ts'
+import { DEAD_LETTER_PREFIX, isDeadLetterTopic, retryTopicName } from '../../broker/api/catalog.ts'
+import { topicOf } from '../../broker/api/messages.ts'
 import { knownGroup } from '../../cluster/growth/survey.ts'
 import { parseJson } from '../../config/json-reader.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
@@ -57,6 +59,8 @@ interface Part extends Pick<Origin, 'topic'> {
   readonly id: number
   /** For each broker group that the lines name. */
   readonly creations: Map<string, Origin['creation']>
+  /** The topics into which a redrive moves these dead letters. */
+  readonly retryTopics: Set<string>
 }
 
 /** The lines of one ledger, whose name is unique in a cluster. `common` is the earliest of the lines. */
@@ -100,8 +104,7 @@ async function sortByTopic(
         await scratch.batch([{ key: lineKey(addToLedger(ledgers, line), number), value }])
       continue
     }
-    const { group, topic, creation } = line
-    if (topic !== (selected ?? topic)) continue
+    if (line.topic !== (selected ?? line.topic)) continue
     if (line.undecided) {
       undecided++
       continue
@@ -110,12 +113,26 @@ async function sortByTopic(
       skipped++
       continue
     }
-    const part: Part = parts.get(topic) ?? { topic, id: parts.size, creations: new Map() }
-    parts.set(topic, part)
-    if (!part.creations.has(group)) part.creations.set(group, creation)
-    await scratch.batch([{ key: lineKey(part, number), value }])
+    await scratch.batch([{ key: lineKey(addToTopic(parts, line), number), value }])
   }
   return { parts: [...parts.values()], ledgers: [...ledgers.values()], undecided, skipped }
+}
+
+function addToTopic(
+  parts: Map<string, Part>,
+  { group, topic, creation, stored }: Origin & RoutedMessage,
+): Part {
+  const part: Part = parts.get(topic) ?? {
+    topic,
+    id: parts.size,
+    creations: new Map(),
+    retryTopics: new Set(),
+  }
+  parts.set(topic, part)
+  if (!part.creations.has(group)) part.creations.set(group, creation)
+  if (isDeadLetterTopic(topic))
+    part.retryTopics.add(retryTopicName(topic.slice(DEAD_LETTER_PREFIX.length), topicOf(stored) ?? ''))
+  return part
 }
 
 function addToLedger(
@@ -167,13 +184,17 @@ async function sendParts(
     if (createsTopics) await createMissing(admin, part, groups)
     const { restored, present, expired } = await resuming(async (onStored) => {
       // An earlier run may have chosen other groups, so every holder is read.
-      const shards = (await holdersOf(admin, name, groups)).map((holder) => ({
-        ...holder,
-        leader: leaderOf(storage, scopeOf(holder.group, groups), onStored),
-      }))
+      const shardsOf = async (topic: string): Promise<(Holder & Shard & { name: string })[]> =>
+        (await holdersOf(admin, topic, groups)).map((holder) => ({
+          ...holder,
+          name: topic,
+          leader: leaderOf(storage, scopeOf(holder.group, groups), onStored),
+        }))
+      const shards = await shardsOf(name)
       return copyMissingAmong(messagesOf(part, scratch), {
         name,
         shards,
+        otherTopics: (await Promise.all([...part.retryTopics].map(shardsOf))).flat(),
         route: routeAmong(name, shards),
         scratch,
         savedAtMs: Date.now(),

@@ -2,7 +2,10 @@
 import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
+import { parseExportedLine } from '../../../src/backup/exported-message.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { topicOf } from '../../../src/broker/api/messages.ts'
+import { fingerprintOf } from '../../../src/broker/restore/restored-message.ts'
 import { resend, type ResendRequest } from '../../../src/ops/topic-restore/resend.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import { unaryMethod } from '../../../src/rpc/typed-service.ts'
@@ -18,6 +21,7 @@ const method = (service: string, name: string, handle) =>
 async function resendLines(
   fields: readonly object[],
   request: Partial<ResendRequest> = {},
+  otherTopics: Record<string, string[]> = {},
 ): Promise<Record<string, number>> {
   const held: Record<string, number> = {}
   const server = await serve([
@@ -25,14 +29,14 @@ async function resendLines(
       groups: Object.entries(STATES).map(([name, state]) => ({ group: { name, state } })),
     })),
     method('Admin', 'DescribeTopic', ({ name, brokerGroups: [group] }) => {
-      if (!(group in held)) throw new BrokerError('TOPIC_NOT_FOUND', 'no such topic')
+      if (!(group in held || name in otherTopics)) throw new BrokerError('TOPIC_NOT_FOUND', 'no such topic')
       return { summary: { name, queueCount: 1 } }
     }),
     method('Admin', 'CreateTopic', ({ brokerGroups: [group] }) => {
       held[group] = 0
       return {}
     }),
-    method('Storage', 'ScanTopic', () => ({})),
+    method('Storage', 'ScanTopic', ({ name }) => ({ fingerprints: otherTopics[name] })),
     method('Storage', 'RestoreMessages', ({ brokerGroups: [group], messages }) => {
       held[group] += messages.length
       return {}
@@ -80,4 +84,13 @@ test('consumed messages are left out only on request', async () => {
   const lines = [true, false].map((consumed) => ({ group: 'a', consumed }))
   expect(await resendLines(lines)).toEqual({ a: 2 })
   expect(await resendLines(lines, { skipsConsumed: true })).toEqual({ a: 1 })
+})
+
+test('a dead letter that its group has redriven since is not sent again', async () => {
+  const { stored } = parseExportedLine(readFileSync(FIXTURE, 'utf8').split('\n')[0], 'a line')
+  const redriven = { [`%RETRY%g+${topicOf(stored)}`]: [fingerprintOf(stored)] }
+  const linesOf = (topic: string) => [1, 2].map(() => ({ group: 'a', topic }))
+  expect(await resendLines(linesOf('%DLQ%g'), {}, redriven)).toEqual({ a: 1 })
+  for (const topic of ['%DLQ%other', 'saving'])
+    expect(await resendLines(linesOf(topic), {}, redriven)).toEqual({ a: 2 })
 })
