@@ -327,7 +327,7 @@ test('a ledger that drops its oldest entries gets a line that it may have had on
 
 test('a repeated resend displaces no newer entry', async () => {
   const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
-  await old.append([...'abcdef'])
+  await old.append(['a', 'b', 'c', 'd', 'e', 'f'])
   const lines = await old.exportAfter(fork)
   await active.resend(lines)
   await active.append(['live'])
