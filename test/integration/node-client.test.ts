@@ -125,11 +125,12 @@ test('filters choose what is received', async () => {
   }
   ids = await sendOrders(await startProducer('orders'))
   const sql = sqlFilter("n BETWEEN 5 AND 24 AND region = 'eu' AND TAGS <> 'odd'")
-  const inSql = numbered((n) => n >= 5 && n < 20 && n % 2 === 0)
-  expect(await received('tagged', new FilterExpression('odd || none'), 15)).toEqual(
-    numbered((n) => n % 2 === 1),
-  )
-  expect(await received('sql', sql, inSql.length)).toEqual(inSql)
+  const [byTag, bySql] = await Promise.all([
+    received('tagged', new FilterExpression('odd || none')),
+    received('sql', sql),
+  ])
+  expect(byTag).toEqual(numbered((n) => n % 2 === 1))
+  expect(bySql).toEqual(numbered((n) => n >= 5 && n < 20 && n % 2 === 0))
 })
 
 test('carts stay in order through the death of the leader and a growing topic', async () => {
@@ -275,8 +276,11 @@ async function sendOrders(producer: Producer): Promise<string[]> {
   return ids
 }
 
-/** What a consumer of the official client gets with a filter, until nothing comes for a while; not acked. */
-async function received(name: string, filter: FilterExpression, count: number): Promise<string[]> {
+/**
+ * Receives and acknowledges until a poll is empty. A scan can use up its time after the last match, so only an empty poll
+ * shows that the filter has examined every message.
+ */
+async function received(name: string, filter: FilterExpression): Promise<string[]> {
   const consumer = new SimpleConsumer({
     ...connectionTo(follower),
     consumerGroup: name,
@@ -285,7 +289,7 @@ async function received(name: string, filter: FilterExpression, count: number): 
   } as unknown as ConstructorParameters<typeof SimpleConsumer>[0])
   await consumer.startup()
   const bodies: string[] = []
-  while (bodies.length < count) {
+  for (;;) {
     const messages = await consumer.receive(16, 60_000)
     if (messages.length === 0) break
     for (const message of messages) {
