@@ -5,6 +5,7 @@ import { stripVTControlCharacters } from 'node:util'
 const SUMMARY = /^ *Tests {2,}|^\d+ passed, \d+ failed/
 const FAILURE = /^ ?FAIL /
 const TAIL_LINES = 12
+const DIFFERENCE_LINES_MAX = 12
 const LINE_LENGTH_MAX = 300
 
 /**
@@ -24,10 +25,26 @@ export function judge(output, exitFault, isStatic) {
   if (exitFault === undefined && failed === 0 && passed > 0) return { passed, failed, failures: [] }
 
   const reason = exitFault ?? (failed > 0 ? 'reported failed or skipped tests' : 'ran no test')
-  // Vitest indents its FAIL lines, and prints the error on the next line.
-  const named = lines.filter((line, index) => FAILURE.test(line) || lines[index - 1]?.startsWith(' FAIL '))
+  const named = lines.flatMap((line, index) => {
+    // Only vitest indents its FAIL lines.
+    if (line.startsWith(' FAIL ')) return [line, ...vitestErrorOf(lines.slice(index + 1))]
+    return FAILURE.test(line) ? line : []
+  })
   const details = (named.length > 0 ? named : lines.slice(-TAIL_LINES)).map((line) =>
     line.slice(0, LINE_LENGTH_MAX),
   )
   return { passed, failed: Math.max(failed, 1), failures: [reason, ...details] }
+}
+
+/**
+ * The message, the first differences and the place of an error.
+ * @param {string[]} lines The output after a FAIL line.
+ * @returns {string[]}
+ */
+function vitestErrorOf(lines) {
+  const end = lines.findIndex((line) => FAILURE.test(line) || line.startsWith('⎯'))
+  const [message, ...rest] = end < 0 ? lines : lines.slice(0, end)
+  const differences = rest.filter((line) => /^[-+] /.test(line)).slice(0, DIFFERENCE_LINES_MAX)
+  const place = rest.find((line) => line.startsWith(' ❯ '))
+  return [message ?? [], differences, place ?? []].flat()
 }

@@ -22,6 +22,15 @@ test('every part runs after a failure, and the report ends with the slowest file
   expect(kept.filter((name) => name.endsWith('member.log'))).toEqual([expect.stringContaining('bad/logs')])
 })
 
+test('the report has the place of each failed assertion and the start of its difference', async () => {
+  const first = `echo + before; printf ' FAIL  a\\nError: b\\n  same\\n- done\\n+ waiting\\n ❯ a.ts:1:2\\n⎯⎯\\n+ after\\n'`
+  const second = `printf ' FAIL  c\\nError: d\\n'; seq -f '+ %g' 50; printf ' ❯ c.ts:3:4\\n ❯ caller.ts:5:6\\n'`
+  const { output } = await repository({ bad: `${first}; ${second}; exit 1` }).run()
+  const report = output.slice(output.lastIndexOf('bad ended')).replace(/\n +/g, '|')
+  expect(report).toContain('bad|FAIL  a|Error: b|- done|+ waiting|❯ a.ts:1:2|FAIL  c|Error: d|+ 1|')
+  expect(report).toContain('|+ 12|❯ c.ts:3:4\n')
+})
+
 test('a part fails if it runs no test, skips one, hides a failure, crashes or exceeds its time', async () => {
   const { output } = await repository({
     silent: 'true',
