@@ -17,14 +17,14 @@ export interface Appending extends Pick<EntryOrigin, 'ledger' | 'common' | 'rete
 
 export type AppendCounts = Record<'appended' | 'present', number>
 
-/** `saved` is read twice. Throws BAD_REQUEST for a missing ledger, and LIMIT_REACHED for a full one. */
+/** `saved` is read several times. Throws BAD_REQUEST for a missing ledger, and LIMIT_REACHED for a full one. */
 export async function appendMissing(
   saved: () => AsyncIterable<ExportedEntry>,
   appending: Appending,
 ): Promise<AppendCounts> {
   const { ledger, client, onStored } = appending
   const running = await requireLedger(appending)
-  const isMissing = await findMissing(saved(), running, appending)
+  const isMissing = await findMissing(saved, running, appending)
   const counts = { appended: 0, present: 0 }
   const batch: ExportedEntry[] = []
   let [number, bytes] = [0, 0]
@@ -78,29 +78,47 @@ async function requireLedger({
 
 /** For each saved entry, whether it must be appended. Throws ILLEGAL_OPERATION if a wrong guess could delete entries. */
 async function findMissing(
-  saved: AsyncIterable<ExportedEntry>,
+  saved: () => AsyncIterable<ExportedEntry>,
   running: ClusterLedger,
   { ledger, common }: Appending,
 ): Promise<boolean[]> {
   const { retention } = running
   const matches = await running.entriesAfter(common)
+  // Only a ledger that has dropped entries since the common one can have dropped resent lines.
+  const oldest = retention?.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? matches.afterGap : undefined
+  const displaced = oldest && retention ? await countDisplaced(saved(), oldest, retention) : 0
   const isMissing: boolean[] = []
-  let [oldestAt, oldestIndex, restBytes] = [-1, 0, 0]
-  for await (const { index, body } of saved) {
-    if (oldestAt < 0 && matches.afterGap !== undefined && Buffer.compare(body, matches.afterGap) === 0)
-      [oldestAt, oldestIndex] = [isMissing.length, index]
-    if (oldestAt >= 0) restBytes += body.length
-    isMissing.push(!(await matches.take(body)))
+  let lacksEarlier = false
+  for await (const { index, body } of saved()) {
+    const isPresent = isMissing.length < displaced || (await matches.take(body))
+    // Bodies can repeat, so a ledger that holds this line may or may not have had the earlier ones.
+    if (oldest !== undefined && lacksEarlier && (isPresent || Buffer.compare(body, oldest) === 0))
+      throw new BrokerError(
+        'ILLEGAL_OPERATION',
+        `ledger "${ledger}" may have had the file's first entries and dropped them, and they could displace newer ones. If an earlier resend of this file completed, delete that ledger's lines. Otherwise resend those with an "index" below ${index} apart from the rest, or give all of them a new "ledger" and add --create`,
+      )
+    isMissing.push(!isPresent)
+    lacksEarlier ||= !isPresent
   }
-  const lacksOnlyStart = oldestAt >= 0 && isMissing.includes(true) && !isMissing.includes(true, oldestAt)
-  if (!lacksOnlyStart || retention?.whenFull !== WhenFull.WHEN_FULL_DROP_OLDEST) return isMissing
-  // The rest alone fills the ledger, so it would have displaced the earlier lines.
-  if (isMissing.length - oldestAt >= retention.entriesMax || restBytes >= retention.bytesMax)
-    return isMissing.fill(false)
-  // Bodies can repeat, so a ledger that begins with the rest of the file need not have had the earlier lines.
-  throw new BrokerError(
-    'ILLEGAL_OPERATION',
-    `ledger "${ledger}" may have had the file's first entries and dropped them, and they could displace newer ones. If you have resent this file before, delete that ledger's lines; otherwise keep those with an "index" below ${oldestIndex}. Then repeat the command`,
+  return isMissing
+}
+
+/** The number of lines before the one with the ledger's `oldest` body, if the rest alone fills the ledger. Otherwise 0. */
+async function countDisplaced(
+  saved: AsyncIterable<ExportedEntry>,
+  oldest: Uint8Array,
+  { entriesMax, bytesMax }: NonNullable<ClusterLedger['retention']>,
+): Promise<number> {
+  const starts: { readonly count: number; readonly bytes: number }[] = []
+  let [count, bytes] = [0, 0]
+  for await (const { body } of saved) {
+    if (Buffer.compare(body, oldest) === 0) starts.push({ count, bytes })
+    count++
+    bytes += body.length
+  }
+  return (
+    starts.findLast((start) => count - start.count >= entriesMax || bytes - start.bytes >= bytesMax)?.count ??
+    0
   )
 }
 

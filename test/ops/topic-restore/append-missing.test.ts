@@ -325,6 +325,46 @@ test('a ledger that drops its oldest entries gets a line that it may have had on
   expect(await active.texts()).toEqual(['other', 'lost'])
 })
 
+test.each([
+  ['a b c d e f', 5],
+  ['tick b c d tick f', 6],
+  ['tick b c tick e f', 6],
+  ['tick b tick tick e', 4],
+])('a resend of "%s" that stopped after %i lines ends with the newest three', async (saved, count) => {
+  const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
+  await old.append(saved.split(' '))
+  const lines = await old.exportAfter(fork)
+  await active.resend(lines.slice(0, count))
+  expect(await active.resend(lines)).toEqual({ appended: lines.length - count, present: count })
+  expect(await active.texts()).toEqual(saved.split(' ').slice(-3))
+})
+
+test.each([
+  ['tick b c d tick f', 'tick f live'],
+  ['tick b tick', 'tick live live'],
+  ['a b c d', 'live c d'],
+])('the lines "%s" displace nothing of a full ledger with "%s"', async (saved, kept) => {
+  const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
+  await old.append(saved.split(' '))
+  await active.append(['dropped', ...kept.split(' ')])
+  await expect(active.resend(await old.exportAfter(fork))).rejects.toMatchObject({
+    code: 'ILLEGAL_OPERATION',
+  })
+  expect(await active.texts()).toEqual(kept.split(' '))
+})
+
+test.each([
+  ['a b', 'w x y z', 'z a b'],
+  ['a b', 'w x y a', 'y a b'],
+  ['a b', 'x b', 'x b a'],
+])('the lines "%s" are appended to a ledger of three that got "%s"', async (saved, meanwhile, result) => {
+  const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
+  await old.append(saved.split(' '))
+  await active.append(meanwhile.split(' '))
+  await active.resend(await old.exportAfter(fork))
+  expect(await active.texts()).toEqual(result.split(' '))
+})
+
 test('a repeated resend displaces no newer entry', async () => {
   const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
   await old.append(['a', 'b', 'c', 'd', 'e', 'f'])
