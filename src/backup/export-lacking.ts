@@ -19,7 +19,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   retryTopicName,
 } from '../broker/api/catalog.ts'
-import { canExpireInTopic, expiresAtOf, wasSentWithTimeToLive } from '../broker/api/delivery.ts'
+import { expiryInTopic, wasSentWithTimeToLive } from '../broker/api/delivery.ts'
 import { messageIdOf, topicOf } from '../broker/api/messages.ts'
 import { fingerprintOf, headerOf } from '../broker/api/queries.ts'
 import type { TopicView } from '../broker/api/state.ts'
@@ -102,11 +102,16 @@ class Exporter {
   async visitHolder(topic: TopicView): Promise<void> {
     const readers = readersOf(this.#state, topic)
     for await (const { pointer, place } of savedPointers(this.#state, topic)) {
-      const stored = await this.#read(pointer, topic.name)
-      if (stored === undefined || consumptionOf(this.#state, readers, place, stored).consumed) continue
+      // The cluster has an original that precedes a cut, but not a dead letter that was made of it after the cut.
+      const precedesCut = pointer.position < this.#state.startPosition
+      const stored = await (precedesCut ? this.#state.read(pointer) : this.#read(pointer, topic.name))
+      if (stored === undefined) continue
+      const consumption = consumptionOf(this.#state, readers, place, stored)
+      // A dead letter that every reader has acknowledged can still be redriven.
+      if (consumption.consumed && !isDeadLetterTopic(topic.name)) continue
       if (wasSentWithTimeToLive(stored) && expiryInTopic(topic.name, stored) === Number.POSITIVE_INFINITY)
-        await this.#exportAsDeadLetter(stored, topic.name)
-      else await this.noteOwed(pointer, topic.name)
+        await this.#exportAsDeadLetter(stored, topic.name, consumption)
+      else if (!consumption.consumed) await this.noteOwed(pointer, topic.name)
     }
   }
 
@@ -163,11 +168,11 @@ class Exporter {
     }
   }
 
-  async #exportAsDeadLetter(stored: Uint8Array, holder: string): Promise<void> {
+  async #exportAsDeadLetter(stored: Uint8Array, holder: string, consumption: Consumption): Promise<void> {
     const owner = ownerOf(holder)
     const topic = DEAD_LETTER_PREFIX + owner
     if (await this.#isPresent(stored, topic, [holder, retryTopicName(owner, topicOf(stored) ?? '')])) return
-    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
+    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...consumption })
   }
 
   /** Reads a stored message. An unreadable one is added to the counts of `topic`. */
@@ -232,10 +237,6 @@ class Exporter {
     this.counts.set(topic, counts)
     return counts
   }
-}
-
-function expiryInTopic(topic: string, stored: Uint8Array): number {
-  return (canExpireInTopic(topic) && expiresAtOf(stored)) || Number.POSITIVE_INFINITY
 }
 
 /** A classic consumer's retry has other bytes than its original, but the same topic, id and body. Producers can reuse an id. */

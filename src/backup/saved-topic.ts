@@ -13,6 +13,8 @@ export interface SavedMessage {
   readonly liteTopic: string
   /** The message was still delayed. */
   readonly isPending: boolean
+  /** The topic or retry topic that held the message, which decides whether it expires. Default: the topic that it goes to. */
+  readonly heldIn?: string
 }
 
 type Tables = Pick<ReplayedState, 'view' | 'kv'>
@@ -43,8 +45,11 @@ export async function* savedMessages(
   topic: TopicView,
   group: GroupView | undefined,
 ): AsyncGenerator<SavedMessage> {
-  for await (const { pointer, timerId, queueId, liteTopic } of savedPointers(state, topic, group))
-    yield { queueId, liteTopic, stored: await state.read(pointer), isPending: timerId !== undefined }
+  const retry = group && state.view.retryTopic(group.id, topic.id)
+  for await (const { pointer, timerId, queueId, liteTopic, place } of savedPointers(state, topic, group)) {
+    const heldIn = place && retry?.queues.includes(place.queue) ? retry.name : topic.name
+    yield { queueId, liteTopic, stored: await state.read(pointer), isPending: timerId !== undefined, heldIn }
+  }
 }
 
 export async function* savedPointers(

@@ -43,9 +43,15 @@ async function send(sim: SimBroker, body: string, system = {}, properties = {}) 
 }
 
 /** Receives all messages, and acknowledges the first `count`. */
-async function consume(sim: SimBroker, group: string, count: number, attemptsMax = 9): Promise<void> {
+async function consume(
+  sim: SimBroker,
+  group: string,
+  count: number,
+  attemptsMax = 9,
+  from = topic,
+): Promise<void> {
   await sim.finish(sim.admin.createGroup(groupRequest(group, 'earliest', 0, attemptsMax)))
-  const receipts = (await sim.finish(sim.receive({ topic, group })))
+  const receipts = (await sim.finish(sim.receive({ topic: from, group })))
     .slice(0, count)
     .map(({ receipt }) => receipt)
   await sim.finish(sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
@@ -213,6 +219,49 @@ test.each(['', 'other'])('a dead letter that the cluster has redriven to "%s" is
     await redrive(one, 'g', to)
   }
   expect((await exportAgainst(await stopped(sim), [running])).lines).toEqual([])
+})
+
+test('a dead letter with a time to live that a monitor has read is exported as consumed', async () => {
+  const sim = await withDeadLetters('dead')
+  await consume(sim, 'monitor', 1, 9, '%DLQ%g')
+  const { lines } = await exportOf({ nowMs: sim.broker.now() + 60_000, ...(await stopped(sim)) })
+  expect(fields(lines, 'topic', 'consumed', 'consumedBy')).toEqual([['dead', '%DLQ%g', true, ['monitor']]])
+})
+
+test.each([{}, TTL])(
+  'a redriven message with properties %j is consumed once its group has acknowledged it',
+  async (properties) => {
+    const sim = await start()
+    await send(sim, 'dead', {}, properties)
+    await consume(sim, 'g', 0, 1)
+    await sim.run(15_000, 500)
+    await redrive(sim, 'g')
+    await consume(sim, 'g', 1, 1)
+    expect(fields((await exportOf(await stopped(sim))).lines, 'topic', 'consumed')).toEqual([
+      ['dead', topic, true],
+    ])
+  },
+)
+
+test('the end of a cut log has the dead letter of an earlier message with a time to live', async () => {
+  const sim = await start()
+  await send(sim, 'expires', {}, TTL)
+  await send(sim, 'stays')
+  const cut = { version: 1, keptPosition: sim.log.end, movedPosition: 0, movesCheckpoint: false }
+  await consume(sim, 'g', 0, 1)
+  await sim.run(15_000, 500)
+  const source = await stopped(sim)
+  await (await source.disk.open('cut.json', { create: true })).write([Buffer.from(JSON.stringify(cut))], 0)
+  expect(fields((await exportOf(source)).lines, 'topic')).toEqual([['expires', '%DLQ%g']])
+})
+
+test('a message is left out from the millisecond in which it expires', async () => {
+  const sim = await start()
+  const expiresAtMs = sim.broker.now() + 60_000
+  await send(sim, 'brief', {}, TTL)
+  const source = await stopped(sim)
+  expect((await exportOf({ ...source, nowMs: expiresAtMs - 1 })).topics).toMatchObject([{ missing: 1 }])
+  expect((await exportOf({ ...source, nowMs: expiresAtMs })).topics).toMatchObject([{ expired: 1 }])
 })
 
 test('a classic retry outlives its time to live only if it was redriven', async () => {

@@ -23,7 +23,7 @@ export { endsReply, fitsReply } from '../consume/reply-size.ts'
 export { skipMessage } from '../consume/skip-message.ts'
 export { expiresAtOf, TIME_TO_LIVE_PROPERTY, wasSentWithTimeToLive } from '../consume/time-to-live.ts'
 export type { Readiness, Watchers } from '../consume/watchers.ts'
-export { canExpireInTopic } from '../delivery/verdict.ts'
+export { expiryInTopic } from '../delivery/verdict.ts'
 export type {
   LeaderOperations,
   ReceivedMessage,

@@ -42,11 +42,16 @@ export function expiryIn(view: MachineView, queue: QueueNumber, stored: Uint8Arr
   return expiresAtMs > 0 && canExpireIn(view, queue) ? expiresAtMs : NEVER
 }
 
+/** As `expiryIn`, for a topic that is known by name. */
+export function expiryInTopic(name: string, stored: Uint8Array): number {
+  return (canExpireInTopic(name) && expiresAtOf(stored)) || NEVER
+}
+
 export function canExpireIn(view: MachineView, queue: QueueNumber): boolean {
   return canExpireInTopic(view.topicById(view.queue(queue)?.topicId ?? 0)?.name ?? '')
 }
 
 /** Dead letters and redriven messages (`%RETRY%group+topic`) do not expire. Classic retries (`%RETRY%group`) do. */
-export function canExpireInTopic(name: string): boolean {
+function canExpireInTopic(name: string): boolean {
   return !isDeadLetterTopic(name) && !(isRetryTopic(name) && name.includes('+'))
 }

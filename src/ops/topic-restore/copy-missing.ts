@@ -4,14 +4,12 @@ import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_PRIORITY } from '../../broker/api/catalog.ts'
-import { canExpireInTopic, expiresAtOf } from '../../broker/api/delivery.ts'
+import { expiryInTopic } from '../../broker/api/delivery.ts'
 import { fingerprintOf, headerOf, type ScanPosition, type TopicRestore } from '../../broker/api/queries.ts'
 import type { SavedMessage } from '../../backup/saved-topic.ts'
 
 export interface Copying {
   readonly name: string
-  /** The topic's name in the backup. Default: `name`. */
-  readonly savedName?: string
   readonly leader: Pick<TopicRestore, 'scan' | 'append'>
   /** The running topic. Only a dry run can lack it. */
   readonly target: TargetQueues | undefined
@@ -65,7 +63,6 @@ export async function copyMissingAmong<Message extends SavedMessage>(
   copying: ClusterCopying<Message>,
 ): Promise<CopyCounts> {
   const { name, shards, route, scratch, savedAtMs, dryRun, onProgress } = copying
-  const canExpire = canExpireInTopic(copying.savedName ?? name)
   const session = randomUUID()
   let heldCount = 0
   for (const { leader, target } of shards)
@@ -86,11 +83,11 @@ export async function copyMissingAmong<Message extends SavedMessage>(
     bytes = 0
   }
   for await (const message of saved) {
-    const { stored, liteTopic, isPending } = message
+    const { stored, liteTopic, isPending, heldIn = name } = message
     onProgress(`${counts.restored} restored, ${counts.present} present`)
     if (counts.present < heldCount && (await addCount(scratch, session + fingerprintOf(stored), -1)))
       counts.present++
-    else if (canExpire && (expiresAtOf(stored) || Number.POSITIVE_INFINITY) <= savedAtMs) counts.expired++
+    else if (expiryInTopic(heldIn, stored) <= savedAtMs) counts.expired++
     else {
       counts.restored++
       if (isPending) counts.delayed++

@@ -110,7 +110,6 @@ async function restoreGroup(
   )
   const copying = (onStored: () => void): Copying => ({
     name,
-    savedName: topic.name,
     leader: leaderOf(storage, brokerGroups, onStored),
     target: queues,
     scratch: state.kv,

@@ -36,8 +36,8 @@ async function start(type = TOPIC_TYPES.MIXED, options = {}) {
   return sim
 }
 
-async function send(sim, body, system = {}) {
-  const stored = storedFor({ messageId: body, ...system }, {}, body, sim.broker.storeTime())
+async function send(sim, body, system = {}, properties = {}) {
+  const stored = storedFor({ messageId: body, ...system }, properties, body, sim.broker.storeTime())
   const messageTypes = new Set([headerOf(stored).messageType])
   const liteTopics = new Set(system.liteTopic ? [system.liteTopic] : [])
   const request = {
@@ -82,7 +82,8 @@ async function backUpAndPurge(before, group?: string) {
     sim,
     saved,
     leader,
-    restore: (messages = saved) => sim.finish(copyMissing(each(messages), copying)),
+    restore: (messages = saved, savedAtMs = 0) =>
+      sim.finish(copyMissing(each(messages), { ...copying, savedAtMs })),
   }
 }
 
@@ -256,9 +257,9 @@ test.for([0, 50])('the next leader completes a restore whose leader crashed afte
 test.each([
   { names: { name }, restored: 0 },
   { names: { name: '%DLQ%g' }, restored: 1 },
-  { names: { name, savedName: '%DLQ%g' }, restored: 1 },
-  { names: { name, savedName: '%RETRY%g+orders' }, restored: 1 },
-  { names: { name, savedName: '%RETRY%g' }, restored: 0 },
+  { names: { name, heldIn: '%DLQ%g' }, restored: 1 },
+  { names: { name, heldIn: '%RETRY%g+orders' }, restored: 1 },
+  { names: { name, heldIn: '%RETRY%g' }, restored: 0 },
 ])('$restored message is restored after its time to live with $names', async ({ names, restored }) => {
   const sim = await start()
   const stored = storedFor({}, { MESSAGE_TTL_MS: '5000' }, 'm', 1_000)
@@ -266,14 +267,14 @@ test.each([
   await sim.finish(sim.broker.classic.sendRetry({ ...dead, requestKey: requestKey() }))
   const [leader, target] = [new TopicRestore(sim.broker), { count: 1, writableCount: 1 }]
   const copying = {
-    ...names,
+    name: names.name,
     leader,
     target,
     scratch: new SimKv(),
     savedAtMs: 9_000,
     onProgress: () => undefined,
   }
-  const counts = await sim.finish(copyMissing(each([{ ...BATCH, stored }]), copying))
+  const counts = await sim.finish(copyMissing(each([{ ...BATCH, stored, heldIn: names.heldIn }]), copying))
   expect(counts).toMatchObject({ restored, expired: 1 - restored })
 })
 
@@ -326,4 +327,20 @@ test('a batch waits while the memory of a member is exhausted, but not for ever'
   await sim.run(2_000)
   refusal = null
   expect(await sim.finish(waiting)).toMatchObject({ restored: 1 })
+})
+
+test('of the unfinished messages of a group, only a redriven one outlives its time to live', async () => {
+  const before = await start()
+  const [group, properties] = ['once', { MESSAGE_TTL_MS: '60000' }]
+  await before.finish(before.admin.createGroup(groupRequest(group, 'earliest', 0, 1)))
+  await send(before, 'redriven', {}, properties)
+  await before.finish(before.receive({ topic: name, group }))
+  await before.run(15_000, 500)
+  await before.finish(
+    before.broker.deadLetters.redrive({ group, to: '', until: [{ queueId: 0, offset: 1 }] }),
+  )
+  await send(before, 'waiting', {}, properties)
+  const { sim, saved, restore } = await backUpAndPurge(before, group)
+  expect(await restore(saved, sim.broker.now() + 60_000)).toMatchObject({ restored: 1, expired: 1 })
+  expect((await receive(sim)).map(bodyText)).toEqual(['redriven'])
 })
