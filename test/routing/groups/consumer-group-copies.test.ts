@@ -104,6 +104,17 @@ test.each([
   },
 )
 
+test.each([false, true])(
+  'a copy tells another broker group whether it reads the topic: %s',
+  async (readsTopic) => {
+    const { a, b } = await linked()
+    await a.finish(a.admin.createGroup(groupRequest('g', 'latest', 0, 3)))
+    if (readsTopic) await a.finish(a.broker.operations.contact('g', ['t'], 'client'))
+    const { copies } = await b.finish(b.host.groupPeers().copiesOf('g', 't'))
+    expect(copies).toMatchObject([{ readsTopic, clientStarts: { hasOwn: false, hasDefault: false } }])
+  },
+)
+
 function send(sim: SimBroker, body: string): Promise<unknown> {
   return sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.storeTime())))
 }
