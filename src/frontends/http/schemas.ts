@@ -14,11 +14,11 @@ import {
 const SECONDS_EXPECTED = 'expected seconds, or a duration such as 90s or 5m'
 const TIME_EXPECTED =
   'expected a time with its zone, such as 2026-11-01T12:00:00Z, or epoch seconds or milliseconds'
-const seconds = (msMin: number, msMax: number): z.ZodNumber =>
-  z
-    .number(SECONDS_EXPECTED)
-    .min(msMin / 1000)
-    .max(msMax / 1000)
+const seconds = (msMin: number, msMax: number): z.ZodNumber => {
+  const [min, max] = [msMin / 1000, msMax / 1000]
+  const range = `must be from ${min} to ${max} seconds`
+  return z.number(SECONDS_EXPECTED).min(min, range).max(max, range)
+}
 const TEXT = z.string().min(1)
 const KEYS = z.array(TEXT).optional().describe('The keys by which a query finds the message.')
 

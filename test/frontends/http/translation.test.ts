@@ -372,7 +372,11 @@ describe('a receive', () => {
   test('with two filters, a body or a time out of range is refused', async () => {
     await expectRefused(call('groups/g/receive?tag=a&sql=b'), 'not both')
     await expectRefused(call('groups/g/receive', { max: 2 }), 'has no body')
-    await expectRefused(call('groups/g/receive?invisible=9'), 'query.invisible')
+    await expectRefused(
+      call('groups/g/receive?invisible=9'),
+      'query.invisible: must be from 10 to 43200 seconds',
+    )
+    await expectRefused(call('groups/g/receive?invisible=99h'), 'query.invisible: must be from 10 to')
     await expectRefused(call('groups/g/receive?wait=301'), 'query.wait')
   })
 
