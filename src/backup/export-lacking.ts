@@ -106,12 +106,12 @@ class Exporter {
       const precedesCut = pointer.position < this.#state.startPosition
       const stored = await (precedesCut ? this.#state.read(pointer) : this.#read(pointer, topic.name))
       if (stored === undefined) continue
-      const consumption = consumptionOf(this.#state, readers, place, stored)
       // A dead letter that every reader has acknowledged can still be redriven.
-      if (consumption.consumed && !isDeadLetterTopic(topic.name)) continue
+      if (!isDeadLetterTopic(topic.name) && consumptionOf(this.#state, readers, place, stored).consumed)
+        continue
       if (wasSentWithTimeToLive(stored) && expiryInTopic(topic.name, stored) === Number.POSITIVE_INFINITY)
-        await this.#exportAsDeadLetter(stored, topic.name, consumption)
-      else if (!consumption.consumed) await this.noteOwed(pointer, topic.name)
+        await this.#exportAsDeadLetter(stored, topic.name)
+      else await this.noteOwed(pointer, topic.name)
     }
   }
 
@@ -168,11 +168,11 @@ class Exporter {
     }
   }
 
-  async #exportAsDeadLetter(stored: Uint8Array, holder: string, consumption: Consumption): Promise<void> {
+  async #exportAsDeadLetter(stored: Uint8Array, holder: string): Promise<void> {
     const owner = ownerOf(holder)
     const topic = DEAD_LETTER_PREFIX + owner
     if (await this.#isPresent(stored, topic, [holder, retryTopicName(owner, topicOf(stored) ?? '')])) return
-    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...consumption })
+    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
   }
 
   /** Reads a stored message. An unreadable one is added to the counts of `topic`. */

@@ -221,11 +221,28 @@ test.each(['', 'other'])('a dead letter that the cluster has redriven to "%s" is
   expect((await exportAgainst(await stopped(sim), [running])).lines).toEqual([])
 })
 
-test('a dead letter with a time to live that a monitor has read is exported as consumed', async () => {
-  const sim = await withDeadLetters('dead')
+test.each([
+  [topic, {}],
+  ['%DLQ%g', TTL],
+])('a dead letter that a monitor has read is an unconsumed message of %s', async (name, properties) => {
+  const sim = await start()
+  await send(sim, 'dead', {}, properties)
+  await consume(sim, 'g', 0, 1)
+  await sim.run(15_000, 500)
   await consume(sim, 'monitor', 1, 9, '%DLQ%g')
   const { lines } = await exportOf({ nowMs: sim.broker.now() + 60_000, ...(await stopped(sim)) })
-  expect(fields(lines, 'topic', 'consumed', 'consumedBy')).toEqual([['dead', '%DLQ%g', true, ['monitor']]])
+  expect(fields(lines, 'topic', 'consumed', 'deadLetterOf')).toEqual([['dead', name, false, ['g']]])
+})
+
+test('a damaged dead letter is counted', async () => {
+  const sim = await start({ segmentBytes: 1 << 17 })
+  await send(sim, 'dead'.padEnd(16_000))
+  await consume(sim, 'g', 0, 1)
+  for (let n = 0; n < 10; n++) await send(sim, `${n}`.padEnd(16_000))
+  await sim.run(25_000, 500)
+  const source = await stopped(sim)
+  source.disk.edit(segmentPath(0), (bytes) => bytes.with(8_000, 0))
+  expect((await exportOf(source)).topics[0]).toMatchObject({ topic: '%DLQ%g', unreadable: 1 })
 })
 
 test.each([{}, TTL])(
