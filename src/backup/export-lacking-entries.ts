@@ -22,6 +22,9 @@ export interface EntryMatches {
   take(body: Uint8Array): Promise<boolean>
   /** The oldest entry, if the ledger has deleted entries after the common one. */
   readonly afterGap: Uint8Array | undefined
+  /** The number of entries that were read, and the size of their bodies. */
+  readonly count: number
+  readonly bytes: number
 }
 
 export interface LackingEntries {

@@ -76,31 +76,33 @@ async function requireLedger({
   )
 }
 
-/** For each saved entry, whether it must be appended. Throws ILLEGAL_OPERATION if a wrong guess could delete entries. */
+/** For each saved entry, whether it must be appended. Throws ILLEGAL_OPERATION if that would displace newer entries. */
 async function findMissing(
   saved: () => AsyncIterable<ExportedEntry>,
   running: ClusterLedger,
   { ledger, common }: Appending,
 ): Promise<boolean[]> {
-  const { retention } = running
-  const matches = await running.entriesAfter(common)
-  // Only a ledger that has dropped entries since the common one can have dropped resent lines.
-  const oldest = retention?.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? matches.afterGap : undefined
-  const displaced = oldest && retention ? await countDisplaced(saved(), oldest, retention) : 0
+  const limits =
+    running.retention?.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? running.retention : undefined
+  const held = await running.entriesAfter(common)
+  const displaced = limits && held.afterGap ? await countDisplaced(saved(), held.afterGap, limits) : 0
   const isMissing: boolean[] = []
-  let lacksEarlier = false
-  for await (const { index, body } of saved()) {
-    const isPresent = isMissing.length < displaced || (await matches.take(body))
-    // Bodies can repeat, so a ledger that holds this line may or may not have had the earlier ones.
-    if (oldest !== undefined && lacksEarlier && (isPresent || Buffer.compare(body, oldest) === 0))
-      throw new BrokerError(
-        'ILLEGAL_OPERATION',
-        `ledger "${ledger}" may have had the file's first entries and dropped them, and they could displace newer ones. If an earlier resend of this file completed, delete that ledger's lines. Otherwise resend those with an "index" below ${index} apart from the rest, or give all of them a new "ledger" and add --create`,
-      )
+  let { count, bytes } = held
+  for await (const { body } of saved()) {
+    const isPresent = isMissing.length < displaced || (await held.take(body))
     isMissing.push(!isPresent)
-    lacksEarlier ||= !isPresent
+    if (isPresent) continue
+    count++
+    bytes += body.length
   }
-  return isMissing
+  const firstMissing = isMissing.indexOf(true)
+  // A ledger that holds only earlier lines of the file has no newer entry.
+  if (limits === undefined || firstMissing < 0 || firstMissing === displaced + held.count) return isMissing
+  if (count <= limits.entriesMax && bytes <= limits.bytesMax) return isMissing
+  throw new BrokerError(
+    'ILLEGAL_OPERATION',
+    `ledger "${ledger}" would drop newer entries to make room for those of the file: delete its lines, or give them a new "ledger" and add --create`,
+  )
 }
 
 /** The number of lines before the one with the ledger's `oldest` body, if the rest alone fills the ledger. Otherwise 0. */

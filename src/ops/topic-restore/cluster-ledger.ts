@@ -53,15 +53,20 @@ export class ClusterLedger implements RunningLedger {
     const prefix = randomUUID()
     const count = (body: Uint8Array, change: number): Promise<boolean> =>
       addCount(this.#scratch, prefix + hash('sha256', body, 'base64'), change)
+    const total = { count: 0, bytes: 0 }
     let oldest: LedgerEntry | undefined
     for (let next = isShared ? common.index + 1 : this.firstIndex; next <= this.lastIndex; ) {
       const entries = await this.#page(next, this.lastIndex)
       oldest ??= entries[0]
-      for (const { body } of entries) await count(body, 1)
+      for (const { body } of entries) {
+        await count(body, 1)
+        total.count++
+        total.bytes += body.length
+      }
       next = (entries.at(-1)?.index ?? this.lastIndex) + 1
     }
     const afterGap = oldest !== undefined && oldest.index > common.index + 1 ? oldest.body : undefined
-    return { take: (body) => count(body, -1), afterGap }
+    return { take: (body) => count(body, -1), afterGap, ...total }
   }
 
   /** Continues at the oldest entry if retention has deleted `fromIndex`. */

@@ -27,7 +27,9 @@ export async function resuming<T>(
         })
       const pauseMs = PAUSES_MS[failures++]
       if (pauseMs === undefined || !TRANSIENT.includes(cause.code)) {
-        operator.note('The command is incomplete. A repeat continues it without duplicates.')
+        operator.note(
+          'The command is incomplete. Once the error is resolved, a repeat continues it without duplicates.',
+        )
         throw cause
       }
       operator.note(`warning: ${cause.message}; continuing, and counting what was restored so far as present`)

@@ -315,18 +315,20 @@ test.each([
   expect(await active.texts()).toEqual([...kept.split(' '), 'lost'])
 })
 
-test('a ledger that drops its oldest entries gets a line that it may have had only without the later lines', async () => {
+test('lines that would displace newer entries can go to a new ledger', async () => {
   const { old, active, fork } = await forked({ entriesMax: 2, whenFull: 1 })
   await old.append(['lost', 'tick'])
   await active.append(['meanwhile', 'tick', 'other'])
   const lines = await old.exportAfter(fork)
-  await expect(active.resend(lines)).rejects.toThrow('"index" below 4')
-  expect(await active.resend(lines.slice(0, 1))).toEqual({ appended: 1, present: 0 })
-  expect(await active.texts()).toEqual(['other', 'lost'])
+  await expect(active.resend(lines)).rejects.toThrow('a new "ledger"')
+  await active.resend(lines, { ledger: 'rescued', creation: {} })
+  expect(await active.texts('rescued')).toEqual(['lost', 'tick'])
+  expect(await active.texts()).toEqual(['tick', 'other'])
 })
 
 test.each([
   ['a b c d e f', 5],
+  ['a b c d e f g h i', 4],
   ['tick b c d tick f', 6],
   ['tick b c tick e f', 6],
   ['tick b tick tick e', 4],
@@ -343,6 +345,9 @@ test.each([
   ['tick b c d tick f', 'tick f live'],
   ['tick b tick', 'tick live live'],
   ['a b c d', 'live c d'],
+  ['x y x', 'y x live'],
+  ['a', 'x y z'],
+  ['a b c d', 'a c d'],
 ])('the lines "%s" displace nothing of a full ledger with "%s"', async (saved, kept) => {
   const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
   await old.append(saved.split(' '))
@@ -354,8 +359,8 @@ test.each([
 })
 
 test.each([
-  ['a b', 'w x y z', 'z a b'],
-  ['a b', 'w x y a', 'y a b'],
+  ['a b', 'x', 'x a b'],
+  ['a b c d', 'a', 'b c d'],
   ['a b', 'x b', 'x b a'],
 ])('the lines "%s" are appended to a ledger of three that got "%s"', async (saved, meanwhile, result) => {
   const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
@@ -394,7 +399,19 @@ test('a file that exceeds the bytes of a ledger that drops its oldest entries is
   const { old, active, fork } = await forked({ bytesMax: 4_096, whenFull: 1 })
   for (let n = 0; n < 60; n++) await old.append([`${n}`.padEnd(100)])
   const lines = await old.exportAfter(fork)
-  for (let end = 10; end <= 60; end += 10) await active.resend(lines.slice(end - 10, end))
+  for (let end = 10; end <= 60; end += 10) await active.resend(lines.slice(0, end))
   expect((await active.texts()).length).toBeLessThan(60)
   expect(await active.resend(lines)).toEqual({ appended: 0, present: 60 })
+})
+
+test.each([
+  [2_000, 'resolves'],
+  [2_001, 'rejects'],
+])('the resend of 2,096 bytes to a ledger of 4,096 with %i newer bytes %s', async (bytes, outcome) => {
+  const { old, active, fork } = await forked({ bytesMax: 4_096, whenFull: 1 })
+  await old.append(['x'.repeat(2_096)])
+  await active.append(['y'.repeat(bytes)])
+  const expected = outcome === 'resolves' ? { appended: 1 } : { code: 'ILLEGAL_OPERATION' }
+  expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
+  expect(await active.texts()).toContain('y'.repeat(bytes))
 })
