@@ -34,10 +34,7 @@ export const IDEMPOTENCY_KEY = z
 const ATTRIBUTES = {
   tag: TEXT.optional().describe('The tag that consumers filter by.'),
   messageGroup: TEXT.optional().describe('For a FIFO topic: messages of one group are delivered in order.'),
-  delay: z
-    .number(SECONDS_EXPECTED)
-    .min(0)
-    .max(2 ** 32)
+  delay: seconds(0, 1000 * 2 ** 32)
     .optional()
     .describe('For a DELAY topic: seconds until delivery.'),
   deliverAt: z.iso
