@@ -415,3 +415,17 @@ test.each([
   expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
   expect(await active.texts()).toContain('y'.repeat(bytes))
 })
+
+test.each([
+  [4_096, { appended: 0, present: 2 }],
+  [4_095, { code: 'ILLEGAL_OPERATION' }],
+])(
+  'a line before %i held bytes of 4,096 counts as displaced only if they fill the ledger',
+  async (bytes, expected) => {
+    const { old, active, fork } = await forked({ bytesMax: 4_096, whenFull: 1 })
+    await old.append(['lost', 'x'.repeat(bytes)])
+    await active.append(['meanwhile', 'x'.repeat(bytes)])
+    await active.call('Trim', { ledger, firstIndex: 4 })
+    expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
+  },
+)
