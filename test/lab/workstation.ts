@@ -59,7 +59,9 @@ export class Workstation {
 
   /** The running servers' processes, and when each installed file last changed. A unit that keeps failing has no lasting process. */
   footprint(hosts: readonly string[]): Promise<string[]> {
-    const script = `systemctl list-units --state running --plain --no-legend 'dledger-broker*' dledger-namesrv.service |
+    // A host that has just booted answers ssh before systemd has started its servers.
+    const script = `timeout 60 sh -c "while systemctl list-jobs --no-legend dledger-namesrv.service | grep -q namesrv; do sleep 0.2; done"
+systemctl list-units --state running --plain --no-legend 'dledger-broker*' dledger-namesrv.service |
   cut -d' ' -f1 | xargs -r systemctl show --property MainPID | sort
 find /etc/dledger /etc/systemd/system /usr/local/bin -printf '%p %C@\\n' 2>&1 || true`
     return Promise.all(hosts.map((host) => this.#lab.asRoot(host, script)))
