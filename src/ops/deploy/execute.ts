@@ -174,9 +174,10 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
         )
   const before = await awaitSpare()
   const led = before.filter((group) => group.leaderId === idIn(group))
+  const ports = { clock: execution.clock, transfer: execution.cluster.transfer.bind(execution.cluster) }
   for (const group of led) {
     const [successor] = servingWithout(group.members, group.leaderId)
-    if (successor !== undefined) await transfer(group, successor.id, execution.cluster)
+    if (successor !== undefined) await transfer(group, successor.id, ports)
   }
   if (led.length > 0) await awaitSpare()
   await execution.run(step)

@@ -8,6 +8,9 @@ import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 const FIRST_WAIT_MS_MAX = 10_000
 /** A transfer times out when the successor is briefly slow. */
 const TRANSFER_ATTEMPTS = 3
+/** A leader can start a transfer of its own when a member returns. Only the text identifies its refusal of a second one. */
+const TRANSFER_COLLISION = 'leadership is already being handed over'
+const COLLISION_PAUSE_MS = 3_000
 
 /** The restart of one member. */
 export interface Step {
@@ -149,18 +152,20 @@ async function awaitHealth(
   throw new BrokerError('TIMEOUT', `${failure}: ${last.obstacle}`)
 }
 
-/** Moves the leadership, and repeats a transfer that times out. */
+/** Moves the leadership, and repeats a transfer that times out or collides with another. */
 export async function transfer(
   group: GroupVerdict,
   to: number,
-  ports: Pick<RestartPorts, 'transfer'>,
+  ports: Pick<RestartPorts, 'transfer' | 'clock'>,
 ): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await ports.transfer(group, to)
     } catch (error) {
-      if (!(error instanceof BrokerError) || error.code !== 'TIMEOUT' || attempt === TRANSFER_ATTEMPTS)
-        throw error
+      if (!(error instanceof BrokerError) || attempt === TRANSFER_ATTEMPTS) throw error
+      if (error.code === 'TIMEOUT') continue
+      if (!error.message.includes(TRANSFER_COLLISION)) throw error
+      await new Promise<void>((resolve) => ports.clock.timer(COLLISION_PAUSE_MS, resolve))
     }
   }
 }
