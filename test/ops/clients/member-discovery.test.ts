@@ -1,6 +1,6 @@
 /** Which members a command contacts, and in which order. */
 import { once } from 'node:events'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { membersOf, type Probe, responsiveFirst } from '../../../src/ops/clients/member-discovery.ts'
 import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
 
@@ -17,7 +17,11 @@ test('a member that serves goes before one that drops packets or has no leader',
 })
 
 test('the order is kept when no member answers', async () => {
-  expect(await responsiveFirst(['dropped', 'refused'], 5, probe)).toEqual(['dropped', 'refused'])
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const ordered = responsiveFirst(['dropped', 'refused'], 5, probe)
+  await vi.advanceTimersByTimeAsync(5)
+  expect(await ordered).toEqual(['dropped', 'refused'])
 })
 
 function listed(group: string, host: string, silentMs: number): BrokerGroup {
