@@ -8,9 +8,8 @@ import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
 const FIRST_WAIT_MS_MAX = 10_000
 /** A transfer times out when the successor is briefly slow. */
 const TRANSFER_ATTEMPTS = 3
-/** A leader can start a transfer of its own when a member returns. Only the text identifies its refusal of a second one. */
-const TRANSFER_COLLISION = 'leadership is already being handed over'
-const COLLISION_PAUSE_MS = 3_000
+/** A leader refuses a transfer during one of its own, which it can start when a member returns. */
+const REFUSAL_PAUSE_MS = 3_000
 
 /** The restart of one member. */
 export interface Step {
@@ -152,7 +151,7 @@ async function awaitHealth(
   throw new BrokerError('TIMEOUT', `${failure}: ${last.obstacle}`)
 }
 
-/** Moves the leadership, and repeats a transfer that times out or collides with another. */
+/** Moves the leadership, and repeats a transfer that times out or is refused. */
 export async function transfer(
   group: GroupVerdict,
   to: number,
@@ -164,8 +163,8 @@ export async function transfer(
     } catch (error) {
       if (!(error instanceof BrokerError) || attempt === TRANSFER_ATTEMPTS) throw error
       if (error.code === 'TIMEOUT') continue
-      if (!error.message.includes(TRANSFER_COLLISION)) throw error
-      await new Promise<void>((resolve) => ports.clock.timer(COLLISION_PAUSE_MS, resolve))
+      if (error.code !== 'ILLEGAL_OPERATION') throw error
+      await new Promise<void>((resolve) => ports.clock.timer(REFUSAL_PAUSE_MS, resolve))
     }
   }
 }

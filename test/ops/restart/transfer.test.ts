@@ -26,9 +26,9 @@ test('a transfer waits for one that the leader has started itself', async () => 
   expect(await refusedFor(200, await collision())).toEqual({ outcome: 'moved', attempts: 2 })
 })
 
-test('a transfer gives up after three collisions or timeouts, and at once after another refusal', async () => {
+test('a transfer gives up after three collisions or timeouts, and at once after another error', async () => {
   for (const error of [await collision(), new BrokerError('TIMEOUT', 'slow')])
     expect(await refusedFor(Infinity, error)).toEqual({ outcome: String(error), attempts: 3 })
-  const other = new BrokerError('ILLEGAL_OPERATION', 'member 2 is no voter')
+  const other = new BrokerError('FORBIDDEN', 'not a super user')
   expect(await refusedFor(200, other)).toEqual({ outcome: String(other), attempts: 1 })
 })
