@@ -50,6 +50,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
   14: ['129.1', '130.1'],
   15: ['1.3', '2.2', '20.4', '28.4', '29.4', '30.4', '53.2', '104.4', '129.2', '131.1', '137.1', '140.1'],
   16: ['7.2', '8.2', '15.2', '16.2', '45.2', '144.1', '145.1', '128.2', '143.1'],
+  17: [],
 }
 
 /** The meta row with another level, and the checksum that belongs to it. */
