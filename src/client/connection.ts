@@ -47,6 +47,8 @@ export interface RunOptions {
   readonly timeoutMs?: number | undefined
   /** The operation may run at two members at once, and cancelling one attempt does not undo the other. */
   readonly allowsBackup?: boolean
+  /** BUSY ends the operation, because the caller repeats it on its own schedule. */
+  readonly failsWhenBusy?: boolean
   /** Replaces the id of the client. */
   readonly clientId?: string
 }
@@ -138,10 +140,10 @@ export class Connection {
           error.code === 'TLS_FAILED'
             ? book.addresses.every((one) => failedHandshakes.has(one))
             : !isTransient(error)
-        if (isFinal) {
+        if (!isFinal) this.avoid(address)
+        if (isFinal || (error.code === 'BUSY' && options.failsWhenBusy === true)) {
           throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
         }
-        this.avoid(address)
         let nextMono = clock.mono()
         if (attempts % book.addresses.length === 0) {
           book.refresh()

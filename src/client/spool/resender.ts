@@ -1,106 +1,123 @@
 /**
- * Empties the spool. The sends of one topic are stored in the order in which they were spooled. Consecutive sends are
- * merged into batches, so that the spool drains faster than a producer can fill it. A topic whose sends are refused with
- * UNAUTHENTICATED is suspended for a pause: the user may lack a permission on that topic alone, and may yet get it.
+ * Empties the spool. Each topic has its own loop, so a topic that the broker cannot take delays no other. The sends of
+ * a topic are stored in the order in which they were spooled. Consecutive sends are merged into batches, so that the
+ * spool drains faster than a producer can fill it.
  */
 import { join } from 'node:path'
-import { appendTo } from '../../base/collections.ts'
 import { BATCH_MESSAGES_MAX } from '../../base/limits.ts'
+import { Semaphore } from '../../store/semaphore.ts'
 import type { Connection } from '../connection.ts'
 import { DledgerError, type ErrorCode } from '../dledger-error.ts'
 import { isTransient, publicError } from '../error-mapping.ts'
-import { type Send, transmit } from '../send.ts'
-import { nameOf, type SpoolFile, type SpoolStore } from './spool-store.ts'
+import type { Send } from '../send.ts'
+import { nameOf, type SpoolFile, type SpoolStore, topicKeyOf } from './spool-store.ts'
 
-const ROUND_FILES_MAX = 64
-const ROUND_BYTES_MAX = 4 * 1024 * 1024
+/** The number of batches in flight. Retries after a failure have as many places of their own. */
+export const RESENDS_MAX = 8
+const BATCH_FILES_MAX = 64
+const BATCH_BYTES_TARGET = 1024 * 1024
 const RETRY_PAUSE_MS = 1_000
-/** These are faults of the client's settings or state. They say nothing about a message, so it stays pending. */
-const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'TLS_FAILED']
+/** These are faults of the client's settings, rights or state. They say nothing about a message, so it stays pending. */
+const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'TLS_FAILED', 'UNAUTHENTICATED']
+
+export interface ResenderOptions {
+  readonly store: SpoolStore
+  readonly directory: string
+  readonly transmit: (send: Send) => Promise<unknown>
+  /** Called whenever sends may have left the backlog. */
+  readonly onProgress: () => void
+}
 
 interface Spooled {
   readonly file: SpoolFile
   readonly send: Send
 }
 
-/** Consecutive sends of one client id and namespace to one topic. */
-type Batch = [Spooled, ...Spooled[]]
-
 export class Resender {
   readonly #connection: Connection
-  readonly #store: SpoolStore
-  readonly #directory: string
-  readonly #signal: AbortSignal
-  /** The topic of each file that has been read, so that the files of a suspended topic are not read again. */
-  readonly #topicKeys = new WeakMap<SpoolFile, string>()
-  readonly #suspendedKeys = new Set<string>()
-  /** All suspensions end one pause after the latest, so that many refused topics leave time for the topics behind them. */
-  #resumeMono = 0
+  readonly #options: ResenderOptions
+  /** The running loops, by topic key. */
+  readonly #loops = new Map<string, Promise<void>>()
+  readonly #batches = new Semaphore(RESENDS_MAX)
+  readonly #retries = new Semaphore(RESENDS_MAX)
 
-  /** `signal` aborts when the client closes. */
-  constructor(connection: Connection, store: SpoolStore, directory: string, signal: AbortSignal) {
+  constructor(connection: Connection, options: ResenderOptions) {
     this.#connection = connection
-    this.#store = store
-    this.#directory = directory
-    this.#signal = signal
+    this.#options = options
   }
 
-  /** Resends or rejects the oldest pending sends. Waits out failures, and returns early only when the client closes. */
-  async round(): Promise<void> {
-    // Rule: suspensions end only here, so a round never takes a send whose predecessor it has skipped.
-    if (this.#connection.options.clock.mono() >= this.#resumeMono) this.#suspendedKeys.clear()
-    const files = this.#store.oldest(ROUND_FILES_MAX, ROUND_BYTES_MAX, (file) => this.#isSuspended(file))
-    if (files.length === 0) return this.#connection.pause(RETRY_PAUSE_MS, this.#signal)
-    const sends = await Promise.all(files.map((file) => this.#persist(() => this.#store.read(file))))
-    if (this.#signal.aborted) return
+  /** Resends the topic's pending sends in the background, until none is left or the client closes. */
+  start(topicKey: string): void {
+    if (!this.#loops.has(topicKey) && this.#hasWork(topicKey))
+      this.#loops.set(topicKey, this.#drain(topicKey))
+  }
+
+  /** After the connection was closed, resolves when all loops have ended. */
+  async stopped(): Promise<void> {
+    await Promise.all(this.#loops.values())
+  }
+
+  #hasWork(topicKey: string): boolean {
+    return !this.#connection.closed.aborted && this.#options.store.oldest(topicKey, 1, 0).length > 0
+  }
+
+  async #drain(topicKey: string): Promise<void> {
+    let failure: DledgerError | undefined
+    while (this.#hasWork(topicKey)) {
+      // A retry has one send, because that costs little and may fit a quota that a batch exceeds.
+      failure = await (failure === undefined
+        ? this.#batches.run(() => this.#resendOldest(topicKey, BATCH_FILES_MAX))
+        : this.#retries.run(() => this.#resendOldest(topicKey, 1)))
+      this.#options.onProgress()
+      if (failure !== undefined) await this.#pauseAfter(failure)
+    }
+    this.#loops.delete(topicKey)
+  }
+
+  /** Returns the failure, if any, because of which a send is still pending. */
+  async #resendOldest(topicKey: string, filesMax: number): Promise<DledgerError | undefined> {
+    const { store } = this.#options
+    const { closed } = this.#connection
+    const files = closed.aborted ? [] : store.oldest(topicKey, filesMax, BATCH_BYTES_TARGET)
+    const sends = await Promise.all(files.map((file) => this.#persist(() => store.read(file))))
+    if (closed.aborted) return undefined
     const intact: Spooled[] = []
     for (const [i, file] of files.entries()) {
       const send = sends[i]
-      if (send === undefined) {
-        const reason = new DledgerError('SPOOL_DAMAGED', 'its file is corrupt', { outcome: 'unknown' })
-        await this.#reject(file, reason)
-        continue
-      }
-      this.#topicKeys.set(file, topicKeyOf(send))
-      intact.push({ file, send })
+      if (send !== undefined) intact.push({ file, send })
+      else
+        await this.#reject(
+          file,
+          new DledgerError('SPOOL_DAMAGED', 'its file is corrupt', { outcome: 'unknown' }),
+        )
     }
-    await Promise.all(batchesOf(intact).map((batch) => this.#resend(batch)))
+    return this.#resend(firstBatchOf(intact))
   }
 
-  #isSuspended(file: SpoolFile): boolean {
-    const key = this.#topicKeys.get(file)
-    return key !== undefined && this.#suspendedKeys.has(key)
-  }
-
-  async #resend(batch: Batch): Promise<void> {
-    if (this.#isSuspended(batch[0].file)) return
-    const send = { ...batch[0].send, messages: batch.flatMap((spooled) => spooled.send.messages) }
-    const result = await this.#persist(() =>
-      transmit(this.#connection, send, {}).catch((thrown: unknown) => {
-        const error = publicError(thrown)
-        if (isRefusal(error)) return error
-        throw error
-      }),
-    )
-    if (result === undefined) return
-    if (!(result instanceof DledgerError)) {
-      await this.#persist(() => this.#store.remove(batch.map(({ file }) => file)))
-    } else if (result.code === 'UNAUTHENTICATED') {
-      this.#suspendedKeys.add(topicKeyOf(send))
-      this.#resumeMono = this.#connection.options.clock.mono() + RETRY_PAUSE_MS
-      this.#connection.options.report(result)
-    } else if (batch.length === 1) {
-      await this.#reject(batch[0].file, result)
-    } else {
+  async #resend(batch: readonly Spooled[]): Promise<DledgerError | undefined> {
+    const { store, transmit } = this.#options
+    const [first] = batch
+    if (first === undefined) return undefined
+    const messages = batch.flatMap(({ send }) => send.messages)
+    const error = await transmit({ ...first.send, messages }).then(() => undefined, publicError)
+    if (error === undefined) await this.#persist(() => store.remove(batch.map(({ file }) => file)))
+    else if (!isRefusal(error)) return error
+    else if (batch.length === 1) await this.#reject(first.file, error)
+    else {
       // The broker refuses a batch as a whole, so each send is judged alone.
-      for (const spooled of batch) await this.#resend([spooled])
+      for (const spooled of batch) {
+        const failure = await this.#resend([spooled])
+        if (failure !== undefined) return failure
+      }
     }
+    return undefined
   }
 
   async #reject(file: SpoolFile, reason: DledgerError): Promise<void> {
-    const rejected = await this.#persist(() => this.#store.reject(file, reason.code))
+    const { store, directory } = this.#options
+    const rejected = await this.#persist(() => store.reject(file, reason.code))
     if (rejected === undefined) return
-    const message = `a spooled send was set aside as ${join(this.#directory, nameOf(rejected))}: ${reason.message}`
+    const message = `a spooled send was set aside as ${join(directory, nameOf(rejected))}: ${reason.message}`
     // An attempt before the send was spooled, or by an earlier process, may have stored it.
     this.#connection.options.report(
       new DledgerError(reason.code, message, { outcome: 'unknown', cause: reason }),
@@ -113,32 +130,35 @@ export class Resender {
       try {
         return await step()
       } catch (error) {
-        if (this.#signal.aborted) return undefined
-        this.#connection.options.report(publicError(error))
-        await this.#connection.pause(RETRY_PAUSE_MS, this.#signal)
+        if (this.#connection.closed.aborted) return undefined
+        await this.#pauseAfter(publicError(error))
       }
     }
   }
-}
 
-function topicKeyOf({ namespace, topic }: Send): string {
-  return JSON.stringify([namespace, topic])
+  async #pauseAfter(failure: DledgerError): Promise<void> {
+    const { closed, options } = this.#connection
+    if (closed.aborted) return
+    options.report(failure)
+    await this.#connection.pause(RETRY_PAUSE_MS, closed)
+  }
 }
 
 function isRefusal(error: DledgerError): boolean {
   return !isTransient(error) && !CLIENT_FAULTS.includes(error.code)
 }
 
-/** One batch per topic, from the longest prefix that has one client id and namespace, and fits the limit of a batch. */
-function batchesOf(all: readonly Spooled[]): Batch[] {
-  const batches = new Map<string, Batch>()
+/** The longest prefix that has one client id and topic, and fits the limit of a batch. */
+function firstBatchOf(all: readonly Spooled[]): Spooled[] {
+  const batch: Spooled[] = []
   let messageCount = 0
   for (const spooled of all) {
-    const { clientId, namespace, topic, messages } = spooled.send
-    messageCount += messages.length
-    const isSameSender = clientId === all[0]?.send.clientId && namespace === all[0].send.namespace
-    if (batches.size > 0 && (!isSameSender || messageCount > BATCH_MESSAGES_MAX)) break
-    appendTo(batches, topic, spooled)
+    const { send } = spooled
+    const first = batch[0]?.send ?? send
+    messageCount += send.messages.length
+    const isAlike = send.clientId === first.clientId && topicKeyOf(send) === topicKeyOf(first)
+    if (batch.length > 0 && (!isAlike || messageCount > BATCH_MESSAGES_MAX)) break
+    batch.push(spooled)
   }
-  return [...batches.values()]
+  return batch
 }

@@ -49,8 +49,8 @@ export function encodeRecord({ clientId, namespace, topic, messages }: Send): Bu
 export function decodeRecord(record: Buffer): Send | undefined {
   if (record.byteLength < HEADER_AT || record.readUInt32BE(0) !== MAGIC) return undefined
   if (record.readUInt32BE(CRC_AT) !== crc32(record.subarray(HEADER_SIZE_AT))) return undefined
-  let end = HEADER_AT + record.readUInt32BE(HEADER_SIZE_AT)
-  const header = parseHeader(record.toString('utf8', HEADER_AT, end))
+  let end = headerEndOf(record)
+  const header = decodeHeader(record)
   if (header === undefined) return undefined
   const messages = header.messages.map(({ bodyBytes, ...fields }) => ({
     ...fields,
@@ -59,9 +59,15 @@ export function decodeRecord(record: Buffer): Send | undefined {
   return end === record.byteLength ? { ...header, messages } : undefined
 }
 
-function parseHeader(text: string): z.infer<typeof HEADER> | undefined {
+/** The size of a record without its bodies, from its first bytes. The checksum is not verified. */
+export function headerEndOf(start: Buffer): number {
+  return HEADER_AT + (start.byteLength < HEADER_AT ? 0 : start.readUInt32BE(HEADER_SIZE_AT))
+}
+
+/** `undefined` unless `start` holds a valid header. The checksum is not verified. */
+export function decodeHeader(start: Buffer): z.infer<typeof HEADER> | undefined {
   try {
-    return HEADER.parse(JSON.parse(text))
+    return HEADER.parse(JSON.parse(start.toString('utf8', HEADER_AT, headerEndOf(start))))
   } catch {
     return undefined
   }

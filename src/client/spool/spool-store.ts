@@ -7,13 +7,14 @@
  *
  * No file is modified after its rename, so a bad checksum always means corruption and affects only that send.
  */
+import { getOrAdd } from '../../base/collections.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Disk, DiskFile } from '../../base/ports.ts'
 import { hasCode } from '../../store/has-code.ts'
 import type { SpoolStatus } from '../api.ts'
 import { DledgerError, type ErrorCode, type Outcome } from '../dledger-error.ts'
 import type { Send } from '../send.ts'
-import { decodeRecord, encodeRecord } from './spool-record.ts'
+import { decodeHeader, decodeRecord, encodeRecord, headerEndOf } from './spool-record.ts'
 
 /** A file counts towards the limit in whole blocks, as it does on common file systems. */
 export const BLOCK_BYTES = 4_096
@@ -22,10 +23,13 @@ const GROUP_FILES_MAX = 32
 /** Above the size of any valid record, even if JSON escapes every byte of its properties. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024
 const FILE_NAME = /^(?<sequence>\d{15})\.(?<state>tmp|pending|(?<code>[A-Z_]+)\.rejected)$/
+/** The topic key of a file whose header cannot be read. */
+const UNKNOWN_TOPIC = ''
 
 export interface SpoolFile {
   readonly sequence: number
   readonly bytes: number
+  readonly topicKey: string
   /** Set if the send was rejected. */
   readonly code?: ErrorCode | undefined
 }
@@ -41,8 +45,9 @@ interface Append {
 export class SpoolStore {
   readonly #disk: Disk
   readonly #bytesMax: number
-  // Rule: in the order of their sequence numbers.
-  readonly #pending = new Set<SpoolFile>()
+  // Rule: each topic key has at least one file, and its files are in the order of their sequence numbers.
+  readonly #pending = new Map<string, Set<SpoolFile>>()
+  #pendingCount = 0
   readonly #rejected = new Set<SpoolFile>()
   // Rule: an append stays here until it is pending or has failed.
   readonly #appends: Append[] = []
@@ -68,15 +73,29 @@ export class SpoolStore {
 
   /** `pending` includes the sends that are being written. */
   status(): SpoolStatus {
-    const pending = this.#pending.size + this.#appends.length
+    const pending = this.#pendingCount + this.#appends.length
     return { pending, rejected: this.#rejected.size, bytes: this.#bytes, bytesMax: this.#bytesMax }
+  }
+
+  /** The keys of the topics that have pending files. */
+  topicKeys(): string[] {
+    return [...this.#pending.keys()]
+  }
+
+  /** Whether a send to the topic is pending or being written. */
+  hasBacklog(topicKey: string): boolean {
+    return this.#pending.has(topicKey) || this.#appends.some(({ file }) => file.topicKey === topicKey)
+  }
+
+  hasRoomFor(send: Send): boolean {
+    return this.#fits({ bytes: encodeRecord(send).byteLength })
   }
 
   /** Resolves when the send is durable. Sends become pending in the order of the calls. */
   async append(send: Send): Promise<void> {
     const record = encodeRecord(send)
-    const file = { sequence: ++this.#sequence, bytes: record.byteLength }
-    if (this.#bytes + chargeOf(file) > this.#bytesMax) {
+    const file = { sequence: ++this.#sequence, bytes: record.byteLength, topicKey: topicKeyOf(send) }
+    if (!this.#fits(file)) {
       const { pending, rejected, bytes, bytesMax } = this.status()
       const usage = `${pending} pending and ${rejected} rejected sends use ${bytes} of ${bytesMax} bytes (spool.bytesMax)`
       throw new DledgerError('SPOOL_FULL', `the spool has no room for ${chargeOf(file)} bytes: ${usage}`)
@@ -92,12 +111,11 @@ export class SpoolStore {
     return this.#writing
   }
 
-  /** The oldest pending files that are not skipped, within both limits, and at least one if there is any. */
-  oldest(filesMax: number, bytesMax: number, isSkipped?: (file: SpoolFile) => boolean): SpoolFile[] {
+  /** The oldest pending files of a topic, within both limits, and at least one if there is any. */
+  oldest(topicKey: string, filesMax: number, bytesMax: number): SpoolFile[] {
     const files: SpoolFile[] = []
     let bytes = 0
-    for (const file of this.#pending) {
-      if (isSkipped?.(file) === true) continue
+    for (const file of this.#pending.get(topicKey) ?? []) {
       bytes += file.bytes
       if (files.length === filesMax || (files.length > 0 && bytes > bytesMax)) break
       files.push(file)
@@ -117,7 +135,7 @@ export class SpoolStore {
       try {
         await this.#withFile(nameOf(file), false, (handle) => handle.read(record, 0))
       } catch (error) {
-        if (hasCode(error, 'ENOENT') || hasCode(error, 'EIO')) return undefined
+        if (isUnreadable(error)) return undefined
         throw error
       }
       return decodeRecord(record)
@@ -130,7 +148,7 @@ export class SpoolStore {
       await Promise.all(files.map((file) => this.#disk.remove(nameOf(file)).catch(unlessMissing)))
       await this.#disk.syncFolder('.')
       for (const file of files) {
-        if (this.#pending.delete(file) || this.#rejected.delete(file)) this.#bytes -= chargeOf(file)
+        if (this.#deletePending(file) || this.#rejected.delete(file)) this.#bytes -= chargeOf(file)
       }
     })
   }
@@ -141,18 +159,35 @@ export class SpoolStore {
       const rejected = { ...file, code }
       await this.#disk.rename(nameOf(file), nameOf(rejected)).catch(unlessMissing)
       await this.#disk.syncFolder('.')
-      if (this.#pending.delete(file)) this.#rejected.add(rejected)
+      if (this.#deletePending(file)) this.#rejected.add(rejected)
       return rejected
     })
+  }
+
+  #fits(file: Pick<SpoolFile, 'bytes'>): boolean {
+    return this.#bytes + chargeOf(file) <= this.#bytesMax
+  }
+
+  #addPending(file: SpoolFile): void {
+    getOrAdd(this.#pending, file.topicKey, () => new Set()).add(file)
+    this.#pendingCount++
+  }
+
+  #deletePending(file: SpoolFile): boolean {
+    const files = this.#pending.get(file.topicKey)
+    if (files?.delete(file) !== true) return false
+    if (files.size === 0) this.#pending.delete(file.topicKey)
+    this.#pendingCount--
+    return true
   }
 
   async #recover(name: string): Promise<void> {
     const { sequence, state, code } = FILE_NAME.exec(name)?.groups ?? {}
     if (sequence === undefined) return
     if (state === 'tmp') return this.#disk.remove(name)
-    const bytes = await this.#withFile(name, false, (handle) => handle.size())
-    const file = { sequence: Number(sequence), bytes, code: code as ErrorCode | undefined }
-    if (code === undefined) this.#pending.add(file)
+    const { bytes, topicKey } = await this.#withFile(name, false, inspect)
+    const file = { sequence: Number(sequence), bytes, topicKey, code: code as ErrorCode | undefined }
+    if (code === undefined) this.#addPending(file)
     else this.#rejected.add(file)
     this.#bytes += chargeOf(file)
     this.#sequence = Math.max(this.#sequence, file.sequence)
@@ -166,7 +201,7 @@ export class SpoolStore {
       this.#appends.splice(0, group.length)
       for (const append of group) {
         // A renamed file is resent even if its append fails, so that append has an unknown outcome.
-        if (renamed.has(append)) this.#pending.add(append.file)
+        if (renamed.has(append)) this.#addPending(append.file)
         else this.#bytes -= chargeOf(append.file)
         if (failure === undefined) append.resolve()
         else append.reject(spoolError(failure.cause, renamed.has(append) ? 'unknown' : 'none'))
@@ -209,6 +244,11 @@ export class SpoolStore {
   }
 }
 
+/** Identifies the topic of a send among all namespaces. */
+export function topicKeyOf({ namespace, topic }: Pick<Send, 'namespace' | 'topic'>): string {
+  return JSON.stringify([namespace, topic])
+}
+
 /** The name of a file in the spool directory. */
 export function nameOf({ sequence, code }: SpoolFile): string {
   return `${digitsOf(sequence)}.${code === undefined ? 'pending' : `${code}.rejected`}`
@@ -220,6 +260,28 @@ export function spoolError(cause: unknown, outcome: Outcome = 'none'): DledgerEr
   return new DledgerError(code, `the spool cannot use its directory: ${messageOf(cause)}`, { outcome, cause })
 }
 
+/** Reads only the header, so that the time to open a spool does not depend on the size of its bodies. */
+async function inspect(handle: DiskFile): Promise<Pick<SpoolFile, 'bytes' | 'topicKey'>> {
+  const bytes = await handle.size()
+  const readStart = async (length: number): Promise<Buffer> => {
+    const start = Buffer.alloc(Math.min(length, bytes, RECORD_BYTES_MAX))
+    await handle.read(start, 0)
+    return start
+  }
+  try {
+    const block = await readStart(BLOCK_BYTES)
+    const header = decodeHeader(block) ?? decodeHeader(await readStart(headerEndOf(block)))
+    return { bytes, topicKey: header === undefined ? UNKNOWN_TOPIC : topicKeyOf(header) }
+  } catch (error) {
+    if (isUnreadable(error)) return { bytes, topicKey: UNKNOWN_TOPIC }
+    throw error
+  }
+}
+
+function isUnreadable(error: unknown): boolean {
+  return hasCode(error, 'ENOENT') || hasCode(error, 'EIO')
+}
+
 function temporaryNameOf({ sequence }: SpoolFile): string {
   return `${digitsOf(sequence)}.tmp`
 }
@@ -228,7 +290,7 @@ function digitsOf(sequence: number): string {
   return String(sequence).padStart(15, '0')
 }
 
-function chargeOf({ bytes }: SpoolFile): number {
+function chargeOf({ bytes }: Pick<SpoolFile, 'bytes'>): number {
   return Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES
 }
 

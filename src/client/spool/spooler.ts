@@ -1,14 +1,17 @@
-/** Sends through the spool: directly while it is empty and the broker group answers, and otherwise behind its backlog. */
+/** Sends through the spool: directly while the topic has no backlog and the broker answers, and otherwise to the disk. */
 import { EventEmitter, once } from 'node:events'
 import { join } from 'node:path'
 import type { CallOptions, Message, RejectedSend, SendResult, Spool, SpoolStatus } from '../api.ts'
 import { signalOf } from '../arguments.ts'
-import type { Connection } from '../connection.ts'
-import { DledgerError, type Outcome } from '../dledger-error.ts'
-import { isTransient, publicError } from '../error-mapping.ts'
+import type { Connection, RunOptions } from '../connection.ts'
+import { DledgerError, type ErrorCode, type Outcome } from '../dledger-error.ts'
+import { isInterruption, isTransient, publicError } from '../error-mapping.ts'
 import { type PreparedMessage, type Send, transmit } from '../send.ts'
 import { Resender } from './resender.ts'
-import { nameOf, type SpoolStore } from './spool-store.ts'
+import { nameOf, type SpoolStore, topicKeyOf } from './spool-store.ts'
+
+/** These failures can concern all topics. */
+const OUTAGES: readonly ErrorCode[] = ['UNAVAILABLE', 'TLS_FAILED']
 
 export interface SpoolerOptions {
   readonly store: SpoolStore
@@ -21,24 +24,31 @@ export class Spooler implements Spool {
   readonly #options: SpoolerOptions
   /** Aborts when the connection closes. */
   readonly #closed: AbortSignal
-  /** Emits `change` after each append and each round of resending. */
+  /** Emits `change` after each append and each resend. */
   readonly #events = new EventEmitter().setMaxListeners(0)
-  readonly #running: Promise<void>
+  readonly #resender: Resender
+  /** Whether the latest transmission, to any topic, ended without an outage. */
+  #isBrokerAvailable = false
 
   /** Starts to resend what is pending. */
   constructor(connection: Connection, options: SpoolerOptions) {
     this.#connection = connection
     this.#options = options
     this.#closed = connection.closed
-    this.#running = this.#run()
+    this.#resender = new Resender(connection, {
+      ...options,
+      transmit: (send) => this.#transmit(send, { failsWhenBusy: true }),
+      onProgress: () => this.#events.emit('change'),
+    })
+    for (const topicKey of options.store.topicKeys()) this.#resender.start(topicKey)
   }
 
   async send(send: Send, signal: AbortSignal | undefined): Promise<SendResult[]> {
     const { store, afterMs } = this.#options
     let outcome: Outcome = 'none'
-    if (store.status().pending === 0) {
+    if (this.#triesBrokerFirst(send)) {
       try {
-        return await transmit(this.#connection, send, { signal, timeoutMs: afterMs })
+        return await this.#transmit(send, { signal, timeoutMs: afterMs })
       } catch (thrown) {
         const error = publicError(thrown)
         if (!isTransient(error)) throw error
@@ -54,6 +64,7 @@ export class Spooler implements Spool {
         ? error
         : new DledgerError(error.code, error.message, { outcome, cause: error.cause })
     } finally {
+      this.#resender.start(topicKeyOf(send))
       this.#events.emit('change')
     }
     return send.messages.map(({ messageId }) => ({ status: 'spooled', messageId }))
@@ -95,20 +106,27 @@ export class Spooler implements Spool {
 
   /** After the connection was closed, resolves when appends and resending have stopped. */
   async stopped(): Promise<void> {
-    await this.#running
+    await this.#resender.stopped()
     await this.#options.store.settled()
   }
 
-  async #run(): Promise<void> {
-    const { store, directory } = this.#options
-    const resender = new Resender(this.#connection, store, directory, this.#closed)
-    while (!this.#closed.aborted) {
-      if (store.oldest(1, 0).length === 0) {
-        await this.#changed(this.#closed)
-      } else {
-        await resender.round()
-        this.#events.emit('change')
-      }
+  /** During an outage, a send is spooled at once if it fits, so that a program does not wait `afterMs` for each topic. */
+  #triesBrokerFirst(send: Send): boolean {
+    const { store } = this.#options
+    if (store.status().pending === 0) return true
+    if (store.hasBacklog(topicKeyOf(send))) return false
+    return this.#isBrokerAvailable || !store.hasRoomFor(send)
+  }
+
+  async #transmit(send: Send, options: RunOptions): Promise<SendResult[]> {
+    try {
+      const results = await transmit(this.#connection, send, options)
+      this.#isBrokerAvailable = true
+      return results
+    } catch (thrown) {
+      const error = publicError(thrown)
+      if (!isInterruption(error)) this.#isBrokerAvailable = !OUTAGES.includes(error.code)
+      throw error
     }
   }
 

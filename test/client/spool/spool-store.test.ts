@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Prng } from '../../../src/base/prng.ts'
 import { prepareSend, type Send } from '../../../src/client/send.ts'
-import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.ts'
+import { BLOCK_BYTES, SpoolStore, topicKeyOf } from '../../../src/client/spool/spool-store.ts'
 import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 
 const LIMIT = 1_000 * BLOCK_BYTES
@@ -12,9 +12,12 @@ function sendOf(id: number): Send {
   return prepareSend('client', 'orders', [{ body: `${id}`.repeat(700) }], () => `${id}`)
 }
 
+const TOPIC_KEY = topicKeyOf(sendOf(0))
+
 /** NaN stands for a corrupt file. */
 async function pendingIds(store: SpoolStore): Promise<number[]> {
-  const sends = await Promise.all(store.oldest(1_000, LIMIT).map((file) => store.read(file)))
+  const files = store.topicKeys().flatMap((key) => store.oldest(key, 1_000, LIMIT))
+  const sends = await Promise.all(files.map((file) => store.read(file)))
   return sends.map((send) => Number(send?.messages[0]?.messageId))
 }
 
@@ -38,7 +41,7 @@ test('after power failures at any point, every acknowledged send is intact and i
           const [oldest] = step === 0 ? await pendingIds(store) : []
           if (oldest === undefined) continue
           required.delete(oldest)
-          await store.remove(store.oldest(1, 0))
+          await store.remove(store.oldest(TOPIC_KEY, 1, 0))
           removed.add(oldest)
         }
       }
@@ -68,7 +71,7 @@ test('the limit covers concurrent appends and rejected sends, also after a resta
   const store = await SpoolStore.open(disk, 2 * BLOCK_BYTES)
   const results = await Promise.allSettled([1, 2, 3].map((id) => store.append(sendOf(id))))
   expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected'])
-  for (const file of store.oldest(1, 0)) await store.reject(file, 'BAD_REQUEST')
+  for (const file of store.oldest(TOPIC_KEY, 1, 0)) await store.reject(file, 'BAD_REQUEST')
 
   const reopened = await SpoolStore.open(disk, 2 * BLOCK_BYTES)
   await expect(reopened.append(sendOf(4))).rejects.toMatchObject({

@@ -1,7 +1,9 @@
 /** Spooling and resending, against members in memory and the simulated disk. */
+import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import type { RejectedSend } from '../../../src/client/api.ts'
 import { prepareSend } from '../../../src/client/send.ts'
+import { RESENDS_MAX } from '../../../src/client/spool/resender.ts'
 import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.ts'
 import { Spooler } from '../../../src/client/spool/spooler.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
@@ -16,6 +18,9 @@ async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK
     isUp: false,
     refusal: 0,
     deniedPrefix: '-',
+    denial: Code.UNAUTHORIZED as number,
+    /** The broker answers a denied topic only once this has resolved. */
+    answering: Promise.resolve() as Promise<unknown>,
     refusalsLeft: Infinity,
     stored: [] as string[],
     requests: 0,
@@ -27,7 +32,7 @@ async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK
     const { messages } = request as SendMessageRequest
     if (messages[0]?.topic?.name?.startsWith(broker.deniedPrefix) === true && broker.refusalsLeft-- > 0) {
       group.clock.now += 400
-      return { status: { code: Code.UNAUTHORIZED, message: 'no Pub permission' } }
+      return broker.answering.then(() => ({ status: { code: broker.denial, message: 'denied' } }))
     }
     const ids = messages.map((message) => message.systemProperties?.messageId)
     if (ids.includes('bad')) return { status: { code: 40_004, message: 'illegal tag' } }
@@ -82,23 +87,89 @@ test('spooled sends stay pending while the credentials are refused', async () =>
   expect(client.broker.stored).toEqual(['first/1'])
 })
 
-test('a topic without permission keeps its sends in order, and blocks no other topic', async () => {
-  const client = await start(new SimDisk())
-  const ids = Array.from({ length: 200 }, (_, i) => `denied${i}`)
-  for (const id of ids) await client.send(id, 'denied')
-  await client.send('behind')
-  Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied' })
-  await until(() => client.broker.stored.length === 1)
-  await client.send('last', 'denied')
-  await client.send('later')
-  await until(() => client.broker.stored.length === 2)
-  expect(client.broker.stored).toEqual(['first/behind', 'first/later'])
-  expect(client.reports.at(-1)).toMatchObject({ code: 'UNAUTHENTICATED' })
+const DENIALS = [
+  ['without permission', Code.UNAUTHORIZED, 'UNAUTHENTICATED'],
+  ['at its quota', Code.TOO_MANY_REQUESTS, 'BUSY'],
+  ['whose broker group is down', Code.HA_NOT_AVAILABLE, 'UNAVAILABLE'],
+  ['that needs a newer broker', Code.NOT_IMPLEMENTED, 'NOT_IMPLEMENTED'],
+] as const
 
-  client.broker.deniedPrefix = '-'
+test.each(DENIALS)(
+  'a topic %s keeps its sends in order, and blocks no other topic',
+  async (_, denial, code) => {
+    const client = await start(new SimDisk())
+    const ids = Array.from({ length: 200 }, (_, i) => `denied${i}`)
+    for (const id of ids) await client.send(id, 'denied')
+    await client.send('behind')
+    Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied', denial })
+    await until(() => client.broker.stored.length === 1)
+    await client.send('last', 'denied')
+    await client.send('later')
+    await until(() => client.broker.stored.length === 2)
+    expect(client.broker.stored).toEqual(['first/behind', 'first/later'])
+    await until(() => client.reports.at(-1)?.code === code)
+
+    client.broker.deniedPrefix = '-'
+    await client.spooler.flush()
+    expect(client.broker.stored.slice(2)).toEqual([...ids, 'last'].map((id) => `first/${id}`))
+    expect(client.spooler.status()).toMatchObject({ pending: 0, rejected: 0 })
+  },
+)
+
+test.each(DENIALS)('a topic %s that has filled the spool refuses no other topic', async (_, denial) => {
+  const client = await start(new SimDisk(), 'first', BLOCK_BYTES)
+  await client.send('1', 'denied')
+  Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied', denial })
+  await expect(client.send('2', 'denied')).rejects.toMatchObject({ code: 'SPOOL_FULL' })
+  expect(await client.send('3')).toBe('stored')
+})
+
+test('beside a topic at its quota, other topics bypass the spool, also after a restart', async () => {
+  const disk = new SimDisk()
+  for (const clientId of ['first', 'second'.repeat(1_000), 'third']) {
+    const client = await start(disk, clientId)
+    Object.assign(client.broker, { isUp: true, deniedPrefix: 'full', denial: Code.TOO_MANY_REQUESTS })
+    expect(await client.send(clientId.slice(0, 1), 'full')).toBe('spooled')
+    await until(() => client.reports.at(-1)?.code === 'BUSY')
+    expect(await client.send('other')).toBe('stored')
+    await client.close()
+  }
+  const last = await start(disk)
+  await last.recover()
+  expect(last.broker.stored.map((id) => id.at(-1))).toEqual(['f', 's', 't'])
+})
+
+test('during an outage, the first send to another topic does not wait for the broker', async () => {
+  const client = await start(new SimDisk())
+  await client.send('1')
+  client.broker.isUp = true
+  expect(await client.send('2', 'other')).toBe('spooled')
   await client.spooler.flush()
-  expect(client.broker.stored.slice(2)).toEqual([...ids, 'last'].map((id) => `first/${id}`))
-  expect(client.spooler.status()).toMatchObject({ pending: 0, rejected: 0 })
+  expect(await client.send('3', 'other')).toBe('stored')
+})
+
+test('topics whose retries hang hold few calls, and leave room for a new backlog', async () => {
+  const client = await start(new SimDisk())
+  for (let i = 0; i < 20; i++) await client.send(`m${i}`, `denied${i}`)
+  await until(() => client.reports.length > 60)
+  const answering = once(client.connection.closed, 'abort')
+  Object.assign(client.broker, { isUp: true, deniedPrefix: 'denied', answering })
+  await until(() => client.broker.requests === RESENDS_MAX)
+  expect(await client.send('behind')).toBe('spooled')
+  await until(() => client.broker.stored.length === 1)
+  expect(client.broker.requests).toBe(RESENDS_MAX + 1)
+})
+
+test('a busy topic is retried with one send a pause, each time at the next member', async () => {
+  const client = await start(new SimDisk())
+  Object.assign(client.broker, { isUp: true, refusal: Code.TOO_MANY_REQUESTS })
+  for (const id of ['1', '2', '3']) await client.send(id)
+  await until(() => client.reports.length > 0)
+  client.calls.length = client.reports.length = 0
+  await until(() => client.reports.length >= 4)
+  expect(client.calls.length).toBeLessThanOrEqual(client.reports.length + 1)
+  expect(new Set(client.calls.map(({ address }) => address)).size).toBe(3)
+  for (const { request } of client.calls) expect((request as SendMessageRequest).messages).toHaveLength(1)
 })
 
 test('no send overtakes a refused one if the permission is granted during the suspension', async () => {
