@@ -1,6 +1,7 @@
 /** A group of one member on a disk of its own in the guest. It has no peer to repair from, so every loss shows. */
 import type { Devices, FileSystem, Guest } from './guest.ts'
 
+export const SEGMENT_BYTES = 64 * 1024 * 1024
 /** V8 only interprets, because the emulator would have to translate all compiled code again. */
 const NODE = '/opt/node --no-opt --no-sparkplug'
 /** At the default tick, an idle member takes much of the emulated CPU. */
@@ -49,6 +50,7 @@ export class GuestMember {
       data: `/${this.fileSystem}/data`,
       members: [{ id: 1, client: `10.0.2.15:${port}`, peer: `127.0.0.1:${port}` }],
       raft: { tickMs: TICK_MS },
+      log: { segmentBytes: SEGMENT_BYTES },
       ...(this.#isFounded ? {} : { bootstrap: 'guest' }),
     }
   }

@@ -5,8 +5,8 @@
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type FileSystem, Guest } from './guest.ts'
-import { GuestMember } from './guest-member.ts'
-import { Workload, type Writes } from './workload.ts'
+import { GuestMember, SEGMENT_BYTES } from './guest-member.ts'
+import { ENTRY_BYTES, Workload, type Writes } from './workload.ts'
 
 interface Subject {
   readonly member: GuestMember
@@ -45,9 +45,17 @@ test('a new member loses nothing if only what it synced reaches the disk', async
 test('a recovered member loses nothing if the kernel also writes back unsynced data', async () => {
   await guest.run(`sysctl -w ${EAGER_WRITEBACK}`)
   await cutUnderLoad('xfs')
+  await boot()
+  await expectNothingMissing()
+})
+
+test('a member loses nothing soon after it has started a new segment', async () => {
+  await onEach(({ workload }) => workload.fillLedger(SEGMENT_BYTES / ENTRY_BYTES - LOAD.entries + 1))
+  await cutUnderLoad('ext4')
   // The control needs a boot without syncs, which makes no difference to reading.
   await boot({ syncs: false })
   await expectNothingMissing()
+  await onEach(({ member }) => guest.run(`test $(ls /${member.fileSystem}/data/log/*.segment | wc -l) -ge 2`))
 })
 
 test('control: a member without syncs starts again, and lacks the writes since the last flush', async () => {

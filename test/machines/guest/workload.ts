@@ -13,8 +13,8 @@ const OK = 20_000
 const SENDERS = 4
 const BATCH_MESSAGES_MAX = 8
 const MESSAGE_BYTES_MAX = 6_000
-/** Large enough that the log pads a record with only this entry to whole blocks. */
-const ENTRY_BYTES = 64 * 1024
+/** The log pads a ledger entry of this size to whole blocks, and can write the next one with O_DIRECT. */
+export const ENTRY_BYTES = 512 * 1024
 const CALL_MS_MAX = 120_000
 
 /** The digests of bodies. Every body is random, so its digest identifies it. */
@@ -53,6 +53,12 @@ export class Workload {
       ...Array.from({ length: SENDERS }, () => repeat(() => this.#send(clients.producer))),
       repeat(() => this.#append(clients.ledger)),
     ])
+  }
+
+  /** Appends until the ledger has `entries` acknowledged entries. */
+  async fillLedger(entries: number): Promise<void> {
+    using clients = await this.#connect()
+    while (this.acknowledged.entries.length < entries) await this.#append(clients.ledger)
   }
 
   /** Reads everything, and returns the acknowledged writes that are missing. Rejects a duplicate or an altered body. */
