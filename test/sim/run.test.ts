@@ -4,7 +4,7 @@ import { main } from './run.ts'
 test.each([
   ['--seeds 0', 'FAIL seeds not run: 1 of 1'],
   ['--seconds 0', 'FAIL seeds not run: 1 of 1'],
-  ['--seeds 5 --seconds 0', 'FAIL seeds not run: 5 of 5'],
+  ['--seeds 5 --workers 0', 'FAIL seeds not run: 5 of 5'],
   ['--aims --seconds 0', 'FAIL seeds: 0 of at least 1000'],
 ])('a campaign that falls short fails: %s', async (args, line) => {
   using log = vi.spyOn(console, 'log').mockReturnValue()

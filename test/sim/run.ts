@@ -18,15 +18,16 @@ import {
 } from './campaign.ts'
 import { runOperator } from './operator/run.ts'
 import { runJobs, type Job } from './pool.ts'
+import { type SeedBudget, SeedRange } from './seed-range.ts'
 import { Summary } from './summary.ts'
 
 const TRACE_LINES = 40
 const HELP = `npm run sim -- [options]
 
   --seeds N        how many seeds (200)
-  --seconds S      as many seeds as fit this time; with --seeds, a run that does not get that far fails
+  --seconds S      starts seeds for this time, or until one fails; --seeds is then the minimum, however long it takes
   --first F        the first seed (1)
-  --aims           runs until the targets of test/sim/coverage-targets.ts are met; fails if --seeds or --seconds ends it first
+  --aims           runs until the targets of test/sim/coverage-targets.ts are met; fails if its seeds and its time end first
   --short          seeds last as long as in tests: a tenth of the time, and less to do
   --ring R         core: consensus and machine, node: the log service with its files, both: these two (both),
                    service: whole brokers with retention, clients and the conservation check,
@@ -65,7 +66,7 @@ export async function main(args: readonly string[]): Promise<number> {
     console.log(HELP)
     return 0
   }
-  for (const name of ['seeds', 'first', 'seed', 'story', 'workers'] as const) {
+  for (const name of ['seeds', 'seconds', 'first', 'seed', 'story', 'workers'] as const) {
     if (!/^\d+$/.test(values[name] ?? '0')) throw new Error(`--${name} takes a whole number`)
   }
   const length = values.short ? 'short' : 'long'
@@ -73,9 +74,9 @@ export async function main(args: readonly string[]): Promise<number> {
   if (values.seed !== undefined) {
     return replay(kinds, Number(values.seed), length, values.without.split(','), Number(values.story))
   }
-  const seconds = values.seconds === undefined ? Number.POSITIVE_INFINITY : Number(values.seconds)
-  const isOpen = values.aims || values.seconds !== undefined
-  const count = Number(values.seeds ?? (isOpen ? Number.POSITIVE_INFINITY : 200))
+  const seconds = Number(values.seconds ?? 0)
+  const untimedCount = values.aims ? Number.POSITIVE_INFINITY : 200
+  const count = Number(values.seeds ?? (values.seconds === undefined ? untimedCount : 0))
   const { aims, workers } = values
   return campaign(kinds, {
     length,
@@ -87,12 +88,9 @@ export async function main(args: readonly string[]): Promise<number> {
   })
 }
 
-interface Campaign {
+interface Campaign extends SeedBudget {
   readonly length: Length
-  readonly first: number
-  readonly count: number
-  readonly seconds: number
-  /** Runs until all coverage targets are met or the time is up. */
+  /** The run needs all coverage targets, and no further seeds once it has met them. */
   readonly aims: boolean
   readonly workers: number
 }
@@ -101,16 +99,16 @@ async function campaign(
   kinds: readonly Kind[],
   { length, first, count, seconds, aims, workers }: Campaign,
 ): Promise<number> {
-  const end = performance.now() + seconds * 1000
+  const range = new SeedRange({ first, count, seconds })
   const summary = new Summary()
   const failed: Job[] = []
-  let seed = first
   const next = (): Job | null => {
-    if (seed >= first + count || !(performance.now() < end)) return null
-    if (aims && missedTargets(summary).length === 0) return null
-    return { kind: kindOf(kinds, seed), seed: seed++, length }
+    if (aims && !range.hasTime && missedTargets(summary).length === 0) return null
+    const seed = range.take()
+    return seed === undefined ? null : { kind: kindOf(kinds, seed), seed, length }
   }
   const crashes = await runJobs(workers, next, (job, verdict) => {
+    range.finish(job.seed, verdict.failure === null)
     summary.add(job.kind, verdict, runsTwice(job.seed))
     console.log(line(job.kind, verdict))
     if (verdict.failure === null) return
@@ -120,7 +118,7 @@ async function campaign(
   for (const job of failed.slice(0, 3)) await reportFailure(job)
   for (const text of summary.lines) console.log(text)
   const shortfalls = [...crashes, ...(aims ? missedTargets(summary) : [])]
-  const seedsMin = Number.isFinite(count) && !aims ? Math.max(count, 1) : 1
+  const seedsMin = aims ? 1 : Math.max(count, 1)
   if (summary.seeds < seedsMin) shortfalls.push(`seeds not run: ${seedsMin - summary.seeds} of ${seedsMin}`)
   for (const text of shortfalls) console.log(`FAIL ${text}`)
   console.log(`${summary.seeds - failed.length} passed, ${failed.length + shortfalls.length} failed`)

@@ -1,12 +1,31 @@
-/** Random clones, reverts, power cuts and partitions. `MACHINE_SEEDS` sets the number of seeds. */
+/** Random clones, reverts, power cuts and partitions. `MACHINE_SEEDS` and `MACHINE_SECONDS` work like `--seeds` and `--seconds`. */
 import { expect, test } from 'vitest'
+import { SeedRange } from '../seed-range.ts'
 import { type Machine, World } from './world.ts'
 
-const FIRST_SEED = Number(process.env['PROPERTY_SEED'] ?? 1)
-const SEEDS = Array.from({ length: Number(process.env['MACHINE_SEEDS'] ?? 1) }, (_, at) => FIRST_SEED + at)
+const BUDGET = {
+  first: Number(process.env['PROPERTY_SEED'] ?? 1),
+  count: Number(process.env['MACHINE_SEEDS'] ?? 1),
+  seconds: Number(process.env['MACHINE_SECONDS'] ?? 0),
+}
+/** The timeout of each required seed, which only guards against a hang. */
+const SEED_MS_MAX = 600_000
+const RUN_MS_MAX = Math.min(BUDGET.seconds * 1000 + BUDGET.count * SEED_MS_MAX, 2 ** 31 - 1)
 const EPISODES = 10
 
-test.each(SEEDS)('seed %i loses no write, heals by itself, and reports only real rollbacks', async (seed) => {
+test('each seed loses no write, heals by itself, and reports only real rollbacks', {
+  timeout: RUN_MS_MAX,
+}, async () => {
+  const range = new SeedRange(BUDGET)
+  for (let seed = range.take(); seed !== undefined; seed = range.take()) {
+    await runSeed(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed} fails`, { cause })
+    })
+    range.finish(seed, true)
+  }
+})
+
+async function runSeed(seed: number): Promise<void> {
   const world = await World.start(seed, seed % 4 === 0 ? 5 : 3)
   const { prng, members } = world
   const snapshots = members.map((machine) => ({ machine, disk: machine.snapshot() }))
@@ -52,4 +71,4 @@ test.each(SEEDS)('seed %i loses no write, heals by itself, and reports only real
         .map((one) => one.parts.rollbacks.warnings()),
     ).toEqual([])
   }
-})
+}

@@ -1,5 +1,6 @@
 /** `npm run sim -- --ring operator`: searches for a sequence of commands and faults that breaks an invariant. */
 import { parseArgs } from 'node:util'
+import { SeedRange } from '../seed-range.ts'
 import { STARTS } from './choices.ts'
 import { kindOf, Search } from './search.ts'
 import type { Failure } from './sequence.ts'
@@ -13,6 +14,7 @@ const HELP = `npm run sim -- --ring operator [options]
   --seeds N       then draws N longer sequences (100)
   --site-depth N  enumerates all orders of up to N site events, and shorter ones with more hosts or rarer events (3)
   --site-seeds N  then draws N longer sequences of site events (20)
+  --seconds S     draws for at least this time, or until a seed fails, each kind of sequence whose number is not 0
   --first F       the first seed (1)
   --start NAME    enumerates only from this start; can be repeated: ${ALL_STARTS.join(', ')}
   --step WORDS    replays these steps from the start instead, and then follows the advice; can be repeated`
@@ -27,6 +29,7 @@ export async function runOperator(args: readonly string[]): Promise<number> {
       seeds: { type: 'string', default: '100' },
       'site-depth': { type: 'string', default: '3' },
       'site-seeds': { type: 'string', default: '20' },
+      seconds: { type: 'string', default: '0' },
       first: { type: 'string', default: '1' },
       start: { type: 'string', multiple: true, default: ALL_STARTS },
       step: { type: 'string', multiple: true },
@@ -37,7 +40,7 @@ export async function runOperator(args: readonly string[]): Promise<number> {
     console.log(HELP)
     return 0
   }
-  for (const name of ['depth', 'seeds', 'site-depth', 'site-seeds', 'first'] as const)
+  for (const name of ['depth', 'seeds', 'site-depth', 'site-seeds', 'seconds', 'first'] as const)
     if (!/^\d+$/.test(values[name])) throw new Error(`--${name} takes a whole number`)
   using search = new Search()
   const kinds = new Set<string>()
@@ -62,12 +65,18 @@ export async function runOperator(args: readonly string[]): Promise<number> {
         `${start}: ${search.count - count} sequences of up to ${depth} steps, to ${search.stateCount - stateCount} states`,
       )
     }
-    for (const [seeds, starts] of [
-      [values.seeds, Object.keys(STARTS)],
-      [values['site-seeds'], DRAWN_SITE_STARTS],
-    ] as const)
-      for (let at = 0; at < Number(seeds); at++)
-        await report(await search.draw(Number(values.first) + at, starts))
+    const [first, seconds] = [Number(values.first), Number(values.seconds)]
+    const draws = [
+      { count: Number(values.seeds), starts: Object.keys(STARTS) },
+      { count: Number(values['site-seeds']), starts: DRAWN_SITE_STARTS },
+    ].filter(({ count }) => count > 0)
+    const range = new SeedRange({ first, seconds, count: Math.max(0, ...draws.map(({ count }) => count)) })
+    for (let seed = range.take(); seed !== undefined && draws.length > 0; seed = range.take()) {
+      const failedBefore = failedCount
+      for (const { count, starts } of draws)
+        if (seconds > 0 || seed < first + count) await report(await search.draw(seed, starts))
+      range.finish(seed, failedCount === failedBefore)
+    }
   }
   console.log(`${search.count - failedCount} passed, ${failedCount} failed`)
   return failedCount === 0 && search.count > 0 ? 0 : 1
