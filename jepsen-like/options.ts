@@ -38,7 +38,7 @@ npm run jepsen -- silent-leader [--rounds 10]
 npm run jepsen -- groups [--members 3] [--time 60] [--nemesis all] [--once] [--seed 7] [--rate 300]
                                  queue, fifo, forward and classic-pull on several broker groups of 1 or 3 members:
                                  each fault once, and more outages until the time is over
-npm run jepsen -- broken [--only NAME,NAME]
+npm run jepsen -- broken [--only NAME,NAME] [--files src/FILE,src/FILE]
                                  breaks builds with a known bug each, every one of which must be caught
 npm run jepsen -- campaign [--seed 7] [--runs 25] [--sample N]
                                  many short runs, all kinds of faults and workloads;
@@ -76,6 +76,8 @@ export interface RunOptions {
   readonly startNear: string
   /** Comma-separated substrings that select broken builds by name. */
   readonly only: string
+  /** Comma-separated paths that select broken builds by the files that they edit. */
+  readonly files: string
 }
 
 const PROGRAMS = ['run', 'silent-leader', 'groups', 'broken', 'campaign'] as const
@@ -108,6 +110,7 @@ export function commandOf(args: readonly string[]): Command | string {
         nodes: { type: 'string', default: '' },
         'upgrade-from': { type: 'string', default: '' },
         'start-near': { type: 'string', default: '' },
+        files: { type: 'string', default: '' },
         only: { type: 'string', default: '' },
         folder: { type: 'string', default: process.env['KEPT_LOGS'] ?? 'jepsen-runs' },
         ci: { type: 'boolean', default: false },
@@ -160,6 +163,7 @@ export function commandOf(args: readonly string[]): Command | string {
       upgradeFrom: values['upgrade-from'],
       startNear: boundaryOf(values['start-near'], values.nodes),
       only: values.only,
+      files: values.files,
     }
     return { type, options }
   } catch (error) {
@@ -212,10 +216,11 @@ export function commandLineOfGroups({
 
 /** The command line that repeats `broken` or `campaign`. */
 export function commandLineOfMany(name: 'broken' | 'campaign', options: RunOptions): string {
-  const { seed, rate, runs, sample, only, ci, upgradeFrom } = options
+  const { seed, rate, runs, sample, only, files, ci, upgradeFrom } = options
   const own = name === 'campaign' ? [`--runs ${runs}`] : only === '' ? [] : [`--only ${only}`]
   const more = [
     ...own,
+    ...(files === '' ? [] : [`--files ${files}`]),
     ...(hasAllFaults(options) ? [] : [`--nemesis ${options.faults.join(',') || 'none'}`]),
     ...(options.build === '' ? [] : [`--build ${options.build}`]),
     ...(upgradeFrom === '' ? [] : [`--upgrade-from ${upgradeFrom}`]),

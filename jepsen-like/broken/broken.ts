@@ -6,6 +6,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectFolder } from '../../harness/processes.ts'
 import { buildBroken } from '../builds/build.ts'
+import { editsAnyOf } from '../builds/sources.ts'
 import { type Ended, notStarted, runOne, runConcurrently } from '../many/child-run.ts'
 import type { RunOptions } from '../options.ts'
 import { reasonOf, resultText } from '../outcome.ts'
@@ -30,7 +31,7 @@ export interface Caught {
 
 /** Returns the exit code: 0 when all were caught. */
 export async function breakAll(folder: string, options: RunOptions): Promise<number> {
-  const chosen = chosenOf(options.only)
+  const chosen = chosenOf(options.only).filter(({ mutants }) => editsAnyOf(mutants, options.files))
   const lines = await runConcurrently(chosen, CONCURRENCY, async (broken) => {
     const caught = await breakOne(folder, broken, options)
     console.log(`${lineOf(caught)}\n`)

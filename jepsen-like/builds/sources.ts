@@ -20,6 +20,11 @@ export function mutated(text: string, { file, from, to }: SourceEdit): string {
   return text.replace(from, () => to)
 }
 
+/** Whether a bug is in one of the comma-separated `files`, which start with `src/`. An empty string selects every bug. */
+export function editsAnyOf(edits: readonly SourceEdit[], files: string): boolean {
+  return files === '' || edits.some(({ file }) => files.split(',').includes(`src/${file}`))
+}
+
 /** Copies the sources and compiler configuration at `root` to the directory `place`. */
 export function copySources(root: string, place: string): void {
   for (const name of ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json']) {

@@ -1,7 +1,7 @@
 /** The list of mutants by itself; `npm run mutants` runs the tests against each of them. */
 import { existsSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { mutated } from '../../jepsen-like/builds/sources.ts'
+import { editsAnyOf, mutated } from '../../jepsen-like/builds/sources.ts'
 import { textOf } from '../support/tree.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { readKillers } from './killers.ts'
@@ -38,6 +38,12 @@ describe('the mutants', () => {
     expect(selectMutants(['raft/', 'rfat/'], false, '1/1')).toBe('no mutant matches --only rfat/')
     for (const shard of ['0/2', '3/2', '1/0', '2'])
       expect(selectMutants([''], false, shard)).toBe(`no mutant is in --shard ${shard}`)
+  })
+
+  test('are selected by each file that they edit, and by no other', () => {
+    const edits = ['raft/a.ts', 'raft/b.ts'].map((file) => ({ file, from: '', to: '' }))
+    const lists = ['', 'src/raft/a.ts', 'src/c.ts,src/raft/b.ts', 'src/raft/a.tsx']
+    expect(lists.map((files) => editsAnyOf(edits, files))).toEqual([true, true, true, false])
   })
 
   test('have names of their own', () => {

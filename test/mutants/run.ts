@@ -1,10 +1,11 @@
 /** `npm run mutants`: runs tests against each mutant, and exits with 1 unless every selected mutant is killed. */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { editsAnyOf } from '../../jepsen-like/builds/sources.ts'
 import { MUTANTS } from './all-mutants.ts'
 import { compileFaults } from './compile.ts'
 import { noteKillers, readKillers } from './killers.ts'
-import type { Mutant } from './mutant.ts'
+import { editsOf, type Mutant } from './mutant.ts'
 import { Tester } from './tester.ts'
 import { formatSelection, selectionsOf } from './tests-of.ts'
 import { type Outcome, trial } from './trial.ts'
@@ -14,6 +15,7 @@ const HELP = `npm run mutants -- [options]
 
   --only TEXT    only the mutants with this text in "FILE: BUG"; can be repeated
   --shard I/N    only part I of N of the selected mutants (1/1)
+  --files A,B    of that part, only the mutants in these files, such as src/raft/log.ts; there may be none
   --simulator    only the mutants that the simulator's seeds must kill
   --note         records each killing test in test/mutants/killers.json, so that later runs need only that test
   --workers W    how many mutants at a time (one per processor)
@@ -33,6 +35,7 @@ export async function main(root: string, args: readonly string[]): Promise<numbe
     options: {
       only: { type: 'string', multiple: true, default: [''] },
       shard: { type: 'string', default: '1/1' },
+      files: { type: 'string', default: '' },
       simulator: { type: 'boolean', default: false },
       note: { type: 'boolean', default: false },
       workers: { type: 'string', default: String(availableParallelism()) },
@@ -44,11 +47,12 @@ export async function main(root: string, args: readonly string[]): Promise<numbe
     console.log(HELP)
     return 0
   }
-  const mutants = selectMutants(values.only, values.simulator, values.shard)
-  if (typeof mutants === 'string') {
-    console.log(`FAIL mutants: ${mutants}\n0 passed, 1 failed`)
+  const selected = selectMutants(values.only, values.simulator, values.shard)
+  if (typeof selected === 'string') {
+    console.log(`FAIL mutants: ${selected}\n0 passed, 1 failed`)
     return 1
   }
+  const mutants = selected.filter((mutant) => editsAnyOf(editsOf(mutant), values.files))
   const killed = await runAll(mutants, {
     ...values,
     root,
