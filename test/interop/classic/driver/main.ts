@@ -5,8 +5,8 @@ import { chosen, EXIT_CODES, namedIn } from '../../driver/options.ts'
 import { Results } from '../../driver/results.ts'
 import { buildAll, createLogFolder, inTurn } from '../../driver/steps.ts'
 import { CASES } from './cases.ts'
-import { ROLLING_UPGRADE } from './cases/upgrade.ts'
-import { type Client, CLIENTS } from './clients.ts'
+import { upgradeUnder } from './cases/upgrade.ts'
+import { CLIENTS } from './clients.ts'
 import { startCluster } from './cluster.ts'
 import { runClient } from './runner.ts'
 
@@ -19,11 +19,12 @@ const CI_CASES = 'send,fields,batch,lz4,resend,delay,push,orderly,filters,to-grp
 const USAGE = `npm run interop -- --classic [options]     the classic Remoting clients against groups of three
   --client java4,go    only these clients (${CLIENTS.map(({ name }) => name).join(', ')});
                        the old versions run only if they are named
+  --old                without --client, the old versions too
   --case send,orderly  only these cases
   --ci                 the cases that CI runs
   --groups 2           two joined broker groups, with every topic on both (1)
   --auth               access control enforced, with a least-privilege user for each client
-  --upgrade            instead of the cases, a rolling upgrade from the last release under each client's traffic
+  --upgrade            instead of the cases, a rolling upgrade from the last release under the traffic of all clients
   --tls off|on|both    which connections the cases use (off)
   --list               print the cases as a Markdown table
 
@@ -66,6 +67,7 @@ function parseOptions(args: string[]) {
     options: {
       classic: flag,
       ci: flag,
+      old: flag,
       auth: flag,
       upgrade: flag,
       list: flag,
@@ -78,7 +80,7 @@ function parseOptions(args: string[]) {
   })
   const clients = chosen(
     'client',
-    values.client === 'all' ? CURRENT_CLIENTS.join(',') : values.client,
+    values.client === 'all' && !values.old ? CURRENT_CLIENTS.join(',') : values.client,
     CLIENTS.map(({ name }) => name),
   )
   const names = chosen(
@@ -91,9 +93,7 @@ function parseOptions(args: string[]) {
   if (values.groups !== '1' && values.groups !== '2')
     throw new Error(`--groups is 1 or 2, not ${values.groups}`)
   const excluded = values.auth ? 'open' : 'auth'
-  const cases = values.upgrade
-    ? [ROLLING_UPGRADE]
-    : CASES.filter(({ name, when }) => names.includes(name) && when !== excluded)
+  const cases = CASES.filter(({ name, when }) => names.includes(name) && when !== excluded)
   if (cases.length === 0) throw new Error(`these cases run only ${values.auth ? 'without' : 'with'} --auth`)
   return {
     ...values,
@@ -108,17 +108,6 @@ function parseOptions(args: string[]) {
 async function run(options: Options, results: Results): Promise<void> {
   const programs = [...buildAll(options.clients, results)]
   if (programs.length === 0) return
-  // A cluster can be upgraded only once.
-  for (const sharing of options.upgrade ? programs.map((one) => [one]) : [programs]) {
-    await runOnNewCluster(options, sharing, results)
-  }
-}
-
-async function runOnNewCluster(
-  options: Options,
-  programs: readonly (readonly [Client, readonly string[]])[],
-  results: Results,
-): Promise<void> {
   const logs = createLogFolder('classic')
   const cluster = await startCluster(options, logs)
   try {
@@ -129,6 +118,12 @@ async function runOnNewCluster(
         logs,
         tls,
         suffix: `${options.auth ? ' (auth)' : ''}${tls ? ' (TLS)' : ''}`,
+      }
+      if (options.upgrade) {
+        await upgradeUnder(cluster, programs, ([client, command], traffic) =>
+          runClient(pass, client, command, [traffic]),
+        )
+        continue
       }
       for (const alone of [false, true]) {
         const cases = options.cases.filter(({ when }) => (when === 'alone') === alone)

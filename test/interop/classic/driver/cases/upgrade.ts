@@ -5,6 +5,7 @@ import { NEWEST_LEVEL } from '../../../../../src/broker/machine/levels.ts'
 import type { Came } from '../../../driver/agent.ts'
 import { must, pause } from '../../../driver/case.ts'
 import { eventually, mustEqual } from '../checks.ts'
+import type { Cluster } from '../cluster.ts'
 import type { Case, Scenario } from '../scenario.ts'
 import { grpcConsumer } from './cross-protocol.ts'
 
@@ -14,44 +15,72 @@ const SENDS_PER_STEP = 10
 /** Longer than a claim of a gRPC push consumer whose member has restarted. */
 const DRAIN_MS_MAX = 120_000
 
-export const ROLLING_UPGRADE: Case = {
-  name: 'rolling-upgrade',
-  about: 'Every acknowledged message arrives through a rolling upgrade from the last release.',
-  needs: ['native'],
-  async run(s) {
-    const [topic, orderedTopic] = [await s.topic(), await s.topic()]
-    const grpcGroup = s.name('g')
-    await s.cluster.groups.member(0).admin.call('CreateGroup', { name: grpcGroup, start: 'earliest' })
-    const [classic, orderly, grpc] = await Promise.all([
-      s.consumer(topic, { retryLevel: 1 }),
-      s.consumer(orderedTopic, { kind: 'orderly' }),
-      grpcConsumer(s, topic, grpcGroup),
-    ])
-    const ordered = await s.producer(orderedTopic)
-    const orderedSender = new Sender('ordered', (body) =>
-      ordered.send(body, { mode: 'selector', key: 'key' }),
-    )
-    const senders = await startSenders(s, topic)
-    const all = [orderedSender, ...senders]
-    try {
-      for (const [index, group] of s.cluster.groups.groups.entries()) {
-        const transfer = (id: number): Promise<unknown> =>
-          s.cluster.groups.cli(index, 'member', 'transfer', String(id))
-        await upgrade(group, transfer, async () => void (await Promise.all(all.map((one) => one.progress()))))
-      }
-    } finally {
-      await Promise.all(all.map((one) => one.stop()))
-    }
-    const acknowledged = senders.flatMap((one) => one.acknowledged)
-    await eventually(() => {
-      mustEqual(unprocessed(acknowledged, classic.received), [], 'lost for the classic consumer')
-      mustEqual(unprocessed(acknowledged, grpc.received), [], 'lost for the gRPC consumer')
-      const firstDeliveries = [...new Set(orderly.received.map(({ body }) => body))]
-      const inOrder = firstDeliveries.filter((body) => orderedSender.acknowledged.includes(body))
-      mustEqual(inOrder, orderedSender.acknowledged, 'the messages of the orderly consumer')
-    }, DRAIN_MS_MAX)
-    for (const group of s.cluster.groups.groups) await group.sameDigest()
-  },
+/** Resolves when the upgrade is over. The senders must make progress in each of its steps. */
+type Join = (senders: readonly Sender[]) => Promise<void>
+
+/** Runs a case with each client, and upgrades the cluster once: when every client is sending or has given up. */
+export async function upgradeUnder<Client>(
+  { groups }: Cluster,
+  clients: readonly Client[],
+  runCase: (client: Client, traffic: Case) => Promise<void>,
+): Promise<void> {
+  const runs: Promise<void>[] = []
+  const started = clients.map(
+    (client) =>
+      new Promise<readonly Sender[]>((resolve) => {
+        const traffic = trafficCase((senders) => {
+          resolve(senders)
+          return upgraded
+        })
+        runs.push(runCase(client, traffic).finally(() => resolve([])))
+      }),
+  )
+  const upgraded: Promise<void> = Promise.all(started).then(async (senders) => {
+    const progress = async (): Promise<void> =>
+      void (await Promise.all(senders.flat().map((one) => one.progress())))
+    for (const [index, group] of groups.groups.entries())
+      await upgrade(group, (id) => groups.cli(index, 'member', 'transfer', String(id)), progress)
+  })
+  await Promise.allSettled([upgraded, ...runs])
+  await Promise.all(runs)
+}
+
+function trafficCase(join: Join): Case {
+  return {
+    name: 'rolling-upgrade',
+    about: 'Every acknowledged message arrives through a rolling upgrade from the last release.',
+    needs: ['native'],
+    run: (s) => runTraffic(s, join),
+  }
+}
+
+async function runTraffic(s: Scenario, join: Join): Promise<void> {
+  const [topic, orderedTopic] = [await s.topic(), await s.topic()]
+  const grpcGroup = s.name('g')
+  await s.cluster.groups.member(0).admin.call('CreateGroup', { name: grpcGroup, start: 'earliest' })
+  const [classic, orderly, grpc] = await Promise.all([
+    s.consumer(topic, { retryLevel: 1 }),
+    s.consumer(orderedTopic, { kind: 'orderly' }),
+    grpcConsumer(s, topic, grpcGroup),
+  ])
+  const ordered = await s.producer(orderedTopic)
+  const orderedSender = new Sender('ordered', (body) => ordered.send(body, { mode: 'selector', key: 'key' }))
+  const senders = await startSenders(s, topic)
+  const all = [orderedSender, ...senders]
+  try {
+    await join(all)
+  } finally {
+    await Promise.all(all.map((one) => one.stop()))
+  }
+  const acknowledged = senders.flatMap((one) => one.acknowledged)
+  await eventually(() => {
+    mustEqual(unprocessed(acknowledged, classic.received), [], 'lost for the classic consumer')
+    mustEqual(unprocessed(acknowledged, grpc.received), [], 'lost for the gRPC consumer')
+    const firstDeliveries = [...new Set(orderly.received.map(({ body }) => body))]
+    const inOrder = firstDeliveries.filter((body) => orderedSender.acknowledged.includes(body))
+    mustEqual(inOrder, orderedSender.acknowledged, 'the messages of the orderly consumer')
+  }, DRAIN_MS_MAX)
+  for (const group of s.cluster.groups.groups) await group.sameDigest()
 }
 
 async function startSenders(s: Scenario, topic: string): Promise<Sender[]> {
