@@ -49,6 +49,16 @@ export function commitsBehind(commit) {
   return Math.max(1, Number(git('rev-list', '--count', `${commit}..HEAD`, ...CODE)))
 }
 
+/**
+ * @param {string} commit
+ * @returns {string[]} The files of the code that differ between `commit` and HEAD. A renamed file has both its names.
+ */
+export function changedFiles(commit) {
+  return git('diff', '--name-only', '--no-renames', '-z', commit, 'HEAD', ...CODE)
+    .split('\0')
+    .filter(Boolean)
+}
+
 /** @param {string[]} args */
 function git(...args) {
   return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trimEnd()

@@ -28,7 +28,7 @@ const record = new CheckRecord(ROOT, partsOf(true, 'SEED'))
 /** Parts run one at a time, so that each can be fitted into the remaining time. */
 const isTimed = options.seconds !== undefined
 /** The record decides which parts run. */
-const isPlanned = isTimed || options.since !== undefined
+const isPlanned = isTimed || options.changed || options.since !== undefined
 
 try {
   if (options.help) console.log(USAGE)
@@ -48,14 +48,14 @@ function list() {
   warnOfUncommittedFiles()
   const shown = options.seconds === undefined ? states : planOf(states, options.seconds)
   for (const { part, text, seconds } of shown)
-    console.log(`${part.name.padEnd(18)} ${text.padEnd(39)} ${`~${seconds}`.padStart(5)} s  ${part.command}`)
+    console.log(`${part.name.padEnd(18)} ${text.padEnd(43)} ${`~${seconds}`.padStart(5)} s  ${part.command}`)
   console.log(`\n${progressOf(states)}`)
   return options.since === undefined || states.every(({ kind }) => kind === 'passed') ? 0 : 1
 }
 
 /** @returns {Promise<number>} The exit code. */
 async function run() {
-  const resumed = options.resume ? results.passed(parts) : new Map()
+  const resumed = new Map([...passedInCi(), ...(options.resume ? results.passed(parts) : [])])
   const onStored = options.full ? startRecording(resumed) : () => {}
   const pending = dueParts().filter(({ name }) => !resumed.has(name))
   const first = isTimed ? nextPart(pending) : pending[0]
@@ -67,13 +67,41 @@ async function run() {
   process.stdout.on('error', () => interruption.abort())
   const { expected, finished } = isTimed
     ? await runPlanned(pending, interruption.signal, onStored)
-    : { expected: pending, finished: await runParts(pending, results, interruption.signal, onStored) }
+    : {
+        expected: pending,
+        finished: await runParts(pending.map(prepared), results, interruption.signal, onStored),
+      }
 
   if (options.full) console.log(`\n${progressOf(statesOf(parts, record, options.since))}`)
   const reported = parts.filter((part) => resumed.has(part.name) || expected.includes(part))
   const { text, failed } = summaryOf(reported, new Map([...resumed, ...finished]), process.uptime())
   console.log(text)
   return failed === 0 && (!isPlanned || treeHash(ROOT) === hash) ? 0 : 1
+}
+
+/** @returns {Map<string, Result>} The passes of a plain run on the same files, which the full run accepts as its own. */
+function passedInCi() {
+  if (!options.full || options.part !== undefined) return new Map()
+  const states = statesOf(
+    parts.filter(({ acceptsCi }) => acceptsCi),
+    record,
+    options.since,
+  )
+  const unfailed = states.filter(({ kind }) => kind !== 'failed on this code').map(({ part }) => part)
+  return new Results(ROOT, hash, false).passed(unfailed)
+}
+
+/**
+ * Adds what the record decides: the first seed of a simulator, or the files whose planted bugs must run.
+ * @param {Part} part
+ * @returns {Part}
+ */
+function prepared(part) {
+  if (part.command.includes('$FIRST_SEED'))
+    return { ...part, firstSeed: record.read().get(part.name).nextSeed ?? 1 }
+  const sources = isPlanned ? statesOf([part], record, options.since)[0].sources : undefined
+  if (sources === undefined) return part
+  return { ...part, command: `${part.command} --files ${sources.join()}`, isPartial: true }
 }
 
 /**
@@ -93,7 +121,7 @@ async function runPlanned(pending, interruption, onStored) {
     if (part === undefined) break
     untried.delete(part)
     const startedSeconds = process.uptime()
-    const result = (await runParts([part], results, signal, onStored)).get(part.name)
+    const result = (await runParts([prepared(part)], results, signal, onStored)).get(part.name)
     if (result !== undefined) finished.set(part.name, result)
     if (result !== undefined || interruption.aborted) expected.push(part)
     else if (deadline.signal.aborted) {
@@ -109,13 +137,14 @@ async function runPlanned(pending, interruption, onStored) {
 }
 
 /**
- * Checks the record and the tree before anything runs, and records the passes that `--resume` does not repeat.
+ * Checks the record and the tree before anything runs, and records the passes that this run does not repeat.
  * @param {Map<string, Result>} resumed
  * @returns {(name: string, result: Result) => void} Records a result, unless the tree is not a commit.
  */
 function startRecording(resumed) {
   const entries = record.read()
-  if (warnOfUncommittedFiles()) return isPlanned ? giveUp('--for and --since need a clean tree.') : () => {}
+  if (warnOfUncommittedFiles())
+    return isPlanned ? giveUp('--for, --changed and --since need a clean tree.') : () => {}
   const commit = codeCommit('HEAD')
   const store = (name, result) => record.store(name, commit, result)
   for (const [name, result] of resumed) if (entries.get(name).commit !== commit) store(name, result)

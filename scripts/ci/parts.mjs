@@ -1,4 +1,4 @@
-/** The parts of `.ci/run`, in the order in which they start. */
+/** The parts of `.ci/run`, in the order in which they start. inputs.mjs says which changes outdate their results. */
 
 /**
  * @typedef {object} Part
@@ -8,6 +8,9 @@
  * @property {string} [lane] Different lanes run side by side. A part without a lane runs alone.
  * @property {boolean} [isBackground] The part has the lowest priority, so no part of another lane waits for it.
  * @property {boolean} [isStatic] The command has no tests to count.
+ * @property {boolean} [acceptsCi] The full run accepts a pass of the same command in a plain run on the same files.
+ * @property {number} [firstSeed] The value of `$FIRST_SEED` in the command, which the run takes from the record.
+ * @property {boolean} [isPartial] The run has limited the command to the planted bugs in changed files.
  */
 
 /** Real processes run on the newest long-term release of Node. All else runs on the host's Node. */
@@ -17,6 +20,8 @@ const MUTANT_SHARDS = 2
 const LAB_SHARDS = 4
 /** A part in the background can get almost no CPU time for an hour, as beside the lab. */
 const BACKGROUND_SECONDS_MAX = 14_400
+/** A simulation of CI may have to wait for CPU time until all other parts have ended. */
+const SAMPLE_SECONDS_MAX = 4800
 
 const VITEST = 'npx vitest run --project'
 const JEPSEN = `${LTS} npm run jepsen --`
@@ -40,15 +45,15 @@ export function partsOf(isFull, seed) {
     { ...part('format', 300, 'npm run format:check'), isStatic: true },
     { ...part('lint', 600, 'npm run lint'), isStatic: true },
     { ...part('types', 300, 'npm run types'), isStatic: true },
-    ...(isFull ? simulations() : []),
-    part('integration', 4800, `${inputs}${LTS} ${VITEST} integration`),
+    ...(isFull ? simulations() : sampledSimulations()),
+    { ...part('integration', 4800, `${LTS} ${VITEST} integration`), acceptsCi: true },
     part('slow', 3000, `${inputs}${VITEST} slow --project fuzz`),
     ...lane('processes', [
       part('browser', 1500, `.ci/with-tools browser ${LTS} ${VITEST} browser`),
       part('prometheus', 900, `.ci/with-tools prometheus ${LTS} ${VITEST} prometheus`),
       part('jms', 1200, `${INTEROP} --jms`),
       part('counts', 900, 'npm run bench -- counts'),
-    ]),
+    ]).map((one) => ({ ...one, acceptsCi: true })),
     ...(isFull ? [...sharedCampaigns(seed), ...exclusiveCampaigns(seed)] : samples()),
   ]
 }
@@ -56,39 +61,43 @@ export function partsOf(isFull, seed) {
 /** With `--ci`, chaos and interop runs judge no durations, so they can share the host. */
 // biome-ignore format: one part per line
 function samples() {
+  return lane('processes', [
+    part('jepsen', 1500, `${JEPSEN} campaign --ci --seed 1 --rate 150 --sample 2`),
+    part('jepsen-mqtt-jms', 900, `${JEPSEN} --ci --seed 1 --rate 100 --workload mqtt,jms --once --time 5 --nemesis transfer-leader,kill-leader,kill-follower`),
+    part('interop', 1200, `${INTEROP} --ci --language node`),
+    part('interop-groups', 900, `${INTEROP} --ci --language node,java --groups 2 --topics both --tls off --case spread,prompt,check-back,fifo,lite`),
+    part('classic', 900, `${INTEROP} --ci --classic --client java5`),
+    part('mqtt', 600, `${INTEROP} --ci --mqtt --client node`),
+  ])
+}
+
+/** The fixed seeds of CI use the CPU time that all later parts leave. Two lanes can fill two idle cores. */
+// biome-ignore format: one part per line
+function sampledSimulations() {
   return [
-    ...lane('processes', [
-      part('jepsen', 1500, `${JEPSEN} campaign --ci --seed 1 --rate 150 --sample 2`),
-      part('jepsen-mqtt-jms', 900, `${JEPSEN} --ci --seed 1 --rate 100 --workload mqtt,jms --once --time 5 --nemesis transfer-leader,kill-leader,kill-follower`),
-      part('interop', 1200, `${INTEROP} --ci --language node`),
-      part('interop-groups', 900, `${INTEROP} --ci --language node,java --groups 2 --topics both --tls off --case spread,prompt,check-back,fifo,lite`),
-      part('classic', 900, `${INTEROP} --ci --classic --client java5`),
-      part('mqtt', 600, `${INTEROP} --ci --mqtt --client node`),
-    ]),
-    ...lane('simulators', [
-      part('sim', 3000, `${BACKGROUND_SIM} --seeds 6`),
-      part('sim-ledger', 3000, `${BACKGROUND_SIM} --short --ring core --machine ledger --seeds 16`),
-      part('sim-service', 3000, `${BACKGROUND_SIM} --ring service --seeds 2`),
-      part('sim-year', 1500, `${BACKGROUND_SIM} --ring year --first 2 --seeds 1`),
-      part('sim-operator', 1500, `${IDLE_SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`),
-    ]),
+    ...lane('service simulator', [simulation('sim-service', `${BACKGROUND_SIM} --ring service --seeds 5`, SAMPLE_SECONDS_MAX)]),
+    simulation('sim-year', `${BACKGROUND_SIM} --ring year --first 2 --seeds 3`, SAMPLE_SECONDS_MAX),
+    simulation('sim-operator', `${IDLE_SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`, SAMPLE_SECONDS_MAX),
+    simulation('sim', `${IDLE_SIM} --seeds 24`, SAMPLE_SECONDS_MAX),
+    simulation('sim-ledger', `${IDLE_SIM} --short --ring core --machine ledger --seeds 40`, SAMPLE_SECONDS_MAX),
   ]
 }
 
-/** The simulations use the CPU time that all later parts leave. */
+/** Each simulation runs new seeds for its time. The numbers of seeds are minimums, in case other parts take the CPU. */
 // biome-ignore format: one part per line
 function simulations() {
+  const timed = (seconds) => `${IDLE_SIM} --first $FIRST_SEED --seconds ${seconds}`
   return [
-    simulation('sim', `${IDLE_SIM} --aims --seeds 1500`),
-    simulation('sim-ledger', `${IDLE_SIM} --short --ring core --machine ledger --seeds 200`),
-    simulation('sim-service', `${IDLE_SIM} --ring service --seeds 20`),
-    simulation('sim-directed', `${IDLE_SIM} --ring directed --seeds 30`),
-    simulation('sim-machines', 'MACHINE_SEEDS=200 nice -n 19 npx vitest run test/sim/machines'),
-    simulation('sim-sites', `${IDLE_SIM} --ring sites --seeds 100`),
-    simulation('sim-year', `${IDLE_SIM} --ring year --seeds 30`),
-    simulation('sim-network', `${IDLE_SIM} --ring network --seeds 20`),
-    simulation('sim-operator', `${IDLE_SIM} --ring operator --depth 2 --seeds 250 --site-depth 0 --site-seeds 0`),
-    simulation('sim-operator-sites', `${IDLE_SIM} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 500`),
+    simulation('sim', `${timed(3600)} --aims --seeds 1500`),
+    simulation('sim-ledger', `${timed(180)} --short --ring core --machine ledger --seeds 100`),
+    simulation('sim-service', `${timed(2700)} --ring service --seeds 10`),
+    simulation('sim-directed', `${timed(300)} --ring directed --seeds 30`),
+    simulation('sim-machines', 'PROPERTY_SEED=$FIRST_SEED MACHINE_SECONDS=750 MACHINE_SEEDS=100 nice -n 19 npx vitest run test/sim/machines'),
+    simulation('sim-sites', `${timed(1200)} --ring sites --seeds 50`),
+    simulation('sim-year', `${timed(2700)} --ring year --seeds 15`),
+    simulation('sim-network', `${timed(600)} --ring network --seeds 10`),
+    simulation('sim-operator', `${timed(600)} --ring operator --depth 2 --seeds 125 --site-depth 0 --site-seeds 0`),
+    simulation('sim-operator-sites', `${timed(180)} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 250`),
   ]
 }
 
@@ -102,8 +111,7 @@ function sharedCampaigns(seed) {
       part('upgrade-classic', 1800, `${INTEROP} --classic --upgrade --client java4,java5,go`),
       part('cli-groups', 1800, `CLI_GROUPS=2 ${LTS} ${VITEST} integration $(grep -l cli-cluster.ts test/integration/*.test.ts)`),
       part('jepsen-failovers', 1800, `${JEPSEN} --ci --seed 1 --rate 40 --sites 2 --workload failover --once --nemesis site-failover,site-failover-split,site-failover,site-switch`),
-      part('classic', 1800, `${INTEROP} --classic`),
-      part('classic-old', 1800, `${INTEROP} --classic --client java4-old,java5-old,spring-old,go-old`),
+      part('classic', 3000, `${INTEROP} --classic --old`),
       part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
       part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
       part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
@@ -127,7 +135,6 @@ function sharedCampaigns(seed) {
 function exclusiveCampaigns(seed) {
   return [
     part('jepsen', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --seed ${seed} --rate 150`),
-    part('jepsen-busy', 5400, `.ci/with-tools nftables ${JEPSEN} campaign --ci --seed $((${seed} + 1)) --rate 100`),
     part('jepsen-broken', 5400, `${JEPSEN} broken --seed 7`),
     part('jepsen-protocols', 1800, `${JEPSEN} --seed 1 --rate 60 --workload classic-orderly,mqtt,jms --once --nemesis transfer-leader,transfer-leader,kill-follower,${LEADER_FAULTS},one-way-to-leader,backup-restore`),
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
@@ -140,8 +147,8 @@ function exclusiveCampaigns(seed) {
     part('interop-groups', 3600, `${INTEROP} --groups 2 --topics both --tls off --ci --rate 15`),
     part('interop-latency', 1200, `${INTEROP} --groups 2 --topics both --tls off --case prompt`),
     part('deployed', 1800, `${INTEROP} --deployed --form name`),
-    part('deployed-lists', 1200, `${INTEROP} --deployed --form addresses,hosts,one`),
-    part('deployed-versions', 1200, `${INTEROP} --deployed --form oldest,oldest-one,newest`),
+    // The form `name` includes Rust, for which the members must accept plaintext. All other forms share members that require TLS.
+    part('deployed-forms', 1800, `${INTEROP} --deployed --form addresses,hosts,one,oldest,oldest-one,newest`),
     part('failover', 1800, `.ci/with-tools failover ${INTEROP} --failover`),
     // The lab and the archive copy Node to other hosts, where the shared libraries of conda-forge's build are missing.
     ...shardsOf(LAB_SHARDS).map((shard) => part(`lab-${shard}`, 3600, `.ci/with-tools lab ${VITEST} lab --shard ${shard}/${LAB_SHARDS}`)),
@@ -163,9 +170,9 @@ function part(name, secondsMax, command) {
   return { name, secondsMax, command }
 }
 
-/** @type {(name: string, command: string) => Part} */
-function simulation(name, command) {
-  return { ...part(name, BACKGROUND_SECONDS_MAX, command), lane: 'simulators', isBackground: true }
+/** @type {(name: string, command: string, secondsMax?: number) => Part} */
+function simulation(name, command, secondsMax = BACKGROUND_SECONDS_MAX) {
+  return { ...part(name, secondsMax, command), lane: 'simulators', isBackground: true }
 }
 
 /** @type {(name: string, parts: Part[]) => Part[]} */

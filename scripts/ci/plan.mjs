@@ -1,5 +1,6 @@
 /** Decides from the record which parts are out of date, and which of them fit into a given time. */
-import { commitsBehind, isAncestor } from './history.mjs'
+import { changedFiles, commitsBehind, isAncestor } from './history.mjs'
+import { affectedBy } from './inputs.mjs'
 
 /**
  * @typedef {import('./parts.mjs').Part} Part
@@ -10,6 +11,7 @@ import { commitsBehind, isAncestor } from './history.mjs'
  * @property {string} kind One of `DUE`, `passed` or `failed on this code`.
  * @property {number} behind
  * @property {number} seconds The expected duration.
+ * @property {string[]} [sources] Only the bugs that the part plants in these files are out of date.
  */
 
 /** The kinds of parts that are out of date, most urgent first. A repeat of a failure on the same code could hide it. */
@@ -22,22 +24,26 @@ const CUT_SHORT_MARGIN = 1.5
 /**
  * @param {Part[]} parts
  * @param {import('./record.mjs').CheckRecord} record
- * @param {string | undefined} since A pass at or after this commit is up to date.
+ * @param {string | undefined} since A pass at or after this commit is up to date. Without it, a pass is up to date
+ *   until an input of the part changes.
  * @returns {State[]}
  */
 export function statesOf(parts, record, since) {
   const entries = record.read()
-  const commits = new Set([...entries.values()].flatMap(({ commit }) => commit ?? []))
+  const commits = new Set(parts.flatMap(({ name }) => entries.get(name).commit ?? []))
   const distances = new Map([...commits].map((commit) => [commit, commitsBehind(commit)]))
   const accepted = [...commits].filter((commit) => since !== undefined && isAncestor(since, commit))
   return parts.map((part) => {
     const entry = entries.get(part.name)
     const behind = distances.get(entry.commit)
     const isSameCommand = entry.commandHash === record.commandHash(part.name)
+    const kind = kindOf(entry, behind, isSameCommand, accepted.includes(entry.commit))
+    const affected = kind === 'behind' && since === undefined ? affectedSince(entry, part) : 'everything'
     return {
       part,
-      text: textOf(entry, behind, isSameCommand),
-      kind: kindOf(entry, behind, isSameCommand, accepted.includes(entry.commit)),
+      text: textOf(entry, behind, isSameCommand) + (affected === 'nothing' ? ', unaffected' : ''),
+      kind: affected === 'nothing' ? 'passed' : kind,
+      sources: Array.isArray(affected) ? affected : undefined,
       behind: behind ?? 0,
       seconds: expectedSeconds(part, entry, isSameCommand),
     }
@@ -80,8 +86,16 @@ export function progressOf(states) {
     )
   }
   if (failed.length > 0)
-    lines.push(`Failed on this code: ${failed.join(', ')}. Repeat with --part, without --for or --since.`)
+    lines.push(
+      `Failed on this code: ${failed.join(', ')}. Repeat with --part, without --for, --changed or --since.`,
+    )
   return lines.join('\n')
+}
+
+/** @type {(entry: Entry, part: Part) => ReturnType<typeof affectedBy>} */
+function affectedSince({ commit, changesPassedAt }, { name }) {
+  const hasLaterPass = changesPassedAt !== undefined && isAncestor(changesPassedAt, 'HEAD')
+  return affectedBy(name, changedFiles(hasLaterPass ? changesPassedAt : commit))
 }
 
 /** @type {(entry: Entry, behind: number | undefined, isSameCommand: boolean, isAccepted: boolean) => string} */

@@ -10,6 +10,9 @@ import { lock } from './lock.mjs'
  * @property {string} [commit]
  * @property {number} [seconds]
  * @property {string} [commandHash]
+ * @property {number} [firstSeed] Where the recorded run of a simulator started.
+ * @property {number} [nextSeed] The lowest seed from `firstSeed` on that has not passed, where the next run starts.
+ * @property {string} [changesPassedAt] A later commit, at which only the planted bugs in changed files ran and were found.
  * @property {number} [cutShortSeconds] How long a later attempt ran before the time of `--for` ended.
  */
 
@@ -53,9 +56,11 @@ export class CheckRecord {
    * @param {string} commit
    * @param {import('./results.mjs').Result} result
    */
-  store(name, commit, { failed, seconds }) {
+  store(name, commit, { failed, seconds, seeds, isPartial }) {
+    if (isPartial && failed === 0)
+      return this.#update(name, (entry) => ({ ...entry, changesPassedAt: commit }))
     const result = failed === 0 ? 'passed' : 'failed'
-    this.#update(name, () => ({ result, commit, seconds, commandHash: this.commandHash(name) }))
+    this.#update(name, () => ({ result, commit, seconds, commandHash: this.commandHash(name), ...seeds }))
   }
 
   /**
@@ -110,11 +115,13 @@ function parse(text) {
 /** @param {unknown} entry */
 function isEntry(entry) {
   const { result, commit, seconds, commandHash, cutShortSeconds = 0 } = entry ?? {}
-  const isSeconds = (value) => Number.isSafeInteger(value) && value >= 0
-  if (!isSeconds(cutShortSeconds)) return false
+  const { firstSeed = 0, nextSeed = 0, changesPassedAt = commit } = entry ?? {}
+  const isWhole = (value) => Number.isSafeInteger(value) && value >= 0
+  if (![cutShortSeconds, firstSeed, nextSeed].every(isWhole)) return false
   if (result === 'never ran') return (commit ?? seconds ?? commandHash) === undefined
-  const hasOrigin = /^[0-9a-f]{40}$/.test(commit) && typeof commandHash === 'string'
-  return ['passed', 'failed'].includes(result) && hasOrigin && isSeconds(seconds)
+  const hasOrigin =
+    [commit, changesPassedAt].every((hash) => /^[0-9a-f]{40}$/.test(hash)) && typeof commandHash === 'string'
+  return ['passed', 'failed'].includes(result) && hasOrigin && isWhole(seconds)
 }
 
 /** @param {string} fault */

@@ -68,25 +68,33 @@ export async function runParts(parts, results, signal, onStored) {
  * @returns {Promise<Result>}
  */
 async function runPart(part, cwd, directory, signal) {
-  const [output, times, logs] = ['output.log', 'times.jsonl', 'logs'].map((name) => join(directory, name))
-  for (const file of [output, times]) writeFileSync(file, '')
+  const [output, times, logs, seedFile] = ['output.log', 'times.jsonl', 'logs', 'next-seed'].map((name) =>
+    join(directory, name),
+  )
+  for (const file of [output, times, seedFile]) writeFileSync(file, '')
   const env = { ...process.env, CI: 'true', NO_COLOR: '1', KEPT_LOGS: logs, TEST_TIMES: times }
+  const { firstSeed, isPartial } = part
+  if (firstSeed !== undefined) Object.assign(env, { FIRST_SEED: String(firstSeed), NEXT_SEED_FILE: seedFile })
   const onLine = (line) => {
     appendFileSync(output, `${line}\n`)
     if (line !== '') console.log(`${part.name} | ${line}`)
   }
-  console.log(`=== ${part.name}: ${part.command}`)
+  console.log(`=== ${part.name}: ${part.command.replace('$FIRST_SEED', firstSeed)}`)
   const startedMs = performance.now()
   const exitFault = await execute(part, { cwd, env }, onLine, signal)
   const seconds = Math.round((performance.now() - startedMs) / 1000)
 
-  const verdict = judge(readFileSync(output, 'utf8'), exitFault, part.isStatic === true)
+  const nextSeed = Math.max(firstSeed ?? 0, Number(readFileSync(seedFile, 'utf8')))
+  const fault = exitFault ?? (nextSeed === firstSeed ? 'passed no seed' : undefined)
+  const verdict = judge(readFileSync(output, 'utf8'), fault, part)
   if (verdict.failed === 0) rmSync(logs, { recursive: true, force: true })
   const lines = readFileSync(times, 'utf8').split('\n').slice(0, -1)
   return {
     ...verdict,
     command: part.command,
     seconds,
+    seeds: firstSeed === undefined ? undefined : { firstSeed, nextSeed },
+    isPartial,
     directory,
     files: lines.map((line) => JSON.parse(line)),
   }

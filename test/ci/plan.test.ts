@@ -126,6 +126,8 @@ test('a bad time or commit is refused before anything runs', async () => {
   const refusals = [
     ...['', '2', '0s', '1.5h', '30m1h', '1d'].map((time) => ['--for needs a time', '--full', '--for', time]),
     ...['nothing', dropped].map((commit) => ['--since needs a commit', '--full', '--since', commit]),
+    ['exclude each other', '--full', '--changed', '--since', 'HEAD'],
+    ['need --full', '--changed'],
     ['need --full', '--for', '2h'],
     ['need --full', '--since', 'HEAD'],
   ]
@@ -133,4 +135,46 @@ test('a bad time or commit is refused before anything runs', async () => {
     const errors = expect.stringContaining(reason)
     expect(await run(...args), args.join(' ')).toMatchObject({ code: 64, ran: [], errors })
   }
+})
+
+test('a part whose inputs are unchanged keeps its old result, and runs again for a release', async () => {
+  const { run, git, commit, change, record } = repository({ any: PASS, sim: PASS, compose: PASS })
+  const first = change('src/ops/deploy/plan.ts')
+  await run('--full')
+  const candidate = change('src/raft/log.ts')
+  expect((await run('--full', '--changed')).ran).toEqual(['any', 'sim'])
+  change('README.md')
+  expect((await run(...HOUR)).ran).toEqual(['any'])
+  expect(record()).toMatchObject({ sim: { commit: candidate }, compose: { commit: first } })
+  expect((await run('--full', '--since', candidate)).ran).toEqual(['compose'])
+  git('mv', 'src/ops/deploy/plan.ts', 'src/raft')
+  commit()
+  expect((await run('--full', '--changed')).ran).toEqual(['any', 'sim', 'compose'])
+})
+
+test('only the bugs in changed sources are planted again, which counts neither for a release nor after a failure', async () => {
+  const command =
+    'plant() { echo -n $2 >files.log; echo $((2 - $#)) passed, 0 failed; test ! -f miss.log; }; plant'
+  const { run, change, read, write, record } = repository({ 'mutants-1': command })
+  const planted = async (...args: string[]) => {
+    write('files.log', 'no run')
+    await run('--full', ...args)
+    return read('files.log') || 'all'
+  }
+  const whole = change()
+  expect(await planted('--changed')).toBe('all')
+  change('src/a.ts')
+  change('src/b.ts')
+  expect(await planted('--changed')).toBe('src/a.ts,src/b.ts')
+  const candidate = change('src/c.ts')
+  expect([await planted('--changed'), await planted('--changed')]).toEqual(['src/c.ts', 'no run'])
+  expect(record()['mutants-1']).toMatchObject({ result: 'passed', commit: whole, changesPassedAt: candidate })
+  expect(await planted('--since', candidate, '--resume')).toBe('all')
+
+  write('miss.log', '')
+  const failed = change('src/a.ts')
+  expect(await planted('--changed')).toBe('src/a.ts')
+  expect(record()['mutants-1']).toMatchObject({ result: 'failed', commit: failed })
+  change('README.md')
+  expect(await planted('--changed')).toBe('all')
 })

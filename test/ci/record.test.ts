@@ -149,3 +149,48 @@ test('a record that is damaged during a run is not overwritten, and does not sto
   expect(readFileSync(join(root, RECORD), 'utf8')).toBe('=======\n')
   expect((await run()).code).toBe(0)
 })
+
+test('every simulator of the full run has a time and takes its first seed from the record', () => {
+  for (const { name, command } of partsOf(true, '1'))
+    expect(/\$FIRST_SEED (--seconds |MACHINE_SECONDS=)\d/.test(command), name).toBe(name.startsWith('sim'))
+})
+
+test('a simulator continues at the first seed that has not passed, and fails if it passes none', async () => {
+  const { run, commit, write, record } = repository({ sim: `sh simulator.log $FIRST_SEED && ${PASS}` })
+  commit()
+  const passing = (count: number) => `echo $(($1 + ${count})) >"$NEXT_SEED_FILE"`
+  for (const [simulator, result, firstSeed, nextSeed] of [
+    [passing(10), 'passed', 1, 11],
+    [`${passing(3)}; kill -9 $$`, 'failed', 11, 14],
+    ['true', 'failed', 14, 14],
+    [passing(10), 'passed', 14, 24],
+  ] as const) {
+    write('simulator.log', simulator)
+    await run('--full')
+    expect(record()['sim']).toMatchObject({ result, firstSeed, nextSeed })
+  }
+})
+
+test('the parts that accept a pass of CI have the same command there', () => {
+  const [plain, full] = [false, true].map((isFull) => partsOf(isFull, '1').filter((part) => part.acceptsCi))
+  expect(full.map(({ name }) => name)).toEqual(['integration', 'browser', 'prometheus', 'jms', 'counts'])
+  expect(full).toEqual(plain)
+})
+
+test('a full run accepts a pass of CI on the same files, unless the part is named or has failed on them', async () => {
+  const { run, change, write, record } = repository({
+    a: { command: `test ! -f broken.log && ${PASS}`, acceptsCi: true },
+    b: PASS,
+  })
+  change()
+  await run()
+  change()
+  expect((await run('--full')).ran).toEqual(['a', 'b'])
+  const head = change()
+  await run()
+  expect(await run('--full', '--since', head)).toMatchObject({ code: 0, ran: ['b'] })
+  expect(record()['a']).toMatchObject({ result: 'passed', commit: head })
+  write('broken.log', '')
+  expect(await run('--full', '--part', 'a')).toMatchObject({ code: 1, ran: ['a'] })
+  expect(await run('--full')).toMatchObject({ code: 1, ran: ['a', 'b'] })
+})

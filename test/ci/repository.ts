@@ -1,9 +1,9 @@
 /** A small Git repository with a copy of `.ci/run`, whose parts are shell commands. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
 
@@ -47,7 +47,7 @@ export function repository(parts: Parts) {
         output,
         errors,
         code,
-        ran: output.match(/(?<=^=== )\w+(?=:)/gm) ?? [],
+        ran: output.match(/(?<=^=== )[\w-]+(?=:)/gm) ?? [],
       }),
     )
     return { child, ended }
@@ -73,8 +73,9 @@ export function repository(parts: Parts) {
     run: (...args: string[]) => start(...args).ended,
     record: () => JSON.parse(read(RECORD)) as Entries,
     /** Commits a change of the code, and returns the hash. */
-    change: () => {
-      appendFileSync(join(root, 'source'), 'line\n')
+    change: (file = 'source') => {
+      mkdirSync(dirname(join(root, file)), { recursive: true })
+      appendFileSync(join(root, file), 'line\n')
       return commit()
     },
     /** Makes the clock of a run advance only when a part starts, so that no plan depends on the host's speed. */
