@@ -1,6 +1,4 @@
 /** The source of each value that the manual marks. */
-import { figure, type Results, type Round, valuesOf } from '../../bench/compare/results.ts'
-import { median } from '../../bench/report.ts'
 import { planMemory } from '../../src/base/memory/memory-plan.ts'
 import { MIB } from '../../src/base/units.ts'
 import { NEWEST_LEVEL } from '../../src/broker/machine/levels.ts'
@@ -15,7 +13,7 @@ type Fact = number | string
 type Entry = [name: string, fact: Fact]
 
 const HOUR_MS = 3_600_000
-/** Capacity planning uses this share of the slowest minute of the sustained run. */
+/** Capacity planning uses this share of the rate of the slowest stock client. */
 const PLANNED_SHARE = 0.7
 const MEMORY_LIMITS_MIB = [384, 512, 1024, 2048]
 
@@ -25,8 +23,8 @@ const facts = new Map<string, Fact>([
   ['version', PROGRAM_VERSION],
   ...Object.entries(runs).flatMap(([run, figures]) => prefixed(run, figures)),
   ...defaults(),
-  ...comparison(),
-  ...jobRatios(),
+  ...ratios('job'),
+  ...ratios('stock'),
   ...memoryPlans(),
   ...sizing(),
 ])
@@ -49,24 +47,9 @@ function defaults(): Entry[] {
   })
 }
 
-/** The medians of `compare`, such as `compare.nats.single.perSecond`. */
-function comparison(): Entry[] {
-  const { systems } = JSON.parse(textOf('docs/images/peers.json')) as Results
-  return systems.flatMap((system) =>
-    (['single', 'batch'] as const).flatMap((load) =>
-      (Object.keys(system[load][0]) as (keyof Round)[]).map(
-        (field): Entry => [
-          `compare.${system.name.split(' ')[0].toLowerCase()}.${load}.${field}`,
-          figure(median(valuesOf(system, [load, field]))),
-        ],
-      ),
-    ),
-  )
-}
-
-/** dledger relative to a peer in `compare --job`, such as `job.flow.nats.perSecondRatio`. A loss is bold. */
-function jobRatios(): Entry[] {
-  return prefixed('job', runs.job ?? {}).flatMap(([name, ratio]): Entry[] => {
+/** dledger relative to a peer, such as `job.flow.nats.perSecondRatio`. A loss is bold. */
+function ratios(run: string): Entry[] {
+  return prefixed(run, runs[run] ?? {}).flatMap(([name, ratio]): Entry[] => {
     if (!name.endsWith('Ratio') || typeof ratio !== 'number') return []
     const isLoss = name.endsWith('perSecondRatio') ? ratio < 1 : ratio > 1
     return [[name, isLoss ? `**${ratio.toFixed(2)}**` : ratio.toFixed(2)]]
@@ -87,13 +70,14 @@ function memoryPlans(): Entry[] {
 
 /** The example of docs/operating/capacity.md. */
 function sizing(): Entry[] {
-  const { sustained, capacity } = runs as Record<string, Record<string, number>>
-  const perSecond = Math.floor((sustained.perSecondMin * PLANNED_SHARE) / 100) * 100
+  const { stock, capacity } = runs as Record<string, Record<string, number>>
+  const rates = Object.entries(stock).flatMap(([name, rate]) => (name.endsWith('.perSecond') ? [rate] : []))
+  const perSecond = Math.round((Math.min(...rates) * PLANNED_SHARE) / 100) * 100
   const retentionSeconds = constantOf('RETENTION_HOURS_DEFAULT') * 3600
   return prefixed('sizing', {
     share: PLANNED_SHARE,
     perSecond,
-    logTerabytes: ((perSecond * capacity.logBytes * retentionSeconds) / 1e12).toFixed(1),
+    logGigabytes: Math.ceil((perSecond * capacity.logBytes * retentionSeconds) / 1e9),
     writtenMegabytes: Math.ceil((perSecond * capacity.writtenBytes) / 1e6),
     outMegabits: Math.ceil((perSecond * capacity.outBytes * 8) / 1e6),
   })

@@ -9,6 +9,10 @@ test.each(Object.keys(PAGES))('the marked values of %s are current', (path) => {
   expect(textOf(path), 'run: npm run generate').toBe(withCurrentFacts(textOf(path)))
 })
 
+test.each(['README.md', 'README.zh-CN.md'])('%s has markers only in tables', (path) => {
+  expect(textOf(path).match(/^(?!\|).*<!--=.*/gm)).toBeNull()
+})
+
 test('every format level in a user page is marked', () => {
   const pages = filesBelow(['docs/using', 'docs/operating'])
   expect(pages.filter((path) => /format\s+level(\]\(\S+\))?\s+\d/i.test(textOf(path)))).toEqual([])

@@ -1,6 +1,7 @@
 /** Fills in the marked figures, levels and limits of the manual. CONTRIBUTING.md describes the markers. */
 import { filesBelow, textOf } from '../support/tree.ts'
 import { factOf } from './facts.ts'
+import { withPerformanceTable } from './performance-table.ts'
 
 export const MARKER = /<!--=(\S+?)-->([^<\n]*)<!--\/-->/g
 
@@ -32,7 +33,10 @@ export function withCurrentFacts(page: string): string {
     throw new Error(`Markdown renders a line that starts with a marker as HTML: ${first[0]}`)
   const code = page.match(/```[^]*?```|`[^`]+`/g)?.find((text) => text.includes('<!--='))
   if (code !== undefined) throw new Error(`Markdown shows a marker inside code: ${code}`)
-  return page.replace(MARKER, (_, name: string, old: string) => `<!--=${name}-->${render(name, old)}<!--/-->`)
+  return withPerformanceTable(page).replace(
+    MARKER,
+    (_, name: string, old: string) => `<!--=${name}-->${render(name, old)}<!--/-->`,
+  )
 }
 
 /** The current value in the unit, and thus the language, of the old text. */
