@@ -15,6 +15,7 @@ import {
   declaresPurity,
   focusFaults,
   isTypesOnly,
+  pathFaults,
   purityFaults,
   shapeFaults,
   todoFaults,
@@ -363,6 +364,11 @@ describe('loose ends', () => {
   test('open work names its issue', () => {
     const own = texts.filter((path) => !path.startsWith('test/support/source-rules'))
     expect(own.flatMap((path) => todoFaults(path, textOf(path)))).toEqual([])
+  })
+
+  test('no code breaks a path that has a space', () => {
+    const code = texts.filter((path) => /\.(?:tsx?|[cm]js)$/.test(path) && !path.includes('source-rules'))
+    expect(code.flatMap((path) => pathFaults(path, textOf(path)))).toEqual([])
   })
 
   test('no file names a package registry or a folder of one machine', () => {

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { keepLogs } from '../../harness/kept-logs.ts'
 import { freePort } from '../../harness/ports.ts'
+import { shellWord } from '../../src/base/text/shell-word.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const READY_MS_MAX = 90_000
@@ -162,7 +163,9 @@ test('Ctrl-C stops everything with exit code 0, even a process that hangs', asyn
 // `script` makes a terminal; npm, its shell and this program are all in the foreground of it.
 test('npm start finds the data of the last run, and ends with 0 after Ctrl-C too', async () => {
   dev = new Dev(args, (given) =>
-    spawn('script', ['-qec', `npm start -- ${given.join(' ')}`, '/dev/null'], { cwd: join(BIN, '..') }),
+    spawn('script', ['-qec', `npm start -- ${given.map(shellWord).join(' ')}`, '/dev/null'], {
+      cwd: join(BIN, '..'),
+    }),
   )
   await dev.says(/Ctrl-C stops/)
   expect(cli('topic', 'describe', 'hello').stdout).toMatch(/1 message in 8 queues\. Read by first\./)

@@ -9,6 +9,7 @@ import { type BackupSource } from '../../src/ops/restore/backup-point.ts'
 import { backupSource } from '../../src/ops/restore/backup-source.ts'
 import { sshHosts } from '../../src/ops/hosts/hosts.ts'
 import { temporaryDirectory } from '../ops/sites/two-sites.ts'
+import { shellWord } from '../../src/base/text/shell-word.ts'
 
 const FILE = resolve('test/formats/group-2.dls')
 const GROUP = 'g'
@@ -16,7 +17,7 @@ const GROUP = 'g'
 /** The host is this machine, on which `dledger-cli` is the built program. */
 function sourceAt(path: string): BackupSource {
   const shell = sshHosts('HOST={host}')
-  const cli = `dledger-cli() { ${process.execPath} ${resolve('bin/dledger-cli.cjs')} "$@"; }`
+  const cli = `dledger-cli() { ${shellWord(process.execPath)} ${shellWord(resolve('bin/dledger-cli.cjs'))} "$@"; }`
   const hosts = { run: (host, script, options) => shell.run(host, `${cli}\n${script}`, options) }
   return backupSource({ host: 'vm1', path }, { scratch: temporaryDirectory() }, hosts)
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { isLeftBy, prefixOf } from '../../jepsen-like/cluster/resource-names.ts'
 import { haveNetem, hostsIn } from '../../jepsen-like/remote.ts'
+import { shellWord } from '../../src/base/text/shell-word.ts'
 
 test('members are the lines with a port; hosts of clients, comments and empty lines are passed over', () => {
   const text = '# mine\n\n10.0.0.1:8081 ssh root@10.0.0.1\n10.0.0.9 ssh root@10.0.0.9\n'
@@ -33,7 +34,7 @@ test('whether packets can be slow is tried on each host and not here', async () 
     const programs = mkdtempSync(join(folder, 'host-'))
     writeFileSync(join(programs, 'unshare'), `#!/bin/sh\nexit ${code}\n`)
     chmodSync(join(programs, 'unshare'), 0o755)
-    return `10.0.0.${id}:8081 env PATH=${programs}:$PATH\n`
+    return `10.0.0.${id}:8081 /usr/bin/env PATH=${shellWord(programs)}:"$PATH"\n`
   }
   try {
     writeFileSync(nodesFile, host(1, 0) + host(2, 0))

@@ -12,7 +12,7 @@ import { TlsDirectory } from '../rpc/tls/tls-directory.ts'
 test(`on Node ${process.versions.node}, a secured group serves and survives a failover, and Node prints no warning`, async () => {
   const directory = new TlsDirectory()
   onTestFinished(() => directory[Symbol.dispose]())
-  vi.stubEnv('NODE_OPTIONS', `--redirect-warnings=${directory.write('warnings', '')}`)
+  vi.stubEnv('NODE_OPTIONS', `--redirect-warnings="${directory.write('warnings', '')}"`)
   for (const line of [
     'ca --cluster default --out ca',
     'member --ca ca.crt --cluster default --group broker-test --hosts 127.0.0.1 --out member',

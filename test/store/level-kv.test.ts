@@ -1,4 +1,4 @@
-import { type FileHandle, mkdtemp, open, readdir, readlink, rm } from 'node:fs/promises'
+import { type FileHandle, mkdtemp, open, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
@@ -133,9 +133,10 @@ describe('LevelDB', () => {
     const probe = await open(join(folder, 'CURRENT'))
     const handles = Object.getPrototypeOf(probe) as Pick<FileHandle, 'datasync'>
     await probe.close()
-    const synced: [file: string, bytes: number][] = []
+    const synced: [inode: number, bytes: number][] = []
     const spy = vi.spyOn(handles, 'datasync').mockImplementation(async function (this: FileHandle) {
-      synced.push([await readlink(`/proc/self/fd/${this.fd}`), (await this.stat()).size])
+      const { ino, size } = await this.stat()
+      synced.push([ino, size])
     })
     try {
       await kv.batch([{ key: key(1), value: new Uint8Array(1_000) }])
@@ -144,7 +145,7 @@ describe('LevelDB', () => {
       spy.mockRestore()
     }
     const [name = ''] = (await readdir(folder)).filter((file) => file.endsWith('.log'))
-    expect(synced).toEqual([[join(folder, name), expect.any(Number)]])
+    expect(synced).toEqual([[(await stat(join(folder, name))).ino, expect.any(Number)]])
     expect(synced[0]?.[1]).toBeGreaterThan(1_000)
     await kv.close()
   })

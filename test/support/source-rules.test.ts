@@ -6,10 +6,26 @@ import {
   focusFaults,
   isTypesOnly,
   openingComment,
+  pathFaults,
   purityFaults,
   shapeFaults,
   todoFaults,
 } from './source-rules.ts'
+
+test.each([
+  ["new URL('a', import.meta.url).pathname", 'new URL(request.url).pathname'],
+  ["const { pathname } = new URL('a', import.meta.url)", 'const { pathname } = new URL(request.url)'],
+  ['import.meta.url.slice(7)', 'fileURLToPath(import.meta.url)'],
+  ['`file://${path}`', 'pathToFileURL(path)'],
+  ["'file://' + path", "url.startsWith('file:')"],
+  ['NODE_OPTIONS: `--require ${path}`', 'NODE_OPTIONS: `--require "${path}"`'],
+  ['JAVA_TOOL_OPTIONS: `-Duser.home=${path}`', 'JAVA_TOOL_OPTIONS: `-Duser.home="${path}"`'],
+  ['`${process.execPath} -v`', '`${shellWord(process.execPath)} -v`'],
+  ['`cd ${projectFolder()}`', '`cd ${shellWord(projectFolder())}`'],
+])('%s breaks a path with a space, and %s does not', (wrong, right) => {
+  expect(pathFaults('a.ts', wrong)).toHaveLength(1)
+  expect(pathFaults('a.ts', right)).toEqual([])
+})
 
 describe('purity', () => {
   test.each([

@@ -53,6 +53,24 @@ export function focusFaults(file: string, text: string): string[] {
   return found.map((call) => `${file} calls ${call}`)
 }
 
+/** The ways to break a path that has a space or a character outside ASCII, with the remedy for each. */
+const PATH_MISTAKES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
+  [/import\.meta\.url,?\s*\)\s*\.pathname|import\.meta\.url\.(?:slice|replace)/, 'use fileURLToPath'],
+  [/\bpathname\b[^=\n]*= new URL\(.*import\.meta\.url/, 'use fileURLToPath'],
+  [/file:\/\/+(?:\$\{|['"])/, 'use pathToFileURL or fileURLToPath'],
+  [/(?:NODE|JAVA_TOOL)_OPTIONS[^\w[]+`[^`\n]*-[\w.]+[= ]\$\{/, 'put the value in double quotes'],
+  [/\$\{(?:process\.execPath|PROGRAM)\} (?:\$\{|-)/, 'use shellWord'],
+  [/ \$\{(?:PROGRAM|projectFolder\(\)|import\.meta\.dirname|tmpdir\(\))\}/, 'use shellWord'],
+]
+
+/** The project works in a directory of any name. */
+export function pathFaults(file: string, text: string): string[] {
+  return PATH_MISTAKES.flatMap(([pattern, remedy]) => {
+    const found = pattern.exec(text)?.[0]
+    return found === undefined ? [] : [`${file} has "${found}": ${remedy}`]
+  })
+}
+
 /** A note of open work names its issue. */
 export function todoFaults(file: string, text: string): string[] {
   const found = text.match(/\b(?:TODO|FIXME|XXX)\b(?!\(#\d+\)).{0,40}/g) ?? []

@@ -1,9 +1,10 @@
 /** Reads the files of this project for tests that are about the project itself. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 
 /** `npm run generate` runs a compiled copy of this file from `dist-reference`. */
-const ROOT = new URL('../../', import.meta.url).pathname.replace(/dist-reference\/$/, '')
+const ROOT = fileURLToPath(new URL('../../', import.meta.url)).replace(/dist-reference\/$/, '')
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'node_modules',
   'dist',

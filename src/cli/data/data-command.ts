@@ -81,8 +81,8 @@ async function remove(given: string, options: { readonly yes?: true; readonly js
 
 function nextSteps(path: string): string {
   return `\
-Save the messages that the cluster lacks: ${cliCommand()} data export ${path} --output lost.jsonl
-Then send them with "produce --resend", and free the space: ${cliCommand()} data delete ${path}`
+Save the messages that the cluster lacks: ${cliCommand()} data export ${shellWord(path)} --output lost.jsonl
+Then send them with "produce --resend", and free the space: ${cliCommand()} data delete ${shellWord(path)}`
 }
 
 function directoryOf({ config, data }: DirectoryOptions): string {

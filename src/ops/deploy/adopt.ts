@@ -36,13 +36,14 @@ import { parseDeployment } from '../deployment/deployment.ts'
 import { certificatesIn } from './certificates.ts'
 import { BACKUP_TIMER_UNIT, type HostFacts } from './observe.ts'
 import { refuse } from './plan/plan-group.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
 
 /** The host set as `init` generated it. Throws `UsageError` if `directory` is no output of `init`. */
 export function generatedHostSet(directory: string): HostSet {
   const paths = memberConfigsIn(directory)
   if (paths.length === 0)
     throw new UsageError(
-      `${directory} has neither ${DEPLOYMENT_FILE} nor HOST/member.yaml: give the output directory of "dledger init", or rebuild a lost one with "dledger pull ${directory} --host HOST"`,
+      `${directory} has neither ${DEPLOYMENT_FILE} nor HOST/member.yaml: give the output directory of "dledger init", or rebuild a lost one with "dledger pull ${shellWord(directory)} --host HOST"`,
     )
   const configs = paths.map((path) => parseBrokerConfig(readConfigText(path), path))
   const hosts = configs[0]?.members.map(({ client }) => hostOf(client)) ?? []

@@ -9,6 +9,7 @@ import {
   type User,
 } from '../../store/file-owners.ts'
 import { BROKER_UNIT, INSTANCE } from '../deployment/host-set.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
 
@@ -59,7 +60,7 @@ export function ownershipFault(
   if (path === normalize(directory) && first.stats.uid !== 0) {
     return { message, advice: `run this as the user of the member, such as ${nameOf(first.stats.uid)}` }
   }
-  const repair = `sudo chown -R ${name}:${user.gid} ${directory}/`
+  const repair = `sudo chown -R ${name}:${user.gid} ${shellWord(directory)}/`
   return { message, advice: `if the member runs as ${name}, stop it and run: ${repair}` }
 }
 

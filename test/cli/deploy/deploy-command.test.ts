@@ -28,6 +28,7 @@ import { addInitCommand } from '../../../src/cli/init/init-command.ts'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { resolveSecurity } from '../../../src/ops/clients/security.ts'
 import { DeploymentModel, deploymentOf } from '../../ops/deploy/deployment-model.ts'
+import { shellWord } from '../../../src/base/text/shell-word.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const root = mkdtempSync(join(tmpdir(), 'dledger-deploy-'))
@@ -203,7 +204,7 @@ test.each([
   const run = (host, script) =>
     sshHosts('env NAME={host}').run(
       host,
-      [`PATH=${bin}`, ...script.match(/.*type -P (?:"|ip ).*|^echo end.*/gm)].join('\n'),
+      [`PATH=${shellWord(bin)}`, ...script.match(/.*type -P (?:"|ip ).*|^echo end.*/gm)].join('\n'),
     )
   const model = new DeploymentModel()
   model.hosts.set('a', (await observeHosts(deployment.sets, sshAgent({ run }))).get('a'))

@@ -6,6 +6,7 @@ import { Command } from 'commander'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { addRestoreCommand } from '../../../src/cli/deploy/restore-command.ts'
 import { RESUME_BACKUPS } from '../../../src/ops/restore/data-scripts.ts'
+import { shellWord } from '../../../src/base/text/shell-word.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const TIME = '2020-01-01T00:00:00.000Z'
@@ -37,7 +38,15 @@ async function restore(flags: string[], file = FILE): Promise<{ error: string; s
   using _ = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
   const program = new Command().exitOverride()
   addRestoreCommand(program)
-  const args = ['restore', directory, '--from', 'a:/backups', '--ssh', `bash --norc ${ssh} {host}`, ...flags]
+  const args = [
+    'restore',
+    directory,
+    '--from',
+    'a:/backups',
+    '--ssh',
+    `bash --norc ${shellWord(ssh)} {host}`,
+    ...flags,
+  ]
   const error = await program.parseAsync(args, { from: 'user' }).then(() => '', String)
   return { error, scripts: readFileSync(`${ssh}.log`, 'utf8') }
 }

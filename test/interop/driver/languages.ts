@@ -83,7 +83,7 @@ export const LANGUAGES: readonly Language[] = [
       'Agent',
     ],
     several: 'list',
-    env: (logs) => ({ JAVA_TOOL_OPTIONS: `-Drocketmq.log.root=${logs}` }),
+    env: (logs) => ({ JAVA_TOOL_OPTIONS: `-Drocketmq.log.root="${logs}"` }),
   },
   {
     name: 'go',

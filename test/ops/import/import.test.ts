@@ -12,7 +12,7 @@ import { callsOf } from '../../../src/rpc/protos.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 import { openInput } from '../../../src/cli/input/byte-input.ts'
 
-const DIRECTORY = new URL('exports', import.meta.url).pathname
+const DIRECTORY = `${import.meta.dirname}/exports`
 const BYTES = readFileSync(`${DIRECTORY}/metadata.json`)
 const EXPORT = parseMetadata('metadata.json', BYTES)
 const EMPTY: Catalog = { topics: [], groups: [], brokerGroups: [] }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sshHosts } from '../../../src/ops/hosts/hosts.ts'
 import { parseRoom, roomScript } from '../../../src/ops/restore/data-scripts.ts'
+import { shellWord } from '../../../src/base/text/shell-word.ts'
 
 const STORED = ['identity.json', 'log/segment', 'meta', 'tables/CURRENT']
 const OTHERS = ['notes', 'tls/ca.crt']
@@ -11,7 +12,7 @@ const OTHERS = ['notes', 'tls/ca.crt']
 let root = ''
 
 function run(script: string): Promise<string> {
-  return sshHosts('HOST={host}').run('localhost', `cd ${root}\n${script}`)
+  return sshHosts('HOST={host}').run('localhost', `cd ${shellWord(root)}\n${script}`)
 }
 
 beforeEach(async () => {

@@ -78,7 +78,7 @@ export function environment(directory: string): Record<string, string> {
   return {
     HOME: directory,
     ROCKETMQ_HOME: directory,
-    JAVA_TOOL_OPTIONS: `-Duser.home=${directory}`,
+    JAVA_TOOL_OPTIONS: `-Duser.home="${directory}"`,
     ROCKETMQ_GO_LOG_LEVEL: 'warn',
     // Without it, the OpenMessaging adapter ignores the address in its URL.
     OMS_RMQ_DIRECT_NAME_SRV: 'true',
