@@ -13,6 +13,7 @@ import { createAuthority, issueCertificate } from '../../src/rpc/tls/authority.t
 import type { CertificatePair } from '../../src/rpc/tls/certificate-maker.ts'
 import { writeCertificatePair } from '../../src/rpc/tls/pem-files.ts'
 import { serve } from '../rpc/support/rpc-world.ts'
+import { RealClock } from '../../src/store/real-clock.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'dledger-client-tls-'))
 const caPath = join(root, 'ca.crt')
@@ -85,12 +86,11 @@ test.each([
 
 test('a member that closes the handshake is retried, and the error suggests that it has no TLS', async () => {
   await using plain = await serve([sendMessage])
-  // On a loaded machine, the first attempts can time out before the handshake.
-  await vi.waitFor(
-    () =>
-      expect(send([plain.port], { tls: { caPath }, timeoutMs: 300 })).rejects.toThrow(
-        'check that it offers TLS',
-      ),
-    20_000,
+  // Time passes only in the pauses between attempts, so no attempt can time out before its handshake.
+  using pauses = vi.spyOn(RealClock.prototype, 'sleep').mockResolvedValue()
+  using _ = vi.spyOn(RealClock.prototype, 'mono').mockImplementation(() => pauses.mock.calls.length * 300_000)
+  await expect(send([plain.port], { tls: { caPath }, attemptTimeoutMs: 60_000 })).rejects.toThrow(
+    'check that it offers TLS',
   )
-}, 30_000)
+  expect(pauses).toHaveBeenCalledTimes(2)
+})

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { BrokerError, type ErrorCode, type Outcome } from '../../src/base/errors.ts'
 import { FailoverClient } from '../../src/client/failover-client.ts'
 import type { ServiceClient } from '../../src/rpc/client.ts'
+import { steppedClock } from '../support/stepped-clock.ts'
 
 type Calls = {
   readonly Ask: { readonly request: { readonly what: string }; readonly response: { readonly by: string } }
@@ -26,7 +27,7 @@ function clientOf(faults: Map<string, ErrorCode>, outcomes: Readonly<Record<stri
     close: () => {},
     [Symbol.asyncDispose]: () => Promise.resolve(),
   })
-  return { client: new FailoverClient<Calls>(['a', 'b', 'c'], 'made-up', open), asked }
+  return { client: new FailoverClient<Calls>(['a', 'b', 'c'], 'made-up', open, steppedClock), asked }
 }
 
 const ONCE = { timeoutMs: 100 }

@@ -2,16 +2,16 @@ import { expect, test } from 'vitest'
 import { unservedBy } from '../../jepsen-like/name-server.ts'
 import { NameServerClients } from '../../src/namesrv/client.ts'
 import { startNameServer } from '../../src/namesrv/server.ts'
-import { RealClock } from '../../src/store/real-clock.ts'
 import { registration } from '../namesrv/made-up.ts'
 import { silentLogger } from '../namesrv/silent-logger.ts'
 import { ManualClock } from '../support/manual-clock.ts'
+import { steppedClock } from '../support/stepped-clock.ts'
 
 const MEMBERS = [1, 2, 3]
 
 /** Starts a name server that these members have told of themselves, and asks it once whether `leaderId` leads. */
 async function toldAfter(memberIds: readonly number[], leaderId: number): Promise<string> {
-  const dependencies = { clock: new RealClock(), logger: silentLogger }
+  const dependencies = { clock: steppedClock, logger: silentLogger }
   await using server = await startNameServer({ listen: '127.0.0.1:0' }, dependencies)
   const address = `127.0.0.1:${server.port}`
   const clients = new NameServerClients()

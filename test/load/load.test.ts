@@ -8,6 +8,7 @@ import { field, grpcFrame, numberField } from '../../src/load/frames.ts'
 import { Load, type LoadPlan } from '../../src/load/load.ts'
 import type { ProducePlan } from '../../src/load/producer.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
+import { elapse, steppedClock } from '../support/stepped-clock.ts'
 
 const WAIT = { timeout: 20_000, interval: 5 }
 const PRODUCE: ProducePlan = {
@@ -119,7 +120,8 @@ test.each([40_000, 300_000])('calls of %i bytes pass smaller flow control window
 })
 
 test('a stall counts in the latency of every paced send that it delays', async () => {
-  const stall = (): Promise<number> => new Promise((resolve) => setTimeout(resolve, 200, Code.OK))
+  using _ = vi.spyOn(performance, 'now').mockImplementation(() => steppedClock.mono())
+  const stall = (): Promise<number> => elapse(200).then(() => Code.OK)
   const server = await serve((n) => (n === 0 ? stall() : Code.OK))
   const load = await produce([server], { rate: 1_000, callsMax: 20 })
   // All twenty were due within 20 ms, and only the first was in flight during the stall.

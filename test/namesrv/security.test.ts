@@ -8,11 +8,11 @@ import { NameServerClients } from '../../src/namesrv/client.ts'
 import { NameServerSecurity } from '../../src/namesrv/security.ts'
 import { type NameServer, startNameServer } from '../../src/namesrv/server.ts'
 import type { RegisterRequest } from '../../src/rpc/generated/namesrv-types.ts'
-import { RealClock } from '../../src/store/real-clock.ts'
 import { createPki, memberOf, type TestCredentials } from '../support/test-pki.ts'
 import { silentLogger as logger } from './silent-logger.ts'
+import { steppedClock } from '../support/stepped-clock.ts'
 
-const clock = new RealClock()
+const clock = steppedClock
 const folder = mkdtempSync(join(tmpdir(), 'dledger-namesrv-'))
 const tls: TlsFiles = { cert: join(folder, 'cert'), key: join(folder, 'key'), ca: join(folder, 'ca') }
 const REQUEST: RegisterRequest = {

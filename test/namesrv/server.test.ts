@@ -5,13 +5,12 @@ import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { NameServerClients } from '../../src/namesrv/client.ts'
 import { startNameServer } from '../../src/namesrv/server.ts'
-import { RealClock } from '../../src/store/real-clock.ts'
 import { registration } from './made-up.ts'
 import { silentLogger } from './silent-logger.ts'
-import { until } from '../support/stepped-clock.ts'
+import { steppedClock, until } from '../support/stepped-clock.ts'
 
 test('a broker registers and a tool asks the name server that is alive', async () => {
-  const dependencies = { clock: new RealClock(), logger: silentLogger }
+  const dependencies = { clock: steppedClock, logger: silentLogger }
   await using server = await startNameServer({ listen: '127.0.0.1:0' }, dependencies)
   const address = `127.0.0.1:${server.port}`
   const clients = new NameServerClients()
@@ -31,7 +30,7 @@ test('a broker registers and a tool asks the name server that is alive', async (
 })
 
 test('a broker hears when a name server that it told has ended, and not when it hangs up itself', async () => {
-  const dependencies = { clock: new RealClock(), logger: silentLogger }
+  const dependencies = { clock: steppedClock, logger: silentLogger }
   const server = await startNameServer({ listen: '127.0.0.1:0' }, dependencies)
   const told = async (forgotten: () => void): Promise<NameServerClients> => {
     const clients = new NameServerClients(forgotten)
@@ -54,7 +53,7 @@ test('a broker hears when a name server that it told has ended, and not when it 
 test.each(['query', 'registration'])(
   'a %s that gets no answer is repeated on a new connection',
   async (kind) => {
-    const dependencies = { clock: new RealClock(), logger: silentLogger }
+    const dependencies = { clock: steppedClock, logger: silentLogger }
     await using server = await startNameServer({ listen: '127.0.0.1:0' }, dependencies)
     // The first connection leads nowhere, as one to the address of a deleted pod does.
     let connections = 0
@@ -78,7 +77,7 @@ test.each(['query', 'registration'])(
 )
 
 test('an address that is none is refused in one sentence', async () => {
-  const dependencies = { clock: new RealClock(), logger: silentLogger }
+  const dependencies = { clock: steppedClock, logger: silentLogger }
   await expect(startNameServer({ listen: 'nowhere' }, dependencies)).rejects.toThrow(
     '"nowhere" is not host:port',
   )

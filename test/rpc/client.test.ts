@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer as createHttpServer } from 'node:http'
 import { constants, createServer } from 'node:http2'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, isIP } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ChannelCredentials, Client } from '@grpc/grpc-js'
@@ -84,10 +84,6 @@ test('a call ends at its time-out, and at its signal, with an unknown outcome', 
   })
   await using server = await serve([heartbeat])
   await using client = open(server.port)
-  await expect(client.call('Heartbeat', {}, { timeoutMs: 100 })).rejects.toMatchObject({
-    code: 'TIMEOUT',
-    outcome: 'unknown',
-  })
   const abort = new AbortController()
   const call = client.call('Heartbeat', {}, { timeoutMs: 60_000, signal: abort.signal })
   await started.promise
@@ -96,6 +92,11 @@ test('a call ends at its time-out, and at its signal, with an unknown outcome', 
   await expect(
     client.call('Heartbeat', {}, { timeoutMs: 60_000, signal: abort.signal }),
   ).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'none' })
+  // The deadlines of grpc-js use real time. The connection is open by now, so the deadline cannot precede it.
+  await expect(client.call('Heartbeat', {}, { timeoutMs: 100 })).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    outcome: 'unknown',
+  })
 })
 
 test('a member that is not there is CLOSED, and found again when it is', async () => {
@@ -106,21 +107,14 @@ test('a member that is not there is CLOSED, and found again when it is', async (
   await using client = open(port)
   await expect(client.call('Heartbeat', {}, { timeoutMs: 60_000 })).rejects.toMatchObject({ code: 'CLOSED' })
   await using server = await serve([heartbeat], { port })
-  let answered = false
-  while (!answered) {
-    answered = await client.call('Heartbeat', {}, { timeoutMs: 60_000 }).then(
-      () => true,
-      () => false,
-    )
-    await new Promise((resolve) => setTimeout(resolve, 20))
-  }
+  await vi.waitFor(() => client.call('Heartbeat', {}, { timeoutMs: 60_000 }), 60_000)
   expect(server.connections).toBe(1)
 })
 
 test('a member is found at the new address of its name', async () => {
   await using server = await serve([unaryMethod('Heartbeat', () => Promise.resolve(Buffer.alloc(0)))])
-  const answer = (address: string) => [{ address, family: 4 }] as never
-  const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue(answer('127.0.0.2'))
+  const answer = (address: string) => [{ address, family: isIP(address) }] as never
+  const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue(answer('::1'))
   onTestFinished(() => lookup.mockRestore())
   await using client = openClient<MessagingServiceCalls>({ service, address: `localhost:${server.port}` })
   const call = () => client.call('Heartbeat', {}, { timeoutMs: 60_000 })

@@ -1,6 +1,7 @@
 /** Finds the members that a command should contact, and which of them to contact first. */
 import { withoutRemoved } from '../../health/status/removed-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
 import { describeError, lacksConnection } from '../../client/error-description.ts'
 import { openCliClient } from './connections.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
@@ -8,6 +9,7 @@ import type { BrokerGroup, NameServerCalls } from '../../rpc/generated/namesrv-t
 import { REGISTER_EVERY_MS } from '../../namesrv/client.ts'
 import { UsageError } from '../exit-codes.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
+import { RealClock } from '../../store/real-clock.ts'
 
 const NAME_SERVER_MS_MAX = 5_000
 /** All probes of a command end within this time. */
@@ -33,11 +35,12 @@ export async function responsiveFirst(
   addresses: readonly string[],
   budgetMs: number,
   probe: Probe = probeMember,
+  clock: Pick<Clock, 'timer'> = new RealClock(),
 ): Promise<readonly string[]> {
   if (addresses.length < 2) return addresses
   const results = new Map<string, ProbeResult>()
   const done = new AbortController()
-  const deadline = setTimeout(() => done.abort(), budgetMs)
+  const cancelDeadline = clock.timer(budgetMs, () => done.abort())
   const record = async (address: string): Promise<void> => {
     const result = await probe(address, done.signal)
     results.set(address, result)
@@ -48,21 +51,21 @@ export async function responsiveFirst(
     if (done.signal.aborted) break
     const probed = record(address)
     probes.push(probed)
-    await settledOrAfter(probed, Math.min(PROBE_DELAY_MS, budgetMs / (2 * addresses.length)))
+    await settledOrAfter(probed, Math.min(PROBE_DELAY_MS, budgetMs / (2 * addresses.length)), clock)
   }
   await Promise.all(probes)
-  clearTimeout(deadline)
+  cancelDeadline()
   const rank = (address: string): number =>
     ['serving', 'leaderless', undefined, 'silent'].indexOf(results.get(address))
   return addresses.toSorted((a, b) => rank(a) - rank(b))
 }
 
-function settledOrAfter(work: Promise<void>, ms: number): Promise<void> {
-  let timer: NodeJS.Timeout | undefined
+function settledOrAfter(work: Promise<void>, ms: number, clock: Pick<Clock, 'timer'>): Promise<void> {
+  let cancel: (() => void) | undefined
   const elapsed = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, ms)
+    cancel = clock.timer(ms, resolve)
   })
-  return Promise.race([work, elapsed]).finally(() => clearTimeout(timer))
+  return Promise.race([work, elapsed]).finally(() => cancel?.())
 }
 
 /** Asks a member whether it knows a leader. Health needs no permission, so a probe is never audited as a refusal. */

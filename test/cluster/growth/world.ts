@@ -5,7 +5,6 @@ import { LeaderSteps } from '../../../src/cluster/growth/leader-steps.ts'
 import { ownOf } from '../../../src/cluster/growth/survey.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { ClusterCall } from '../../../src/ops/clients/cluster-client.ts'
-import { RealClock } from '../../../src/store/real-clock.ts'
 import { type JoinResult, joinGroups } from '../../../src/cluster/growth/join.ts'
 import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
@@ -20,6 +19,7 @@ import { SimBroker } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
 import { type StandbyPosition, serveSteps } from '../../../src/cluster/growth/steps.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
+import { steppedClock } from '../../support/stepped-clock.ts'
 
 export const SALT = 'sixteen-characters'
 export const NEVER = new AbortController().signal
@@ -105,7 +105,7 @@ export class World {
     return this.finish(
       joinGroups(
         { targets, dryRun },
-        { connect: (addresses) => this.#connect(addresses), clock: new RealClock() },
+        { connect: (addresses) => this.#connect(addresses), clock: steppedClock },
       ),
     )
   }

@@ -12,9 +12,9 @@ import { Prng } from '../../../src/base/prng.ts'
 import { LogStore } from '../../../src/dledger/log/log-store.ts'
 import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
 import { NodeDisk } from '../../../src/store/node-disk.ts'
-import { RealClock } from '../../../src/store/real-clock.ts'
 import { repairFrom, serveOf, sourceOf } from '../../support/log-peers.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
+import { steppedClock } from '../../support/stepped-clock.ts'
 
 const FLIPS = 500
 const RECORDS = 3_000
@@ -37,7 +37,7 @@ afterEach(() => {
 
 async function fill(name: string): Promise<LogStore> {
   const disk = await diskOf(name)
-  const log = await LogStore.open(disk, { clock: new RealClock(), create: true, ...SIZES }, new QuietLogger())
+  const log = await LogStore.open(disk, { clock: steppedClock, create: true, ...SIZES }, new QuietLogger())
   const sizes = new Prng(11)
   for (let at = 0; at < RECORDS; at += 100) {
     const records = Array.from({ length: 100 }, (_, n) => {
@@ -87,7 +87,7 @@ function flipBits(name: string, log: LogStore, seed: number): void {
 
 async function reopen(name: string, peer: LogStore): Promise<LogStore> {
   const repair = repairFrom(sourceOf(undefined, serveOf(peer)))
-  const options = { clock: new RealClock(), create: false, repair, ...SIZES }
+  const options = { clock: steppedClock, create: false, repair, ...SIZES }
   return LogStore.open(await diskOf(name), options, new QuietLogger())
 }
 

@@ -1,8 +1,9 @@
 /** Which members a command contacts, and in which order. */
 import { once } from 'node:events'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { membersOf, type Probe, responsiveFirst } from '../../../src/ops/clients/member-discovery.ts'
 import type { BrokerGroup } from '../../../src/rpc/generated/namesrv-types.ts'
+import { steppedClock } from '../../support/stepped-clock.ts'
 
 /** An address names its own behavior. */
 const probe: Probe = async (address, signal) => {
@@ -12,15 +13,12 @@ const probe: Probe = async (address, signal) => {
 }
 
 test('a member that serves goes before one that drops packets or has no leader', async () => {
-  const ordered = await responsiveFirst(['dropped', 'leaderless', 'serving'], 60_000, probe)
+  const ordered = await responsiveFirst(['dropped', 'leaderless', 'serving'], 60, probe, steppedClock)
   expect(ordered).toEqual(['serving', 'leaderless', 'dropped'])
 })
 
 test('the order is kept when no member answers', async () => {
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
-  const ordered = responsiveFirst(['dropped', 'refused'], 5, probe)
-  await vi.advanceTimersByTimeAsync(5)
+  const ordered = responsiveFirst(['dropped', 'refused'], 20, probe, steppedClock)
   expect(await ordered).toEqual(['dropped', 'refused'])
 })
 

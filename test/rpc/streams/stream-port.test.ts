@@ -12,6 +12,7 @@ import { type Admission, StreamPort, type StreamPortOptions } from '../../../src
 import { createAuthority, issueCertificate } from '../../../src/rpc/tls/authority.ts'
 import { OPENING_MS_MAX } from '../../../src/rpc/transport/acceptor.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
+import { until } from '../../support/stepped-clock.ts'
 
 const HOST = '127.0.0.1'
 const MIB = 1024 * 1024
@@ -51,10 +52,6 @@ class Reader {
   closed(): void {
     this.isClosed = true
   }
-}
-
-function until(holds: () => boolean): Promise<void> {
-  return expect.poll(holds, { timeout: 60_000, interval: 5 }).toBe(true)
 }
 
 async function open(options: Partial<StreamPortOptions<Reader>> = {}, connectionsMax = 100) {

@@ -21,6 +21,7 @@ import {
 import type { Signal } from '../../../src/base/signal.ts'
 import { RealClock } from '../../../src/store/real-clock.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { elapse } from '../../support/stepped-clock.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -50,7 +51,7 @@ test('a deadline beyond what a timer can wait for does not abort', async () => {
     [
       answering(async (context) => {
         const { signal } = context
-        await new Promise((resolve) => setTimeout(resolve, 30))
+        await elapse(30)
         aborted.open(signal.aborted)
         return Buffer.alloc(0)
       }),

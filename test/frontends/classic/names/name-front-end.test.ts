@@ -10,7 +10,7 @@ import { ClassicRoutes } from '../../../../src/frontends/classic/names/classic-r
 import { nameFrontEnd } from '../../../../src/frontends/classic/names/name-front-end.ts'
 import { answerNameRequest } from '../../../../src/frontends/classic/names/name-requests.ts'
 import type { ClassicRegistration, RegisterRequest } from '../../../../src/rpc/generated/namesrv-types.ts'
-import { RealClock } from '../../../../src/store/real-clock.ts'
+import { steppedClock } from '../../../support/stepped-clock.ts'
 
 type Classic = Partial<ClassicRegistration>
 const ignore = (): void => undefined
@@ -111,7 +111,7 @@ test.each([103, 318])('request %i, which would change a name server, is refused'
 test('the port answers Remoting, and an oversized frame closes its connection', async () => {
   await using server = await startNameServer(
     { listen: '127.0.0.1:0' },
-    { clock: new RealClock(), logger, remoting: nameFrontEnd },
+    { clock: steppedClock, logger, remoting: nameFrontEnd },
   )
   const socket = connect(server.port, '127.0.0.1')
   for (const encoding of ['json', 'binary'] as const) {
