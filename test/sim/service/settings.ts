@@ -3,6 +3,8 @@ import type { NodeId } from '../../../src/base/brand.ts'
 import type { RetentionConfig } from '../../../src/config/config.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import { TURN_UNITS } from '../../../src/base/scheduler.ts'
+import { AMQP_LEVEL } from '../../../src/broker/machine/levels.ts'
+import { startLevelOf } from './start-levels.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
 import type { NetworkFeature } from './network/plan.ts'
 import type { YearFeature, YearPlan } from './year/plan.ts'
@@ -61,8 +63,8 @@ export const RAFT_TIMES = { tickMs: 75, heartbeatTicks: 2, electionTicksMin: 6, 
 /** Twice the default of two segments, because the clients write a segment in seconds and disks are measured once a second. */
 export const DISK_RESERVE_BYTES = 4 * LOG_SHAPE.segmentBytes
 
-/** The format levels of the previous release, and of the last one whose retention could delete needed bytes. */
-const RELEASED_LEVELS = { previous: 14, early: 8 }
+/** The last format level whose retention could delete needed bytes. No seed starts below it. */
+const LOST_BYTES_LEVEL = 8
 
 /** The budget of counted work for one turn of the event loop. With `smallTurns`, small scans wait and resume as large ones do. */
 export function turnUnitsOf({ faults }: ServiceSettings): number {
@@ -165,7 +167,7 @@ export function drawDirectedSettings(seed: number, without: readonly string[] = 
     faults,
     faultMs: 0,
     upgradeMs: faults.has('upgrade') ? prng.below(40_000, 1) : 0,
-    releasedLevel: RELEASED_LEVELS.previous,
+    releasedLevel: startLevelOf(seed, AMQP_LEVEL),
     isDirected: true,
   }
 }
@@ -197,6 +199,6 @@ export function drawServiceSettings(seed: number, without: readonly string[] = [
     tailCacheBytesMax: prng.pick([10_000, 1_000_000]),
     upgradeMs:
       (faults.includes('upgrade') ? prng.below(60_000, 1) : 0) + (faults.includes('lostBytes') ? 100_000 : 0),
-    releasedLevel: RELEASED_LEVELS[faults.includes('lostBytes') || seed % 2 === 0 ? 'early' : 'previous'],
+    releasedLevel: faults.includes('lostBytes') ? LOST_BYTES_LEVEL : startLevelOf(seed, LOST_BYTES_LEVEL),
   }
 }

@@ -1,7 +1,8 @@
 /** The random settings of a seed of the year ring. */
 import { Prng } from '../../../../src/base/prng.ts'
-import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { AMQP_LEVEL, NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { drawServiceSettings, HOUR_MS, LOG_SHAPE, type ServiceSettings } from '../settings.ts'
+import { releasedLevels } from '../start-levels.ts'
 
 export const DAY_MS = 24 * HOUR_MS
 export const DISK_BYTES = 32 * LOG_SHAPE.segmentBytes
@@ -46,8 +47,10 @@ export interface YearPlan {
   readonly levels: readonly number[]
 }
 
-/** Three consecutive seeds start at each level. */
-const LEVELS = [[], [15], [14], [], [15], [14, 15]]
+/** The direct upgrades, oldest first. The ring's clients need AMQP. */
+const DIRECT = releasedLevels(AMQP_LEVEL).map((level) => [level])
+/** The earlier levels of consecutive seeds. Seed 2 upgrades from the last release, and seed 4 through every release. */
+const LEVELS = [[], ...DIRECT.slice(-2), [], DIRECT.flat(), ...DIRECT.slice(0, -2)]
 
 /** Every seed has every feature that `without` does not name. */
 export function drawYearSettings(seed: number, without: readonly string[] = []): ServiceSettings {

@@ -3,7 +3,7 @@ import { assert } from '../../../../src/base/assert.ts'
 import { queueGroupName } from '../../../../src/base/amqp/names.ts'
 import { TOPIC_TYPES } from '../../../../src/base/attributes/topic.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
-import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { BALANCE_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { checkBalances } from './balance.ts'
 import { Commands } from './commands.ts'
 import { DiskUse } from './disk-use.ts'
@@ -108,10 +108,10 @@ export class Weeks {
   async pass(days = this.#prng.pick([1, 4, LONG_DAYS, LONG_DAYS, 15])): Promise<void> {
     const [group, prng] = [this.group, this.#prng]
     // Earlier format levels have none of the guarantees for the operator's commands.
-    const isNewest = group.leader.machine.level === NEWEST_LEVEL
+    const hasBalance = group.leader.machine.level >= BALANCE_LEVEL
     await this.useTopics()
     await group.cluster.sleep(MAINTENANCE_MS)
-    if (isNewest) for (let count = 0; count < 2; count++) await this.#operate()
+    if (hasBalance) for (let count = 0; count < 2; count++) await this.#operate()
     this.#boundariesMs.push(group.wallMs + DAY_MS / 2)
     await group.skip(days * DAY_MS, prng.chance(0.8))
     const fault = prng.pick(['crash', 'powerCut', 'transfer'] as const)
@@ -121,7 +121,7 @@ export class Weeks {
     group.cluster.note(`${days} days later: ${JSON.stringify(this.disk.parts)}`)
     group.cluster.tally.add('reached: day passed', days)
     if (days >= LONG_DAYS && !this.isUnusual) this.disk.sample()
-    if (isNewest) await checkBalances(group, this.commands.readers)
+    if (hasBalance) await checkBalances(group, this.commands.readers)
     this.#checkTimed()
   }
 

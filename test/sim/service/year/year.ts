@@ -1,6 +1,6 @@
 /** A seed in which one broker group keeps messages through a simulated year. */
 import { Prng } from '../../../../src/base/prng.ts'
-import { KEPT_MESSAGES_LEVEL, NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { BALANCE_LEVEL, KEPT_MESSAGES_LEVEL, NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { auditMember } from '../audit.ts'
 import type { Cluster } from '../cluster.ts'
 import { checkHealthy } from '../sites/invariants.ts'
@@ -37,22 +37,22 @@ export async function runYear(cluster: Cluster, { levels }: YearPlan): Promise<v
 }
 
 /** Brings the group to the newest level, with messages in every state at each rise. */
-async function upgrade(
-  weeks: Weeks,
-  [first = NEWEST_LEVEL, second = first]: readonly number[],
-): Promise<void> {
+async function upgrade(weeks: Weeks, levels: readonly number[]): Promise<void> {
   const { group } = weeks
+  const [first = NEWEST_LEVEL, second = first] = levels
   const rise = async (level: number): Promise<void> => {
+    const startsBalance = group.leader.machine.level < BALANCE_LEVEL && level >= BALANCE_LEVEL
     await group.raiseLevel(level)
     group.cluster.tally.add('fault: upgrade')
-    if (level === NEWEST_LEVEL) for (const { account } of weeks.commands.readers) account.startCounting()
+    if (startsBalance) for (const { account } of weeks.commands.readers) account.startCounting()
   }
   await weeks.startKeeping(async () => {
     if (first >= KEPT_MESSAGES_LEVEL) return
     for (let count = 0; count < 3; count++) await weeks.useTopics()
     await rise(second)
   })
-  if (group.leader.machine.level === NEWEST_LEVEL) return
-  for (let count = 0; count < WEEKS_BEFORE_UPGRADE; count++) await weeks.pass()
-  await rise(NEWEST_LEVEL)
+  for (const level of levels.filter((one) => one > group.leader.machine.level)) {
+    for (let count = 0; count < WEEKS_BEFORE_UPGRADE; count++) await weeks.pass()
+    await rise(level)
+  }
 }
