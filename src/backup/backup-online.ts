@@ -4,17 +4,27 @@
  */
 import { broken } from '../base/assert.ts'
 import { type LogIndex, logIndex } from '../base/brand.ts'
-import { BrokerError } from '../base/errors.ts'
-import type { Clock } from '../base/ports.ts'
-import { MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/api/state.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
+import type { Clock, KvRows } from '../base/ports.ts'
+import { examineRows, MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/api/state.ts'
+import { NEWEST_LEVEL } from '../broker/machine/levels.ts'
 import type { LogStore } from '../dledger/log/log-store.ts'
 import { parseHeader, recordStarts } from '../dledger/log/files/record-codec.ts'
 import type { KnownMember } from '../dledger/membership/known-members.ts'
-import { BackupEncoder, type BackupManifest, tailFields, tailOf } from '../dledger/snapshot/backup-frames.ts'
+import {
+  BackupEncoder,
+  type BackupManifest,
+  type BackupRow,
+  tailFields,
+  tailOf,
+} from '../dledger/snapshot/backup-frames.ts'
 import type { FrozenSnapshot } from '../dledger/snapshot/frozen-snapshot.ts'
 import type { SnapshotHead } from '../dledger/snapshot/snapshot-head.ts'
 import type { CopyContinuation } from '../rpc/generated/snapshot-types.ts'
+import { levelOfRows } from './backup-verify.ts'
+import { isActivation, splitRawRecords } from './record-chain.ts'
 import { savedPeers } from './restored-members.ts'
+import { RowWrapper, UNWRAPPED_LEVEL_MAX } from './wrapped-rows.ts'
 
 /** The target size of a log frame. A larger record gets a frame of its own. */
 const LOG_FRAME_BYTES = 1024 * 1024
@@ -39,15 +49,27 @@ export type WriteChunks = (chunks: readonly Uint8Array[]) => Promise<boolean>
 /** The end of an earlier backup. Its `chain` identifies the whole log up to its last entry. */
 export type Continuation = CopyContinuation
 
+interface Caller {
+  readonly after?: Continuation | undefined
+  /** The highest format level whose rows the caller verifies. It is 0 from the CLI of 1.0.0 and earlier. */
+  readonly levelKnown: number
+}
+
+type WriteRows = (rows: readonly BackupRow[]) => Promise<boolean>
+
 /**
  * Passes the bytes of a backup file to `write`. Rejects with DATA_DAMAGED when no member has an intact copy of a record,
  * BUSY when a new leader replaces the tail meanwhile, and STORAGE_FAILED.
  */
-export async function saveRunning(member: SavedMember, write: WriteChunks): Promise<void> {
+export async function saveRunning(
+  member: SavedMember,
+  write: WriteChunks,
+  levelKnown = NEWEST_LEVEL,
+): Promise<void> {
   const wanted = member.log.lastIndex
   const snapshot = await freezeAt(member, wanted)
   try {
-    await writeFrames(member, snapshot, manifestOf(member, snapshot, wanted), undefined, write)
+    await writeFrames(member, snapshot, manifestOf(member, snapshot, wanted), { levelKnown }, write)
   } finally {
     await snapshot.release()
   }
@@ -62,38 +84,35 @@ export async function copyCommitted(
   after: Continuation | undefined,
   now: () => number,
   write: WriteChunks,
+  levelKnown = NEWEST_LEVEL,
 ): Promise<void> {
   const snapshot = await member.freeze()
   try {
     const manifest = { ...manifestOf(member, snapshot, snapshot.head.index), savedAtMs: Math.floor(now()) }
     const reason = after && (await discontinuity(member, snapshot.head, after))
     if (reason !== undefined) throw new BrokerError('ILLEGAL_OPERATION', reason)
-    await writeFrames(member, snapshot, manifest, after, write)
+    await writeFrames(member, snapshot, manifest, { after, levelKnown }, write)
   } finally {
     await snapshot.release()
   }
 }
 
 async function writeFrames(
-  { log, members }: SavedMember,
-  { head, rows: frozenRows }: FrozenSnapshot,
+  member: SavedMember,
+  snapshot: FrozenSnapshot,
   manifest: BackupManifest,
-  after: Continuation | undefined,
+  caller: Caller,
   write: WriteChunks,
 ): Promise<void> {
+  const { log, members } = member
+  const { head } = snapshot
   const encoder = new BackupEncoder()
   const tail = tailOf(manifest)
   const peers = savedPeers(members())
-  if (!(await write(encoder.start(manifest)))) return
-  let rowCount = 0
-  if (head.end >= (after?.rowsFromPosition ?? 0)) {
-    for await (const rows of frozenRows.scan(MACHINE_ROWS_START, MACHINE_ROWS_END)) {
-      rowCount += rows.length
-      if (!(await write(encoder.frame({ type: 'rows', rows })))) return
-    }
-  }
+  const rowCount = await writeState(member, snapshot, manifest, caller, encoder, write)
+  if (rowCount === undefined) return
   let logBytes = 0
-  for (let first = logIndex((after ?? head.base).index + 1); first <= tail.lastIndex; ) {
+  for (let first = logIndex((caller.after ?? head.base).index + 1); first <= tail.lastIndex; ) {
     // Log Matching: while the last entry keeps its term, every entry before it is unchanged.
     if (log.lastIndex < tail.lastIndex || log.termOf(logIndex(tail.lastIndex)) !== tail.lastTerm) {
       throw new BrokerError('BUSY', 'a new leader replaced the log tail during the backup; save again')
@@ -108,6 +127,99 @@ async function writeFrames(
     first = logIndex(first + starts.length)
   }
   await write(encoder.frame({ type: 'end', rows: rowCount, logBytes, ...peers }))
+}
+
+/** Writes the manifest, and the rows if they are due. Returns their count, or `undefined` when the reader has gone. */
+async function writeState(
+  { log, clock }: SavedMember,
+  { head, rows: frozenRows }: FrozenSnapshot,
+  manifest: BackupManifest,
+  { after, levelKnown }: Caller,
+  encoder: BackupEncoder,
+  write: WriteChunks,
+): Promise<number | undefined> {
+  const scan = (): KvRows => frozenRows.scan(MACHINE_ROWS_START, MACHINE_ROWS_END)
+  const unknownLevel = await levelAbove(levelKnown || UNWRAPPED_LEVEL_MAX, scan)
+  // A restore reads the level from the rows. With those of an earlier backup, the caller would restore a log that it cannot apply.
+  const hasRows =
+    after === undefined ||
+    head.end >= after.rowsFromPosition ||
+    (unknownLevel !== undefined && (await hasActivation(log, after.index + 1, head.index)))
+  const wrapper =
+    hasRows && unknownLevel !== undefined && levelKnown === 0
+      ? new RowWrapper(manifest, unknownLevel)
+      : undefined
+  let rowCount = 0
+  const writeRows: WriteRows = (rows) => {
+    rowCount += rows.length
+    return write(encoder.frame({ type: 'rows', rows }))
+  }
+  if (!(await write(encoder.start(wrapper?.manifest ?? manifest)))) return undefined
+  if (wrapper !== undefined && !(await writeRows(wrapper.cover))) return undefined
+  if (hasRows && unknownLevel !== undefined) {
+    if (!(await writeVerified(scan(), head, clock, (rows) => writeRows(wrapper?.wrap(rows) ?? rows))))
+      return undefined
+  } else if (hasRows) {
+    for await (const rows of scan()) if (!(await writeRows(rows))) return undefined
+  }
+  return rowCount
+}
+
+/** The format level of the rows if it is above `known`; otherwise `undefined`. */
+async function levelAbove(known: number, scan: () => KvRows): Promise<number | undefined> {
+  if (known >= NEWEST_LEVEL) return undefined
+  for await (const rows of scan()) {
+    const level = levelOfRows(rows)
+    return level > known ? level : undefined
+  }
+  return undefined
+}
+
+async function hasActivation(log: LogStore, first: number, last: LogIndex): Promise<boolean> {
+  for (let next = logIndex(first); next <= last; ) {
+    const bytes = await log.readRecords(
+      next,
+      logIndex(Math.min(last, log.lastOfSegment(next))),
+      LOG_FRAME_BYTES,
+    )
+    const { records } = splitRawRecords(bytes, 'the log')
+    if (records.some(isActivation)) return true
+    next = logIndex(next + records.length)
+  }
+  return false
+}
+
+/**
+ * Writes the rows, and loads them on behalf of a caller that cannot. Resolves to false when the reader has gone, and rejects with
+ * DATA_DAMAGED unless the rows give the digest of `head`.
+ */
+async function writeVerified(
+  chunks: KvRows,
+  head: SnapshotHead,
+  clock: Clock,
+  write: WriteRows,
+): Promise<boolean> {
+  let isRead = true
+  async function* written(): KvRows {
+    for await (const rows of chunks) {
+      isRead = await write(rows)
+      if (!isRead) throw new BrokerError('CLOSED', 'the reader has gone')
+      yield rows
+    }
+  }
+  try {
+    const { index, digest } = await examineRows(
+      written(),
+      () => new Promise((resolve) => clock.timer(0, resolve)),
+    )
+    if (index === head.index && digest === head.digest) return true
+    throw new BrokerError('DATA_DAMAGED', `The rows give digest ${digest}, not ${head.digest}.`)
+  } catch (cause) {
+    if (!isRead) return false
+    if (cause instanceof BrokerError) throw cause
+    // A corrupt row can make the loader fail in any way.
+    throw new BrokerError('DATA_DAMAGED', `The rows are damaged: ${messageOf(cause)}`, { cause })
+  }
 }
 
 /** Why the frozen log does not continue an earlier backup; `undefined` if it does. */

@@ -56,8 +56,10 @@ export async function replayBackup(
       if (index % ENTRIES_PER_DRAIN === 0) await kv.batch(machine.drain())
     }
     const { index, digest } = machine.digests().applied
-    if (digest !== (savedDigest ?? digest)) {
-      const message = `The restored log gives digest ${digest} at entry ${index}, but the saved member had ${savedDigest}.`
+    // A backup that ends at its wrapped rows records the digest of their cover.
+    const expected = savedDigest === first.value.manifest.digest ? manifest.digest : savedDigest
+    if (digest !== (expected ?? digest)) {
+      const message = `The restored log gives digest ${digest} at entry ${index}, but the saved member had ${expected}.`
       throw new BrokerError('DATA_DAMAGED', message)
     }
     await kv.batch(machine.drain())

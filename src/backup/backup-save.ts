@@ -5,7 +5,14 @@
 import { logPosition } from '../base/brand.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Disk, Kv, KvRows } from '../base/ports.ts'
-import { examineRows, MACHINE_ROWS_END, MACHINE_ROWS_START } from '../broker/api/state.ts'
+import {
+  examineRows,
+  MACHINE_ROWS_END,
+  MACHINE_ROWS_START,
+  MachineDigester,
+  peekMeta,
+} from '../broker/api/state.ts'
+import { NEWEST_LEVEL } from '../broker/machine/levels.ts'
 import { readCheckpointIndex, readCheckpointRows } from '../dledger/tables/checkpoint-file.ts'
 import { refusePartial } from '../dledger/log/partial-marker.ts'
 import { membersOf } from '../dledger/membership/forced-recovery.ts'
@@ -44,7 +51,7 @@ export async function saveBackup(
   const { files, index, shape, damage, inDoubt } = await openOfflineLog(disk, clock, limits)
   try {
     const { base, lastIndex, end } = index
-    const { applied, rows: tableRows } = await verifiedTables(disk, kv)
+    const { applied, rows: tableRows } = await verifiedTables(disk, kv, Infinity, examineAnyLevel)
     if (lastIndex < applied.index) {
       throw damaged(
         `the log is intact only up to entry ${lastIndex} of ${applied.index}: ${damage ?? 'it ends there'}`,
@@ -102,6 +109,7 @@ export async function verifiedTables(
   disk: Disk,
   kv: Kv | undefined,
   indexMax = Number.POSITIVE_INFINITY,
+  examine = (rows: () => KvRows) => examineRows(rows()),
 ): Promise<VerifiedTables> {
   await refusePartial(disk)
   const base = await readLogBase(disk)
@@ -112,7 +120,7 @@ export async function verifiedTables(
   let later: VerifiedTables | undefined
   for (const rows of [...sources, noRows]) {
     try {
-      const applied = await examineRows(rows())
+      const applied = await examine(rows)
       if (applied.index < base.index) continue
       const tables = { applied, rows, kv: rows === sources[0] ? kv : undefined }
       if (applied.index <= indexMax) return tables
@@ -126,6 +134,24 @@ export async function verifiedTables(
   const why = cause === undefined ? '' : ` (${messageOf(cause)})`
   const message = `Neither the tables nor the checkpoint of this member are usable${why}, and its log starts after entry ${base.index}. Use another member.`
   throw new BrokerError('DATA_DAMAGED', message, { cause })
+}
+
+/** As `examineRows`, but the rows of a later format level need only add up to their digest. */
+async function examineAnyLevel(rows: () => KvRows): Promise<VerifiedTables['applied']> {
+  return examineRows(rows()).catch(async (error: unknown) => {
+    const digester = new MachineDigester()
+    let meta: ReturnType<typeof peekMeta>
+    for await (const chunk of rows()) {
+      for (const [key, value] of chunk) {
+        meta ??= peekMeta(key, value)
+        if (meta === undefined || meta.level <= NEWEST_LEVEL) throw error
+        digester.add(key, value)
+      }
+    }
+    const digest = digester.digest()
+    if (meta === undefined || digest === undefined) throw error
+    return { index: meta.appliedIndex, digest }
+  })
 }
 
 /** The tables before the first entry. */

@@ -25,7 +25,7 @@ import {
 import { checkListed, extended, readBack, type WrittenFile, writtenFile } from './read-back.ts'
 import { follow, splitRawRecords } from './record-chain.ts'
 import type { Continuation } from './backup-online.ts'
-import { verifyBackup } from './backup-verify.ts'
+import { verifySaved } from './backup-verify.ts'
 import { type BackupStore, type NewFile, putFile, StoreError } from './storage/backup-store.ts'
 import { storeAt } from './storage/directory-store.ts'
 
@@ -233,7 +233,7 @@ class BackupWriter {
     await this.#writeState(file, this.#encoder.frame({ type: 'end', rows: this.#rows, logBytes: 0 }))
     await file.publish()
     const { name, bytes } = this.#stateFile
-    await verifyBackup(readBackup(this.#store.read(name))).catch(async (error: unknown) => {
+    await verifySaved(readBackup(this.#store.read(name))).catch(async (error: unknown) => {
       // The member is at fault only if the store returns what was written.
       if (!(error instanceof StoreError)) await readBack(this.#store, this.#stateFile)
       throw error

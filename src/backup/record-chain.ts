@@ -1,6 +1,6 @@
 /** Splits the raw log bytes of a backup into records, verifies that they continue a log, and reads their times. */
 import { BrokerError } from '../base/errors.ts'
-import { timesOf } from '../broker/api/state.ts'
+import { COMMAND_KINDS, hasCommand, timesOf } from '../broker/api/state.ts'
 import {
   checkParsed,
   parseHeader,
@@ -47,6 +47,14 @@ export function follow(last: LogPoint, record: RawRecord, segmentBytes: number, 
 
 export function pointOf({ index, term, headerCrc, position, length }: RecordHeader): LogPoint {
   return { index, term, chain: headerCrc, end: position + length }
+}
+
+/** Whether an entry activates a format level. */
+export function isActivation({ header, bytes }: RawRecord): boolean {
+  return (
+    header.kind === RECORD_KIND.commands &&
+    hasCommand(bytes.subarray(RECORD_HEADER_BYTES), COMMAND_KINDS.activate)
+  )
 }
 
 /** The log time of an entry; `undefined` for a configuration or a no-op. */

@@ -5,6 +5,7 @@ import { LAST_RELEASE } from '../../harness/releases.ts'
 import { withOlder } from '../../jepsen-like/builds/build.ts'
 import { commandOf, type RunOptions } from '../../jepsen-like/options.ts'
 import { startOfficialTraffic } from '../upgrade/official-traffic.ts'
+import { ReleasedCli } from '../upgrade/released-cli.ts'
 import { digestsAgree, rollUpgrade, startReleasedGroup } from '../upgrade/rolling-upgrade.ts'
 
 test('the chaos runs upgrade from the last release by default', () => {
@@ -18,4 +19,5 @@ test('the official client loses nothing in a rolling upgrade from the last relea
   await rollUpgrade(aging, LAST_RELEASE, () => Promise.all(traffic.map((one) => one.progress())))
   await Promise.all(traffic.map((one) => one.finish()))
   await digestsAgree(aging)
+  await new ReleasedCli(aging, LAST_RELEASE).checkBackup()
 })

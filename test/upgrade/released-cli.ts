@@ -1,5 +1,4 @@
 /** The CLI of a release, as a script uses it: exit codes and `--json` fields must survive the members' upgrade. */
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, vi } from 'vitest'
 import { runCli, tryCli } from '../../harness/clients/cli.ts'
@@ -10,6 +9,7 @@ import { releaseBuild } from '../../jepsen-like/builds/build.ts'
 import {
   ACCESS_LEVEL,
   AMQP_LEVEL,
+  BALANCE_LEVEL,
   COMPACTION_LEVEL,
   FIRST_LEVEL,
   MQTT_LEVEL,
@@ -35,6 +35,7 @@ const COMMANDS: readonly Command[] = [
   { line: 'group create NAME --from earliest' },
   { line: 'produce NAME hello --key order-17' },
   { line: 'consume NAME --group NAME --number 1', shows: 'hello' },
+  { line: 'group describe NAME', level: BALANCE_LEVEL, shows: '"acknowledged":1' },
   { line: 'topic update NAME --queues 2' },
   { line: 'topic list', shows: 'NAME' },
   { line: 'topic describe NAME', shows: '"nextOffset":1' },
@@ -95,13 +96,12 @@ export class ReleasedCli {
     await vi.waitFor(() => this.#check({ line: 'status', ...expected }, ''), SLOW_WAIT)
   }
 
-  /** A CLI verifies each backup that it saves, which it cannot do in a format that is newer than itself. */
+  /** The release saves a group of the newest level, and this build restores the file. */
   async checkBackup(): Promise<void> {
     const file = join(this.#aging.group.folder, 'released.dls')
     const { code, stderr } = await this.#run(['snapshot', 'save', file])
-    expect(existsSync(file), stderr).toBe(code === 0)
-    if (code === 0) await runCli(['snapshot', 'verify', file])
-    else expect(stderr).toMatch(/newer version|this program knows/)
+    expect(code, stderr).toBe(0)
+    await runCli(['snapshot', 'verify', file])
   }
 
   #run(args: readonly string[]): ReturnType<typeof tryCli> {
@@ -109,16 +109,16 @@ export class ReleasedCli {
     return tryCli([...args, '--json', '-e', this.#aging.leader.endpoint], { program })
   }
 
-  async #check({ line, code = 0, shows = '' }: Command, name: string): Promise<void> {
+  async #check({ line, level = FIRST_LEVEL, code = 0, shows = '' }: Command, name: string): Promise<void> {
     const fill = (text: string): string => text.replace('NAME', name)
     const result = await this.#run(line.split(' ').map(fill))
     expect(result.code, `${line}: ${result.stderr}${result.stdout}`).toBe(code)
     const output: unknown = code !== 0 && result.stdout === '' ? result.stderr : JSON.parse(result.stdout)
     expect(JSON.stringify(output), line).toContain(fill(shows))
+    const key = `${line} ${level}`
     const fields = new Set(fieldsOf(output))
-    const released =
-      this.#releasedFields.get(line) ?? [...fields].filter((field) => !field.includes(FORECAST))
-    this.#releasedFields.set(line, released)
+    const released = this.#releasedFields.get(key) ?? [...fields].filter((field) => !field.includes(FORECAST))
+    this.#releasedFields.set(key, released)
     expect(
       released.filter((field) => !fields.has(field)),
       `the fields that ${line} has lost`,

@@ -35,7 +35,7 @@ const CRC_BYTES = 4
 /** Bounds the allocation that a corrupt length can cause. */
 const BODY_BYTES_MAX = 64 * 1024 * 1024
 /** A row costs far more memory than its bytes. The largest frames, checkpoint pages, have at most half as many. */
-const FRAME_ROWS_MAX = 512 * 1024
+export const FRAME_ROWS_MAX = 512 * 1024
 const KINDS = { manifest: 1, rows: 2, log: 3, end: 4 } as const
 
 /** Describes a backup. */

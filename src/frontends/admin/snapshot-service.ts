@@ -5,6 +5,7 @@ import type { AdminService } from '../../core/admin-method.ts'
 import type {
   BackupGroup,
   CopyRequest,
+  SaveSnapshotRequest,
   SnapshotCalls,
   SnapshotPart,
 } from '../../rpc/generated/snapshot-types.ts'
@@ -65,16 +66,16 @@ export function snapshotService(
       Save: {
         ...BACKUP,
         audit: () => 'backup',
-        stream: exclusively(async (_request, write) => {
+        stream: exclusively(async ({ formatLevelKnown }: SaveSnapshotRequest, write) => {
           // A member that cannot catch up is saved as it is: it may be the only survivor.
           if (group.hasLeader()) await group.caughtUp().catch(ignoreRefusal)
-          await boundary.guard(saveRunning)(member, write)
+          await boundary.guard(saveRunning)(member, write, formatLevelKnown)
         }),
       },
       Copy: {
         ...BACKUP,
         audit: () => 'backup',
-        stream: exclusively(async ({ group: wanted, after }: CopyRequest, write) => {
+        stream: exclusively(async ({ group: wanted, after, formatLevelKnown }: CopyRequest, write) => {
           if (wanted !== '' && wanted !== member.identity.group) {
             throw new BrokerError(
               'BAD_REQUEST',
@@ -82,7 +83,7 @@ export function snapshotService(
             )
           }
           await group.caughtUp()
-          await boundary.guard(copyCommitted)(member, after ?? undefined, group.now, write)
+          await boundary.guard(copyCommitted)(member, after ?? undefined, group.now, write, formatLevelKnown)
         }),
       },
       ListGroups: { ...BACKUP, audit: null, target: 'member', run: async () => ({ groups: group.groups() }) },

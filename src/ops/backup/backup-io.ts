@@ -4,7 +4,7 @@ import { open, rm, stat } from 'node:fs/promises'
 import { basename, dirname } from 'node:path'
 import { BackupDirectory, groupStore, groupStores, isBackupEntry } from '../../backup/backup-directory.ts'
 import { choosePoint, framesAt, type PointChoice, type RestorePoint } from '../../backup/backup-reader.ts'
-import { verifyBackup } from '../../backup/backup-verify.ts'
+import { verifySaved } from '../../backup/backup-verify.ts'
 import type { BackupStore } from '../../backup/storage/backup-store.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { readBackup, type BackupFrame, type BackupManifest } from '../../dledger/snapshot/backup-frames.ts'
@@ -172,7 +172,7 @@ async function writeOutput(io: BackupIo, chunks: AsyncIterable<Uint8Array>): Pro
       yield chunk
     }
   }
-  const manifest = await verifyBackup(readBackup(written()))
+  const manifest = await verifySaved(readBackup(written()))
   await output.finish()
   return manifest
 }
@@ -196,7 +196,7 @@ async function writeFile(
     } finally {
       await file.close()
     }
-    const checked = await verifyBackup(fileFrames(part, 'Verifying', io))
+    const checked = await verifySaved(fileFrames(part, 'Verifying', io))
     await renameDurably(part, path)
     return checked
   } catch (error) {

@@ -1,6 +1,7 @@
 /** The calls of `dledger.v1.Snapshots` as the backup commands use them. */
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 import type { StreamingClient } from '../../rpc/client.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { BackupGroup, CopyRequest, SnapshotCalls } from '../../rpc/generated/snapshot-types.ts'
@@ -31,7 +32,8 @@ export async function* receiveBackup(
   const arm = (): (() => void) => clock.timer(SILENCE_MS_MAX, () => silence.abort())
   const chunks = pulled((write, abandoned) => {
     const signal = AbortSignal.any([abandoned, silence.signal])
-    return client.each(name, request, { timeoutMs: SAVE_MS_MAX, signal }, ({ data }) => write(data))
+    const withLevel = { ...request, formatLevelKnown: NEWEST_LEVEL }
+    return client.each(name, withLevel, { timeoutMs: SAVE_MS_MAX, signal }, ({ data }) => write(data))
   })
   let disarm = arm()
   try {

@@ -20,7 +20,13 @@ export type SnapshotCalls = {
   readonly Record: { readonly request: RecordBackupRequest; readonly response: RecordBackupResponse }
 }
 
-export type SaveSnapshotRequest = Readonly<Record<string, never>>
+export interface SaveSnapshotRequest {
+  /**
+   * The highest format level whose rows the caller verifies. Above it, the member verifies them. If it is not set, the
+   * rows of a level above 16 are also wrapped (docs/decisions/backups.md).
+   */
+  readonly formatLevelKnown: number
+}
 
 export interface SnapshotPart {
   readonly data: Uint8Array
@@ -31,6 +37,8 @@ export interface CopyRequest {
   readonly group: string
   /** If set, the log frames start after this entry. */
   readonly after: CopyContinuation | null
+  /** As in SaveSnapshotRequest. */
+  readonly formatLevelKnown: number
 }
 
 /** The end of an earlier backup. */

@@ -22,9 +22,12 @@
  *   .       end of the core; u32 and u32: the digest's sums
  *   .  u32  count of digest samples; each: u64 index, u32 and u32 sums
  *   .  u32  CRC-32 of all preceding bytes
+ *
+ * Rule: at every later level this row has the lowest key, and keeps the applied index, the level and the CRC in their places.
+ * Older programs read them to save a backup (`peekMeta`).
  */
 import type { LogIndex, LogPosition, Millis } from '../../../base/brand.ts'
-import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
+import { BytesError, Reader, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import type { KvWrite } from '../../../base/ports.ts'
 import { UnknownVersionError } from '../../../base/state-machine.ts'
@@ -159,6 +162,17 @@ export class Meta {
     this.#count(state, key.raw(core).done())
     return { a, b, samples: this.#samples, dedupe, requests }
   }
+}
+
+/** Reads a meta row of any version, including later ones. Returns `undefined` for a damaged row, and for any other row. */
+export function peekMeta(
+  key: Uint8Array,
+  value: Uint8Array,
+): { readonly appliedIndex: LogIndex; readonly level: number } | undefined {
+  if (key.byteLength !== 2 || key[1] !== TABLE_META || value.byteLength < CORE_BYTES + 16) return undefined
+  if (uint32At(value, value.byteLength - 4) !== crc32(value.subarray(0, -4))) return undefined
+  const level = (value[0] ?? 0) < META_LEVEL_VERSION ? FIRST_LEVEL : uint32At(value, CORE_BYTES + FLOOR_BYTES)
+  return { appliedIndex: uint64At(value, 4) as LogIndex, level }
 }
 
 function writeCore(into: Writer, state: MachineState): void {
