@@ -79,6 +79,7 @@ export class DLedgerServer<Reply> {
   #isStopped = false
   #refusal: string | null = null
   #onDiverged: (conflict: Conflict) => void = () => undefined
+  #onApplied: (index: LogIndex) => void = () => undefined
   #role: RoleChange
   /** The index that must be applied before this leader serves; `null` on a non-leader. */
   #serveFrom: LogIndex | null = null
@@ -288,8 +289,13 @@ export class DLedgerServer<Reply> {
     else if (message.term >= this.#role.term) this.diverge({ leader: from, index: message.index })
   }
 
-  /** Sets the handlers of the signs of a rollback that replication shows. */
-  watchHistory(onDiverged: (conflict: Conflict) => void, onLoss: (peer: NodeId) => void): void {
+  /** Sets the handlers of the signs of a rollback that replication shows, and of the progress of the history. */
+  watchHistory(
+    onDiverged: (conflict: Conflict) => void,
+    onLoss: (peer: NodeId) => void,
+    onApplied: (index: LogIndex) => void,
+  ): void {
+    this.#onApplied = onApplied
     this.#onDiverged = onDiverged
     this.#logWatch.onLoss = onLoss
   }
@@ -510,6 +516,7 @@ export class DLedgerServer<Reply> {
     this.retained.onApplied()
     if (this.#serveFrom !== null && !this.#leading && applied >= this.#serveFrom) this.#setLeading(true)
     this.#appliedWaiters.advanced(applied)
+    this.#onApplied(applied)
     this.#options.events.applied()
     if (this.#isProposalDue) this.#wake()
   }

@@ -238,6 +238,7 @@ export async function assemble(
     link,
     generation:
       vmGenerationFile === undefined ? platform.vmGeneration : () => readVmGeneration(vmGenerationFile),
+    electionMs: config.raft.electionTicksMax * config.raft.tickMs,
     clock,
     logger: logger.child({ part: 'raft' }),
     failed: events.failed,

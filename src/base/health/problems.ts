@@ -20,6 +20,7 @@ export const PROBLEMS = {
   'vote-in-doubt': 'The end of the log was damaged, or the data directory was rolled back',
   'duplicate-member': 'A second process with the id of a connected member is refused',
   'rolled-back': 'A data directory was found rolled back within the last day',
+  'history-conflict': 'The member ignores a peer whose history conflicts with its own',
   'history-diverged': 'The member has entries that its group has lost',
   removed: 'The member was removed from its group',
   'not-added': 'The member waits to be added to its group',

@@ -3,14 +3,14 @@
  * directory was rolled back. Keeps a member whose history has diverged out of the group (docs/decisions/rollbacks.md).
  */
 import { rethrowInvariant } from '../../base/assert.ts'
-import { type NodeId, term, type Term } from '../../base/brand.ts'
+import { type LogIndex, type NodeId, term, type Term } from '../../base/brand.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Problem } from '../../base/health/problems.ts'
 import type { Clock, Disk, Logger } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { HOUR_MS } from '../../base/units.ts'
-import type { Conflict, EntryMark, Raft } from '../../raft/index.ts'
+import type { Conflict, Raft } from '../../raft/index.ts'
 import type { MetaStore } from '../log/files/meta-store.ts'
 import type { LogStore } from '../log/log-store.ts'
 import type { IdentityStore } from '../membership/identity-store.ts'
@@ -18,6 +18,8 @@ import type { ConnectionEvent } from '../peers/index.ts'
 import type { DLedgerServer } from '../server.ts'
 import { decodeSnapshotCall } from '../snapshot/snapshot-calls.ts'
 import { readConflict, writeConflict } from './diverged-file.ts'
+import type { History } from './history.ts'
+import { PeerHistories } from './peer-histories.ts'
 import {
   decodeTestimony,
   encodeTestimony,
@@ -29,7 +31,7 @@ import {
 import { WitnessFile } from './witness-file.ts'
 
 export const TESTIFY_EVERY_MS = 500
-/** The evidence is also saved when a peer disconnects, and when this member stops. */
+/** The evidence is also saved when a term begins, when a peer disconnects, and when this member stops. */
 export const WITNESS_SAVE_MS = 10_000
 /** How long `status` mentions a rollback. */
 export const ROLLBACK_NOTICE_MS = 24 * HOUR_MS
@@ -56,6 +58,8 @@ export interface RollbackGuardOptions {
   }
   /** Reads a value that the hypervisor changes when it reverts or clones this machine. */
   readonly generation?: (() => Promise<string>) | undefined
+  /** The longest election timeout. */
+  readonly electionMs: number
   readonly clock: Clock
   readonly logger: Logger
   readonly failed: (error: unknown) => void
@@ -69,7 +73,7 @@ export class RollbackGuard {
   readonly #saves: Repeater
   /** The last testimony that each peer was sent. */
   readonly #sent = new Map<NodeId, Uint8Array>()
-  readonly #termStarts = new Map<NodeId, readonly EntryMark[]>()
+  readonly #histories: PeerHistories
   /** The peers that greeted before they could testify, and have not testified since. */
   readonly #awaited = new Set<NodeId>()
   /** The latest term of any testimony. */
@@ -78,15 +82,21 @@ export class RollbackGuard {
   #covered: Set<NodeId> | undefined
   #conflict: Conflict | undefined
   #isConflictSaved: boolean
+  /** The entry that last caused a save because it began a term. */
+  #savedStartIndex = 0
   #isEnteringDoubt = false
   #isClosed = false
 
   private constructor(options: RollbackGuardOptions, file: WitnessFile, conflict: Conflict | undefined) {
     this.#options = options
     this.#file = file
+    this.#histories = new PeerHistories(options.storage.log, options.electionMs)
     this.#conflict = conflict
     this.#isConflictSaved = conflict !== undefined
-    this.#rounds = repeat(options.clock, TESTIFY_EVERY_MS, () => this.#testify())
+    this.#rounds = repeat(options.clock, TESTIFY_EVERY_MS, () => {
+      this.#review()
+      this.#testify()
+    })
     this.#saves = repeat(options.clock, WITNESS_SAVE_MS, () => this.#save())
   }
 
@@ -110,6 +120,7 @@ export class RollbackGuard {
         void this.#save()
       },
       (peer) => this.#note(`member ${peer} lost entries that it had acknowledged, and was sent them again`),
+      (index) => this.#applied(index),
     )
     await this.#checkGeneration(await generation?.())
     this.#rounds.startNow()
@@ -125,10 +136,11 @@ export class RollbackGuard {
 
   /**
    * False while a doubt is being written, because a vote or an entry from before that could outlive a crash without it.
-   * Also false while the peer's first testimony, which may prove a rollback, is outstanding.
+   * Also false while the peer's first testimony, which may prove a rollback, is outstanding, and for a peer of
+   * another history, whose term must not depose a leader and whose log must not win a vote.
    */
   admitsRaft(from: NodeId): boolean {
-    return !this.#isEnteringDoubt && !this.#awaited.has(from)
+    return !this.#isEnteringDoubt && !this.#awaited.has(from) && !this.#histories.isConflicting(from)
   }
 
   get hasDiverged(): boolean {
@@ -136,9 +148,16 @@ export class RollbackGuard {
   }
 
   warnings(): Problem[] {
+    const { link, clock } = this.#options
+    const conflicting = link
+      .witnesses()
+      .filter((peer) => !this.hasDiverged && this.#histories.isConflicting(peer))
+    const warnings = conflicting.map(
+      (peer): Problem => ({ code: 'history-conflict', text: conflictText(peer) }),
+    )
     const { notice } = this.#file.content
-    if (notice === undefined || this.#options.clock.wall() - notice.atMs > ROLLBACK_NOTICE_MS) return []
-    return [{ code: 'rolled-back', text: `${notice.text} (docs/operating/vm-snapshots.md)` }]
+    if (notice === undefined || clock.wall() - notice.atMs > ROLLBACK_NOTICE_MS) return warnings
+    return [...warnings, { code: 'rolled-back', text: `${notice.text} (docs/operating/vm-snapshots.md)` }]
   }
 
   connectionChanged({ type, channel, direction, peer }: ConnectionEvent): void {
@@ -150,7 +169,7 @@ export class RollbackGuard {
   testimonyFor(peer: NodeId): Uint8Array {
     if (this.hasDiverged || this.#isEnteringDoubt) return NO_TESTIMONY
     const { raft, storage } = this.#options
-    const termStarts = this.observe()
+    const history = this.observe()
     const { peers, commitIndex, durableIndex } = raft.status()
     const own = this.#ownState()
     return encodeTestimony({
@@ -159,7 +178,9 @@ export class RollbackGuard {
       receivedIndex: own.lastTerm === own.term ? own.lastIndex : 0,
       own: { ...own, term: storage.meta.hardState.term, index: Math.min(commitIndex, durableIndex) },
       seen: { ...(storage.identity.identity.peers[peer] ?? UNKNOWN_START), ...this.#file.watermarkOf(peer) },
-      termStarts,
+      ...history,
+      isLeader: own.isLeader,
+      hasFoundConflict: this.#histories.hasFoundConflict(peer),
     })
   }
 
@@ -171,13 +192,16 @@ export class RollbackGuard {
       if (this.#isClosed || this.hasDiverged) return
       // A revert with memory breaks every connection, so a greeting precedes the next Raft message.
       if (isGreeting) await this.#checkGeneration(await this.#options.generation?.().catch(this.#warn))
-      if (testimony !== undefined) {
+      if (testimony !== undefined) this.#histories.heard(peer, testimony, this.observe())
+      else if (this.#histories.isConflicting(peer)) this.#histories.forget(peer)
+      // A doubt would stop the majority for the sake of entries that it can no longer take back.
+      if (testimony !== undefined && !this.#histories.isConflicting(peer)) {
         this.#heardTerm = Math.max(this.#heardTerm, testimony.currentTerm)
         await this.#checkOwnState(peer, testimony)
         if (isGreeting || this.#awaited.has(peer)) await this.#coverTermOf(peer, testimony)
         await this.#record(peer, testimony)
       }
-      if (isDeferred && !this.#termStarts.has(peer)) this.#awaited.add(peer)
+      if (isDeferred && this.#histories.testimonyOf(peer) === undefined) this.#awaited.add(peer)
       else this.#awaited.delete(peer)
     }
     return this.#checks.run(check).catch(this.#options.failed)
@@ -187,8 +211,10 @@ export class RollbackGuard {
   checkSnapshotCall(peer: NodeId, request: Uint8Array): void {
     const { raft, server } = this.#options
     const call = decodeSnapshotCall(request)
+    if (this.#histories.isConflicting(peer))
+      throw new BrokerError('NO_LEADER', `the history of this member differs from that of member ${peer}`)
     if (call.type === 'offer' && call.term >= raft.head().term) {
-      const marks = [call.head, call.head.base, ...(this.#termStarts.get(peer) ?? [])]
+      const marks = [call.head, call.head.base, ...(this.#histories.testimonyOf(peer)?.termStarts ?? [])]
       if (marks.some((mark) => raft.isContradictedBy(mark)))
         server.diverge({ leader: peer, index: raft.head().commitIndex })
     }
@@ -239,9 +265,8 @@ export class RollbackGuard {
   }
 
   /** A process that only dials in may be a clone, whose state says nothing about the member. */
-  async #record(peer: NodeId, { own, termStarts }: Testimony): Promise<void> {
+  async #record(peer: NodeId, { own }: Testimony): Promise<void> {
     const { link, storage } = this.#options
-    this.#termStarts.set(peer, termStarts)
     // A member that connected as a newcomer has no record until its next greeting.
     const known = storage.identity.identity.peers[peer] ?? own
     if (known.folderId !== own.folderId || !link.isReached(peer, own.processId)) return
@@ -272,8 +297,8 @@ export class RollbackGuard {
     }
   }
 
-  /** Records what replication has shown, and returns the term starts. */
-  observe(): readonly EntryMark[] {
+  /** Records what replication has shown, and returns the outline of the log. */
+  observe(): History {
     const { raft, storage } = this.#options
     const status = raft.status()
     for (const { peer, matchIndex } of status.peers) {
@@ -281,14 +306,35 @@ export class RollbackGuard {
         this.#file.saw(peer, { term: status.term, index: Math.min(matchIndex, status.commitIndex) })
     }
     // Above the durable index, the store may still hold entries that a snapshot is about to replace.
-    return this.#file.noteTerms(storage.log.termRuns, Math.min(status.commitIndex, status.durableIndex))
+    return this.#file.noteHistory(storage.log, Math.min(status.commitIndex, status.durableIndex), status.term)
+  }
+
+  /** The first two entries of a term tell this history from another, so a power cut must not erase that they are committed. */
+  #applied(index: LogIndex): void {
+    const first = this.#options.storage.log.termRuns.at(-1)?.first ?? Infinity
+    const startIndex = Math.min(index, first + 1)
+    if (this.#isClosed || index < first || startIndex <= this.#savedStartIndex) return
+    this.#savedStartIndex = startIndex
+    void this.#save()
+  }
+
+  #review(): void {
+    const { link, raft, server } = this.#options
+    if (this.hasDiverged) return
+    const present = link
+      .witnesses()
+      .filter((peer) => link.isReached(peer, this.#histories.testimonyOf(peer)?.own.processId ?? ''))
+    const head = raft.head()
+    const peer = this.#histories.review(this.observe(), head, present, TESTIFY_EVERY_MS)
+    if (peer !== undefined) server.diverge({ leader: peer, index: head.lastIndex })
   }
 
   #testify(): void {
     const { link } = this.#options
     for (const peer of link.witnesses()) {
       const testimony = this.testimonyFor(peer)
-      if (Buffer.compare(testimony, this.#sent.get(peer) ?? NO_TESTIMONY) === 0) continue
+      const sent = this.#sent.get(peer)
+      if (sent !== undefined && Buffer.compare(testimony, sent) === 0) continue
       this.#sent.set(peer, testimony)
       link.testify(peer, testimony).catch((error: unknown) => {
         rethrowInvariant(error)
@@ -314,4 +360,8 @@ export class RollbackGuard {
     rethrowInvariant(error)
     this.#options.logger.warn({ error: messageOf(error) }, 'cannot update the evidence of rollbacks')
   }
+}
+
+function conflictText(peer: NodeId): string {
+  return `DATA LOSS: its history conflicts with that of member ${peer}, so it ignores that member. Delete no data, and start all voters: the history of the majority goes on (docs/operating/vm-snapshots.md#diverged-histories)`
 }

@@ -7,12 +7,18 @@
  * u64 currentTerm, u64 matchIndex, u64 receivedIndex
  * own, then seen: text16 folderId, text16 processId, u64 startCount, u64 term, u64 index
  * u8 count, then for each term start: u64 index, u64 term
+ * Version 1.0.0 ends here. Below, a term or a CRC of 0 is unknown, and a mark is: u64 index, u64 term, u32 crc
+ * for each term start: u64 previousTerm, u32 secondCrc
+ * u8 isLeader, u8 hasFoundConflict
+ * mark committed, u64 byTerm
+ * u8 count, then the pending marks
  * ```
  */
 import { logIndex, term, type Term } from '../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
-import { type EntryMark, TERM_MAX } from '../../raft/index.ts'
+import { TERM_MAX } from '../../raft/index.ts'
 import type { PeerStart } from '../membership/identity-store.ts'
+import type { History, HistoryMark } from './history.ts'
 
 const VERSION = 1
 export const NO_TESTIMONY: Uint8Array = Uint8Array.of(VERSION)
@@ -25,7 +31,7 @@ export interface Watermark {
 
 export type Standing = PeerStart & Watermark
 
-export interface Testimony {
+export interface Testimony extends History {
   readonly currentTerm: number
   /** If the sender leads: what the receiver has acknowledged in `currentTerm`. Otherwise 0. */
   readonly matchIndex: number
@@ -34,8 +40,9 @@ export interface Testimony {
   readonly own: Standing
   /** The receiver, as the sender remembers it. */
   readonly seen: Standing
-  /** The first committed entry of each recent term, including compacted ones. */
-  readonly termStarts: readonly EntryMark[]
+  readonly isLeader?: boolean
+  /** The sender has found that its history conflicts with the receiver's. */
+  readonly hasFoundConflict?: boolean
 }
 
 /** The receiver's present state. */
@@ -83,7 +90,7 @@ function logEvidence(
 }
 
 export function encodeTestimony(testimony: Testimony): Uint8Array {
-  const { currentTerm, matchIndex, receivedIndex, own, seen, termStarts } = testimony
+  const { currentTerm, matchIndex, receivedIndex, own, seen, termStarts, committed, pending = [] } = testimony
   const writer = new Writer().uint8(VERSION).uint64(currentTerm).uint64(matchIndex).uint64(receivedIndex)
   for (const one of [own, seen])
     writer
@@ -94,6 +101,18 @@ export function encodeTestimony(testimony: Testimony): Uint8Array {
       .uint64(one.index)
   writer.uint8(termStarts.length)
   for (const mark of termStarts) writer.uint64(mark.index).uint64(mark.term)
+  if (committed === undefined) return writer.done()
+  const writeMark = (mark: HistoryMark): Writer =>
+    writer
+      .uint64(mark.index)
+      .uint64(mark.term)
+      .uint32(mark.crc ?? 0)
+  for (const start of termStarts) writer.uint64(start.previousTerm ?? 0).uint32(start.secondCrc ?? 0)
+  writer.uint8(Number(testimony.isLeader === true)).uint8(Number(testimony.hasFoundConflict === true))
+  writeMark(committed)
+    .uint64(committed.byTerm ?? 0)
+    .uint8(pending.length)
+  for (const mark of pending) writeMark(mark)
   return writer.done()
 }
 
@@ -112,9 +131,12 @@ export function decodeTestimony(bytes: Uint8Array): Testimony | undefined {
     term: count(),
     index: count(),
   })
+  const knownTerm = (): Term | undefined => term(count()) || undefined
+  const knownCrc = (): number | undefined => reader.uint32() || undefined
+  const mark = (): HistoryMark => ({ index: logIndex(count()), term: term(count()), crc: knownCrc() })
   try {
     if (reader.uint8() !== VERSION) return undefined
-    return {
+    const told = {
       currentTerm: count(),
       matchIndex: count(),
       receivedIndex: count(),
@@ -125,8 +147,27 @@ export function decodeTestimony(bytes: Uint8Array): Testimony | undefined {
         term: term(count()),
       })),
     }
+    if (reader.left === 0) return { ...told, committed: impliedCommit(told) }
+    return {
+      ...told,
+      termStarts: told.termStarts.map((start) => ({
+        ...start,
+        previousTerm: knownTerm(),
+        secondCrc: knownCrc(),
+      })),
+      isLeader: reader.uint8() === 1,
+      hasFoundConflict: reader.uint8() === 1,
+      committed: { ...mark(), byTerm: knownTerm() },
+      pending: Array.from({ length: reader.uint8() }, mark),
+    }
   } catch (error) {
     if (error instanceof BytesError) return undefined
     throw error
   }
+}
+
+/** The last committed entry of a member of version 1.0.0. */
+function impliedCommit({ own, termStarts }: Testimony): HistoryMark | undefined {
+  const start = termStarts.at(-1)
+  return start && { index: logIndex(Math.max(start.index, own.index)), term: start.term }
 }

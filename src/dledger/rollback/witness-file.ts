@@ -6,22 +6,33 @@ import { z } from 'zod'
 import { logIndex, type NodeId, term, type Term } from '../../base/brand.ts'
 import type { Disk } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
-import type { EntryMark, TermRun } from '../../raft/index.ts'
+import {
+  committedMarks,
+  excludes,
+  type History,
+  type HistoryMark,
+  markAt,
+  type OutlinedLog,
+  pendingMarks,
+} from './history.ts'
 import { readJson, replaceJson } from './json-file.ts'
 import type { Watermark } from './testimony.ts'
 
-/** The term starts take up to a quarter of a greeting. */
+/** The term starts take up to half of a greeting. */
 export const TERM_STARTS_MAX = 64
 
 const NAME = 'witness'
 const UINT = z.int().min(0)
+const TERM = UINT.transform(term)
+const MARK = z.object({ index: UINT.transform(logIndex), term: TERM })
+const CRC = z.uint32().optional()
 const SCHEMA = z.object({
   version: z.literal(1),
   clusterId: z.string(),
   peers: z.record(z.string(), z.object({ term: UINT, index: UINT })),
-  termStarts: z
-    .array(z.object({ index: UINT.transform(logIndex), term: UINT.transform(term) }))
-    .max(TERM_STARTS_MAX),
+  termStarts: z.array(MARK.extend({ previousTerm: TERM.optional(), secondCrc: CRC })).max(TERM_STARTS_MAX),
+  /** After a power cut, the tables may know less. */
+  committed: MARK.extend({ crc: CRC, byTerm: TERM.optional() }).optional(),
   generation: z.string().optional(),
   /** An operator has accepted the loss of entries of terms up to this one. */
   clearedTerm: UINT.optional(),
@@ -60,15 +71,39 @@ export class WitnessFile {
       this.content.peers[peer] = { term: mark.term, index: mark.index }
   }
 
-  /** Adds the terms that have begun in the committed log, and returns all remembered starts. */
-  noteTerms(runs: readonly TermRun[], commitIndex: number): readonly EntryMark[] {
-    const { termStarts } = this.content
-    for (const run of runs.slice(-TERM_STARTS_MAX)) {
-      if (run.first <= commitIndex && run.term > (termStarts.at(-1)?.term ?? 0))
+  /** Updates the outline of the log, which is durable and committed up to `commitIndex`, and returns it. */
+  noteHistory(log: OutlinedLog, commitIndex: number, currentTerm: Term): History {
+    const { content } = this
+    this.#forgetLost(log)
+    const { termStarts } = content
+    const last = Math.max(commitIndex, content.committed?.index ?? 0, termStarts.at(-1)?.index ?? 0)
+    const mark = markAt(log, logIndex(last))
+    if (mark !== undefined && last !== content.committed?.index)
+      content.committed = { ...mark, byTerm: currentTerm }
+    for (const run of log.termRuns.slice(-TERM_STARTS_MAX)) {
+      if (run.first <= last && run.term > (termStarts.at(-1)?.term ?? 0))
         termStarts.push({ index: run.first, term: run.term })
     }
     termStarts.splice(0, termStarts.length - TERM_STARTS_MAX)
-    return termStarts
+    for (const start of termStarts.filter(({ index }) => index > log.base.index)) {
+      start.previousTerm ??= log.termOf(logIndex(start.index - 1))
+      const second = start.index < last ? markAt(log, logIndex(start.index + 1)) : undefined
+      if (second?.term === start.term) start.secondCrc ??= second.crc
+    }
+    return { termStarts, committed: content.committed, pending: pendingMarks(log, last) }
+  }
+
+  /** A damaged tail can take committed entries with it, and the group may have continued without them. */
+  #forgetLost(log: OutlinedLog): void {
+    const { content } = this
+    const isHeld = (mark: HistoryMark): boolean => {
+      const held = markAt(log, logIndex(Math.max(mark.index, log.base.index)))
+      return held !== undefined && !excludes(mark, held)
+    }
+    content.termStarts = content.termStarts.filter((start) =>
+      committedMarks({ termStarts: [start] }).every(isHeld),
+    )
+    if (content.committed !== undefined && !isHeld(content.committed)) content.committed = undefined
   }
 
   /** Writes the content if it has changed. Rejects with the disk's error. */

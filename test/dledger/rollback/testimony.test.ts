@@ -13,6 +13,20 @@ const TOLD = {
   seen: SEEN,
   termStarts: [{ index: logIndex(4), term: term(5) }],
 }
+const OUTLINED = {
+  ...TOLD,
+  termStarts: [{ ...TOLD.termStarts[0], previousTerm: term(3), secondCrc: 7 }],
+  committed: { index: logIndex(10), term: term(5), crc: 8, byTerm: term(6) },
+  pending: [{ index: logIndex(11), term: term(6), crc: 9 }],
+  isLeader: false,
+  hasFoundConflict: true,
+}
+
+test('a testimony begins with that of version 1.0.0, which implies the last committed entry', () => {
+  const released = encodeTestimony(TOLD)
+  expect(encodeTestimony(OUTLINED).subarray(0, released.length)).toEqual(released)
+  expect(decodeTestimony(released)).toEqual({ ...TOLD, committed: { index: 10, term: 5 } })
+})
 
 test.each([
   ['a lost vote', { term: 4, lastTerm: 4 }, { currentTerm: 7 }, 7],
@@ -33,9 +47,10 @@ test.each([
 })
 
 test('a testimony that is cut short or out of range is ignored', () => {
-  const bytes = encodeTestimony(TOLD)
-  expect(decodeTestimony(bytes)).toEqual(TOLD)
-  for (let end = 0; end < bytes.length; end++) expect(decodeTestimony(bytes.subarray(0, end))).toBeUndefined()
+  const bytes = encodeTestimony(OUTLINED)
+  expect(decodeTestimony(bytes)).toEqual(OUTLINED)
+  const readable = [...bytes.keys()].filter((end) => decodeTestimony(bytes.subarray(0, end)) !== undefined)
+  expect(readable).toEqual([encodeTestimony(TOLD).length])
   expect(decodeTestimony(encodeTestimony({ ...TOLD, currentTerm: Number.MAX_SAFE_INTEGER }))).toBeUndefined()
 })
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
-import { logIndex, nodeId, term } from '../../../src/base/brand.ts'
+import { nodeId, term } from '../../../src/base/brand.ts'
 import { TERM_STARTS_MAX, WitnessFile } from '../../../src/dledger/rollback/witness-file.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
+import { logOf } from './outlined-log.ts'
 
 const PEER = nodeId(2)
 
@@ -32,16 +33,30 @@ test.each([
 
 test('the latest committed term starts are kept, each once, also across a restart', async () => {
   const { disk, file } = await opened()
-  const runs = Array.from({ length: TERM_STARTS_MAX + 2 }, (_, at) => ({
-    first: logIndex(at + 1),
-    term: term(at + 1),
-  }))
-  const starts = runs.map((run) => ({ index: run.first, term: run.term }))
-  expect(file.noteTerms(runs.slice(0, 4), 3)).toEqual(starts.slice(0, 3))
-  expect(file.noteTerms(runs, runs.length)).toEqual(starts.slice(2))
+  const terms = Array.from({ length: TERM_STARTS_MAX + 2 }, (_, at) => at + 1)
+  const starts = terms.map((one) => ({ index: one, term: one, previousTerm: one - 1 }))
+  const [log, last] = [logOf(terms.join(' ')), term(terms.length)]
+  expect(file.noteHistory(logOf('1 2 3 4'), 3, term(4)).termStarts).toEqual(starts.slice(0, 3))
+  expect(file.noteHistory(log, last, last).termStarts).toEqual(starts.slice(2))
   await file.save()
-  expect((await WitnessFile.open(disk, 'c')).noteTerms([], 0)).toEqual(starts.slice(2))
+  const reopened = await WitnessFile.open(disk, 'c')
+  expect(reopened.noteHistory(logOf(terms.join(' '), 60), 60, term(99))).toMatchObject({
+    termStarts: starts.slice(2),
+    committed: { index: last, byTerm: last },
+  })
 })
+
+test.each(['1 1', '1 1 3 3', '1 1 2 2b'])(
+  'committed entries are forgotten if damage leaves the log %s',
+  async (left) => {
+    const { file } = await opened()
+    file.noteHistory(logOf('1 1 2 2'), 4, term(2))
+    expect(file.noteHistory(logOf(left), 2, term(3))).toMatchObject({
+      termStarts: [{ term: 1 }],
+      committed: { index: 2 },
+    })
+  },
+)
 
 test('a change is synced before and after its rename, and is written only once', async () => {
   const { disk, file } = await opened()

@@ -30,7 +30,7 @@ export class World {
   readonly scheduler = new Scheduler()
   readonly prng: Prng
   readonly network: SocketNetwork
-  readonly members: readonly Machine[]
+  readonly members: Machine[]
   /** The addresses that no packet reaches or leaves. */
   readonly isolated = new Set<string>()
   /** The addresses that cannot reach each other. */
@@ -78,6 +78,39 @@ export class World {
     clone.revert(original.snapshot())
     clone.start()
     return clone
+  }
+
+  async addStandby(): Promise<Machine> {
+    const { changes, broker } = (this.leader ?? broken('the group has a leader')).parts
+    await this.until('the newest level is active', () => broker.machine.level === NEWEST_LEVEL)
+    for (const { id } of this.members)
+      await this.finish(changes.update({ id, peer: '', client: `vm${id}.invalid:2`, site: 'east' }))
+    const id = nodeId(this.members.length + 1)
+    const standby = new Machine(this, id, `vm${id}.invalid:1`)
+    this.members.push(standby)
+    await standby.install([])
+    standby.start()
+    const { address } = standby
+    await this.finish(
+      changes.add({
+        id,
+        peer: address,
+        client: `vm${id}.invalid:2`,
+        replaces: 0,
+        listens: false,
+        site: 'west',
+        standby: true,
+      }),
+    )
+    await this.healthy()
+    return standby
+  }
+
+  async finish<Result>(work: Promise<Result>): Promise<Result> {
+    let isDone = false
+    void Promise.allSettled([work]).then(() => (isDone = true))
+    await this.until('the operation ends', () => isDone)
+    return work
   }
 
   run(ms: number): Promise<void> {
@@ -148,12 +181,11 @@ export class Machine {
     return this.parts.broker.machine.topic(topic) !== undefined
   }
 
-  async install(): Promise<void> {
+  async install(members = this.#world.members.map(({ id }) => id)): Promise<void> {
     const { disk } = this.#directory
     const [clock, logger] = [new MemberClock(this.#world.scheduler, 1), new QuietLogger()]
     await (await MetaStore.open(disk, { create: true }, logger)).close()
     await (await LogStore.open(disk, { ...LOG_SHAPE, clock, create: true }, logger)).close()
-    const members = this.#world.members.map(({ id }) => id)
     await IdentityStore.create(
       disk,
       { clusterId: GROUP, group: GROUP, memberId: this.id, members },
