@@ -1,6 +1,7 @@
 /** Opens the peer port, and connects its traffic and its TLS settings to the parts of a member. */
 import { nodeId } from '../base/brand.ts'
 import { OwnRefusals } from '../dledger/peers/own-refusals.ts'
+import { keepReplacedLog } from '../dledger/snapshot/replaced-log.ts'
 import { ECHO_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
 import { confMismatch } from './group-name.ts'
@@ -17,6 +18,12 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
     rollbacks.checkSnapshotCall(nodeId(from.id), request)
     return broker.log.snapshots.answer(nodeId(from.id), request)
   })
+  broker.log.snapshots.beforeCommit = async (head) => {
+    const { disk, identity } = parts.storage
+    await broker.log.retained.drained()
+    const { foundedAt } = identity.identity
+    await keepReplacedLog({ disk, logger: parts.logger, foundedAt, ...rollbacks.histories() }, head)
+  }
   await rollbacks.start()
   await link.guardWith(rollbacks)
   const refusals = new OwnRefusals()

@@ -29,6 +29,7 @@ import { type LogRepair, LogStore } from '../dledger/log/log-store.ts'
 import { MetaStore } from '../dledger/log/files/meta-store.ts'
 import { makeRoomForLock, makeRoomForStart } from '../dledger/log/start-space.ts'
 import { readConflict } from '../dledger/rollback/diverged-file.ts'
+import type { History } from '../dledger/rollback/history.ts'
 import { refuseHalfMoved } from '../dledger/set-aside/set-aside.ts'
 import { openOrFetchSnapshot } from '../dledger/snapshot/snapshot-fetcher.ts'
 import type { SnapshotOptions } from '../dledger/snapshot/snapshot-transfer.ts'
@@ -64,6 +65,7 @@ export interface StorageLink {
   /** Called as soon as the identity of the directory is known, before any repair. */
   open(identity: IdentityStore): void
   repair(): LogRepair
+  historyOf(peer: NodeId): History | undefined
   snapshots(): Pick<SnapshotOptions, 'link' | 'source'>
 }
 
@@ -139,6 +141,11 @@ export async function openStorage(
     const conflict = known && (await readConflict(disk, known.identity.clusterId))
     const { kv, machine, ledgers, log } = await openOrFetchSnapshot(open, () => ({
       conflict,
+      member: known && {
+        disk,
+        clusterId: known.identity.clusterId,
+        historyOf: (peer) => link.historyOf(peer),
+      },
       ...link.snapshots(),
       disk,
       clock,

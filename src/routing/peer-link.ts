@@ -38,8 +38,9 @@ import {
 } from './replication-calls.ts'
 import { OverriddenAddresses } from '../dledger/membership/overridden-addresses.ts'
 import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
+import type { History } from '../dledger/rollback/history.ts'
 import type { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
-import { NO_TESTIMONY } from '../dledger/rollback/testimony.ts'
+import { decodeTestimony, NO_TESTIMONY } from '../dledger/rollback/testimony.ts'
 
 /** The running member's handlers for incoming traffic. */
 export interface LinkUser {
@@ -184,6 +185,12 @@ export class PeerLink {
     return [...this.#reach].filter(
       (id) => this.#testimonies.get(id) !== undefined && this.transport.connected(id, 'call'),
     )
+  }
+
+  /** The history in the peer's last greeting: empty if the peer was recovering, and `undefined` for version 0.3.0. */
+  historyOf(peer: NodeId): History | undefined {
+    const bytes = this.#testimonies.get(peer)
+    return bytes && (decodeTestimony(bytes) ?? { termStarts: [] })
   }
 
   testify(peer: NodeId, testimony: Uint8Array): Promise<void> {

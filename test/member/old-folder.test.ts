@@ -50,7 +50,7 @@ async function opened(ids: readonly number[], group = 'broker-old'): Promise<Mem
   const link = {
     open: () => undefined,
     repair: () => ({ source, signal, recovering }),
-    states: () => ({ source, link: { call: fetch } }),
+    snapshots: () => ({ source, link: { call: fetch } }),
   }
   const failed = (error: unknown): void => {
     throw error

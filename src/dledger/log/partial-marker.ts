@@ -7,11 +7,12 @@ import type { Disk } from '../../base/ports.ts'
 import { LOG_FOLDER } from './files/segment.ts'
 
 const NAME = 'partial'
+export const PARTIAL_PATH = `${LOG_FOLDER}/${NAME}`
 
 /** Durably creates or deletes the marker. */
 export async function setPartial(disk: Disk, isSet: boolean): Promise<void> {
-  if (isSet) await (await disk.open(`${LOG_FOLDER}/${NAME}`, { create: true })).close()
-  else if (await isPartial(disk)) await disk.remove(`${LOG_FOLDER}/${NAME}`)
+  if (isSet) await (await disk.open(PARTIAL_PATH, { create: true })).close()
+  else if (await isPartial(disk)) await disk.remove(PARTIAL_PATH)
   else return
   await disk.syncFolder(LOG_FOLDER)
 }

@@ -110,7 +110,9 @@ export class GapRepair {
         warnedAt = clock.mono()
         if (isGone) {
           logger.warn({ index: first }, 'the others have removed the damaged record')
-          throw new RecordsGone(first)
+          const { committedIndex } = this.#options
+          const term = index.termOf(Math.max(index.base.index, Math.min(committedIndex, index.lastIndex)))
+          throw new RecordsGone(first, { index: committedIndex, term })
         }
         logger.warn({ index: first }, 'repair waits for a peer that has the record')
       }

@@ -39,6 +39,10 @@ export class PeerHistories {
     this.#peers.set(peer, { testimony, isFound: conflicts(own, testimony, this.#log), ledMs })
   }
 
+  agreeing(): History[] {
+    return [...this.#peers].flatMap(([id, { testimony }]) => (this.isConflicting(id) ? [] : [testimony]))
+  }
+
   forget(peer: NodeId): void {
     this.#peers.delete(peer)
   }

@@ -221,6 +221,11 @@ export class RollbackGuard {
     this.requireSharedHistory()
   }
 
+  /** The history of this member, and those of the peers that do not conflict with it. */
+  histories(): { readonly own: History; readonly peers: readonly History[] } {
+    return { own: this.observe(), peers: this.#histories.agreeing() }
+  }
+
   /** Throws NO_LEADER on a diverged member, whose records must not reach a peer. */
   requireSharedHistory(): void {
     if (this.hasDiverged)

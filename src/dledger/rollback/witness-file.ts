@@ -6,6 +6,7 @@ import { z } from 'zod'
 import { logIndex, type NodeId, term, type Term } from '../../base/brand.ts'
 import type { Disk } from '../../base/ports.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
+import { LOG_FOLDER } from '../log/files/segment.ts'
 import {
   committedMarks,
   excludes,
@@ -22,6 +23,7 @@ import type { Watermark } from './testimony.ts'
 export const TERM_STARTS_MAX = 64
 
 const NAME = 'witness'
+export const WITNESS_PATH = `${LOG_FOLDER}/${NAME}`
 const UINT = z.int().min(0)
 const TERM = UINT.transform(term)
 const MARK = z.object({ index: UINT.transform(logIndex), term: TERM })

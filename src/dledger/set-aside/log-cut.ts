@@ -9,14 +9,18 @@
  * 4. Remove the suffix.
  *
  * If the disk has no room for step 1, those segments are moved too, and the member fetches them from its leader again.
+ *
+ * A log that a snapshot replaces is moved whole. The snapshot is committed between steps 2 and 3, and installed after step 4.
+ * If it was never committed, the directory is deleted.
  */
 import { z } from 'zod'
 import { type LogIndex, logPosition } from '../../base/brand.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { spaceOf } from '../../base/file-systems.ts'
+import { fileSystemsOf, spaceOf } from '../../base/file-systems.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { Clock, Disk, FolderDisk, Logger } from '../../base/ports.ts'
+import { ignoreMissing } from '../../store/has-code.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { FailStop } from '../log/fail-stop.ts'
 import {
@@ -27,23 +31,28 @@ import {
   segmentStartOf,
 } from '../log/files/segment.ts'
 import { SYNCED_MARK_PATH, SyncedMark } from '../log/files/synced-mark.ts'
-import { LOG_BASE_PATH, type LogBase, writeLogBase } from '../log/log-base.ts'
+import { LOG_BASE_PATH, type LogBase, readLogBase, writeLogBase } from '../log/log-base.ts'
 import { LogReader } from '../log/log-reader.ts'
 import type { OfflineLog } from '../log/offline-log.ts'
+import { isPartial, PARTIAL_PATH } from '../log/partial-marker.ts'
 import { makeRoomForLock } from '../log/start-space.ts'
+import { WITNESS_PATH } from '../rollback/witness-file.ts'
+import { isSnapshotReceived } from '../snapshot/snapshot-install.ts'
 import { CHECKPOINT_PATH } from '../tables/checkpoint-file.ts'
 import { usableCheckpoint } from '../tables/table-recovery.ts'
-import { CUT_SUFFIX, copyNames, finalName } from './layout.ts'
+import { CUT_SUFFIX, copyNames, finalName, STORE_FOLDERS } from './layout.ts'
 import { makeFolder, moveFiles, moveFolder, syncFolders } from './move-files.ts'
 
 const CUT_PATH = 'cut.json'
+const DATA_FILE = /\.(?:segment|ldb)$|^checkpoint$/
 const CHUNK_BYTES = 1024 * 1024
 /** Files are copied only if this multiple of their size is free, because the member needs room to catch up. */
 const ROOM_FACTOR = 4
 
 const POSITION = z.int().nonnegative()
 const CUT = z.object({
-  version: z.literal(1),
+  /** Version 2 is the cut for a snapshot, which a reader of version 1 would complete without that snapshot. */
+  version: z.literal([1, 2]),
   /** The member kept the log up to here. */
   keptPosition: POSITION,
   /** The segments from here on are moved. */
@@ -73,7 +82,28 @@ export async function setAsideLogEnd(
   const { disk, clock } = member
   const name = `before-${clusterId}`
   if ((await copyNames(disk)).includes(name)) return
-  const { cut, base, shared } = await planCut(member, log, last)
+  await prepareCut(disk, name, await planCut(member, log, last))
+  await finishCut(disk, clock)
+}
+
+/** Prepares the copy `name` of the tables and the whole log. `finishCut` moves them once a snapshot is committed. */
+export async function prepareSnapshotCut(disk: FolderDisk, name: string): Promise<void> {
+  const cut = { version: 2, keptPosition: 0, movedPosition: 0, movesCheckpoint: true } as const
+  const shared = (await isPartial(disk)) ? [PARTIAL_PATH] : []
+  await prepareCut(disk, name, { cut, base: await readLogBase(disk), shared })
+}
+
+/** Whether the member can spare the space that its log and its tables occupy. */
+export async function hasRoomToKeepLog(disk: Disk): Promise<boolean> {
+  let bytes = 0
+  for (const folder of STORE_FOLDERS) {
+    for (const name of (await disk.list(folder)).filter((one) => DATA_FILE.test(one)))
+      bytes += (await sizeOf(disk, `${folder}/${name}`).catch(ignoreMissing)) ?? 0
+  }
+  return fileSystemsOf(await disk.space()).every(({ freeBytes }) => freeBytes >= ROOM_FACTOR * bytes)
+}
+
+async function prepareCut(disk: FolderDisk, name: string, { cut, base, shared }: CutPlan): Promise<void> {
   const copy = name + CUT_SUFFIX
   await makeRoomForLock(disk)
   await makeFolder(disk, copy)
@@ -83,10 +113,10 @@ export async function setAsideLogEnd(
   if (base.position > 0) await writeLogBase(disk, base, `${copy}/${LOG_BASE_PATH}`)
   await syncFolders(disk, [`${copy}/${LOG_FOLDER}`, copy])
   await writeCut(disk, copy, cut)
-  await finishCut(disk, clock)
+  await disk.syncFolder(copy)
 }
 
-/** Completes or abandons an interrupted `setAsideLogEnd`. Call it before the tables or the log of a stopped member are opened. */
+/** Completes or abandons a prepared cut. Call it before the tables or the log of a stopped member are opened. */
 export async function finishCut(disk: FolderDisk, clock: Clock): Promise<void> {
   const names = await copyNames(disk)
   // A killed run may have completed a copy without a sync.
@@ -94,7 +124,10 @@ export async function finishCut(disk: FolderDisk, clock: Clock): Promise<void> {
   for (const copy of names.filter((name) => name.endsWith(CUT_SUFFIX))) {
     await disk.syncFolder(copy)
     const cut = await readCut(disk, copy)
-    if (cut === undefined) await removeCopies(disk, copy)
+    // A killed run may have committed the snapshot without a sync.
+    if (cut?.version === 2) await disk.syncFolder(LOG_FOLDER)
+    if (cut === undefined || (cut.version === 2 && !(await isSnapshotReceived(disk))))
+      await removeCopies(disk, copy)
     else {
       for (const folder of ['index', 'tables']) await moveFolder(disk, copy, folder)
       await moveLogEnd(disk, clock, copy, cut)
@@ -173,6 +206,8 @@ async function moveLogEnd(disk: FolderDisk, clock: Clock, copy: string, cut: Cut
       LOG_FOLDER,
       names.filter((name) => `${LOG_FOLDER}/${name}` === path),
     )
+  // The evidence describes the history that is replaced.
+  if (cut.version === 2) await move(WITNESS_PATH)
   if (cut.movesCheckpoint) await move(CHECKPOINT_PATH)
   const starts = names.flatMap((name) => segmentStartOf(name) ?? []).toReversed()
   // The last segment of a log has no index file.
@@ -181,7 +216,7 @@ async function moveLogEnd(disk: FolderDisk, clock: Clock, copy: string, cut: Cut
   for (const start of starts.filter((one) => one >= cut.movedPosition)) await move(segmentPath(start))
 }
 
-/** Before `cut.json` exists, the member still has every file of the directory. */
+/** Before step 3, the member still has every file of the directory. */
 async function removeCopies(disk: FolderDisk, folder: string): Promise<void> {
   for (const name of await disk.listFolders(folder)) await removeCopies(disk, `${folder}/${name}`)
   for (const name of await disk.list(folder)) await disk.remove(`${folder}/${name}`)

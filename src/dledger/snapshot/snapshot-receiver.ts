@@ -118,12 +118,14 @@ export class SnapshotReceiver {
   }
 
   /** Durably commits the snapshot. The next startup installs it. */
-  async commit(): Promise<void> {
+  async commit(before?: (head: SnapshotHead) => Promise<void>): Promise<void> {
     assert(
-      this.#running === null && this.#incoming !== null,
+      this.#running === null && this.#incoming !== null && this.#incoming.head !== null,
       'a snapshot is fully received before it is committed',
     )
-    await this.#incoming.commit()
+    const incoming = this.#incoming
+    await before?.(this.#incoming.head)
+    await incoming.commit()
   }
 
   /** Refuses further offers, so that the received files stay unchanged. */

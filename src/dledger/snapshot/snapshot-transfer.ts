@@ -14,7 +14,7 @@ import type { TableStore } from '../tables/table-store.ts'
 import { type FrozenSnapshot, SnapshotFreezer } from './frozen-snapshot.ts'
 import type { ExamineRows } from './incoming-snapshot.ts'
 import { decodeSnapshotCall, encodeOfferAnswer, type SnapshotLink } from './snapshot-calls.ts'
-import { encodeHead } from './snapshot-head.ts'
+import { encodeHead, type SnapshotHead } from './snapshot-head.ts'
 import { SnapshotOffers } from './snapshot-offers.ts'
 import { type SnapshotProgress, SnapshotReceiver } from './snapshot-receiver.ts'
 import { SnapshotSource } from './snapshot-source.ts'
@@ -51,6 +51,8 @@ export interface SnapshotTransferOptions extends SnapshotOptions {
 }
 
 export class SnapshotTransfer {
+  /** Runs before a received snapshot is committed, when the log no longer changes. */
+  beforeCommit: ((head: SnapshotHead) => Promise<void>) | undefined
   readonly #stop = new AbortController()
   readonly #freezer: SnapshotFreezer
   readonly #settled: () => Promise<void>
@@ -159,7 +161,7 @@ export class SnapshotTransfer {
   async commit(first: () => Promise<void>): Promise<void> {
     this.#receiver.take()
     await first()
-    await this.#receiver.commit()
+    await this.#receiver.commit(this.beforeCommit)
   }
 
   /** Aborts all transfers. The data received so far is kept for the next startup. */

@@ -29,3 +29,10 @@ test('a divergence of version 1 holds for its cluster id, and also after damage'
   disk.edit('log/diverged', (bytes) => bytes.slice(1))
   expect(await readConflict(disk, 'c1')).toBeDefined()
 })
+
+test('the outline of the log opens with every field', async () => {
+  const disk = await diskWith('witness')
+  const written = JSON.parse(readFileSync('test/formats/witness-1-outline.json', 'utf8'))
+  await replaceJson(disk, 'witness', written)
+  expect((await WitnessFile.open(disk, 'c1')).content).toEqual(written)
+})

@@ -151,7 +151,14 @@ async function openStorage(
   const { clusterId, foundedAt } = identity.identity
   member.clusterId = clusterId
   link.open(identity)
-  const snapshots = { ...link.snapshots(), foundedAt, disk, examine: examineRows, bytesPerSecond: 1 << 24 }
+  const snapshots = {
+    ...link.snapshots(),
+    member: { disk, clusterId, historyOf: link.historyOf.bind(link) },
+    foundedAt,
+    disk,
+    examine: examineRows,
+    bytesPerSecond: 1 << 24,
+  }
   const { tailCacheBytesMax } = cluster.settings
   const options = { clock, logger, snapshots, rebuilds, tailCacheBytesMax }
   const opened = await member.directory.open({ ...options, repair: link.repair(), onFailure: failed })
