@@ -49,10 +49,15 @@ export function rootOf(clusterId: string): string {
  * `storedSuccessor` reads `clusterId`, so its start is part of the storage format.
  */
 export function supersededReason(clusterId: string, other: string): string {
-  return `Superseded by a recovery: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member; it can return under a new id with an empty data folder and "join: ${clusterId}"`
+  return `Superseded by a recovery: cluster "${other}" lost its majority and continues as "${clusterId}". After a site failover, run "site return". Otherwise stop this member and keep its data: ${exportAdvice('dledger-cli')}. It can then return under a new id with an empty data folder and "join: ${clusterId}"`
 }
 
 function lineageOf(clusterId: string): Epoch & { readonly root: string } {
   const [, root = clusterId, generation = '0', random = ''] = RECOVERED_ID.exec(clusterId) ?? []
   return { root: root.slice(0, ROOT_CHARACTERS_MAX), generation: Number(generation), random }
+}
+
+/** How to get back the messages that only a stopped member of a superseded cluster has. */
+export function exportAdvice(cli: string): string {
+  return `to save the messages that only the old cluster has, run "${cli} data export DATA_DIRECTORY --output lost.jsonl -e NEW_MEMBER" on the member's host, and then "${cli} produce --resend lost.jsonl --create -e NEW_MEMBER", both with your --ca and --profile`
 }

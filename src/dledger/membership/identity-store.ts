@@ -10,9 +10,10 @@ import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Disk } from '../../base/ports.ts'
 import { readFully } from '../../store/read-fully.ts'
-import { supersedes } from './cluster-lineage.ts'
+import { supersededReason, supersedes } from './cluster-lineage.ts'
 import type { MemberAddresses } from './member-details.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
+import { storedSuccessor } from '../../base/text/legacy-text.ts'
 
 /** The newest supported data directory version. Only a fenced directory has it. */
 export const FORMAT_VERSION = 3
@@ -104,7 +105,11 @@ export class IdentityStore {
     const identity = await IdentityStore.read(disk, expected)
     if (identity === undefined) return undefined
     if (identity.fenced !== undefined) {
-      throw new BrokerError('FOLDER_REFUSED', `The data folder is fenced. ${identity.fenced}.`)
+      // The sentence that an earlier version has stored lacks the advice to export.
+      const successor = storedSuccessor(identity.fenced)
+      const reason =
+        successor === undefined ? identity.fenced : supersededReason(successor, identity.clusterId)
+      throw new BrokerError('FOLDER_REFUSED', `The data folder is fenced. ${reason}.`)
     }
     const started = { ...identity, startCount: identity.startCount + 1 }
     await replaceFile(disk, started)

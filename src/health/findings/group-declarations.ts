@@ -16,12 +16,11 @@ import {
   who,
   whoAll,
 } from './declaration.ts'
+import { exportAdvice } from '../../dledger/membership/cluster-lineage.ts'
 
 export const SITES_PAGE = 'docs/operating/second-site.md'
 
 const TLS_LINK_ADVICE = `correct peerTls.mode or the certificates of these members, and send them SIGHUP (${runbook('peer-tls-fails')})`
-
-const SUCCESSOR_ADVICE = `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster (${runbook('fenced-member')})`
 
 export const GROUP_DECLARATIONS = {
   'no-member-answers': declared({
@@ -76,7 +75,7 @@ export const GROUP_DECLARATIONS = {
     advice: ({ remedy, voters, needed, running, ...members }, { cli }) => {
       switch (remedy) {
         case 'use-successor':
-          return SUCCESSOR_ADVICE
+          return successorAdvice(cli)
         case 'return-site':
           return returnAdvice(cli)
         case 'end-switch':
@@ -135,7 +134,7 @@ export const GROUP_DECLARATIONS = {
     fields: { clusterId: TEXT, successorId: optional(TEXT), hasSites: FLAG },
     text: ({ clusterId, successorId }) =>
       `cluster "${clusterId}" is superseded${successorId === undefined ? '' : `, and "${successorId}" survives`}: messages that it still accepts do not reach its successor`,
-    advice: ({ hasSites }, { cli }) => (hasSites ? returnAdvice(cli) : SUCCESSOR_ADVICE),
+    advice: ({ hasSites }, { cli }) => (hasSites ? returnAdvice(cli) : successorAdvice(cli)),
   }),
   'link-down': declared({
     meaning: 'A member cannot reach running members.',
@@ -251,4 +250,8 @@ export const GROUP_DECLARATIONS = {
 /** The only advice for the members of a superseded site, which may have the only copy of acknowledged messages. */
 export function returnAdvice(cli: string): string {
   return `keep clients away from the superseded members, and keep their data. To save the messages that only they have and make them standbys, run: ${cli} site return conf (${SITES_PAGE}#returning-the-old-site)`
+}
+
+function successorAdvice(cli: string): string {
+  return `a recovery has superseded this cluster: stop its members, and give --endpoints a member of the new cluster. Keep their data: ${exportAdvice(cli)} (${runbook('fenced-member')})`
 }

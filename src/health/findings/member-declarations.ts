@@ -16,6 +16,7 @@ import {
   who,
 } from './declaration.ts'
 import { returnAdvice, SITES_PAGE } from './group-declarations.ts'
+import { exportAdvice } from '../../dledger/membership/cluster-lineage.ts'
 
 const PROBLEM: Field<ProblemCode> = {}
 
@@ -174,7 +175,7 @@ export const MEMBER_DECLARATIONS = {
     advice: ({ endpoint, hasSites }, { cli }) =>
       hasSites
         ? returnAdvice(cli)
-        : `stop the process at ${endpoint} and disable its service (${runbook('fenced-member')})`,
+        : `stop the process at ${endpoint} and disable its service. Keep its data: ${exportAdvice(cli)} (${runbook('fenced-member')})`,
   }),
 }
 
