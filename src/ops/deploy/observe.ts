@@ -54,6 +54,8 @@ export interface HostFacts {
   readonly damaged: ReadonlySet<string>
   /** By data directory and store directory, the mount point of its file system. The directory need not exist. */
   readonly mounts: ReadonlyMap<string, string>
+  /** By the same directories, an id that is equal for all that share their space, also through several mounts. */
+  readonly fileSystems?: ReadonlyMap<string, string>
   /** By store directory that is a symbolic link, its absolute target. */
   readonly links?: ReadonlyMap<string, string>
   /** The data directory is a disk of its own, and the directory of further groups beside it does not exist. */
@@ -95,6 +97,10 @@ export function factsScript(set: HostSet, host: string): string {
   return `shopt -s nullglob
 [ -d /run/systemd/system ] || fail 'this host does not run systemd'
 show() { if [ -f "$3" ]; then text=$(base64 -w0 "$3"); echo "$1 $2 $text"; fi; }
+disk() {
+  mount=$(findmnt --noheadings --output TARGET --target "$2/" | tail -n 1 | base64 -w0); echo "mount $1 $mount"
+  device=$(findmnt --noheadings --output FSTYPE,MAJ:MIN,SOURCE --target "$2/" | tail -n 1 | base64 -w0); echo "device $1 $device"
+}
 echo
 ${REQUIREMENTS_SCRIPT}
 echo "boot $(cat /proc/sys/kernel/random/boot_id)$(readlink /proc/self/ns/pid)"
@@ -117,12 +123,12 @@ done
 ${set.groups.map(({ name }) => `show identity ${name} ${dataDirectoryOf(set, name)}/${IDENTITY_PATH}`).join('\n')}
 for data in ${set.groups.map(({ name }) => dataDirectoryOf(set, name)).join(' ')}; do
   path=$data; until [ -e "$path" ]; do path=$(dirname "$path"); done
-  mount=$(findmnt --noheadings --output TARGET --target "$path/" | tail -n 1 | base64 -w0); echo "mount $data $mount"
+  disk $data "$path"
   for store in $data/{${STORE_FOLDERS.join(',')}}; do
     path=$(readlink -m $store)
     if [ -L $store ]; then echo "link $store $(printf %s "$path" | base64 -w0)"; fi
     until [ -e "$path" ]; do path=$(dirname "$path"); done
-    mount=$(findmnt --noheadings --output TARGET --target "$path/" | tail -n 1 | base64 -w0); echo "mount $store $mount"
+    disk $store "$path"
   done
 done
 ${floatingAddressScript(set, host)}
@@ -152,6 +158,7 @@ export function parseFacts(set: HostSet, host: string, output: string): HostFact
     identities: new Map(identities.flatMap(([group, identity]) => (identity ? [[group, identity]] : []))),
     damaged: new Set(identities.flatMap(([group, identity]) => (identity ? [] : group))),
     mounts: new Map(entries('mount').map(([data, mount]) => [data, mount.trimEnd()])),
+    fileSystems: new Map(entries('device').map(([path, line]) => [path, fileSystemIn(line)])),
     links: new Map(entries('link')),
     lacksGroupsDisk: names('lacks').includes('groups-disk'),
     fitness: parseFitness(output),
@@ -161,6 +168,12 @@ export function parseFacts(set: HostSet, host: string, output: string): HostFact
     masked: new Set(names('masked')),
     pending: new Set(names('pending')),
   }
+}
+
+/** Bind mounts and Btrfs subvolumes have the number of their device. ZFS datasets have their own, but share their pool's space. */
+function fileSystemIn(line: string): string {
+  const [type, number = '', source = ''] = line.trim().split(/\s+/)
+  return type === 'zfs' ? source.replace(/[/[].*/, '') : number
 }
 
 function parseIdentity(text: string): MemberIdentity | undefined {

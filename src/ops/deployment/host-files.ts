@@ -108,14 +108,15 @@ function memberSecurity(set: HostSet, { name }: Group): Record<string, unknown> 
 }
 
 /** The keys of a member that shares its host. Priorities name addresses, so that they outlast a replacement. */
-function sharingKeys({ groups }: HostSet, group: Group, hosts: readonly string[]): Record<string, unknown> {
+function sharingKeys(set: HostSet, group: Group, own: string): Record<string, unknown> {
+  const [{ groups }, hosts] = [set, neighborsOf(set, own)]
   const preferred = preferredHosts(
     hosts,
     groups.findIndex(({ name }) => name === group.name),
   )
   const priorities = preferred.map((host, at) => [endpointOf(host, group.ports.peer), preferred.length - at])
   return {
-    log: { diskSharedBy: groups.length },
+    log: { diskSharedBy: set.diskSharedBy?.[own]?.[group.name] ?? groups.length },
     ...(hosts.length > 1 && { raft: { priorities: Object.fromEntries(priorities) } }),
   }
 }
@@ -176,7 +177,7 @@ export function memberConfig(set: HostSet, group: Group, host: string): string {
         }),
       },
     }),
-    ...(isShared(set) && sharingKeys(set, group, neighbors)),
+    ...(isShared(set) && sharingKeys(set, group, host)),
     ...memberSecurity(set, group),
   }
   const values = (group.settings?.[host] ?? []).reduce(withSettings, generated)

@@ -21,6 +21,8 @@ export interface HostSet {
   readonly listen: string | undefined
   /** With several groups, the parent of the members' directories. */
   readonly dataDirectory: string
+  /** By host and group, the number of members on the member's file system. Default: all of the host's. */
+  readonly diskSharedBy?: Readonly<Record<string, Readonly<Record<string, number>>>>
   /** Existing name servers as `host:port`. `undefined`: each host runs one, on `namesrvPort`. */
   readonly nameServers: readonly string[] | undefined
   readonly namesrvPort: number

@@ -20,6 +20,7 @@ import { FileKeeper } from './file-keeper.ts'
 import { checkSameDeployment, readLocal } from './pull-directory.ts'
 import { hostSecrets, writeAdministratorFiles } from './pull-secrets.ts'
 import { findDeployment, type Found } from './pull-survey.ts'
+import { withDiskShares } from '../deploy/disk-shares.ts'
 
 export interface PullRequest {
   /** The directory to rebuild. It need not exist. */
@@ -56,7 +57,7 @@ export async function pull({ directory, host }: PullRequest, ports: Ports): Prom
   const copy = files.write(path, file, 0o600)
   if (copy !== undefined) ports.operator.report(differenceText(path, copy, file))
   const missing = writeAdministratorFiles(directory, found, files)
-  const sets = deployment.sets.map((set) => withInstalledIds(set, found.facts))
+  const sets = withDiskShares(deployment, found.facts).sets.map((set) => withInstalledIds(set, found.facts))
   refreshDirectory(directory, sets, hostSecrets(found), ports.clock.wall(), (...call) => files.write(...call))
   writeFounded(directory, found)
   if (record !== undefined) {

@@ -21,6 +21,12 @@ describe('the facts of a host', () => {
     return { ...(await observeHosts([SET], sshAgent({ run }))).get('a'), script: scripts.join() }
   }
 
+  test('give one file system to the mounts of a device, and to the datasets of a pool', async () => {
+    const lines = ['ext4   8:1  /dev/a', 'ext4 8:1 /dev/a[/bound]', 'zfs 0:50 tank/a', 'zfs 0:51 tank/b']
+    const { fileSystems } = await observe(lines.map((line, at) => `device /${at} ${btoa(`${line}\n`)}`))
+    expect([...fileSystems.values()]).toEqual(['8:1', '8:1', 'tank', 'tank'])
+  })
+
   test('are sorted by their kind', async () => {
     const identity = { clusterId: 'c', group: 'g0', memberId: 1, startCount: 2, members: [1] }
     const lines = [

@@ -199,7 +199,7 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
   const beside = set.dataDirectory + GROUPS_SUFFIX
   if (facts.lacksGroupsDisk && data.startsWith(beside))
     refuse(
-      `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on. If each group then has its own disk, also set log.diskSharedBy to null in the settings.`,
+      `${data} on ${host} would not be on the data disk, ${set.dataDirectory}. Mount a disk at ${beside} on each host, or create that directory to use the disk that it is on.`,
     )
   if (facts.damaged.has(name))
     throw new BrokerError(

@@ -85,9 +85,7 @@ test('a further group is not put beside the data disk', async () => {
   const model = await deployed()
   model.host('b').lacksGroupsDisk = true
   expect((await model.plan(ONE)).steps).toEqual([])
-  await expect(model.plan(TWO)).rejects.toThrow(
-    /Mount a disk at \/var\/lib\/dledger-groups.*log.diskSharedBy/,
-  )
+  await expect(model.plan(TWO)).rejects.toThrow(/Mount a disk at \/var\/lib\/dledger-groups/)
 })
 
 test('a member that has returned since the planning is not stopped while another is down', async () => {
