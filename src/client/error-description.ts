@@ -2,6 +2,7 @@
 import { BrokerError } from '../base/errors.ts'
 import { detailOf } from '../base/text/legacy-text.ts'
 import { describeTlsFailure } from './access-failure.ts'
+import { isFromServer } from '../rpc/status.ts'
 
 export type NetworkFailure = 'refused' | 'unknownHost' | 'handshakeClosed' | 'reset' | 'unreachable'
 
@@ -16,7 +17,7 @@ const NETWORK_FAILURES: readonly (readonly [NetworkFailure, RegExp, description:
     'the server closed the connection during the TLS handshake; check that it offers TLS',
   ],
   ['reset', /ECONNRESET|socket hang up|EPIPE/, 'the connection was reset'],
-  ['unreachable', /EHOSTUNREACH|ENETUNREACH|ETIMEDOUT/, 'the host cannot be reached'],
+  ['unreachable', /EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/, 'the host cannot be reached'],
 ]
 
 /** `waitedMs` is how long the caller was ready to wait. */
@@ -44,6 +45,18 @@ function rankOf(error: unknown): number {
 export function networkFailureOf(error: unknown): NetworkFailure | undefined {
   if (!(error instanceof BrokerError) || isAboutOtherGroup(error)) return undefined
   return rowOf(error)?.[0] ?? networkFailureOf(error.cause)
+}
+
+/** Whether a gRPC call met a timeout, a missing route, a closed port or an unknown name, and so no running process. */
+export function isSilence(error: BrokerError): boolean {
+  if (isFromServer(error)) return false
+  const failure = error.code === 'CLOSED' ? rowOf(error)?.[0] : undefined
+  return (
+    error.code === 'TIMEOUT' ||
+    failure === 'refused' ||
+    failure === 'unknownHost' ||
+    failure === 'unreachable'
+  )
 }
 
 /** Whether grpc-js reports that no connection came about, without any cause that `describeError` could name. */

@@ -99,7 +99,7 @@ export function brokerErrorOf(
   const named = metadata(CODE_KEY)
   if (named !== undefined && isErrorCode(named)) {
     const outcome = metadata(OUTCOME_KEY) === 'none' ? 'none' : 'unknown'
-    return new BrokerError(named, message, { outcome, cause, detail: knownDetail(metadata(DETAIL_KEY)) })
+    return new ServerError(named, message, { outcome, cause, detail: knownDetail(metadata(DETAIL_KEY)) })
   }
   // No library produces INVALID_ARGUMENT. Only a server's trailers-only response has a content type among its trailers.
   const isRefused =
@@ -107,6 +107,13 @@ export function brokerErrorOf(
   const outcome: Outcome = isRefused ? 'none' : 'unknown'
   return new BrokerError(FOREIGN[code] ?? 'CLOSED', message, { outcome, cause })
 }
+
+/** Whether a member has named the error in its trailers. A client library produces some of the same codes by itself. */
+export function isFromServer(error: BrokerError): boolean {
+  return error instanceof ServerError
+}
+
+class ServerError extends BrokerError {}
 
 function isErrorCode(name: string): name is ErrorCode {
   return Object.hasOwn(GRPC_CODES, name)

@@ -43,6 +43,12 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   expect((await cli(...recover, '--accept-data-loss')).text).toContain('in use')
   await survivor.signal('SIGKILL')
   expect((await cli(...recover, '--accept-data-loss')).text).toContain('the majority is not lost')
+  expect(await cli(...recover, '--accept-data-loss', '--tls')).toMatchObject({
+    code: 1,
+    text: expect.stringContaining('the majority may not be lost') as string,
+  })
+  const holder = await group.leader()
+  expect(await cli('produce', 't', 'late', '-e', holder.endpoint)).toMatchObject({ code: 0 })
 
   await group.killAll()
   for (const member of lost) renameSync(member.dataFolder, `${member.dataFolder}.lost`)
@@ -70,6 +76,16 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   }
   await Promise.all(lost.map(expectFenced))
 
+  const advice = [...(await startInVain(holder)).text.matchAll(/"dledger-cli ([^"\\]+)/g)]
+  const values = {
+    DATA_DIRECTORY: holder.dataFolder,
+    NEW_MEMBER: survivor.endpoint,
+    'lost.jsonl': `${holder.dataFolder}.jsonl`,
+  }
+  expect(advice).toHaveLength(2)
+  for (const [, command] of advice)
+    expect(await cli(...command.split(' ').map((word) => values[word] ?? word))).toMatchObject({ code: 0 })
+
   group.members.splice(1)
   for (const member of lost) member.admin.close()
   for (const id of [nextId, nextId + 1]) {
@@ -84,9 +100,9 @@ test('a group that lost two of three disks founds no empty group, recovers, fenc
   await group.sameDigest()
   await survivor.signal('SIGKILL')
   const reader = new RawClient((await group.leader()).endpoint)
-  const bodies = (await reader.drain('t', 'g', NAMES.length)).map((message) => message.body.toString())
+  const bodies = (await reader.drain('t', 'g', NAMES.length + 1)).map((message) => message.body.toString())
   reader.close()
-  expect(bodies.toSorted()).toEqual(NAMES.toSorted())
+  expect(bodies.toSorted()).toEqual([...NAMES, 'late'].toSorted())
 })
 
 test('a group is founded once by member init, and an emptied member then does not start', async () => {

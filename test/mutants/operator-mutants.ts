@@ -30,6 +30,11 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
       "request.replaceRevision !== applied.revision && !('from' in request)",
     ],
   ),
+  reverted('takes a member or a host that refuses for a lost one', [
+    'ops/probe.ts',
+    'if (refusals.length === 0) return',
+    'if (refusals.length >= 0) return',
+  ]),
   reverted(
     'deploys to the hosts of another deployment',
     [

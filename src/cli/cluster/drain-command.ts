@@ -13,6 +13,7 @@ import { awaitDrained } from '../../ops/growth/await-drained.ts'
 import { removeGroup } from '../../ops/growth/remove-group.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { fenceOption } from './extend-command.ts'
+import { openStatusClient } from '../../ops/clients/status-client.ts'
 
 interface DrainOptions extends ChangeOptions {
   readonly cancel?: true
@@ -85,7 +86,8 @@ async function remove(group: string, options: RemoveOptions): Promise<void> {
     throw new UsageError('--accept-data-loss confirms --force: give both or neither')
   const isUnconfirmed = force && !acceptDataLoss && !dryRun
   const request = { group, force, dryRun: dryRun || isUnconfirmed }
-  const result = await removeGroup(request, endpointsOf(options), clusterCall)
+  using ask = openStatusClient()
+  const result = await removeGroup(request, endpointsOf(options), clusterCall, ask)
   if (options.json !== true)
     for (const loss of result.losses) note(`${dryRun || isUnconfirmed ? 'Would be lost' : 'Lost'}: ${loss}`)
   if (isUnconfirmed) {

@@ -16,6 +16,7 @@ import {
   recoverMember,
   type RecoveryPlan,
 } from '../../ops/member/forced-repairs.ts'
+import { tryPort } from '../../ops/probe.ts'
 
 interface OfflineOptions {
   readonly config: string
@@ -62,7 +63,11 @@ async function init(options: OfflineOptions & { readonly clusterId: string }): P
 
 async function recover(member: StoppedMember, options: GuardedOptions): Promise<void> {
   using ask = openStatusClient()
-  const { plan, recovered } = await recoverMember(member, ask, consentOf(options, recoveryRisks))
+  const { plan, recovered } = await recoverMember(
+    member,
+    { ...ask, tryPort },
+    consentOf(options, recoveryRisks),
+  )
   const { appliedIndex: _appliedIndex, ...facts } = plan
   if (recovered === undefined) refuse(options, facts)
   const { clusterId, nextId, clientAddress } = recovered

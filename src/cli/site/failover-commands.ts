@@ -20,7 +20,10 @@ export function addFailoverCommands(site: Command): void {
   deployed('failover', 'make a standby site the active one after the loss of the other, over ssh')
     .requiredOption('--to <SITE>', 'the site that becomes active')
     .option('--accept-data-loss', 'apply the change; without this flag, only report what may be lost')
-    .option('--allow-minority', "continue even if most of the site's members are absent")
+    .option(
+      '--allow-minority',
+      "continue even if most of the site's members are absent, or a host refuses ssh",
+    )
     .option(
       '--wait <DURATION>',
       'maximum time to wait for leaders, in seconds or as in 10m',

@@ -265,7 +265,7 @@ function formats({ status }: MemberFacts): string {
 export function statusJson(groups: readonly GroupVerdict[]): object {
   return {
     verdict: worstOf(groups.map((group) => group.verdict)),
-    groups: groups.map(({ members, ...group }) => {
+    groups: groups.map(({ members, failedEndpoints: _failedEndpoints, ...group }) => {
       const committed = committedBy(members)
       return { ...group, members: members.map((member) => memberJson(member, committed)) }
     }),

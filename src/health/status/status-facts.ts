@@ -22,6 +22,8 @@ export interface MemberFacts {
   readonly error: string
   /** Set if the member is running but did not serve the call. */
   readonly denied?: Denial | undefined
+  /** Set if the call failed in any other way than by silence. */
+  readonly hasRefused?: true | undefined
   /**
    * The other member that answers at its address. A foreign one belongs to another cluster or group. A namesake's group
    * has the same name and another origin, as after a restore.
@@ -43,7 +45,7 @@ export interface GroupFacts {
   /** The members of the other groups that were found. */
   readonly others?: readonly MemberFacts[]
   /** Entry points that do not answer and are not the address of any member. */
-  readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error' | 'denied'>[]
+  readonly failedEndpoints?: readonly Pick<MemberFacts, 'endpoint' | 'error' | 'denied' | 'hasRefused'>[]
 }
 
 /** Member `from` has no peer connection to member `to`. */
@@ -62,7 +64,7 @@ export const VERDICTS = ['healthy', 'degraded', 'refusing sends', 'no leader', '
 export type Verdict = (typeof VERDICTS)[number]
 
 /** The verdict on one broker group, with its reasons and advice. */
-export interface GroupVerdict {
+export interface GroupVerdict extends Pick<GroupFacts, 'failedEndpoints'> {
   readonly group: string
   readonly clusterId: string
   /** `active` or `draining`. Absent unless the group belongs to a cluster. */

@@ -3,7 +3,7 @@
  * member that does not answer stays in the list with its error.
  */
 import { BrokerError } from '../../base/errors.ts'
-import { describeError } from '../../client/error-description.ts'
+import { describeError, isSilence } from '../../client/error-description.ts'
 import { rootOf, supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { BrokerGroup } from '../../rpc/generated/namesrv-types.ts'
@@ -45,6 +45,7 @@ interface Answer {
   readonly groups?: readonly BrokerGroup[]
   readonly error?: string
   readonly denied?: Denial | undefined
+  readonly hasRefused?: true | undefined
 }
 
 /** All groups that the entry points know or their cluster records, or one nameless group of the entry points if nobody answers. */
@@ -72,21 +73,22 @@ export async function gather(entries: readonly string[], ask: Ask): Promise<read
   const listings = currentListings(wanted(), answers)
   if (listings.length === 0) {
     const members = answers.map(
-      ({ address, denied, error = 'a name server with which no group is registered' }) => ({
+      ({ address, denied, hasRefused, error = 'a name server with which no group is registered' }) => ({
         id: 0,
         endpoint: address,
         status: undefined,
         error,
         denied,
+        hasRefused,
       }),
     )
     return [{ group: '', members }]
   }
   const isListed = (address: string): boolean =>
     listings.some(({ places }) => places.some(({ endpoint }) => endpoint === address))
-  const failedEndpoints = answers.flatMap(({ address, error, denied }) =>
+  const failedEndpoints = answers.flatMap(({ address, error, denied, hasRefused }) =>
     error !== undefined && entries.includes(address) && !isListed(address)
-      ? [{ endpoint: address, error, denied }]
+      ? [{ endpoint: address, error, denied, hasRefused }]
       : [],
   )
   return listings.map((listing) => ({
@@ -207,7 +209,7 @@ function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | un
   if (status === undefined) {
     const error =
       answer?.error ?? (answer === undefined ? 'it was not contacted' : 'a name server has its address')
-    return { id, endpoint, status, error, denied: answer?.denied }
+    return { id, endpoint, status, error, denied: answer?.denied, hasRefused: answer?.hasRefused }
   }
   const isForeign = !isOf(status, listing)
   if (!isForeign && status.id === id) return { id, endpoint, status, error: '' }
@@ -228,7 +230,12 @@ function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | un
 }
 
 function failure(address: string, error: BrokerError): Answer {
-  return { address, error: whyNot(error), denied: denialOf(error) }
+  return {
+    address,
+    error: whyNot(error),
+    denied: denialOf(error),
+    hasRefused: isSilence(error) ? undefined : true,
+  }
 }
 
 function whyNot(error: BrokerError): string {

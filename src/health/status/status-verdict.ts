@@ -22,6 +22,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
   const answering = facts.members.filter((member) => member.status !== undefined)
   const quorum = quorumOf(facts.members)
   const { listed, standbys } = quorum
+  const { failedEndpoints = [] } = facts
   const active = facts.members.filter((member) => !standbys.includes(member))
   const leader = answering.find(({ id }) => id === quorum.leaderId)?.status
   const faults =
@@ -57,6 +58,7 @@ export function judgeGroup(facts: GroupFacts, commands: Commands = { cli: 'dledg
     warnings: textsOf(own, 'warning'),
     securityNotes: securityNotesOf(facts.members, commands.cli),
     advice: adviceOf(own),
+    ...(failedEndpoints.length > 0 && { failedEndpoints }),
     leaderId: quorum.leaderId,
     term: quorum.term,
     margin: quorum.margin,

@@ -55,10 +55,10 @@ export async function deploy(request: DeployRequest, ports: DeploymentPorts): Pr
   const opened = await openDeployment(request, ports)
   using claim = await claimHosts(opened, request, scopeOf(opened, presentHosts(opened)), ports)
   refuseUnfinishedRestore(opened, claim)
-  const moves = await confirmMoves(opened.deployment.sets, claim, ports.agent)
+  const moves = await confirmMoves(opened.deployment.sets, claim, ports.agent, opened.goneHosts)
   using connected = ports.openCluster(opened.deployment, opened.security, moves)
   const cluster = withoutReplaced(connected, claim.proposed.replacedClusterIds)
-  const run: Run = { ...opened, request, ports, release, claim, cluster }
+  const run: Run = { ...opened, deployment: claim.deployment, request, ports, release, claim, cluster }
 
   const first = await planAndApply({ ...run, moves }, claim.facts)
   const rest = first.isPartial && !dryRun ? await planAndApply(run, await observe(run)) : undefined

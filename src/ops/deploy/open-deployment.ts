@@ -1,7 +1,6 @@
 /** Reads the deployment and its credentials from the operator's directory. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { messageOf } from '../../base/errors.ts'
 import { printableLines } from '../../base/text/secret-text.ts'
 import { readConfigText } from '../../config/config-text.ts'
 import type { ClientSecurity } from '../../rpc/client-security.ts'
@@ -15,7 +14,8 @@ import { adoptedText, generatedHostSet } from './adopt.ts'
 import { replaceFile } from './deployment-directory.ts'
 import type { DeploymentPorts } from './deployment-ports.ts'
 import { recordFounded } from './founded-record.ts'
-import { observeHosts } from './observe.ts'
+import { deployedHosts } from '../restore/former-hosts.ts'
+import { probe, refusalsAmong, stopAtRefusals } from '../probe.ts'
 
 export interface OpenRequest extends ClaimRequest {
   /** The output directory of `init`. */
@@ -33,6 +33,8 @@ export interface OpenedDeployment {
   readonly deployment: Deployment
   /** The hosts of `--without-host`, which `deployment` lists. */
   readonly absentHosts: readonly string[]
+  /** The hosts of `--without-host` that the file no longer lists. */
+  readonly goneHosts: readonly string[]
   /** The hosts of `--without-site`, which `deployment` does not list. */
   readonly unlistedHosts: readonly string[]
   /** The administrator's profile. `undefined` for an open deployment. */
@@ -53,17 +55,21 @@ export async function openDeployment(request: OpenRequest, ports: AdoptionPorts)
       : await resolveSecurity({ profile: join(directory, SECRET_FILES.profile) }, {})
   const deployment = withoutSite(whole, request.withoutSite)
   const unlistedHosts = hostsOf(whole).filter((host) => !hostsOf(deployment).includes(host))
-  const absentHosts = (request.withoutHost ?? []).filter((host) => !unlistedHosts.includes(host))
+  const { withoutHost = [] } = request
+  const goneHosts = withoutHost.filter(
+    (host) => !hostsOf(whole).includes(host) && deployedHosts(directory).includes(host),
+  )
+  const absentHosts = withoutHost.filter((host) => !unlistedHosts.includes(host) && !goneHosts.includes(host))
   checkAbsentHosts(deployment, absentHosts)
-  return { directory, file, deployment, security, absentHosts, unlistedHosts }
+  return { directory, file, deployment, security, absentHosts, goneHosts, unlistedHosts }
 }
 
 /** The scope of `deploy` and `restore`, which apply the directory's file. `required`: the hosts that the command changes. */
 export function scopeOf(
-  { deployment, absentHosts, unlistedHosts }: OpenedDeployment,
+  { deployment, absentHosts, goneHosts, unlistedHosts }: OpenedDeployment,
   required: readonly string[],
 ): Scope {
-  const skipped = [...absentHosts, ...unlistedHosts]
+  const skipped = [...absentHosts, ...goneHosts, ...unlistedHosts]
   return {
     required,
     hostsIn: (one) => hostsOf(one).filter((host) => !skipped.includes(host)),
@@ -74,19 +80,30 @@ export function scopeOf(
 
 /** The file is written even if a host is lost, so that the operator can replace that host in it. */
 async function adopt(
-  { directory, dryRun = false }: OpenRequest,
+  { directory, dryRun = false, withoutHost = [] }: OpenRequest,
   { agent, operator }: AdoptionPorts,
 ): Promise<string> {
   const generated = generatedHostSet(directory)
-  const answers = await Promise.allSettled(
-    generated.hosts.map((host) => observeHosts([{ ...generated, hosts: [host] }], agent)),
+  const results = new Map(
+    await Promise.all(
+      generated.hosts.map(
+        async (host) =>
+          [host, await probe(host, () => agent.observe({ ...generated, hosts: [host] }, host))] as const,
+      ),
+    ),
   )
-  for (const answer of answers)
-    if (answer.status === 'rejected')
-      operator.note(`warning: the settings of a host are not adopted: ${messageOf(answer.reason)}`)
+  if (!dryRun)
+    stopAtRefusals(
+      refusalsAmong([...results].flatMap(([host, result]) => (withoutHost.includes(host) ? [] : result))),
+      'the adopted file would lack the settings of a running host',
+      'Each host needs a root shell without a prompt (see --ssh). To do without the settings of a host, add --without-host with its name.',
+    )
+  for (const result of results.values())
+    if (result.type !== 'answers')
+      operator.note(`warning: the settings of a host are not adopted: ${result.reason}`)
   const text = adoptedText(
     generated,
-    new Map(answers.flatMap((answer) => (answer.status === 'fulfilled' ? [...answer.value] : []))),
+    new Map([...results].flatMap(([host, one]) => (one.type === 'answers' ? [[host, one.answer]] : []))),
   )
   const path = join(directory, DEPLOYMENT_FILE)
   if (!dryRun) {

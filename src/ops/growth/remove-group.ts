@@ -1,6 +1,11 @@
 /** Removes a broker group from its cluster. */
-import type { ClusterCalls } from '../../rpc/generated/cluster-types.ts'
+import { randomUUID } from 'node:crypto'
+import { BrokerError } from '../../base/errors.ts'
+import type { ClusterCalls, GroupRecord } from '../../rpc/generated/cluster-types.ts'
 import type { ClusterCall, GroupAccess } from '../clients/cluster-client.ts'
+import { probe, refusalsAmong, stopAtRefusals } from '../probe.ts'
+import { isOutdated } from '../../cluster/growth/survey.ts'
+import type { Ask } from '../../health/status/status-gather.ts'
 
 export interface RemoveRequest {
   readonly group: string
@@ -14,12 +19,37 @@ export async function removeGroup(
   request: RemoveRequest,
   access: GroupAccess,
   connect: (access: GroupAccess) => ClusterCall,
+  ask: Pick<Ask, 'describeMember'>,
 ): Promise<ClusterCalls['Remove']['response']> {
   const { ownGroup, groups } = await connect(access)('List', {})
+  const missing = groups.find(({ error, group }) => error !== '' && group?.name === request.group)?.group
+  // A restored copy leaves its cluster by removing the other groups, which keep running.
+  if (request.force && missing && !isOutdated(await connect(access)('Inventory', { salt: randomUUID() })))
+    await requireGone(missing, ask)
   const other =
     ownGroup === request.group
       ? groups.find(({ error, group }) => error === '' && group?.name !== request.group)?.group
       : undefined
   const outside = other ? { addresses: other.members.map(({ client }) => client) } : access
   return connect(outside)('Remove', request)
+}
+
+/** The cluster cannot stop the sends to a group that it does not reach, so such a group must not be serving. */
+async function requireGone(
+  { name, clusterId, members }: GroupRecord,
+  ask: Pick<Ask, 'describeMember'>,
+): Promise<void> {
+  const results = await Promise.all(
+    members.map(({ client }) => probe(client, () => ask.describeMember(client))),
+  )
+  const remedy = `Reconnect ${name} as "status" advises and drain it, or stop its members and repeat the command.`
+  const hasLeader = results
+    .flatMap((one) => (one.type === 'answers' ? one.answer : []))
+    .some((one) => one.group === name && one.clusterId === clusterId && one.role === 'leader')
+  if (hasLeader)
+    throw new BrokerError(
+      'ILLEGAL_OPERATION',
+      `${name} still has a leader, which the cluster cannot reach. ${remedy}`,
+    )
+  stopAtRefusals(refusalsAmong(results), `${name} may not be gone`, remedy)
 }

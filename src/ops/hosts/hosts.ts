@@ -3,9 +3,16 @@ import { spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { checkSshTemplate, HOST_PLACEHOLDER, SSH_DEFAULT } from './ssh-template.ts'
+import { SilenceError } from '../probe.ts'
 
 const TIMEOUT_MS = 300_000
 const ERROR_LENGTH_MAX = 4_000
+/** The exit code of `timeout`, with which any command of `--ssh` can report a silent host. */
+const TIMED_OUT = 124
+const SSH_FAILED = 255
+/** OpenSSH has one exit code for all of its failures, so only these lines distinguish a silent host from one that rejects us. */
+const SSH_SILENCE =
+  /^(?:ssh: Could not resolve hostname |Connection timed out during banner exchange|Timeout, server \S+ not responding|(?:ssh: connect to host \S+ port \d+|channel \d+: open failed: connect failed): (?:Connection refused|(?:Connection|Operation) timed out|No route to host|Network is unreachable|Host is (?:down|unreachable)|Name or service not known|Temporary failure in name resolution))/m
 /** The PATH is that of systemd's units. */
 const PRELUDE = `set -euo pipefail; umask 022; cd /
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -21,7 +28,8 @@ export interface RunOptions {
 export interface Hosts {
   /**
    * Runs a bash script, which ends at the first failure and can call `fail MESSAGE`. The script travels on standard
-   * input, so it may hold secrets. Resolves with its standard output, or rejects with `BrokerError` INCOMPLETE.
+   * input, so it may hold secrets. Resolves with its standard output, or rejects with `BrokerError` INCOMPLETE,
+   * which is a `SilenceError` if the host is silent.
    */
   run(host: string, script: string, options?: RunOptions): Promise<string>
 }
@@ -38,13 +46,17 @@ export function sshHosts(template: string = process.env['DLEDGER_SSH'] || SSH_DE
           '-c',
           `${template.replaceAll(HOST_PLACEHOLDER, host)} bash -s`,
         ])
-        const fail = (reason: string): void => {
+        const fail = (reason: string, isSilent = false): void => {
           clearTimeout(timer)
           child.kill()
           for (const stream of child.stdio) stream?.destroy()
-          reject(new BrokerError('INCOMPLETE', `${host}: ${reason}`))
+          const message = `${host}: ${reason}`
+          reject(isSilent ? new SilenceError(message) : new BrokerError('INCOMPLETE', message))
         }
-        const timer = setTimeout(() => fail(`no result within ${timeoutMs / 1_000} s`), timeoutMs)
+        const timer = setTimeout(
+          () => fail(`no result within ${timeoutMs / 1_000} s`, result === ''),
+          timeoutMs,
+        )
         let [result, errors] = ['', '']
         if (output === undefined)
           child.stdout.setEncoding('utf8').on('data', (text: string) => (result += text))
@@ -55,8 +67,9 @@ export function sshHosts(template: string = process.env['DLEDGER_SSH'] || SSH_DE
         child.on('error', ({ message }) => fail(message))
         child.on('close', (code, signal) => {
           clearTimeout(timer)
+          const isSilent = code === TIMED_OUT || (code === SSH_FAILED && SSH_SILENCE.test(errors))
           if (code === 0) resolve(result)
-          else fail(errors.trim() || `the script ended with ${signal ?? `exit code ${code}`}`)
+          else fail(errors.trim() || `the script ended with ${signal ?? `exit code ${code}`}`, isSilent)
         })
         // The exit code reports why the script stopped reading.
         child.stdin.on('error', () => {})

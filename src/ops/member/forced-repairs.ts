@@ -9,10 +9,9 @@ import { nextEpoch, successorOf } from '../../dledger/membership/cluster-lineage
 import { forceSingleVoter, membersOf } from '../../dledger/membership/forced-recovery.ts'
 import { abandonDoubt, DOUBT_PATH, readDoubt } from '../../dledger/repair/doubt-file.ts'
 import { recordClearedDoubt } from '../../dledger/rollback/witness-file.ts'
-import type { Ask } from '../../health/status/status-gather.ts'
 import { LOG_LIMITS, type StoppedMember, withTables } from './offline-member.ts'
-import { recoveryRefusal } from './recovery-judge.ts'
-import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
+import { recoveryRefusal, type Survivor } from './recovery-judge.ts'
+import { type MemberPorts, probeMember, refusalsAmong, stopAtRefusals } from '../probe.ts'
 
 /** Shows a plan to the operator, and returns whether the loss that it risks is accepted. */
 export type Consent<Plan> = (plan: Plan) => boolean
@@ -44,7 +43,7 @@ export interface DoubtPlan {
 /** Makes the member the only voter of a new cluster. Throws ILLEGAL_OPERATION unless its group has lost the majority. */
 export async function recoverMember(
   member: StoppedMember,
-  ask: Pick<Ask, 'describeMember'>,
+  ports: MemberPorts,
   consent: Consent<RecoveryPlan>,
 ): Promise<Recovery> {
   const { config, disk, clock, identity } = member
@@ -59,12 +58,8 @@ export async function recoverMember(
   const file = config.members.map(({ id, peer, client }) => ({ id: nodeId(id), peer, client }))
   const { members } = membersOf(identity, index.configurations, file)
   const others = members.filter(({ id }) => id !== config.id)
-  const answers = await answersOf(
-    ask,
-    others.map(({ client }) => client),
-  )
-  const refusal = recoveryRefusal({ ...identity, id: config.id, lastIndex, members }, answers)
-  if (refusal !== undefined) throw new BrokerError('ILLEGAL_OPERATION', refusal)
+  // The file may have newer addresses than the log of a member that was down.
+  await requireLostMajority({ ...identity, id: config.id, lastIndex, members }, [...members, ...file], ports)
   const [removed, lastTerm] = [others.map(({ id }) => id), index.termOf(lastIndex)]
   const plan = {
     id: config.id,
@@ -99,11 +94,24 @@ export async function clearDoubt(
   return { plan, isDone: true }
 }
 
-/** The status of each member that answers. */
-async function answersOf(
-  ask: Pick<Ask, 'describeMember'>,
-  endpoints: readonly string[],
-): Promise<MemberStatus[]> {
-  const asked = await Promise.allSettled(endpoints.map((endpoint) => ask.describeMember(endpoint)))
-  return asked.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
+/** Probes the other members at `addresses`, and throws ILLEGAL_OPERATION unless the survivor may be recovered. */
+export async function requireLostMajority(
+  survivor: Survivor,
+  addresses: readonly { readonly id: number; readonly client: string; readonly peer: string }[],
+  ports: MemberPorts,
+): Promise<void> {
+  const others = new Map(
+    addresses.filter(({ id }) => id !== survivor.id).map((one) => [`${one.client} ${one.peer}`, one]),
+  )
+  const results = await Promise.all([...others.values()].map((one) => probeMember(one, ports)))
+  const refusal = recoveryRefusal(
+    survivor,
+    results.flatMap((one) => (one.type === 'answers' ? one.answer : [])),
+  )
+  if (refusal !== undefined) throw new BrokerError('ILLEGAL_OPERATION', refusal)
+  stopAtRefusals(
+    refusalsAmong(results),
+    'the majority may not be lost',
+    `Nothing was changed. Start member ${survivor.id} and follow "status". To let this command ask those members, add --ca FILE and --profile FILE. If their data is lost, stop whatever listens at these addresses, and repeat the command.`,
+  )
 }

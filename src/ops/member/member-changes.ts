@@ -5,6 +5,7 @@ import type { MemberGroup } from './member-group.ts'
 import { catchUpText } from './member-progress.ts'
 import type { Operator } from '../operator.ts'
 import type { ListedMember, MemberList } from '../../rpc/generated/members-types.ts'
+import { probe } from '../probe.ts'
 
 const POLL_MS = 300
 const LEADER_POLLS_MAX = 20
@@ -127,15 +128,16 @@ async function checkClientAddress(
   address: string,
   list: MemberList,
 ): Promise<void> {
+  const result = await probe(address, () => group.describeMember(address))
   let message: string
-  try {
-    const found = await group.describeMember(address)
+  if (result.type === 'answers') {
+    const found = result.answer
     if (found.id === id && found.group === list.group && found.clusterId === list.clusterId) return
     message = `${address} is member ${found.id} of group ${found.group} in cluster ${found.clusterId}, so nothing was changed`
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
+  } else if (result.type === 'refuses')
+    message = `the new address of member ${id} refuses this command, so nothing was changed: ${result.reason}. Correct that, or add --skip-client-check`
+  else
     message = `member ${id} does not answer at ${address}, so nothing was changed: start it at that address first, or add --skip-client-check if only clients can reach it`
-  }
   throw new BrokerError('PEER_REFUSED', message)
 }
 

@@ -33,7 +33,7 @@ export function recoveryRefusal(survivor: Survivor, answers: readonly MemberStat
   const running = ofGroup.filter(
     (answer) => answer.clusterId === clusterId && answer.role !== 'refused' && answer.lastIndex > 0,
   )
-  const votes = [id, ...running.map((answer) => answer.id)].filter((one) => voters.includes(one)).length
+  const votes = voters.filter((one) => one === id || running.some((answer) => answer.id === one)).length
   if (votes >= majorityOf(voters.length) || running.some(({ role }) => role === 'leader')) {
     const ids = running.map((answer) => answer.id).join(', ')
     return `the majority is not lost, because these members answer: ${ids}. Start member ${id} and follow "status". If they run on emptied data directories, stop them first`

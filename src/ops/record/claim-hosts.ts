@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { broken } from '../../base/assert.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { readConfigText } from '../../config/config-text.ts'
 import { rootOf } from '../../dledger/membership/cluster-lineage.ts'
@@ -39,6 +38,8 @@ import {
 } from './deployment-record.ts'
 import { type FormerHosts, formerHostsOf, movedMounts } from './find-moves.ts'
 import { RecordKeeper } from './record-keeper.ts'
+import { probe, type Refusal } from '../probe.ts'
+import { withDiskShares } from '../deploy/disk-shares.ts'
 
 type Ports = Pick<DeploymentPorts, 'agent' | 'clock' | 'operator'>
 
@@ -64,7 +65,7 @@ export interface Scope {
   readonly hostsIn: (deployment: Deployment) => readonly string[]
   /** Whether the command applies the directory's file. Otherwise it follows the hosts' file, and accepts an older copy. */
   readonly appliesFile: boolean
-  /** Follows the failure to reach a required host. */
+  /** Follows the error if required hosts are silent. */
   readonly hint?: (unreachable: readonly string[]) => string
 }
 
@@ -77,6 +78,8 @@ export interface Claim extends Disposable {
   readonly facts: ReadonlyMap<string, HostFacts>
   /** The other hosts of the scope, each with its error. */
   readonly unreachable: ReadonlyMap<string, string>
+  /** The hosts of `unreachable` that are not silent, but give this command no shell. */
+  readonly refusals: ReadonlyMap<string, Refusal>
   /** The hosts that the file lists under a new address. */
   readonly formerHosts: FormerHosts
   readonly keeper: RecordKeeper
@@ -99,7 +102,7 @@ export async function claimHosts(
   const seen = ownRecord(directory, listed, survey.records)
   // An older copy may list hosts that no longer exist, and its age is the more useful fact.
   const deployment = deploymentToUse(directory, opened.deployment, seen, request, scope)
-  if (missing.length > 0) refuseUnreachable(missing, survey.unreachable, scope)
+  if (missing.length > 0) refuseUnreachable(missing, survey, scope)
 
   const present = scope.hostsIn(deployment).filter((host) => !survey.unreachable.has(host))
   const locked = request.dryRun === true ? undefined : await ports.agent.lock(present)
@@ -128,10 +131,11 @@ export async function claimHosts(
     const saves = scope.appliesFile || (isCurrent && directory.saved !== undefined)
     const options = { ...ports, agent, held, required, directory: saves ? directory.path : undefined }
     return {
-      deployment,
+      deployment: withDiskShares(deployment, facts),
       agent,
       facts,
       unreachable: new Map([...survey.unreachable, ...failures]),
+      refusals: survey.refusals,
       formerHosts,
       keeper: new RecordKeeper(known, options),
       proposed: proposedRecord(directory, deployment, facts, known && { ...known, mounts }),
@@ -159,7 +163,8 @@ async function surveyRecords(
   listed: readonly string[],
   scope: Scope,
   ports: Ports,
-): Promise<{ readonly records: Records; readonly unreachable: ReadonlyMap<string, string> }> {
+): Promise<Pick<Claim, 'unreachable' | 'refusals'> & { readonly records: Records }> {
+  const refusals = new Map<string, Refusal>()
   const [records, unreachable, asked] = [
     new Map<string, DeploymentRecord>(),
     new Map<string, string>(),
@@ -169,18 +174,20 @@ async function surveyRecords(
     record ? scope.hostsIn(deploymentIn(record)) : []
   let hosts = [...new Set([...listed, ...named(directory.saved)])]
   while (hosts.length > 0) {
-    const texts = await Promise.allSettled(hosts.map((host) => ports.agent.readRecord(host)))
-    for (const [at, host] of hosts.entries()) {
-      const text = texts[at] ?? broken('each host has a result')
+    const ask = async (host: string) => [host, await probe(host, () => ports.agent.readRecord(host))] as const
+    for (const [host, result] of await Promise.all(hosts.map(ask))) {
       asked.add(host)
-      if (text.status === 'rejected') unreachable.set(host, messageOf(text.reason))
+      if (result.type !== 'answers') unreachable.set(host, result.reason)
+      if (result.type === 'refuses') refusals.set(host, result)
       const record =
-        text.status === 'fulfilled' ? parsed(text.value, `${host}:${RECORD_PATH}`, ports.operator) : undefined
+        result.type === 'answers'
+          ? parsed(result.answer, `${host}:${RECORD_PATH}`, ports.operator)
+          : undefined
       if (record !== undefined) records.set(host, record)
     }
     hosts = named(ownRecord(directory, listed, records)).filter((host) => !asked.has(host))
   }
-  return { records, unreachable }
+  return { records, unreachable, refusals }
 }
 
 /** A host can answer although its data disk fails. Unless the host is required, it then counts as unreachable. */
@@ -278,13 +285,16 @@ function parsed(
 
 function refuseUnreachable(
   hosts: readonly string[],
-  errors: ReadonlyMap<string, string>,
+  { unreachable, refusals }: Pick<Claim, 'unreachable' | 'refusals'>,
   { hint }: Scope,
 ): never {
+  const refusing = hosts.filter((host) => refusals.has(host))
   const lines = [
     'nothing was changed, because not every host can be locked. Each needs a root shell without a prompt (see --ssh).',
-    ...hosts.flatMap((host) => errors.get(host) ?? []),
-    ...(hint === undefined ? [] : [hint(hosts)]),
+    ...hosts.flatMap((host) => unreachable.get(host) ?? []),
+    refusing.length === 0
+      ? (hint?.(hosts) ?? '')
+      : `A host that refuses this command may still run its members: correct the access to ${refusing.join(', ')}.`,
   ]
   throw new BrokerError('ILLEGAL_OPERATION', lines.join('\n').trimEnd())
 }

@@ -8,6 +8,7 @@ import type { Move } from '../deploy/plan/steps.ts'
 import type { HostSet } from '../deployment/host-set.ts'
 import { hostsIn, type Records } from './check-directory.ts'
 import type { DeploymentRecord } from './deployment-record.ts'
+import { probe, type Refusal, refusalsAmong, stopAtRefusals } from '../probe.ts'
 
 type Facts = ReadonlyMap<string, HostFacts>
 /** By host, the address that it had before. */
@@ -64,22 +65,32 @@ export function movedMounts(
   return { ...mounts, ...Object.fromEntries(moved) }
 }
 
-/** Asks each former address. Throws ILLEGAL_OPERATION if another machine has the same member there. */
+/** Asks each former address. Throws ILLEGAL_OPERATION if another machine has, or may have, the same member there. */
 export async function confirmMoves(
   sets: readonly HostSet[],
   claim: {
     readonly facts: Facts
     readonly formerHosts: FormerHosts
     readonly unreachable: ReadonlyMap<string, string>
+    readonly refusals: ReadonlyMap<string, Refusal>
   },
   agent: Pick<HostAgent, 'observe'>,
+  goneHosts: readonly string[],
 ): Promise<Move[]> {
-  const { facts, formerHosts, unreachable } = claim
+  const { facts, formerHosts, unreachable, refusals } = claim
+  const observe = async (set: HostSet, host: string, former: string): Promise<HostFacts | undefined> => {
+    if (goneHosts.includes(former) || (unreachable.has(former) && !refusals.has(former))) return undefined
+    const result = await probe(former, async () => facts.get(former) ?? agent.observe(set, former))
+    stopAtRefusals(
+      refusalsAmong([result]),
+      `${host} may be a copy of a running host`,
+      `Correct the access to ${former}, or shut it down. If an unrelated machine has that address now, add --without-host ${former}.`,
+    )
+    return result.type === 'answers' ? result.answer : undefined
+  }
   const confirm = async (set: HostSet, host: string, former: string): Promise<Move> => {
     const own = facts.get(host)
-    const other = unreachable.has(former)
-      ? undefined
-      : (facts.get(former) ?? (await agent.observe(set, former).catch(() => undefined)))
+    const other = await observe(set, host, former)
     const twin = [...(own?.identities.values() ?? [])].find(({ group, clusterId, memberId }) => {
       const held = other?.identities.get(group)
       return held?.clusterId === clusterId && held.memberId === memberId

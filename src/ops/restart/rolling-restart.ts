@@ -3,6 +3,7 @@ import type { GroupVerdict, MemberFacts } from '../../health/status/status-facts
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { obstacleTo, pollUntil } from '../clients/status-wait.ts'
+import { refusalsIn, stopAtRefusals } from '../probe.ts'
 
 /** A cluster that is unhealthy from the start is given only the time to get over an election or a brief lag. */
 const FIRST_WAIT_MS_MAX = 10_000
@@ -50,6 +51,11 @@ export async function planRestart(options: RestartOptions, ports: RestartPorts):
     const message = `nothing was restarted: group ${fragile.group} has too few voters to serve during a restart; --allow-downtime accepts that`
     throw new BrokerError('ILLEGAL_OPERATION', message)
   }
+  stopAtRefusals(
+    refusalsIn(groups).filter(({ group }) => group !== ''),
+    'nothing was restarted: a running member would be skipped',
+    'Correct the cause or stop those members, and repeat the command.',
+  )
   // Only a standby can be absent from a healthy group.
   for (const { group, members } of groups) {
     for (const { id } of members.filter(({ status }) => status === undefined))

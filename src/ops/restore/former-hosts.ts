@@ -1,4 +1,6 @@
 /** The hosts that a restore onto other hosts leaves behind. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { readConfigText } from '../../config/config-text.ts'
 import { readFounded } from '../deploy/founded-record.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
@@ -6,7 +8,7 @@ import { installedConfig } from '../deploy/plan/plan-group.ts'
 import { allConfigsIn } from '../deployment/member-config-file.ts'
 import { hostOf } from '../hosts/ssh-template.ts'
 import { hostsIn } from '../record/check-directory.ts'
-import { type DeploymentRecord, parseRecord, recordText } from '../record/deployment-record.ts'
+import { type DeploymentRecord, parseRecord, RECORD_FILE, recordText } from '../record/deployment-record.ts'
 
 /** The members' configurations that the directory last deployed. They show the former hosts even without a record. */
 export function deployedConfigs(directory: string): NonNullable<ReturnType<typeof installedConfig>>[] {
@@ -16,17 +18,26 @@ export function deployedConfigs(directory: string): NonNullable<ReturnType<typeo
     .filter(({ group }) => founded.has(group))
 }
 
+/** The hosts and former addresses that the directory knows from its last deploy. */
+export function deployedHosts(directory: string): string[] {
+  const path = join(directory, RECORD_FILE)
+  if (!existsSync(path)) return configuredHosts(directory)
+  const saved = parseRecord(readConfigText(path, 'record'), path)
+  return [...configuredHosts(directory), ...hostsIn(saved), ...Object.values(saved.unfinished.moves ?? {})]
+}
+
+function configuredHosts(directory: string): string[] {
+  return deployedConfigs(directory).flatMap(({ members }) => members.map(({ client }) => hostOf(client)))
+}
+
 /** The hosts that the directory or `before` knows, and `after` does not list. */
 export function formerHosts(
   directory: string,
   before: DeploymentRecord | undefined,
   after: DeploymentRecord,
 ): string[] {
-  const deployed = deployedConfigs(directory).flatMap(({ members }) =>
-    members.map(({ client }) => hostOf(client)),
-  )
   const current = hostsIn(after)
-  return [...new Set([...deployed, ...(before ? hostsIn(before) : [])])].filter(
+  return [...new Set([...configuredHosts(directory), ...(before ? hostsIn(before) : [])])].filter(
     (host) => !current.includes(host),
   )
 }

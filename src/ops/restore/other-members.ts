@@ -6,6 +6,7 @@ import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan/plan-group.ts'
 import {
   brokerUnitOf,
+  endpointOf,
   isShared,
   memberConfigPathOf,
   neighborsOf,
@@ -16,6 +17,7 @@ import { deploymentIn, pullCommand } from '../record/check-directory.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import { deployedConfigs } from './former-hosts.ts'
 import type { Target } from './restore-plan.ts'
+import { probe, type Refusal, refusalsAmong, refusalsIn, stopAtRefusals } from '../probe.ts'
 
 export interface Evidence {
   readonly directory: string
@@ -25,11 +27,13 @@ export interface Evidence {
   readonly verdicts: readonly GroupVerdict[]
   /** The hosts that the operator has declared unreachable, and that are not contacted over ssh. */
   readonly absent: readonly string[]
+  /** Asks the group's client port on hosts to which `verdicts` may not have led. */
+  checkAt(hosts: readonly string[]): Promise<readonly GroupVerdict[]>
 }
 
 /**
  * Throws ILLEGAL_OPERATION if the untouched hosts have enough members of the group to elect a leader, and one of them is up.
- * If none is up, the result is a warning.
+ * A host that refuses counts as up. If none is up, the result is a warning.
  */
 export async function checkOtherMembers(
   target: Target,
@@ -47,24 +51,33 @@ export async function checkOtherMembers(
     ),
   ]
   if (others.length === 0) return undefined
-  const answering = evidence.verdicts
+  const verdicts = [...evidence.verdicts, ...(await evidence.checkAt(others))]
+  const answering = verdicts
     .filter((verdict) => verdict.group === group.name)
-    .flatMap(({ members }) =>
-      members.filter(({ status, denied }) => status !== undefined || denied !== undefined),
-    )
+    .flatMap(({ members }) => members.filter(({ status }) => status !== undefined))
     .map(({ endpoint }) => hostOf(endpoint))
+  const refusals: Refusal[] = refusalsIn(verdicts).filter(({ endpoint }) =>
+    others.some((host) => endpoint === endpointOf(host, group.ports.client)),
+  )
   const canStart = async (host: string): Promise<boolean> => {
     if (answering.includes(host)) return true
-    const facts = evidence.absent.includes(host)
-      ? undefined
-      : await agent.observe(set, host).catch(() => undefined)
+    if (evidence.absent.includes(host)) return false
+    const result = await probe(host, () => agent.observe(set, host))
+    refusals.push(...refusalsAmong([result]))
+    const facts = result.type === 'answers' ? result.answer : undefined
     const unit = brokerUnitOf(set, group.name)
     return facts?.identities.has(group.name) === true && (facts.enabled.has(unit) || facts.active.has(unit))
   }
   const states = await Promise.all(others.map(canStart))
   const up = others.filter((_, at) => states[at])
-  if (up.length === 0)
+  if (up.length === 0) {
+    stopAtRefusals(
+      refusals,
+      `this restore may leave a second cluster of ${group.name}`,
+      `Run "${disableCommand(target)}" on those hosts and correct the access to them, or shut them down. If an unrelated machine has the address of a former host, add --without-host with that name.`,
+    )
     return `warning: ${group.name} also had members on ${others.join(', ')}. If those hosts return, they form a second cluster: keep clients away from them, and run "${disableCommand(target)}" on them.`
+  }
   return refuse(
     `${group.name} has members on ${up.join(', ')}, which this restore would leave as a second cluster. If ${evidence.directory} is an older copy, run "${pullCommand(evidence.directory)}". Otherwise include these hosts, or run "${disableCommand(target)}" on them. For a separate cluster from these backups, use a new directory of "dledger init".`,
   )
@@ -84,7 +97,8 @@ async function furtherLists(
   agent: HostAgent,
 ): Promise<string[][]> {
   const listOn = async (host: string): Promise<string[]> => {
-    const files = (await agent.observe(set, host).catch(() => undefined))?.files
+    const result = await probe(host, () => agent.observe(set, host))
+    const files = result.type === 'answers' ? result.answer.files : undefined
     const config = installedConfig(files?.get(memberConfigPathOf(set, group.name)))
     return config?.group === group.name ? config.members.map(({ client }) => hostOf(client)) : []
   }

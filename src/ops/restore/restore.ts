@@ -68,16 +68,18 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
   const { operator, clock } = ports
   const opened = await openDeployment(request, ports)
   const { deployment, absentHosts } = opened
-  const targets = targetsOf(deployment, request)
+  const requested = targetsOf(deployment, request)
   const isInvolved = (host: string): boolean =>
     host === from.host ||
-    targets.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host))
+    requested.some(({ set, standbyHosts }) => [...set.hosts, ...standbyHosts].includes(host))
   const involved = hostsOf(deployment).filter((host) => isInvolved(host) && !absentHosts.includes(host))
   const release = ports.readRelease()
   using claim = await claimHosts(opened, request, scopeOf(opened, involved), ports)
   using cluster = ports.openCluster(deployment, opened.security)
+  const targets = targetsOf(claim.deployment, request)
   const run: Run = {
     ...opened,
+    deployment: claim.deployment,
     request,
     ports,
     claim,
@@ -134,7 +136,7 @@ export async function restore(request: RestoreRequest, ports: DeploymentPorts): 
 
 /** Runs `checkOtherMembers` for each group to restore, and returns the warnings. */
 async function checkForSecondCluster(
-  { directory, claim, cluster, ports, unlistedHosts, absentHosts }: Run,
+  { directory, claim, cluster, ports, deployment, security, unlistedHosts, absentHosts, goneHosts }: Run,
   targets: readonly Target[],
 ): Promise<string[]> {
   const verdicts = await cluster.check()
@@ -147,7 +149,19 @@ async function checkForSecondCluster(
       record: claim.keeper.record,
       facts,
       verdicts,
-      absent: [...unlistedHosts, ...absentHosts],
+      absent: [...unlistedHosts, ...absentHosts, ...goneHosts],
+      async checkAt(hosts: readonly string[]) {
+        const asked = hosts.filter((host) => !goneHosts.includes(host))
+        const set = {
+          ...target.set,
+          hosts: asked,
+          groups: [target.group],
+          sites: undefined,
+          joins: undefined,
+        } as const
+        using others = ports.openCluster({ ...deployment, sets: [set] }, security)
+        return await others.check()
+      },
     }
     const warning = await checkOtherMembers(target, evidence, ports.agent)
     if (warning !== undefined) warnings.push(warning)

@@ -27,6 +27,7 @@ import { withInstalledGroups } from './installed-groups.ts'
 import { clearPending, pendingFiles } from './lost-files.ts'
 import { type GroupReturn, type ReturnRequest, returnSite } from './return-site.ts'
 import type { SiteMember, SiteMembers } from './site-members.ts'
+import { type Refusal, refusalsIn, stopAtRefusals } from '../probe.ts'
 
 interface Selection {
   /** The output directory of `init`. */
@@ -52,6 +53,8 @@ interface Rejoined {
 interface Deployed extends SiteMembers, Disposable {
   readonly cluster: DeployedCluster
   readonly keeper: RecordKeeper
+  /** The refusals of the members' hosts to give this command a shell. */
+  readonly hostRefusals: readonly Refusal[]
   /** The client addresses of each group of the cluster, at its active site if it has one. */
   readonly targets: (leaderSites: ReadonlyMap<string, string>) => (readonly string[])[]
 }
@@ -62,6 +65,12 @@ export async function failOverDeployment(
   ports: DeploymentPorts,
 ): Promise<FailoverResult & Partial<Rejoined>> {
   using deployed = await openDeployed(request, ports, request.to)
+  if (request.allowMinority !== true)
+    stopAtRefusals(
+      deployed.hostRefusals,
+      'the failover may leave out a running member that has more of the log',
+      'Each host needs a root shell without a prompt (see --ssh). --allow-minority continues without these hosts.',
+    )
   if (request.brokerGroup !== undefined && request.acceptDataLoss === true)
     await checkRejoin(deployed, request)
   const onChange = (): Promise<void> => deployed.keeper.setUnfinished({ failover: request.to })
@@ -97,7 +106,7 @@ export async function returnDeployment(
 
 /** A group refuses sends from its failover until its rejoin, which needs a leader of every other group. */
 async function checkRejoin(
-  { answers, leaderSites, clock }: Deployed,
+  { answers, leaderSites, checkRefusals, clock }: Deployed,
   { to, brokerGroup }: DeployedFailoverRequest,
 ): Promise<void> {
   const others = new Set(
@@ -108,6 +117,7 @@ async function checkRejoin(
     return [...others].filter((group) => !leaders.has(group))
   }
   const missing = await pollUntil(leaderless, (groups) => groups.length === 0, LEADER_WAIT_MS_MAX, clock)
+  await checkRefusals?.(missing)
   if (missing.length > 0)
     throw new BrokerError(
       'ILLEGAL_OPERATION',
@@ -206,7 +216,7 @@ async function openDeployed(
     if (chosen.length === 0) refuseSelection(directory, places)
     ports.operator.report(`This is ${clusterText(withIdsOf(claim))}.`)
     return deployedOf(
-      { deployment, claim, places, chosen },
+      { deployment, claim, places, chosen, onlySite },
       ports.openCluster(deployment, opened.security),
       ports,
     )
@@ -256,10 +266,11 @@ interface Selected {
   readonly claim: Claim
   readonly places: readonly HostMember[]
   readonly chosen: readonly HostMember[]
+  readonly onlySite: string | undefined
 }
 
 function deployedOf(
-  { deployment, claim, chosen, places: all }: Selected,
+  { deployment, claim, chosen, onlySite, places: all }: Selected,
   cluster: DeployedCluster & Disposable,
   ports: DeploymentPorts,
 ): Deployed {
@@ -284,6 +295,7 @@ function deployedOf(
   return {
     cluster,
     keeper: claim.keeper,
+    hostRefusals: chosen.flatMap(({ host }) => claim.refusals.get(host) ?? []),
     members: chosen.map((member) => ({
       ...placeOf(member),
       isEmpty: isEmpty(member, claim),
@@ -294,7 +306,6 @@ function deployedOf(
     async leaderSites() {
       const verdicts = await cluster.check()
       checkCredentials(verdicts)
-      for (const verdict of verdicts) checkHiddenLeader(verdict)
       const leaders = verdicts.flatMap(({ group, members }) =>
         members
           .filter(({ status }) => status?.role === 'leader')
@@ -305,6 +316,20 @@ function deployedOf(
           group,
           places.find((one) => one.endpoint === endpoint)?.site ?? endpoint,
         ]),
+      )
+    },
+    async checkRefusals(groups) {
+      if (groups.length === 0) return
+      const refusals = refusalsIn(await cluster.check()).filter(({ group, endpoint, cause }) => {
+        const place = places.find((one) => one.endpoint === endpoint)
+        // A failover stops and reads the members of its own site over ssh, so it needs only access to them afterwards.
+        const isHarmless = cause === 'error' && onlySite !== undefined && place?.site === onlySite
+        return groups.includes(place?.group ?? group) && !isHarmless
+      })
+      stopAtRefusals(
+        refusals,
+        'a group may still have a leader',
+        "Correct the cause, or stop those members. After a failover, a site may know only an earlier secret than that of the directory's profile.",
       )
     },
     async answers() {
@@ -333,16 +358,6 @@ function isEmpty({ set, group: { name }, host }: HostMember, { facts, keeper }: 
   const own = facts.get(host)
   if (own === undefined || own.identities.has(name) || own.damaged.has(name)) return false
   return mountFault(set, name, host, facts, keeper.record?.mounts ?? {}) === undefined
-}
-
-/** The sites can have different secrets after a fork, so a member that refuses the profile may be the missing leader. */
-function checkHiddenLeader({ group, members }: GroupVerdict): void {
-  const refusing = members.find(({ denied }) => denied !== undefined)
-  if (refusing === undefined || members.some(({ status }) => status?.role === 'leader')) return
-  throw new BrokerError(
-    'ILLEGAL_OPERATION',
-    `${refusing.endpoint} may lead ${group}, but refuses this directory's profile: ${refusing.error}\nGive the profile the secret that this site knows, which may be an earlier one, or stop that member.`,
-  )
 }
 
 function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, string | undefined][] {

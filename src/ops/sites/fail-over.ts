@@ -86,6 +86,7 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
   const isInDoubt = (group: string): boolean => mayHaveFailedOver(answers, group, request.to)
   const renews = (group: string): boolean => request.acceptDataLoss === true && isInDoubt(group)
   const staysActive = (group: string): boolean => leaders.has(group) && !renews(group)
+  await cluster.checkRefusals?.(members.flatMap(({ group }) => (staysActive(group) ? [] : group)))
   for (const [group] of groupsOf(members))
     if (staysActive(group)) report(`${group} is already active at ${request.to}.`)
   if (members.some(({ group }) => !staysActive(group)))

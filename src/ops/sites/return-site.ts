@@ -40,6 +40,7 @@ export interface GroupReturn {
 
 export async function returnSite(cluster: SiteMembers, request: ReturnRequest): Promise<GroupReturn[]> {
   const leaders = await awaitLeaderSites(cluster, LEADER_WAIT_MS_MAX)
+  await cluster.checkRefusals?.(cluster.members.flatMap(({ group }) => (leaders.has(group) ? [] : group)))
   const groups: GroupReturn[] = []
   for (const [group, members] of groupsOf(cluster.members)) {
     const result = await returnGroup(group, leaders.get(group), { ...cluster, members }, request)

@@ -31,6 +31,8 @@ export interface SiteMembers {
   readonly leaderSites: () => Promise<ReadonlyMap<string, string>>
   /** Every member of either site, with what it answers on its client port. */
   readonly answers: () => Promise<readonly MemberAnswer[]>
+  /** Throws ILLEGAL_OPERATION if a member of these groups refuses the command, and so may lead unseen. */
+  readonly checkRefusals?: (groups: readonly string[]) => Promise<void>
   readonly report: (line: string) => void
   /** Called before the first change of a member's data. */
   readonly onChange?: () => Promise<void>

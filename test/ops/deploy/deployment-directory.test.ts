@@ -16,6 +16,7 @@ import { configurationFiles, hostFiles, secretPath } from '../../../src/ops/depl
 import { Secrets } from '../../../src/ops/deployment/secrets.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 import { deploymentOf } from './deployment-model.ts'
+import { SilenceError } from '../../../src/ops/probe.ts'
 
 const NOW_MS = Date.now()
 const DAY_MS = 86_400_000
@@ -87,10 +88,17 @@ test('only a deployment with two sites suggests leaving one out', () => {
 })
 
 describe('adoption', () => {
+  test('writes no file without the settings of a host that rejects ssh', async () => {
+    const directory = directoryOf()
+    const agent = sshAgent({ run: () => Promise.reject(new Error('Permission denied')) })
+    await expect(openDeployment({ directory }, { agent })).rejects.toThrow('a: Permission denied')
+    expect(readdirSync(directory)).toEqual(['a', 'b', 'c'])
+  })
+
   test('tolerates a lost host and records the groups as founded, but a dry run writes nothing', async () => {
     const [directory, notes] = [directoryOf(), []]
     const run = async (host: string) => {
-      if (host === 'c') throw new Error('no route')
+      if (host === 'c') throw new SilenceError('c: no route')
       return `${configurationFiles(OPEN, host)
         .map(({ path, text }) => `file ${path} ${btoa(text)}\n`)
         .join('')}end facts`
@@ -99,7 +107,7 @@ describe('adoption', () => {
     await openDeployment({ directory, dryRun: true }, ports)
     expect(readdirSync(directory)).toEqual(['a', 'b', 'c'])
     expect(notes).toEqual([
-      expect.stringContaining('not adopted: no route'),
+      expect.stringContaining('not adopted: c: no route'),
       expect.stringMatching(/^Would adopt/),
     ])
     const { deployment, security } = await openDeployment({ directory }, ports)

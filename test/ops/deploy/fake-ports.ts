@@ -4,6 +4,7 @@ import type { DeployedCluster } from '../../../src/ops/deploy/deployed-cluster.t
 import type { DeploymentPorts } from '../../../src/ops/deploy/deployment-ports.ts'
 import type { HostAgent } from '../../../src/ops/deploy/host-agent.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { SilenceError } from '../../../src/ops/probe.ts'
 
 const TICK_MS = 250
 
@@ -14,6 +15,8 @@ export class FakePorts implements DeploymentPorts {
   readonly locked = new Set<string>()
   readonly contacted = new Set<string>()
   readonly off = new Set<string>()
+  /** The hosts that reject the ssh key. */
+  readonly refusing = new Set<string>()
   /** The text of each host's record. */
   readonly records = new Map<string, string>()
   /** Called before each call to a host, with the method's name. */
@@ -44,7 +47,9 @@ export class FakePorts implements DeploymentPorts {
       async (...args) => {
         const host = name === 'observe' ? args[1] : (args[0].host ?? args[0])
         this.contacted.add(host)
-        if (this.off.has(host)) throw new BrokerError('INCOMPLETE', `${host}: no route to host`)
+        if (this.off.has(host)) throw new SilenceError(`${host}: no route to host`)
+        if (this.refusing.has(host))
+          throw new BrokerError('INCOMPLETE', `${host}: Permission denied (publickey).`)
         this.beforeCall(name, host)
         return method(...args)
       },

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expect } from 'vitest'
 import { deploy } from '../../../src/ops/deploy/deploy.ts'
 import { memberConfig } from '../../../src/ops/deployment/host-files.ts'
 import { brokerUnitOf, dataDirectoryOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
@@ -10,6 +11,7 @@ import { restore } from '../../../src/ops/restore/restore.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 import { DeploymentModel } from './deployment-model.ts'
 import { FakePorts } from './fake-ports.ts'
+import { STORE_FOLDERS } from '../../../src/base/file-systems.ts'
 
 export const DATA = '/var/lib/dledger'
 
@@ -44,6 +46,8 @@ export class Workstation {
   readonly unmounted = new Set<string>()
   /** By host, the mount point of a log on another disk, and the target of its link. */
   readonly logDisks = new Map<string, { mount: string; target?: string }>()
+  /** The file system of a data or store directory. */
+  fileSystemOf = (_host: string, _path: string): string => '8:1'
   /** For each directory that was set aside, its host and its cluster id. */
   readonly setAside: string[] = []
   readonly deleted: string[] = []
@@ -130,12 +134,16 @@ export class Workstation {
     const mounts = new Map(set.groups.map(({ name }) => [dataDirectoryOf(set, name), isMounted ? DATA : '/']))
     const { mount = mounts.get(DATA), target } = this.logDisks.get(host) ?? {}
     if (mount !== undefined) mounts.set(`${DATA}/log`, mount)
+    const paths = set.groups
+      .map(({ name }) => dataDirectoryOf(set, name))
+      .flatMap((data) => [data, ...STORE_FOLDERS.map((folder) => `${data}/${folder}`)])
     const firstUser = facts.files.get('/etc/dledger/secrets/first-user.yaml')
     return structuredClone({
       ...facts,
       firstUserHash: firstUser && createHash('sha256').update(firstUser).digest('hex'),
       version: facts.program && '1.0.0',
       mounts,
+      fileSystems: new Map(paths.map((path) => [path, this.fileSystemOf(host, path)])),
       links: new Map(target === undefined ? [] : [[`${DATA}/log`, target]]),
       ...(!isMounted && { identities: new Map() }),
     })
@@ -168,4 +176,24 @@ export async function deployed(): Promise<{ station: Workstation; conf: string }
   await station.deploy(conf)
   station.ports.lines.length = 0
   return { station, conf }
+}
+
+/** The hosts have revision 2 from `conf`. `other` has recorded `count` revisions after the first, which reached no host. */
+export async function forked(count: number): Promise<{ station: Workstation; conf: string; other: string }> {
+  const { station, conf } = await deployed()
+  const other = copyOf(conf)
+  station.ports.beforeCall = (method) => {
+    if (method === 'writeRecord') throw new Error('interrupted')
+  }
+  for (const [from, to] of [
+    ['logLevel', 'retention: {hours: 100}, logLevel'],
+    ['100', '200'],
+  ].slice(0, count)) {
+    edit(other, from, to)
+    await expect(station.deploy(other)).rejects.toThrow('interrupted')
+  }
+  station.ports.beforeCall = () => {}
+  edit(conf, 'info', 'error')
+  await station.deploy(conf)
+  return { station, conf, other }
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { removeGroup } from '../../../src/ops/growth/remove-group.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 
 const GROUPS = ['a', 'b', 'c'].map((name) => ({
   group: { name, members: [{ client: `${name}:1` }] },
@@ -19,4 +20,31 @@ test.each([
         name === 'List' ? { ownGroup: 'a', groups: GROUPS } : [addresses, name, body],
   )
   expect(sent).toEqual([[address], 'Remove', request])
+})
+
+/** Removes b by force through a. A restored copy of a has another `ownId` than the recorded one. */
+function forceOut(describeMember: () => Promise<unknown>, ownId = 'a1'): Promise<unknown> {
+  const answers = {
+    List: { ownGroup: 'a', groups: GROUPS },
+    Inventory: {
+      own: { name: 'a', clusterId: ownId },
+      groups: [{ name: 'a', clusterId: 'a1' }, { name: 'b' }],
+    },
+    Remove: 'removed',
+  }
+  const request = { group: 'b', force: true, dryRun: false }
+  return removeGroup(request, { addresses: ['a:1'] }, () => async (name) => answers[name], { describeMember })
+}
+
+const refuse = (): Promise<never> => Promise.reject(new BrokerError('FORBIDDEN', 'unknown user'))
+
+test('a group that the cluster cannot reach is not removed while it refuses or has a leader', async () => {
+  await expect(forceOut(refuse)).rejects.toThrow(/b may not be gone.*\n {2}b:1: unknown user/)
+  await expect(forceOut(async () => ({ group: 'b', role: 'leader' }))).rejects.toThrow('still has a leader')
+  expect(await forceOut(async () => ({ group: 'b', role: 'preCandidate' }))).toBe('removed')
+  expect(await forceOut(() => Promise.reject(new BrokerError('TIMEOUT', 'late')))).toBe('removed')
+})
+
+test('a restored copy forgets the groups of its original, although they run', async () => {
+  expect(await forceOut(refuse, 'a2')).toBe('removed')
 })

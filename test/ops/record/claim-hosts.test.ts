@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { copyOf, DATA, deployed, directoryWith, edit, Workstation } from '../deploy/workstation.ts'
+import { copyOf, DATA, deployed, directoryWith, edit, forked, Workstation } from '../deploy/workstation.ts'
 
 const COMMANDS = ['deploy', 'restore'] as const
 
@@ -28,6 +28,27 @@ describe.each(COMMANDS)('%s', (command) => {
     await station[command](old, { replaceRevision: 2 })
     expect([station.logLevels()[0], station.recordOn('b').revision]).toEqual(['info', 3])
     await expect(station[command](conf)).rejects.toThrow('have revision 3')
+  })
+
+  test.each([2, 3])(
+    "refuses another revision %i, and then builds on the hosts' history",
+    async (revision) => {
+      const { station, conf, other } = await forked(revision - 1)
+      const before = station.recordOn('a')
+      await expect(station[command](other)).rejects.toThrow(`last saw another revision ${revision}`)
+      expect([station.recordOn('a'), station.logLevels()[0]]).toEqual([before, 'error'])
+      await station[command](other, { replaceRevision: 2 })
+      expect(station.recordOn('a').history).toEqual([...before.history, expect.any(String)])
+      await expect(station[command](conf)).rejects.toThrow('have revision 3')
+    },
+  )
+
+  test('does not advise giving up a host that rejects ssh', async () => {
+    const { station, conf } = await deployed()
+    station.ports.refusing.add('c')
+    await expect(station[command](conf)).rejects.toThrow(
+      /c: Permission denied.*\n.*correct the access to c\.$/,
+    )
   })
 
   test('refuses the hosts of another deployment', async () => {
@@ -189,4 +210,16 @@ test('a repeated restore does not record its own cluster as replaced', async () 
   await expect(station.restore(conf)).rejects.toThrow('interrupted')
   await station.restore(conf)
   expect(station.recordOn('a').replacedClusterIds).toEqual([former])
+})
+
+test('a restore onto new hosts stops at former hosts that reject ssh, until they are declared gone', async () => {
+  const { station, conf } = await deployed()
+  for (const host of ['a', 'b', 'c']) {
+    station.model.host(host).active.clear()
+    station.ports.refusing.add(host)
+  }
+  edit(conf, 'a, b, c', 'x, y, z')
+  await expect(station.restore(conf)).rejects.toThrow(/second cluster.*a: Permission denied.*--without-host/s)
+  await station.restore(conf, { withoutHost: ['a', 'b', 'c'] })
+  expect(station.restored).toEqual(['x', 'y', 'z'])
 })

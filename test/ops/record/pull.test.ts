@@ -16,7 +16,7 @@ import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
 import { writeFiles } from '../../../src/ops/deployment/output-directory.ts'
 import { Secrets } from '../../../src/ops/deployment/secrets.ts'
 import { pull, type PullResult } from '../../../src/ops/record/pull.ts'
-import { copyOf, deployed, directoryWith, edit, Workstation } from '../deploy/workstation.ts'
+import { copyOf, deployed, directoryWith, edit, forked, Workstation } from '../deploy/workstation.ts'
 import { temporaryDirectory } from '../sites/two-sites.ts'
 
 // A process signs each certificate.
@@ -162,4 +162,12 @@ test('a file whose text is current loses the permissions that it should not have
   chmodSync(path, 0o644)
   expect((await pullInto(station, conf)).kept).toEqual([])
   expect(statSync(path).mode & 0o777).toBe(0o600)
+})
+
+test('the record of another revision with the same number is replaced, and kept as a copy', async () => {
+  const { station, other } = await forked(1)
+  const before = read(other, 'applied.json')
+  const { kept } = await pullInto(station, other)
+  expect(kept.map((path) => read(path))).toContain(before)
+  expect(read(other, 'applied.json')).toBe(station.ports.records.get('a'))
 })

@@ -122,3 +122,15 @@ test.each(['a;b:1', '$(b):1', '`b`:1', "a'b:1", '-oOption:1', 'a*:1', 'a b:1'])(
     expect(() => commandTemplate('ssh {host}')({ group: 'g', id: 1, endpoint })).toThrow('not safe')
   },
 )
+
+test('a silent standby is skipped, and one that refuses stops the restart', async () => {
+  const { ports, options } = cluster('a')
+  const [group] = await ports.check()
+  const planWith = (standby) =>
+    planRestart(options, {
+      ...ports,
+      check: async () => [{ ...group, members: [...group.members, standby] }],
+    })
+  expect(await planWith(down(4))).toHaveLength(3)
+  await expect(planWith({ ...down(4, 'expired'), denied: 'tls' })).rejects.toThrow('127.0.0.1:8084: expired')
+})

@@ -1,5 +1,5 @@
 /** The whole procedure of `site failover`, on a model of the hosts. */
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parseDeployment } from '../../../src/ops/deployment/deployment.ts'
@@ -191,6 +191,31 @@ test('a member that refuses the profile may be the leader, and stops a failover'
     { endpoint: 'h4:8081', status: { role: 'refused' } },
   ]
   const { groups, failOver } = setUp(['g'], members)
-  await expect(failOver()).rejects.toThrow('h1:8081 may lead g')
+  await expect(failOver()).rejects.toThrow(/may still have a leader.*\n {2}h1:8081: wrong secret/)
   expect(groups.g.moved).toEqual([])
+})
+
+test('a host of the site that rejects ssh stops a failover, unless the operator gives it up', async () => {
+  const { groups, ports, failOver } = setUp()
+  ports.refusing.add('h5')
+  await expect(failOver()).rejects.toThrow(/h5: Permission denied.*\n.*--allow-minority/)
+  expect(groups.g.moved).toEqual([])
+  await failOver({ allowMinority: true })
+  expect(groups.g.moved).toEqual([4, 6])
+})
+
+test('a busy member stops a failover only if it is at the other site', async () => {
+  const withBusy = (host: string) =>
+    setUp(['g'], [{ endpoint: `${host}:8081`, hasRefused: true, error: 'busy' }]).failOver()
+  await expect(withBusy('h1')).rejects.toThrow('h1:8081: busy')
+  expect(await withBusy('h4')).toMatchObject({ done: true })
+})
+
+test('a failover does not make a copy current that has another revision with the same number', async () => {
+  const { directory, ports, failOver } = setUp(['g', 'g1'])
+  const [path, own] = [join(directory, 'applied.json'), recordText(firstRecord('l', 'east', FILE))]
+  writeFileSync(path, own)
+  for (const host of WEST) ports.records.set(host, recordText(firstRecord('l', 'west', NEWER_FILE)))
+  await failOver()
+  expect(readFileSync(path, 'utf8')).toBe(own)
 })

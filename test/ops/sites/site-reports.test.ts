@@ -9,6 +9,7 @@ import { returnSite } from '../../../src/ops/sites/return-site.ts'
 import { DeploymentModel } from '../deploy/deployment-model.ts'
 import { FakePorts } from '../deploy/fake-ports.ts'
 import { temporaryDirectory, TwoSites } from './two-sites.ts'
+import { SilenceError } from '../../../src/ops/probe.ts'
 
 const CONSENT = { to: 'west', acceptDataLoss: true }
 
@@ -165,7 +166,7 @@ describe('on a deployment', () => {
     const memberOn = (host: string) => {
       contacted.push(host)
       const member = sites.members.find((one) => one.host === host)
-      if (member?.failing === 'all') throw new Error('no route')
+      if (member?.failing === 'all') throw new SilenceError('no route')
       return member
     }
     const agent = {
@@ -195,7 +196,7 @@ describe('on a deployment', () => {
     sites.fail('all', [4])
     expect(await failover()).toMatchObject({
       done: true,
-      groups: [{ absent: [{ host: 'h4', reason: 'no route' }] }],
+      groups: [{ absent: [{ host: 'h4', reason: 'h4: no route' }] }],
     })
     expect(contacted.filter((host) => host === 'h4')).toEqual(['h4'])
     expect(ports.lines[2]).toMatch(/^g continues/)

@@ -28,6 +28,7 @@ import {
   setAside,
   visibleOn,
 } from './world.ts'
+import { SilenceError } from '../../../src/ops/probe.ts'
 
 /** `locked`: the hosts whose locks this agent holds. */
 export function simulatedAgent(session: Session, locked: readonly string[] = []): HostAgent {
@@ -37,7 +38,8 @@ export function simulatedAgent(session: Session, locked: readonly string[] = [])
     if (lost !== undefined)
       throw new BrokerError('INCOMPLETE', `a lock was lost: ${lost}: the connection ended`)
     const host = hostNamed(world, name)
-    return answers(host) ? host : fail(host, 'No route to host')
+    if (!answers(host)) throw new SilenceError(`${name}: No route to host`)
+    return host.refuses?.includes('ssh') ? fail(host, 'Permission denied (publickey).') : host
   }
   const unitOf = ({ set, group }: HostMember): string => brokerUnitOf(set, group.name)
   const agent: Immediate<HostAgent> = {

@@ -39,7 +39,7 @@ const SETTINGS = { conf: 'hours', copy: 'graceHours' }
 const SPARE_HOSTS = 'ghijklmnopqrstuvw'.split('')
 
 export function choicesIn(world: World): string[] {
-  return [
+  const steps = [
     ...hardwareEvents(world),
     ...Object.entries(SETTINGS)
       .filter(([name]) => isInformed(world, name))
@@ -48,6 +48,29 @@ export function choicesIn(world: World): string[] {
     `lose fresh; pull fresh --host ${sitesOf(world).flat().findLast(answers)?.name ?? 'a'}`,
     'copy conf to copy',
     'back up',
+  ]
+  return [...steps, ...refusedSteps(world, steps)]
+}
+
+/** The commands that act on an absence, while the hosts of the first site run and refuse. */
+function refusedSteps(world: World, steps: readonly string[]): string[] {
+  const [site = []] = sitesOf(world)
+  const [running, recover] = [namesOf(site.filter(answers)), `recover conf --host ${site.at(-1)?.name}`]
+  const refused = (step: string | undefined, ...kinds: string[]): string[] =>
+    step === undefined || running === '' ? [] : kinds.map((kind) => `${step} while ${running} refuse ${kind}`)
+  return [
+    recover,
+    ...refused(recover, 'tls', 'client-port'),
+    ...refused(
+      steps.find((step) => step.startsWith('failover conf')),
+      'credentials',
+      'busy',
+    ),
+    ...refused(
+      steps.find((step) => step.includes('; restore conf')),
+      'ssh,tls',
+      'ssh,client-port',
+    ),
   ]
 }
 

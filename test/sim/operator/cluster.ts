@@ -23,8 +23,10 @@ import {
 } from './replication.ts'
 import type { Immediate, Session } from './session.ts'
 import { answers, type Seat, type World } from './world.ts'
+import { callFailureOn } from './refusals.ts'
+import { type MemberPorts, SilenceError } from '../../../src/ops/probe.ts'
 
-export const NO_ANSWER = new BrokerError('CLOSED', 'connection refused')
+export const NO_ANSWER = new BrokerError('CLOSED', 'connect ECONNREFUSED')
 
 export function simulatedCluster(session: Session, { sets }: Deployment): DeployedCluster & Disposable {
   const { world } = session
@@ -84,17 +86,26 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
 
 /** What `dledger-cli status` finds from the workstation. */
 export async function verdictsFrom(world: World, endpoints: readonly string[]): Promise<GroupVerdict[]> {
+  return judgeCluster(
+    await gather(endpoints, { ...memberPorts(world), describeCluster: () => Promise.reject(NO_ANSWER) }),
+  )
+}
+
+export function memberPorts(world: World): MemberPorts {
   const [leaders, all] = [settle(world), membersIn(world)]
-  const facts = await gather(endpoints, {
-    describeMember(address) {
+  return {
+    async describeMember(address) {
       const member = all.find((one) => isAt(one, address))
-      return member === undefined
-        ? Promise.reject(NO_ANSWER)
-        : Promise.resolve(statusOf(member, all, leaders))
+      if (member === undefined) throw NO_ANSWER
+      const failure = callFailureOn(member.host)
+      if (failure !== undefined) throw failure
+      return statusOf(member, all, leaders)
     },
-    describeCluster: () => Promise.reject(NO_ANSWER),
-  })
-  return judgeCluster(facts)
+    async tryPort(peer) {
+      if (!all.some(({ host, address }) => answers(host) && address.peer === peer))
+        throw new SilenceError('connect ECONNREFUSED')
+    },
+  }
 }
 
 export function isAt({ host, address }: Member, endpoint: string): boolean {

@@ -16,6 +16,7 @@ import { type Interruption, Session } from './session.ts'
 import { runSwitch } from './sites/switch.ts'
 import type { Workstation } from './workstation.ts'
 import { Violation, type World } from './world.ts'
+import { checkRecovery } from './member-recovery.ts'
 
 /** Timers fire late, so that a wait that fails takes few polls. */
 const TIMER_MS_MIN = 2_500
@@ -79,10 +80,13 @@ export async function runCommand(
       session.ended.then(() => ['killed', ''] as const),
       (command.verb === 'switch'
         ? runSwitch(session, command.flags.to ?? '')
-        : start(command, path, portsOf(session, lines))
+        : command.verb === 'recover'
+          ? checkRecovery(world, command.flags.host ?? '')
+          : start(command, path, portsOf(session, lines))
       ).then(
         () => ['done', ''] as const,
         (cause: unknown) => {
+          if (cause instanceof Violation) throw cause
           if (cause instanceof BrokerError || cause instanceof UsageError)
             return ['failed', cause.message] as const
           throw new Violation(`the command crashes: ${cause instanceof Error ? cause.stack : String(cause)}`)

@@ -36,7 +36,7 @@ export function checkSafety(world: World): void {
 }
 
 export function checkSuccess(world: World, { verb, directory: name, flags }: Command): void {
-  if (verb === 'pull') return
+  if (verb === 'pull' || verb === 'recover') return
   const workspace = directory(world, name)
   const file = fileOf(workspace)
   // Every group that has served has a backup.

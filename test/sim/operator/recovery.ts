@@ -30,12 +30,13 @@ export async function recover(sequence: Sequence, healed: Set<string>): Promise<
 }
 
 /** `undefined` once the deployment is healthy. */
-function nextStep({ world, outcome, directory }: Sequence): string | undefined {
+function nextStep({ world, outcome, directory, steps }: Sequence): string | undefined {
   const other = directory === 'conf' ? 'copy' : 'conf'
   const deploy = `deploy ${isInformed(world, directory) || !isInformed(world, other) ? directory : other}`
-  if (outcome === undefined) return deploy
+  if (outcome === undefined || outcome.command.verb === 'recover') return deploy
   const { command, status } = outcome
-  if (status === 'killed') return command.line
+  // A refusal ends with its step, as if the operator had corrected the access.
+  if (status === 'killed' || (status === 'failed' && steps.at(-1)?.includes(' while '))) return command.line
   if (status === 'done') return afterSuccess(world, outcome, deploy)
   // An operator whom a message gives no way on abandons the command, and sees what a plain deploy says.
   const advised = adviceAfter(world, outcome)

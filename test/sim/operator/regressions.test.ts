@@ -7,6 +7,38 @@ const search = new Search()
 afterAll(() => search[Symbol.dispose]())
 
 const CASES: readonly (readonly [claim: string, start: string, steps: readonly string[]])[] = [
+  ...['tls', 'credentials', 'busy', 'reset'].flatMap((kind) => [
+    [
+      `no recovery takes a refusal for death: ${kind}`,
+      'one site',
+      [`recover conf --host c while a,b refuse ${kind}`],
+    ] as const,
+    [
+      `no failover takes a refusal for death: ${kind}`,
+      'two healthy sites',
+      [`failover conf --to west while a,b,c refuse ${kind}`],
+    ] as const,
+  ]),
+  [
+    'a recovery finds a majority by its peer ports',
+    'one site',
+    ['recover conf --host c while a,b refuse client-port'],
+  ],
+  ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
+  [
+    'a restore onto new hosts stops at old hosts that reject ssh',
+    'one site',
+    ['in conf replace a,b,c with g,h,i; restore conf --from /backups while a,b,c refuse ssh,client-port'],
+  ],
+  [
+    'a restore without a site stops at members there that reject TLS',
+    'two healthy sites',
+    [
+      'power off d,e,f',
+      'replace the disk of d,e,f',
+      'restore conf --from /backups --without-site east while a,b,c refuse tls',
+    ],
+  ],
   [
     'an interrupted deploy continues',
     'one site',

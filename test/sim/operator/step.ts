@@ -11,6 +11,7 @@ import type { Interruption } from './session.ts'
 import { runAtSite } from './sites/decisions.ts'
 import type { Workstation } from './workstation.ts'
 import type { World } from './world.ts'
+import { withRefusals } from './refusals.ts'
 
 /** The time between two steps, by which a later failover has a later epoch. */
 const STEP_MS = 60_000
@@ -34,7 +35,10 @@ export async function takeStep(
   if (interruption !== undefined && world.sites !== undefined) world.sites.isDisturbed = true
   for (const sentence of text.split('; ')) {
     if (happen(world, sentence)) hasEvents ||= !sentence.startsWith('in ')
-    else outcome = await runAndRecord(world, workstation, sentence, interruption)
+    else
+      outcome = await withRefusals(world, sentence, (line) =>
+        runAndRecord(world, workstation, line, interruption),
+      )
   }
   if (outcome?.status === 'done' && !outcome.points.includes(before)) checkSuccess(world, outcome.command)
   checkSafety(world)

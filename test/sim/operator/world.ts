@@ -89,6 +89,8 @@ export interface Host {
   readonly isGone?: true
   /** Such a host reaches only the others that are cut off, and their clients. */
   isCutOff: boolean
+  /** What the host and its members refuse the operator during the current step. */
+  refuses?: readonly string[]
   isMounted: boolean
   /** By path, the data directories below the mount point on the root file system. The mounted disk shadows them. */
   root: Record<string, DataDirectory>

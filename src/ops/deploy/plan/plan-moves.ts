@@ -18,6 +18,7 @@ import { checkMember, factsOf, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
 import type { Desired, Facts, Member, Move, Readdress, Step, Update } from './steps.ts'
+import { refusalsIn } from '../../probe.ts'
 
 interface HostPlan {
   readonly secrets?: Update
@@ -191,7 +192,7 @@ function checkMembership(set: HostSet, group: string, host: string, facts: Facts
   const { identities, active } = factsOf(facts, host)
   const id = identities.get(group)?.memberId
   if (id === undefined) return
-  const { list, answering = [] } = facts.groups.get(group) ?? {}
+  const { list, answering = [], members: asked = [] } = facts.groups.get(group) ?? {}
   const views =
     list === undefined
       ? neighborsOf(set, host)
@@ -202,8 +203,12 @@ function checkMembership(set: HostSet, group: string, host: string, facts: Facts
   // A higher id is that of a member whose admission was interrupted.
   if (!ids.includes(id) && ids.some((other) => other > id))
     refuse(`${host} has the former member ${id} of ${group}. List the host that has replaced it.`)
-  const endpoint = list?.members.find((member) => member.id === id)?.clientEndpoint ?? ''
-  if (answering.includes(endpoint) && !active.has(brokerUnitOf(set, group)))
+  const { clientEndpoint: endpoint = '', connected = false } =
+    list?.members.find((member) => member.id === id) ?? {}
+  // An unrelated server at the former address refuses too, but the leader has no connection to it.
+  const isRefusing =
+    connected && refusalsIn([{ group, members: asked }]).some((one) => one.endpoint === endpoint)
+  if ((answering.includes(endpoint) || isRefusing) && !active.has(brokerUnitOf(set, group)))
     refuse(
       `${host} is a copy of member ${id} of ${group}, which still runs at ${endpoint}. Put that host back into the file.`,
     )

@@ -124,7 +124,29 @@ test('a clone is refused while its original answers over ssh, or only as a membe
   await expect(station.deploy(conf)).rejects.toThrow(
     'z is a copy of member 3 of g0, which still runs at c:8081',
   )
+  const cluster = station.ports.openCluster()
+  const refusing = (one) => (one.id === 3 ? { ...one, status: undefined, denied: 'tls' } : one)
+  const change = (whole, each) => ({ ...whole, members: whole.members.map(each) })
+  station.ports.openCluster = () => ({
+    ...cluster,
+    check: async () => (await cluster.check()).map((group) => change(group, refusing)),
+    list: async (group) => change(await cluster.list(group), (one) => ({ ...one, connected: true })),
+  })
+  await expect(station.deploy(conf)).rejects.toThrow('which still runs at c:8081')
   expect(station.recordOn('a').revision).toBe(1)
+})
+
+test('a former address that rejects ssh stops a move, until the operator declares the host gone', async () => {
+  const { station, conf } = await deployed()
+  move(station, { c: 'z' })
+  edit(conf, 'a, b, c', 'a, b, z')
+  station.ports.off.delete('c')
+  station.ports.refusing.add('c')
+  await expect(station.deploy(conf)).rejects.toThrow(
+    /z may be a copy.*c: Permission denied.*--without-host c/s,
+  )
+  await station.deploy(conf, { withoutHost: ['c'] })
+  expect(logged(station)).toEqual(['1 a', '2 b', '3 z'])
 })
 
 test('an empty machine is a replacement, and the replaced one does not return by a move', async () => {

@@ -1,0 +1,45 @@
+/** Hosts and members that run, but refuse the operator for one command: `COMMAND while a,b refuse ssh,tls`. */
+import type { BrokerError } from '../../../src/base/errors.ts'
+import { GrpcCode } from '../../../src/rpc/service.ts'
+import { brokerErrorOf } from '../../../src/rpc/status.ts'
+import { dataIn, writersIn } from './messages.ts'
+import { membersIn } from './replication.ts'
+import { answers, type Host, hostNamed, Violation, type World } from './world.ts'
+
+/** What grpc-js reports. With `client-port`, a firewall rejects that port and leaves the peer port open. */
+const FAILURES: Readonly<Record<string, readonly [code: number, text: string]>> = {
+  tls: [GrpcCode.UNAVAILABLE, 'unable to verify the first certificate'],
+  credentials: [GrpcCode.UNAUTHENTICATED, 'the signature is wrong'],
+  busy: [GrpcCode.RESOURCE_EXHAUSTED, 'too many requests'],
+  reset: [GrpcCode.UNAVAILABLE, 'read ECONNRESET'],
+  'client-port': [GrpcCode.UNAVAILABLE, 'connect ECONNREFUSED'],
+}
+
+export function callFailureOn({ refuses = [] }: Host): BrokerError | undefined {
+  const failure = refuses.map((kind) => FAILURES[kind]).find((one) => one !== undefined)
+  return failure && brokerErrorOf(...failure, () => undefined, { code: failure[0] })
+}
+
+/** The promise: no command founds a cluster beside one that serves on refusing hosts, whatever it warns of. Throws `Violation`. */
+export async function withRefusals<Result>(
+  world: World,
+  sentence: string,
+  run: (line: string) => Promise<Result>,
+): Promise<Result> {
+  const [, line, names = '', kinds = ''] = /^(.*) while (\S+) refuse (\S+)$/.exec(sentence) ?? []
+  if (line === undefined) return run(sentence)
+  const hosts = names.split(',').map((name) => hostNamed(world, name))
+  const serving = writersIn(world).filter(({ host }) => answers(host) && hosts.includes(host))
+  const knownIds = dataIn(world).map(({ clusterId }) => clusterId)
+  for (const host of hosts) host.refuses = kinds.split(',')
+  const result = await run(line)
+  for (const host of hosts) delete host.refuses
+  const founded = dataIn(world).filter(({ clusterId }) => !knownIds.includes(clusterId))
+  for (const { data, host } of serving)
+    if (
+      founded.some(({ group }) => group === data.group) &&
+      membersIn(world).some((one) => one.data === data)
+    )
+      throw new Violation(`the leader of ${data.group} on ${host.name} refuses, and is taken for lost`)
+  return result
+}
