@@ -123,6 +123,7 @@ class Member implements RunningMember {
     parts.monitoring.attach({
       methods,
       access: parts.access,
+      budget: parts.overload.budget,
       metrics: () => page.render(),
       unready: () => (this.#isLeaving ? 'the member is stopping' : unready(parts)),
       refused: () => parts.overload.metricsRefusals.add(),

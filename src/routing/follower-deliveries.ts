@@ -95,8 +95,8 @@ export class FollowerDeliveries {
 
   /**
    * Builds a reply from the stored messages, which are valid only during `build`. The memory is charged to the consumer
-   * `group`. A failure is NO_LEADER with an unknown outcome, like a lost reply: the router repeats the request under its
-   * key, and gets the same messages in a whole reply.
+   * `group`. Throws BUSY if there is no memory. Any other failure is NO_LEADER with an unknown outcome, like a lost reply:
+   * the router repeats the request under its key, and gets the same messages in a whole reply.
    */
   async resolve<Reply>(
     references: References,
@@ -106,14 +106,18 @@ export class FollowerDeliveries {
   ): Promise<Reply> {
     const { ranges, calls, budget } = this.#options
     const memory = budget.replyMemory(signal, group)
+    let isReserved = false
     try {
       await memory.reserve(bytesOf(references))
+      isReserved = true
       const local = ranges.cachedNoCopy(references) ?? (await this.#readLocally(references))
       const reply = build(local ?? (await calls.forward(FETCH_CALL, references, { signal })))
       this.counts[local === undefined ? 'fetched' : 'local'] += references.ranges.length
       return reply
     } catch (cause) {
       if (!(cause instanceof BrokerError)) throw cause
+      // A repeated receive gets a whole reply, which would fill the leader's link and arrive before it is charged.
+      if (!isReserved && cause.code === 'BUSY') throw cause
       if (!signal.aborted) this.#pause(references)
       const message = `the messages of a reply could not be read: ${messageOf(cause)}`
       throw new BrokerError('NO_LEADER', message, { outcome: 'unknown', cause })

@@ -127,6 +127,8 @@ export interface StreamReply {
    * `onDelivered` and `onLost` is called, once.
    */
   readonly onLost?: (itemsWritten: number) => void
+  /** Returns `onLost` in a form that does not keep `items` in memory, for a caller that writes a copy of them. */
+  readonly detachOnLost?: () => (itemsWritten: number) => void
 }
 
 /** One request, several responses that are written in order with backpressure. */

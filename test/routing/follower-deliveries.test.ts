@@ -6,7 +6,7 @@ import { FailStopBoundary } from '../../src/dledger/fail-stop-boundary.ts'
 import { CommittedRanges } from '../../src/dledger/log/committed-ranges.ts'
 import { RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
 import { FollowerDeliveries } from '../../src/routing/follower-deliveries.ts'
-import { ByteBudget } from '../../src/rpc/limits/byte-budget.ts'
+import { ByteBudget, READ_WAIT_MS_MAX } from '../../src/rpc/limits/byte-budget.ts'
 import { append, openLog } from '../support/log-harness.ts'
 import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
@@ -148,4 +148,14 @@ test('a defect in building a reply is not reported as a lost leader', async () =
   })
   await expect(reply).rejects.toBe(defect)
   expect(follower.budget.usedBytes).toBe(0)
+})
+
+test('a follower that lacks memory does not switch to whole replies', async () => {
+  const { clock, follower, resolve } = await pair()
+  await append(follower.log, 2, [STORED])
+  follower.budget.overdraw(1 << 20)
+  const reply = resolve()
+  clock.advance(READ_WAIT_MS_MAX)
+  await expect(reply).rejects.toMatchObject({ code: 'BUSY', outcome: 'none' })
+  expect(follower.deliveries.wantsReferences).toBe(true)
 })

@@ -7,6 +7,8 @@ export interface ReplyMemory {
    * a bounded wait, and with CANCELLED when the caller is gone.
    */
   reserve(bytes: number): Promise<void>
+  /** As `reserve`, but returns false, with nothing reserved, instead of waiting. */
+  tryReserve(bytes: number): boolean
   /** Returns whatever is reserved. */
   release(): void
 }

@@ -162,8 +162,13 @@ export class QueueReads implements OffsetOperations {
       const refusal = deliveryRefusal(group, found.topic)
       if (refusal !== undefined) throw refusal
       const hasMessages = scan.next < this.#queue(found).nextOffset
-      if (hasMessages && request.memory !== undefined) await request.memory.reserve(RECEIVE_BYTES_MAX)
-      await this.#scan(found, request, scan)
+      let reservedBytes = RECEIVE_BYTES_MAX
+      if (hasMessages && request.memory?.tryReserve(reservedBytes) === false) {
+        // Memory is short, and a small reply must not wait as if it were the largest.
+        reservedBytes = await this.#nextBatchBytes(found, request, scan.next)
+        await request.memory.reserve(reservedBytes)
+      }
+      await this.#scan(found, request, scan, reservedBytes)
       const { nextOffset } = this.#queue(found)
       this.#options.traffic.delivered(group?.id, found.topic.id, scan.messages)
       if (scan.messages.length > 0 || isPollEnded()) {
@@ -259,8 +264,24 @@ export class QueueReads implements OffsetOperations {
     throw new BrokerError('ILLEGAL_OFFSET', `the queue ends at ${nextOffset}, before ${offset}`)
   }
 
+  /** The size of the messages from `from` on that may match and can share a reply, judged by their pointers. */
+  async #nextBatchBytes(found: Found, request: PullRequest, from: QueueOffset): Promise<number> {
+    const { minOffset, nextOffset } = this.#queue(found)
+    const start = Math.max(from, minOffset)
+    const end = Math.min(nextOffset, start + SCAN_MAX)
+    let bytes = 0
+    for (let offset = start, count = 0; offset < end && count < request.messagesMax; offset++) {
+      const pointer = await this.#options.reader.pointer(found.queue, queueOffset(offset))
+      if (pointer === undefined || !request.filter.mayMatch(pointer.tagHash)) continue
+      if (!fitsPull(request, bytes, pointer.size)) break
+      bytes += pointer.size
+      count++
+    }
+    return bytes
+  }
+
   /** Collects at most one batch of matching messages, scanning at most `SCAN_MAX`. */
-  async #scan(found: Found, request: PullRequest, into: Scan): Promise<void> {
+  async #scan(found: Found, request: PullRequest, into: Scan, reservedBytes: number): Promise<void> {
     const { view, reader, matcher, traffic, clock, now } = this.#options
     const { scheduler } = matcher
     const { filter, user = '' } = request
@@ -283,8 +304,7 @@ export class QueueReads implements OffsetOperations {
       if (offset >= this.#queue(found).nextOffset) return
       const pointer = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const wanted = pointer !== undefined && request.filter.mayMatch(pointer.tagHash)
-      if (wanted && !fitsReply(bytes, pointer.size)) return
-      if (wanted && bytes > 0 && bytes + pointer.size > (request.bytesMax ?? RECEIVE_BYTES_MAX)) return
+      if (wanted && (!fitsPull(request, bytes, pointer.size) || bytes + pointer.size > reservedBytes)) return
       const stored = wanted ? await reader.read(queue, offset, pointer) : undefined
       into.next = queueOffset(offset + 1)
       if (filter !== ALL_MESSAGES) {
@@ -324,4 +344,9 @@ export class QueueReads implements OffsetOperations {
     )
     return minOffset
   }
+}
+
+/** As `fitsReply`, within the pull's own limit. */
+function fitsPull({ bytesMax = RECEIVE_BYTES_MAX }: PullRequest, replyBytes: number, size: number): boolean {
+  return fitsReply(replyBytes, size) && (replyBytes === 0 || replyBytes + size <= bytesMax)
 }

@@ -68,11 +68,16 @@ export class EntryReader {
 
   /** When an entry was appended; `undefined` if the ledger does not hold it. */
   async timeOf(id: LedgerId, index: number): Promise<Millis | undefined> {
+    return (await this.pointerOf(id, index))?.stampMs
+  }
+
+  /** `undefined` if the ledger does not hold the entry. */
+  async pointerOf(id: LedgerId, index: number): Promise<ReturnType<typeof pointerAt> | undefined> {
     const page = this.#view.pageAt(id, index)
     if (page === undefined) return undefined
     const at = index - page.firstIndex
     const pointers = await this.pointers(id, page)
-    return pointers && pointerAt(pointers, at).stampMs
+    return pointers && pointerAt(pointers, at)
   }
 
   /** The first index that was appended at or after a log time; the end of the ledger when there is none. */

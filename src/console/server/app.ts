@@ -24,6 +24,7 @@ import type { ConsoleOptions } from './options.ts'
 import type { Session } from './sessions.ts'
 import { type SessionChange, SignInService } from './sign-in.ts'
 import { StaticFiles } from './static-files.ts'
+import { holdReply } from './unread-replies.ts'
 
 interface Env {
   Bindings: HttpBindings
@@ -141,7 +142,9 @@ class Gateway {
         authorization,
         signal,
       })
-      return c.body(toJson(await work(rpc, body)), 200, { 'content-type': 'application/json' })
+      const reply = toJson(await work(rpc, body))
+      holdReply(backend.budget, c.env.outgoing, Buffer.byteLength(reply))
+      return c.body(reply, 200, { 'content-type': 'application/json' })
     } finally {
       this.#running.delete(slot)
     }

@@ -1,6 +1,7 @@
 /** What the console needs from its member process. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import type { ByteBudget } from '../../rpc/limits/byte-budget.ts'
 import type { Method } from '../../rpc/service.ts'
 import type { SessionInfo } from './api.ts'
 import type { ExposurePolicy } from './exposure.ts'
@@ -10,6 +11,7 @@ export interface ConsoleBackend {
   /** The methods of the client port, behind access control. */
   readonly methods: readonly Method[]
   readonly access: AccessControl
+  readonly budget: ByteBudget
 }
 
 export interface ConsoleOptions {

@@ -4,7 +4,7 @@ import type { FrameBuffer } from '../../base/memory/frame-buffer.ts'
 import type { Clock } from '../../base/ports.ts'
 import { type ByteBudget, ClientBytes, PROGRESS_BYTES } from '../../rpc/limits/byte-budget.ts'
 import { InputWait } from '../../rpc/limits/input-wait.ts'
-import type { ClientMemory, WaitingBytes } from './ports.ts'
+import type { ClientMemory, Transport, WaitingBytes } from './ports.ts'
 
 /** `keep` charges nothing up to this size, so that a client with a few topic aliases is never evicted. */
 const KEPT_FREE_BYTES = 4 * 1024
@@ -26,11 +26,11 @@ export class ConnectionMemory {
   #isClosed = false
 
   /** `exhausted` must close the connection. */
-  constructor(memory: ClientMemory, clock: Clock, exhausted: () => void) {
+  constructor(memory: ClientMemory, clock: Clock, transport: Transport, exhausted: () => void) {
     this.#wait = new InputWait(clock)
     this.#memory = memory
     this.#exhausted = exhausted
-    this.output = memory.waiting(exhausted)
+    this.output = memory.unread(transport, exhausted)
     this.#partial = memory.waiting(exhausted)
     this.#kept = memory.waiting(exhausted)
   }
@@ -98,5 +98,7 @@ export function clientMemoryOf(budget: ByteBudget): ClientMemory {
     release: (bytes) => budget.release(bytes),
     isMinor: (bytes) => budget.isMinor(bytes),
     waiting: (evict) => new ClientBytes(budget, { evict }),
+    unread: (transport, evict) =>
+      new ClientBytes(budget, { evict, sentBytes: () => transport.sentBytes ?? 0 }).asReply(),
   }
 }

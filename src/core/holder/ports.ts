@@ -17,6 +17,8 @@ export interface ClientMemory {
   isMinor(bytes: number): boolean
   /** Opens an account for bytes that wait for a client. `evict` is called if the client has stalled and the memory is needed. */
   waiting(evict: () => void): WaitingBytes
+  /** As `waiting`, for output that the client has to read from `transport`. */
+  unread(transport: Transport, evict: () => void): WaitingBytes
 }
 
 export interface WaitingBytes {

@@ -5,6 +5,7 @@ import { DecompressionBudget, ENCODED_BODY_PROPERTY, gunzipBody } from '../../br
 import { durationMs, durationOf } from '../../rpc/durations.ts'
 import type { Message, Timestamp } from '../../rpc/generated/apache-definition.ts'
 import { Code, Encoding, FilterType } from '../../rpc/generated/apache-enums.ts'
+import { SMALL_CALL_BYTES_MAX } from '../../rpc/limits/byte-budget.ts'
 import { badRequest, errorOfStatus, HttpError, httpErrorOf, requireOk } from './errors.ts'
 import { isEmptyJson, parseJson, parseQuery } from './input.ts'
 import {
@@ -35,7 +36,7 @@ export async function receive(call: RestCall): Promise<RestResult> {
   if (!isEmptyJson(call.body)) {
     throw badRequest('a receive takes its parameters in the query, and has no body')
   }
-  const { items, onLost } = await receiveMessage(call, {
+  const { items, onLost, detachOnLost } = await receiveMessage(call, {
     group: call.group,
     messageQueue: { topic: call.topic },
     filterExpression: {
@@ -50,7 +51,9 @@ export async function receive(call: RestCall): Promise<RestResult> {
   })
   const messages: object[] = []
   const budget = new DecompressionBudget()
+  let bytes = 0
   for (const [at, item] of items.entries()) {
+    bytes += item.length
     if (budget.isSpent) {
       onLost?.(at)
       break
@@ -59,8 +62,10 @@ export async function receive(call: RestCall): Promise<RestResult> {
     if (message !== undefined) messages.push(jsonOf(message, budget))
     else if (status !== undefined && status.code !== Code.MESSAGE_NOT_FOUND) requireOk(status)
   }
+  // The byte budget is charged for the JSON alone, so an unread reply must not keep the items too.
+  const release = bytes > SMALL_CALL_BYTES_MAX && detachOnLost !== undefined ? detachOnLost() : onLost
   // A part of a JSON document is useless, so all its messages are released.
-  return { json: { messages }, onLost: () => onLost?.(0) }
+  return { json: { messages }, onLost: () => release?.(0) }
 }
 
 export async function acknowledge(call: RestCall): Promise<RestResult> {

@@ -44,6 +44,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     local: service,
     view,
     links,
+    budget,
     clock,
     identityOf: (context) => identityOf(access, context),
     isForwarded: (context) => context.forwarded !== undefined,

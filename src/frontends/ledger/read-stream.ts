@@ -41,8 +41,11 @@ export async function readStream(options: ReadOptions, request: ReadRequest, flo
       continue
     }
     requireHeld(ledger, next)
-    // The sizes are not known before the read, so the reservation is for the largest possible response.
-    await memory?.reserve(Math.min(ledger.bytes, LEDGER_ENTRY_BYTES_MAX))
+    if (memory?.tryReserve(Math.min(ledger.bytes, LEDGER_ENTRY_BYTES_MAX)) === false) {
+      // Memory is short, and an ordinary response must not wait as if it were the largest.
+      const firstBytes = (await options.reader.pointerOf(id, next))?.size ?? 0
+      await memory.reserve(Math.min(ledger.bytes, Math.max(firstBytes, RESPONSE_BYTES)))
+    }
     const sending = sendEntries(options, request, flow, { id, first: next, last })
     const { count, hasRoom } = await sending.finally(() => memory?.release())
     next += count

@@ -14,6 +14,7 @@ import { unreachable } from '../../base/assert.ts'
 import { BrokerError, type Outcome } from '../../base/errors.ts'
 import { Aborter, type Signal } from '../../base/signal.ts'
 import { BUDGET_EXHAUSTED, ClientBytes, type Evictable, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
+import { sentBytesOf } from '../limits/sent-bytes.ts'
 import {
   type BidiStream,
   type CallContext,
@@ -152,6 +153,11 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#release()
   }
 
+  /** Node reports no progress within a stream's write, so that of the connection stands for it. */
+  sentBytes(): number {
+    return sentBytesOf(this.#stream.session?.socket)
+  }
+
   get #outcome(): Outcome {
     return this.#hasRun ? 'unknown' : 'none'
   }
@@ -232,7 +238,7 @@ export class GrpcJsCall implements CallContext, Evictable {
     this.#call.sendMetadata(new Metadata())
     const send = (bytes: Uint8Array): Promise<boolean> => {
       if (this.#isFinished) return Promise.resolve(false)
-      this.#held.overdraw(bytes.byteLength)
+      this.#held.asReply().overdraw(bytes.byteLength)
       this.#write(bytes)
       return this.#flushed()
     }
@@ -309,6 +315,7 @@ export class GrpcJsCall implements CallContext, Evictable {
 
   /** Charges a response that is about to be written. A small one always fits: the work that it reports is done. */
   #reserve(bytes: number): boolean {
+    this.#held.asReply()
     if (bytes <= SMALL_CALL_BYTES_MAX) this.#held.overdraw(bytes)
     else if (!this.#held.resize(this.#held.bytes + bytes)) return false
     this.#held.progressed()

@@ -1,5 +1,6 @@
 /** A plain HTTP request on a stream of Node's HTTP/2, which grpc-js never sees. */
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
+import { sentBytesOf } from '../limits/sent-bytes.ts'
 import type { HttpService } from '../service.ts'
 import { HttpCall, type HttpHost } from '../transport/http-call.ts'
 import type { GrpcJsConnection } from './connection.ts'
@@ -30,6 +31,7 @@ export function serveHttp(
     },
     proceed: () => stream.additionalHeaders({ ':status': 100 }),
     abort,
+    sentBytes: () => sentBytesOf(stream.session?.socket),
   })
   stream.on('data', (chunk: Buffer) => {
     hasMoved = true

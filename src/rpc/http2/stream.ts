@@ -58,6 +58,8 @@ export class Stream {
   receiveWindow: number
   /** Bytes consumed by the user but not yet returned to the client's window. */
   owed = 0
+  /** The output that had to wait and has since been passed to the connection. */
+  dequeuedBytes = 0
   /** The client has half-closed or reset the stream. */
   inputEnded = false
   /** The response headers have been queued. */
@@ -235,6 +237,7 @@ export class Stream {
     const first = out[0]
     if (first === undefined || bytesMax <= 0) return undefined
     this.#moved = true
+    this.dequeuedBytes += Math.min(first.length, bytesMax)
     if (first.length <= bytesMax) {
       out.shift()
       this.#outBytes -= first.length

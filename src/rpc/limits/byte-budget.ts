@@ -5,6 +5,10 @@
  * never be released, so when memory is needed, calls that have waited for STALLED_MS are evicted, oldest first,
  * unless they hold little (`isMinor`). A charge that still does not fit is refused; a read from the log waits instead
  * (`replyMemory`).
+ *
+ * Eviction alone does not protect other clients, because the stalled program's next reply takes the freed memory. No name
+ * identifies that program either: it can use many connections and consumer groups. So the replies that were waiting when
+ * an unread reply was evicted are deferred (`DEFERRED_SHARE`), and medium calls have room that bulk replies cannot take.
  */
 import { assert } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -12,6 +16,7 @@ import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
+import { DeferredQueue } from './deferred-queue.ts'
 import { FairQueue } from './fair-queue.ts'
 import { RefusalLog } from './refusal-log.ts'
 
@@ -21,9 +26,19 @@ export const SMALL_CALL_BYTES_MAX = 128 * 1024
 const LARGE_SHARE = 7 / 8
 /** Large reads have a smaller share, because they can wait and their results must fit afterwards. */
 const READ_SHARE = 3 / 4
+/** A reply of this size is a bulk reply. A large call below this size is a medium call. */
+const BULK_BYTES_MIN = 1024 * 1024
+/** While bulk replies cause the shortage, medium calls pass the waiting reads and may fill this share. */
+const MEDIUM_SHARE = 15 / 16
+/** Bulk replies cause the shortage if all other charges are within this share. */
+const BESIDE_BULK_SHARE = 1 / 8
+/** A deferred reply starts only while replies hold at most this share, which leaves room for the largest read. */
+const DEFERRED_SHARE = 1 / 4
+/** Replies that their clients read slowly are not evicted, up to this share. */
+const SLOW_SHARE = DEFERRED_SHARE
 /** The read of a small reply has room that large calls cannot take, and still leaves some to other small calls. */
-const SMALL_READ_SHARE = 15 / 16
-/** In a scarce budget, an upload may become large only below this share, so that uploads in progress can finish. */
+const SMALL_READ_SHARE = 31 / 32
+/** In a scarce budget, an upload may become large only below this share, not counting replies, so that uploads in progress can finish. */
 const START_SHARE = 1 / 2
 /** The copies of a reply while it is built. A scarce budget charges for them, up to `COPIES_SHARE` of its limit. */
 const READ_COPIES = 3
@@ -32,12 +47,16 @@ const COPIES_SHARE = 1 / 8
 export const PROGRESS_BYTES = 256 * 1024
 /** A call whose bytes have waited this long for its client can be evicted. */
 export const STALLED_MS = 1_000
+/** Replies are deferred until no unread reply has been evicted for this long. */
+const DEFERRAL_MS = 2 * STALLED_MS
 /** However few calls wait for their clients, one that has this share of the used memory can be evicted. */
 const MINOR_SHARE_MAX = 1 / 16
 /** A read that has waited this long for memory is refused. */
 export const READ_WAIT_MS_MAX = 5_000
 /** While reads wait, the budget looks for stalled calls at this interval. */
 const RETRY_MS = 100
+/** While large replies are unread, the budget samples their progress at this interval. */
+const SAMPLE_MS = 200
 
 /** The error text of every call that the budget refuses or evicts. */
 export const BUDGET_EXHAUSTED =
@@ -46,17 +65,15 @@ export const BUDGET_EXHAUSTED =
 interface WaitingRead {
   readonly owner: string
   readonly bytes: number
+  /** The share of the limit that the read may fill. */
+  readonly share: number
   readonly signal: Signal
   readonly dueMono: number
   readonly grant: () => void
   readonly reject: (error: BrokerError) => void
 }
 
-/** The waiting reads of one size class, and the share of the limit that they may fill. */
-interface ReadClass {
-  readonly queue: FairQueue<WaitingRead>
-  readonly share: number
-}
+type ReadQueue = FairQueue<WaitingRead> | DeferredQueue<WaitingRead>
 
 /** Rule: `usedBytes` exceeds `limitBytes` only through `overdraw`, and nothing is admitted while it does. */
 export class ByteBudget {
@@ -73,10 +90,18 @@ export class ByteBudget {
   readonly #clock: Clock
   /** The sentinel of a circular list of all non-empty `ClientBytes`. Its `next` is the oldest. */
   readonly #ring: ClientBytes
-  readonly #smallReads: ReadClass = { queue: new FairQueue(), share: SMALL_READ_SHARE }
-  readonly #largeReads: ReadClass = { queue: new FairQueue(), share: READ_SHARE }
+  readonly #smallReads = new FairQueue<WaitingRead>()
+  readonly #largeReads = new FairQueue<WaitingRead>()
+  readonly #deferredReads = new DeferredQueue<WaitingRead>()
+  /** An unread reply was evicted while reads waited, and those reads have yet to be deferred. */
+  #mustDefer = false
+  #replyEvictedMono = Number.NEGATIVE_INFINITY
+  #isSampling = false
   #timer: { readonly ms: number; readonly cancel: () => void } | undefined
   #usedBytes = 0
+  /** The reserved and the unread replies. Rule: `#bulkBytes <= #replyBytes <= #usedBytes`. */
+  #replyBytes = 0
+  #bulkBytes = 0
   /** The length of the list at `#ring`. */
   #holderCount = 0
 
@@ -93,7 +118,7 @@ export class ByteBudget {
   }
 
   get waitingReads(): number {
-    return this.#smallReads.queue.length + this.#largeReads.queue.length
+    return this.#smallReads.length + this.#largeReads.length + this.#deferredReads.length
   }
 
   /** Whether a call that holds `bytes` is not the cause of a shortage. All such calls together hold under half of the used memory. */
@@ -106,7 +131,10 @@ export class ByteBudget {
 
   /** Charges `bytes`, or returns false and counts a refusal. `holder` has the bytes that the call already holds. */
   acquire(bytes: number, holder?: ClientBytes): boolean {
-    if (this.#tryCharge(bytes, this.#shareOf(bytes, holder?.bytes ?? 0), holder)) return true
+    if (this.#tryChargeMedium(bytes, bytes + (holder?.bytes ?? 0))) return true
+    const mayStart = holder === undefined || !this.#isDeferred(holder) || this.#admitsDeferred(holder)
+    if (mayStart && this.#tryCharge(bytes, this.#shareOf(bytes, holder), holder)) return true
+    if (holder?.isReply === true) holder.refusedMono = this.#clock.mono()
     this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
     return false
   }
@@ -139,20 +167,49 @@ export class ByteBudget {
    */
   replyMemory(signal: Signal, owner = ''): ReplyMemory {
     let reserved = 0
+    let size = 0
     const release = (): void => {
-      if (reserved > 0) this.release(reserved)
+      if (reserved === 0) return
+      this.countReply(-reserved, size)
+      this.release(reserved)
       reserved = 0
     }
-    const reserve = async (replyBytes: number): Promise<void> => {
-      release()
-      const bytesMax = replyBytes + Math.floor(COPIES_SHARE * this.limitBytes)
-      const bytes = this.isScarce ? Math.min(READ_COPIES * replyBytes, bytesMax) : replyBytes
-      const { queue, share } = replyBytes <= SMALL_CALL_BYTES_MAX ? this.#smallReads : this.#largeReads
-      if (queue.length > 0 || !this.#tryCharge(bytes, share))
-        await this.#waitToRead(queue, owner, bytes, signal)
-      reserved = bytes
+    const granted = (): void => {
+      reserved = this.#readCharge(size)
+      this.countReply(reserved, size)
     }
-    return { reserve, release }
+    const tryReserve = (replyBytes: number): boolean => {
+      release()
+      size = replyBytes
+      const bytes = this.#readCharge(size)
+      const fits =
+        this.#tryChargeMedium(bytes, size) ||
+        (this.#queueOf(owner, size).length === 0 && this.#tryCharge(bytes, readShareOf(size)))
+      if (fits) granted()
+      return fits
+    }
+    const reserve = async (replyBytes: number): Promise<void> => {
+      if (!tryReserve(replyBytes)) await this.#waitToRead(owner, replyBytes, signal, granted)
+    }
+    return { reserve, tryReserve, release }
+  }
+
+  /** Records a `change` of the charged bytes that belong to a reply of `replyBytes`. */
+  countReply(change: number, replyBytes: number): void {
+    this.#replyBytes += change
+    if (replyBytes >= BULK_BYTES_MIN) this.#bulkBytes += change
+    assert(this.#bulkBytes <= this.#replyBytes, 'bulk replies are a part of all replies')
+  }
+
+  /** Samples the progress of large unread replies until none is left. Called by `ClientBytes`. */
+  watchReplies(): void {
+    if (this.#isSampling) return
+    this.#isSampling = true
+    this.#clock.timer(SAMPLE_MS, () => {
+      this.#isSampling = false
+      const now = this.#clock.mono()
+      for (let holder = this.#ring.next; holder !== this.#ring; holder = holder.next) holder.sample(now)
+    })
   }
 
   /** Called by `ClientBytes` when its wait for the client starts or restarts. */
@@ -176,33 +233,103 @@ export class ByteBudget {
     holder.previous = holder
   }
 
-  #shareOf(bytes: number, heldBytes: number): number {
+  #shareOf(bytes: number, holder: ClientBytes | undefined): number {
+    const heldBytes = holder?.bytes ?? 0
     if (bytes + heldBytes <= SMALL_CALL_BYTES_MAX) return 1
-    // An upload grows in small steps. A large response, whose work is done, is charged in one.
+    // An upload grows in small steps. A large request that has arrived whole is charged in one.
     const becomesLarge = bytes <= SMALL_CALL_BYTES_MAX && heldBytes <= SMALL_CALL_BYTES_MAX
-    return this.isScarce && becomesLarge ? START_SHARE : LARGE_SHARE
+    if (!this.isScarce || !becomesLarge || holder?.isReply === true) return LARGE_SHARE
+    return Math.min(LARGE_SHARE, START_SHARE + this.#replyBytes / this.limitBytes)
   }
 
-  /** Evicts stalled calls other than `spared` until the bytes fit into a share of the limit. */
-  #tryCharge(bytes: number, share: number, spared?: ClientBytes): boolean {
-    while (this.#usedBytes + bytes > this.limitBytes * share) {
-      const first = this.#ring.next
-      const oldest = first === spared ? first.next : first
-      if (oldest === this.#ring || this.#clock.mono() - oldest.sinceMono < STALLED_MS) return false
-      if (this.isMinor(oldest.bytes)) {
-        this.track(oldest)
-        continue
-      }
-      this.evicted.add({ bytes: oldest.bytes, limitBytes: this.limitBytes })
-      oldest.evict()
-    }
+  #readCharge(replyBytes: number): number {
+    if (!this.isScarce) return replyBytes
+    return Math.min(READ_COPIES * replyBytes, replyBytes + Math.floor(COPIES_SHARE * this.limitBytes))
+  }
+
+  #queueOf(owner: string, replyBytes: number): ReadQueue {
+    if (replyBytes <= SMALL_CALL_BYTES_MAX) return this.#smallReads
+    return this.#deferredReads.has(owner) && this.#isDeferring ? this.#deferredReads : this.#largeReads
+  }
+
+  get #isDeferring(): boolean {
+    return this.#clock.mono() - this.#replyEvictedMono < DEFERRAL_MS
+  }
+
+  /** MQTT and AMQP deliveries do not wait in a queue, but ask again. */
+  #isDeferred({ refusedMono }: ClientBytes): boolean {
+    return refusedMono !== undefined && this.#clock.mono() - refusedMono < DEFERRAL_MS && this.#isDeferring
+  }
+
+  /** Evicts stalled calls other than `spared` until a deferred reply may start. */
+  #admitsDeferred(spared?: ClientBytes): boolean {
+    while (this.#replyBytes > DEFERRED_SHARE * this.limitBytes) if (!this.#evictOne(spared)) return false
+    return true
+  }
+
+  #tryChargeMedium(bytes: number, callBytes: number): boolean {
+    if (this.#bulkBytes === 0 || callBytes >= BULK_BYTES_MIN) return false
+    if (this.#usedBytes - this.#bulkBytes > BESIDE_BULK_SHARE * this.limitBytes) return false
+    if (this.#usedBytes + bytes > MEDIUM_SHARE * this.limitBytes) return false
     this.#usedBytes += bytes
     return true
   }
 
-  #waitToRead(queue: ReadClass['queue'], owner: string, bytes: number, signal: Signal): Promise<void> {
-    return new Promise((grant, reject) => {
-      queue.push({ owner, bytes, signal, dueMono: this.#clock.mono() + READ_WAIT_MS_MAX, grant, reject })
+  #tryCharge(bytes: number, share: number, spared?: ClientBytes): boolean {
+    if (!this.#makeRoom(bytes, share, spared)) return false
+    this.#usedBytes += bytes
+    return true
+  }
+
+  /** Evicts stalled calls other than `spared` until the bytes fit into a share of the limit. */
+  #makeRoom(bytes: number, share: number, spared?: ClientBytes): boolean {
+    while (this.#usedBytes + bytes > this.limitBytes * share) if (!this.#evictOne(spared)) return false
+    return true
+  }
+
+  #evictOne(spared: ClientBytes | undefined): boolean {
+    const stalled = this.#oldestStalled(spared)
+    if (stalled === undefined) return false
+    if (stalled.isReply) {
+      this.#replyEvictedMono = this.#clock.mono()
+      this.#mustDefer = this.#smallReads.length + this.#largeReads.length > 0
+    }
+    this.evicted.add({ bytes: stalled.bytes, limitBytes: this.limitBytes })
+    stalled.evict()
+    return true
+  }
+
+  #oldestStalled(spared: ClientBytes | undefined): ClientBytes | undefined {
+    const stalledMono = this.#clock.mono() - STALLED_MS
+    let slowBytes = 0
+    for (let next = this.#ring.next; next !== this.#ring && next.sinceMono <= stalledMono; ) {
+      const holder = next
+      next = holder.next
+      if (holder === spared) continue
+      const isSlow = holder.readMono !== undefined && holder.readMono > stalledMono
+      if (this.isMinor(holder.bytes)) this.track(holder)
+      else if (isSlow && slowBytes + holder.bytes <= SLOW_SHARE * this.limitBytes) slowBytes += holder.bytes
+      else return holder
+    }
+    return undefined
+  }
+
+  /** `granted` runs as soon as the bytes are charged, before the next read is considered. */
+  #waitToRead(owner: string, replyBytes: number, signal: Signal, granted: () => void): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const queue = this.#queueOf(owner, replyBytes)
+      queue.push({
+        owner,
+        bytes: this.#readCharge(replyBytes),
+        share: readShareOf(replyBytes),
+        signal,
+        dueMono: this.#clock.mono() + READ_WAIT_MS_MAX,
+        grant: () => {
+          granted()
+          resolve()
+        },
+        reject,
+      })
       // The read may be next in turn, and fit although the reads that already wait do not.
       this.#serveReadsIn(queue.length > 1 ? 0 : RETRY_MS)
     })
@@ -216,18 +343,29 @@ export class ByteBudget {
 
   #serveReads(): void {
     this.#timer = undefined
-    this.#serveClass(this.#smallReads)
-    this.#serveClass(this.#largeReads)
+    this.#serveQueue(this.#smallReads, () => !this.#mustDefer)
+    this.#serveQueue(this.#largeReads, () => !this.#mustDefer)
+    if (this.#mustDefer) this.#deferReads()
+    this.#serveQueue(this.#deferredReads, () => this.#admitsDeferred() || !this.#isDeferring)
     if (this.waitingReads > 0) this.#serveReadsIn(RETRY_MS)
   }
 
-  #serveClass({ queue, share }: ReadClass): void {
+  #deferReads(): void {
+    this.#mustDefer = false
+    this.#deferredReads.defer(
+      [this.#smallReads, this.#largeReads].flatMap((queue) => queue.remove(() => true)),
+    )
+  }
+
+  #serveQueue(queue: ReadQueue, mayStart: () => boolean): void {
     for (const read of queue.remove(({ signal }) => signal.aborted))
       read.reject(new BrokerError('CANCELLED', 'the caller is gone'))
     queue.serve((read) => {
-      const fits = this.#tryCharge(read.bytes, share)
-      if (fits) read.grant()
-      return fits
+      // Making room can evict an unread reply, which defers this read too.
+      if (!mayStart() || !this.#makeRoom(read.bytes, read.share) || !mayStart()) return false
+      this.#usedBytes += read.bytes
+      read.grant()
+      return true
     })
     const now = this.#clock.mono()
     for (const read of queue.remove(({ dueMono }) => dueMono <= now)) {
@@ -237,10 +375,16 @@ export class ByteBudget {
   }
 }
 
+function readShareOf(replyBytes: number): number {
+  return replyBytes <= SMALL_CALL_BYTES_MAX ? SMALL_READ_SHARE : READ_SHARE
+}
+
 /** A call that can be ended to free memory. */
 export interface Evictable {
   /** Ends the call and drops its buffers. */
   evict(): void
+  /** A count that grows while the client reads the call's reply. */
+  sentBytes?(): number
 }
 
 /** The bytes of one call that wait for its client: an incomplete request, or a response that it has not read. */
@@ -249,10 +393,17 @@ export class ClientBytes {
   readonly #call: Evictable
   #bytes = 0
   #changes = 0
+  #isReply = false
+  /** `sentBytes` at the last sample of the current reply. */
+  #sampledBytes: number | undefined
   // Owned by the budget. The list is intrusive because every call passes through it.
   previous: ClientBytes = this
   next: ClientBytes = this
   sinceMono = 0
+  /** When a sample last showed that the client reads. */
+  readMono: number | undefined
+  /** When a reply last did not fit. */
+  refusedMono: number | undefined
 
   constructor(budget: ByteBudget, call: Evictable) {
     this.#budget = budget
@@ -261,6 +412,17 @@ export class ClientBytes {
 
   get bytes(): number {
     return this.#bytes
+  }
+
+  get isReply(): boolean {
+    return this.#isReply
+  }
+
+  /** From now on, the bytes are output that the client has to read. */
+  asReply(): this {
+    if (!this.#isReply) this.#budget.countReply(this.#bytes, this.#bytes)
+    this.#isReply = true
+    return this
   }
 
   /** Sets the total to `bytes`. Returns false, without growing, if they do not fit or an eviction ended this call. */
@@ -292,6 +454,20 @@ export class ClientBytes {
     this.resize(0)
   }
 
+  /** Called by the budget. The first bytes of a reply show no progress, because they only fill the socket's buffers. */
+  sample(nowMono: number): void {
+    if (!this.#isWatched) return
+    this.#budget.watchReplies()
+    if (nowMono - this.sinceMono < SAMPLE_MS) return
+    const sentBytes = this.#call.sentBytes?.() ?? 0
+    if (sentBytes > (this.#sampledBytes ?? sentBytes)) this.readMono = nowMono
+    this.#sampledBytes = sentBytes
+  }
+
+  get #isWatched(): boolean {
+    return this.#bytes > SMALL_CALL_BYTES_MAX && this.#isReply && this.#call.sentBytes !== undefined
+  }
+
   /** Evicting another call can close this call's connection, which releases this call's bytes. */
   #grow(growth: number): boolean {
     const changes = this.#changes
@@ -305,6 +481,12 @@ export class ClientBytes {
     this.#changes++
     if (bytes === 0) this.#budget.untrack(this)
     else if (this.#bytes === 0) this.#budget.track(this)
+    if (this.#isReply) {
+      this.#budget.countReply(-this.#bytes, this.#bytes)
+      this.#budget.countReply(bytes, bytes)
+    }
     this.#bytes = bytes
+    if (this.#isWatched) this.#budget.watchReplies()
+    else this.#sampledBytes = undefined
   }
 }

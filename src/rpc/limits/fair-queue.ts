@@ -1,5 +1,5 @@
 /**
- * Serves the items of several owners so that each owner gets the same number of bytes (self-clocked fair queueing). An
+ * Serves the items of several owners so that each owner gets the same number of bytes (weighted fair queueing). An
  * owner's items keep their order, and the length of its backlog delays no other owner.
  */
 
@@ -35,7 +35,8 @@ export class FairQueue<Item extends { readonly owner: string; readonly bytes: nu
       if (backlog === undefined || item === undefined || !tryServe(item)) return
       backlog.items.shift()
       backlog.start += item.bytes
-      this.#virtualTime = Math.max(this.#virtualTime, backlog.start)
+      // A jump to the item's finish would put a new owner's small item behind the large items of all other owners.
+      this.#virtualTime += item.bytes / this.#backlogs.size
       this.#length--
       if (backlog.items.length === 0) this.#backlogs.delete(item.owner)
     }

@@ -1,6 +1,7 @@
 /** The bytes to and from one client of a protocol that is not HTTP, and their simplest carrier: a TCP or TLS socket. */
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/ports.ts'
+import { sentBytesOf } from '../limits/sent-bytes.ts'
 import { destroyAfter } from '../transport/acceptor.ts'
 
 /** How long a client may take to read the last bytes of a stream and close its side. */
@@ -20,6 +21,8 @@ export interface ClientStream {
   readonly peer: StreamPeer
   /** Whether the client has left so much unread that nothing more should be written until `drained`. */
   readonly isBlocked: boolean
+  /** A count that grows while the client reads. */
+  readonly sentBytes?: number
   /** Does nothing after `end`, or when the connection is lost. */
   write(bytes: Uint8Array): void
   pause(): void
@@ -65,6 +68,10 @@ export class SocketStream implements Carrier {
     this.#socket = socket
     this.#clock = clock
     socket.allowHalfOpen = true
+  }
+
+  get sentBytes(): number {
+    return sentBytesOf(this.#socket)
   }
 
   get isBlocked(): boolean {

@@ -6,6 +6,7 @@ import type { Clock } from '../../base/ports.ts'
 import { isLoopback } from '../bind-address.ts'
 import { type ByteBudget, ClientBytes, SMALL_CALL_BYTES_MAX } from '../limits/byte-budget.ts'
 import { InputWait } from '../limits/input-wait.ts'
+import { sentBytesOf } from '../limits/sent-bytes.ts'
 import { destroyAfter } from '../transport/acceptor.ts'
 import {
   type Carrier,
@@ -154,6 +155,10 @@ class WebSocketStream implements Carrier {
     this.#isOnePacket = peer.isTls ? options.isOnePacket : undefined
     this.#wait = new InputWait(options.clock)
     this.#incomplete = new ClientBytes(options.budget, { evict: () => socket.destroy() })
+  }
+
+  get sentBytes(): number {
+    return sentBytesOf(this.#socket)
   }
 
   get isBlocked(): boolean {

@@ -168,6 +168,10 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
     this.#terminate(evicted(), true)
   }
 
+  sentBytes(): number {
+    return this.stream.dequeuedBytes
+  }
+
   /** Ends the call with UNAVAILABLE, which clients retry. */
   stalled(): void {
     this.#terminate(stalled(this.outcome), false)
@@ -199,6 +203,7 @@ export abstract class Call implements CallContext, StreamUser, Evictable, Inflat
 
   /** Charges a response until the stream closes. A small one always fits: the work that it reports is done. */
   protected holdResponse(bytes: number): boolean {
+    this.held.asReply()
     if (bytes > SMALL_CALL_BYTES_MAX && !this.held.resize(this.held.bytes + bytes)) return false
     if (bytes <= SMALL_CALL_BYTES_MAX) this.held.overdraw(bytes)
     this.held.progressed()

@@ -42,7 +42,7 @@ export class FlowCall extends SingleRequestCall implements Flow {
     if (this.ended) return Promise.resolve(false)
     if (this.stream.write(framed(bytes))) return Promise.resolve(!this.ended)
     this.#unreadBytes += bytes.byteLength
-    this.held.overdraw(bytes.byteLength)
+    this.held.asReply().overdraw(bytes.byteLength)
     return this.#whenRead()
   }
 

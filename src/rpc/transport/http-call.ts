@@ -30,6 +30,8 @@ export interface HttpWire extends Omit<HttpRequest, 'context'> {
   /** Sends `100 Continue`. */
   proceed(): void
   abort(): void
+  /** As `Evictable.sentBytes`. */
+  sentBytes?(): number
 }
 
 export type HttpHost = Pick<TransportOptions, 'budget' | 'requestBytesMax'>
@@ -137,6 +139,10 @@ export class HttpCall {
   evict(): void {
     if (this.#state === 'reading') this.#refuse(new RequestRefused('busy', BUDGET_EXHAUSTED))
     else this.#wire.abort()
+  }
+
+  sentBytes(): number {
+    return this.#wire.sentBytes?.() ?? 0
   }
 
   get #bytesMax(): number {
@@ -258,6 +264,7 @@ export class HttpCall {
   /** A small response always fits, because the work that it reports is done. */
   #hold(bytes: number): boolean {
     if (this.#state === 'closed') return false
+    this.#held.asReply()
     if (bytes > SMALL_CALL_BYTES_MAX) return this.#held.resize(bytes)
     this.#held.overdraw(bytes)
     return true

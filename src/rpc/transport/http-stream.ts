@@ -26,6 +26,7 @@ export function httpCallOn(
     },
     proceed: () => stream.inform(headerBlock([[':status', '100']])),
     abort: () => stream.cancel(),
+    sentBytes: () => stream.dequeuedBytes,
   })
   stream.needsWholeRequest = true
   stream.user = {

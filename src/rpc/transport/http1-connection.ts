@@ -1,6 +1,7 @@
 /** One HTTP/1 connection on the gRPC port. The fast path or Node parses it, and the port's pings bound how long it waits for its client. */
 import { createServer, type IncomingMessage, maxHeaderSize, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { sentBytesOf } from '../limits/sent-bytes.ts'
 import type { HttpReply, HttpService } from '../service.ts'
 import { HttpCall, type HttpHost } from './http-call.ts'
 import { type BodyReader, Http1FastPath, type RequestHead, responseHead } from './http1-fast-path.ts'
@@ -68,6 +69,8 @@ export class Http1Connection implements TransportConnection {
     if (this.#pings > (this.#isIdle ? IDLE_PINGS_MAX : STALLED_PINGS_MAX)) this.destroy()
   }
 
+  readonly #sentBytes = (): number => sentBytesOf(this.#socket)
+
   get #isIdle(): boolean {
     return this.#calls.size === 0 && this.#socket.bytesRead === this.#answeredBytes
   }
@@ -87,6 +90,7 @@ export class Http1Connection implements TransportConnection {
         this.#adopt = undefined
         fastPath.respond(reply, this.#isLast(call), (isComplete) => this.#answered(call, isComplete))
       },
+      sentBytes: this.#sentBytes,
       proceed: () => undefined,
       abort: () => this.destroy(),
     })
@@ -128,6 +132,7 @@ export class Http1Connection implements TransportConnection {
         for (const name in headers) visit(name, String(headers[name]))
       },
       respond: (reply) => this.#respond(call, response, reply),
+      sentBytes: this.#sentBytes,
       proceed: () => response.writeContinue(),
       abort: () => this.destroy(),
     })

@@ -91,3 +91,13 @@ test('without memory a receive and a pull are refused, and no delivery attempt i
   expect(messages.map(({ attempt }) => attempt)).toEqual(BODIES.map(() => 1))
   expect(budget.usedBytes).toBe(messages.reduce((bytes, { stored }) => bytes + stored.byteLength, 0))
 })
+
+test('when the largest reply does not fit, a pull reserves only the size of its own messages', async () => {
+  const sim = await plainTopic()
+  const budget = new ByteBudget(64 << 20, sim.clock, sim.logger)
+  budget.overdraw(56 << 20)
+  const { messages, nextOffset } = await pull(sim, 0, budget)
+  expect([shapeOf(messages), nextOffset]).toEqual(['ss', 2])
+  expect(budget.usedBytes).toBe(messages.reduce((bytes, { stored }) => bytes + stored.byteLength, 56 << 20))
+  await expect(pull(sim, 2, budget)).rejects.toMatchObject({ code: 'BUSY' })
+})

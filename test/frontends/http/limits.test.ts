@@ -89,6 +89,18 @@ test('requests are refused while too many wait to start', async () => {
   await gate.wait()
 })
 
+test('a large reply keeps only the release that holds no messages', async () => {
+  const lost: string[] = []
+  const service = serviceOf('ReceiveMessage', async () => ({
+    items: [receiveResponses.encode({ message: { body: Buffer.alloc(200_000, 'x') } })],
+    onLost: () => void lost.push('with the items'),
+    detachOnLost: () => (written: number) => void lost.push(`detached, from ${written}`),
+  }))
+  const { finish } = open('groups/g/receive', budgetOf(100_000), undefined, service)
+  expect(await finish()).toMatchObject({ status: 429 })
+  expect(lost).toEqual(['detached, from 0'])
+})
+
 test('large sends in progress leave memory for small calls', async () => {
   const budget = budgetOf(1_000_000)
   const uploads = [1, 2, 3, 4].map(() => open('messages', budget, 200_000))

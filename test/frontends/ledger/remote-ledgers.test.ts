@@ -4,8 +4,9 @@ import type { LedgerLocator } from '../../../src/frontends/ledger/cluster/ledger
 import { RemoteLedgers } from '../../../src/frontends/ledger/cluster/remote-ledgers.ts'
 import { cutAppend } from '../../../src/frontends/ledger/cut-append.ts'
 import type { AppendRequest, AppendResponse } from '../../../src/rpc/generated/ledger-types.ts'
+import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
-import { ManualClock, settle } from '../../support/manual-clock.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
 const DUE_MS = 60_000
 const requests = codecOf<AppendRequest>('dledger.v1.AppendRequest')
@@ -61,4 +62,28 @@ test('only the first page of a stale read may be stale', async () => {
   const remote = new RemoteLedgers(locator as LedgerLocator, call, new ManualClock())
   await remote.read({ ledger: 'l', follow: false, stale: true }, flow)
   expect(asked).toEqual([true, false])
+})
+
+test('a page from another group is sent only when the budget has room, and no entry is skipped', async () => {
+  const clock = new ManualClock()
+  const budget = new ByteBudget(1 << 20, clock, new QuietLogger())
+  const call = async (_group: string, _method: string, request: Buffer): Promise<Buffer> => {
+    const index = codecOf('dledger.v1.ReadRequest').decode(request).fromIndex
+    const page = { ledgerId: 1, lastIndex: 2, entries: [{ index, body: Buffer.alloc(200_000) }] }
+    return Buffer.from(codecOf('dledger.v1.ReadPageResponse').encode(page))
+  }
+  const sent: number[] = []
+  const send = async (bytes: Buffer) =>
+    sent.push(codecOf('dledger.v1.ReadResponse').decode(bytes).entries[0].index) > 0
+  const over = new AbortController().signal
+  const remote = new RemoteLedgers(locator as LedgerLocator, call, clock)
+  budget.overdraw(1 << 20)
+  const request = { ledger: 'l', follow: false, stale: false, fromIndex: 1 }
+  const reading = remote.read(request, { over, send }, budget.replyMemory(over))
+  await settle()
+  expect([sent, budget.waitingReads]).toEqual([[], 1])
+  budget.release(1 << 20)
+  clock.advance(0)
+  await reading
+  expect([sent, budget.usedBytes]).toEqual([[1, 2], 0])
 })

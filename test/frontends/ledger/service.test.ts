@@ -182,6 +182,15 @@ describe('reading', () => {
     expect(reading.counts).toEqual([1])
   })
 
+  test('small entries of a large ledger are read while the largest entry would not fit', async () => {
+    const one = await Case.start()
+    await one.unary('CreateLedger', { name: 'l' })
+    await one.append('l', ['a', 'x'.repeat(4 * MIB)])
+    one.budget.overdraw(47 * MIB)
+    expect(await one.readAll({ ledger: 'l', toIndex: 1 })).toEqual(['1:a'])
+    expect(await codeOf(one.readAll({ ledger: 'l', fromIndex: 2 }))).toBe('BUSY')
+  })
+
   test('entries of many pages come in order, from memory and from the table', async () => {
     const one = await Case.start()
     await one.unary('CreateLedger', { name: 'l' })

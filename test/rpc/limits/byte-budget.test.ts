@@ -212,3 +212,15 @@ test.each([1_000, 100_000])(
     expect(granted).toEqual([bytes])
   },
 )
+
+test('a later, smaller read does not wait for one large read of each of many owners', () => {
+  const { clock, budget } = world()
+  const read = (owner: string, bytes: number) => budget.replyMemory(new Aborter(), owner).reserve(bytes)
+  budget.overdraw(8 * MIB)
+  for (let n = 0; n < 50; n++) void read(`g${n}`, 4 * MIB)
+  budget.release(8 * MIB)
+  clock.advance(0)
+  void read('other', MIB)
+  clock.advance(0)
+  expect([budget.usedBytes, budget.waitingReads]).toEqual([5 * MIB, 49])
+})

@@ -123,6 +123,21 @@ async function open(options: Partial<StreamPortOptions<Reader>> = {}, connection
 describe.each(['tcp', 'tls', 'ws', 'wss'])('over %s', (carrier) => {
   const isTls = carrier === 'tls' || carrier === 'wss'
 
+  test('the progress of one large write is visible before it ends', async () => {
+    const { client, reader, got } = await (await open()).greet(carrier)
+    const seen = new Set<number | undefined>()
+    client.pause()
+    reader.stream.write(Buffer.alloc(32 * MIB))
+    const watch = (): void => {
+      seen.add(reader.stream.sentBytes)
+      if (reader.stream.isBlocked) setImmediate(watch)
+    }
+    watch()
+    client.resume()
+    await until(() => got.bytes === 32 * MIB)
+    expect(seen.size).toBeGreaterThan(2)
+  })
+
   test('the stream names its client, and the common name of a verified certificate only', async () => {
     const { greet } = await open()
     const peers = []

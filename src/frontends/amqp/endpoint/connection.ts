@@ -38,6 +38,7 @@ export class Connection implements HeldConnection<Fault> {
   readonly #shared: Shared
   readonly #memory: ConnectionMemory
   readonly #buffers: Reservation
+  readonly #deliveries: Reservation
   readonly #output: Output
   readonly #writer: FrameWriter
   readonly #requests: Requests
@@ -61,13 +62,19 @@ export class Connection implements HeldConnection<Fault> {
   constructor(transport: Transport, shared: Shared) {
     const exhausted = (): void => {
       this.#buffers.close()
+      this.#deliveries.close()
       this.#cause ??= NO_MEMORY
       shared.work.add(() => this.#abort(NO_MEMORY))
     }
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, shared.clock, exhausted)
-    this.#buffers = new Reservation(shared.memory, shared.clock, exhausted)
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, transport, exhausted)
+    this.#buffers = new Reservation(shared.memory, shared.clock, shared.memory.waiting(exhausted))
+    this.#deliveries = new Reservation(
+      shared.memory,
+      shared.clock,
+      shared.memory.unread(transport, exhausted),
+    )
     this.#output = new Output(transport, shared.work, this.#memory.output)
     this.#writer = new FrameWriter(this.#output, shared.work, this.#fail)
     this.#requests = new Requests(shared, {
@@ -255,6 +262,7 @@ export class Connection implements HeldConnection<Fault> {
       writer: this.#writer,
       memory: this.#memory,
       buffers: this.#buffers,
+      deliveries: this.#deliveries,
       fail: this.#fail,
       defer: (task) => (this.#deferred = task),
     })
@@ -317,6 +325,7 @@ export class Connection implements HeldConnection<Fault> {
     this.#output.end(cause === NO_MEMORY)
     this.#handshake.close()
     this.#buffers.close()
+    this.#deliveries.close()
     this.#memory.close()
   }
 }

@@ -89,7 +89,7 @@ export class Dispatcher implements Sink, Sender {
     const { feed } = this
     const { session, defaultOutcome } = this.#options
     assert(this.#queuedCount > 0, 'a delivery is queued before it is sent')
-    this.#host.buffers.release(bytes.length)
+    this.#host.deliveries.release(bytes.length)
     this.#host.shared.counters.delivered++
     if (--this.#queuedCount === 0) this.wake()
     if (feed === undefined) return
@@ -111,7 +111,7 @@ export class Dispatcher implements Sink, Sender {
     this.#isClosed = true
     this.#host.blocked.delete(this.#pump)
     for (const { receipt, message } of this.#options.session.outbox.remove(this)) {
-      this.#host.buffers.release(message.bytes.length)
+      this.#host.deliveries.release(message.bytes.length)
       this.feed?.settle(receipt, 'release')
     }
     this.feed?.close()
@@ -145,8 +145,8 @@ export class Dispatcher implements Sink, Sender {
   /** Whether the message that last lacked memory would fit now. Reading it again any earlier would waste uncharged memory. */
   #hasMemory(): boolean {
     if (this.#deferredBytes === 0) return true
-    const fits = this.#host.buffers.reserve(this.#deferredBytes)
-    if (fits) this.#host.buffers.release(this.#deferredBytes)
+    const fits = this.#host.deliveries.reserve(this.#deferredBytes)
+    if (fits) this.#host.deliveries.release(this.#deferredBytes)
     return fits
   }
 
@@ -181,7 +181,7 @@ export class Dispatcher implements Sink, Sender {
     }
     if (this.credit === 0) return false
     if (message.bytes.length > messageBytesMax) return this.#passOver(receipt, message)
-    const fits = this.#host.buffers.reserve(message.bytes.length)
+    const fits = this.#host.deliveries.reserve(message.bytes.length)
     this.#deferredBytes = fits ? 0 : message.bytes.length
     if (!fits) return false
     assert(!this.#isClosed, 'only an open link queues a delivery')

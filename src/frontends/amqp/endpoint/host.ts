@@ -26,6 +26,8 @@ export interface Host {
   readonly memory: ConnectionMemory
   /** Charges buffered messages. In a shortage, a send is refused and a delivery is read again later. */
   readonly buffers: Reservation
+  /** The deliveries that wait for a session's window. */
+  readonly deliveries: Reservation
   /** The source of each attached consumer link, by the link's id in the log. `fail` detaches the link. */
   readonly sources: Map<number, Source & { readonly fail: (fault: Fault) => void }>
   /** The tasks to run once when the transport is no longer blocked. */

@@ -1,4 +1,4 @@
-/** The message bytes that one connection buffers: incomplete transfers, transactions, and deliveries that await a window. */
+/** The message bytes that one connection buffers: incomplete transfers and transactions, or deliveries that await a window. */
 import { assert } from '../../../base/assert.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { ClientMemory, WaitingBytes } from '../../../core/holder/ports.ts'
@@ -15,9 +15,9 @@ export class Reservation {
   #overdrawnBytes = 0
   #isClosed = false
 
-  constructor(memory: ClientMemory, clock: Clock, evict: () => void) {
+  constructor(memory: ClientMemory, clock: Clock, charged: WaitingBytes) {
     this.#memory = memory
-    this.#charged = memory.waiting(evict)
+    this.#charged = charged
     this.#wait = new InputWait(clock)
   }
 

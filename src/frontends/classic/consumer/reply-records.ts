@@ -11,6 +11,7 @@ import {
   TEXT,
   U32,
 } from '../../../base/encoding/layout.ts'
+import { BrokerError } from '../../../base/errors.ts'
 import { DecompressionBudget } from '../../../broker/api/messages.ts'
 import {
   type Referable,
@@ -130,13 +131,27 @@ export function recordResolver(context: ConsumerContext): ReferenceResolver | un
     resolve: async (command, reply, signal) => {
       if (reply.remark !== REFERENCES_REMARK) return reply
       const answer = decoded(REFERENCED, bodyOf(reply))
-      return deliveries.resolve(answer.references, textField(command, 'consumerGroup'), signal, (stored) => {
+      const build = (stored: readonly Uint8Array[]): Reply => {
         const records = answer.records.map((facts, at) => ({ ...facts, stored: storedAt(stored, at) }))
         const { remark, body, count } = encodeRecords(context, { ...answer, records })
         const nextBeginOffset = records[count]?.queueOffset
         const fields = nextBeginOffset === undefined ? reply.fields : { ...reply.fields, nextBeginOffset }
         return { code: reply.code, remark, fields, body }
-      })
+      }
+      // A follower cannot release the claims of a pop, so a pop waits for memory until its deadline.
+      const isPop = answer.records[0]?.popReceipt !== undefined
+      for (;;) {
+        try {
+          return await deliveries.resolve(
+            answer.references,
+            textField(command, 'consumerGroup'),
+            signal,
+            build,
+          )
+        } catch (error) {
+          if (!isPop || !(error instanceof BrokerError) || error.code !== 'BUSY') throw error
+        }
+      }
     },
   }
 }

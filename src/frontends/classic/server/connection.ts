@@ -9,6 +9,7 @@ import { asBrokerError } from '../../../base/health/defects.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import { BUDGET_EXHAUSTED, type ByteBudget, ClientBytes } from '../../../rpc/limits/byte-budget.ts'
+import { sentBytesOf } from '../../../rpc/limits/sent-bytes.ts'
 import type { AcceptedConnection } from '../../../rpc/transport/accepted-connection.ts'
 import type { Connection, ListenerName, PeerAddress } from '../api.ts'
 import {
@@ -92,9 +93,9 @@ export class RemotingConnection implements Connection {
     this.#socket = socket
     this.#host = host
     this.#activeMono = host.clock.mono()
-    const evictable = { evict: () => this.closeFor('memory') }
+    const evictable = { evict: () => this.closeFor('memory'), sentBytes: () => sentBytesOf(socket) }
     this.#input = new ClientBytes(host.budget, evictable)
-    this.#output = new ClientBytes(host.budget, evictable)
+    this.#output = new ClientBytes(host.budget, evictable).asReply()
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     socket.on('error', () => this.close())
     socket.on('close', () => this.close())

@@ -6,6 +6,7 @@ import type { Calls } from '../../../routing/calls/calls.ts'
 import { REFERENCES_CALL } from '../../../routing/client-call.ts'
 import type { Cluster } from '../../../routing/cluster.ts'
 import { type FollowerDeliveries, storedAt } from '../../../routing/follower-deliveries.ts'
+import { isRetryable } from '../../../routing/retry.ts'
 import { OK_REPLY } from '../status-reply.ts'
 import { type DeliveryContext, deliveryItems } from './delivery-items.ts'
 import { issueHandle } from './issued-handle.ts'
@@ -50,8 +51,9 @@ async function deliver(
       ...items.slice(2),
     ])
   } catch (error) {
-    // Until the signal aborts, the router repeats the receive, which must still find its claims.
-    if (signal.aborted && reply.claims.length > 0) {
+    // A receive that the router repeats must still find its claims.
+    const isFinal = signal.aborted || !isRetryable(error)
+    if (isFinal && reply.claims.length > 0) {
       const handles = reply.claims.map(({ receipt }) => issueHandle(context, receipt))
       release(head, handles)
     }

@@ -158,7 +158,7 @@ function attempt(
     repeatable: true,
     abortable: true,
     onReplyLost: (items, brokerGroup) => {
-      if (items !== undefined) releaseClaims(options, head, items)
+      if (items !== undefined) releaseClaims(options, head, handlesOf(items))
       else releaseUnseenClaims(options, head, request, brokerGroup)
     },
   }
@@ -178,13 +178,27 @@ function reply(
     onDelivered: () => {
       if (autoRenew) options.handedOver(handlesOf(items))
     },
-    onLost: (itemsWritten) => releaseClaims(options, head, items.slice(itemsWritten)),
+    onLost: (itemsWritten) => releaseClaims(options, head, handlesOf(items.slice(itemsWritten))),
+    detachOnLost: () => releaserOf(options, head, items.map(receiptHandleOf)),
   }
 }
 
-/** Makes the messages in `items` visible again immediately, because their client never received them. */
-function releaseClaims(options: ReceiveOptions, head: CallHead, items: readonly Uint8Array[]): void {
-  const handles = handlesOf(items)
+/** `handles` has an entry for each item of a reply. */
+function releaserOf(
+  options: ReceiveOptions,
+  head: CallHead,
+  handles: readonly (string | undefined)[],
+): (itemsWritten: number) => void {
+  return (itemsWritten) =>
+    releaseClaims(
+      options,
+      head,
+      handles.slice(itemsWritten).filter((handle) => handle !== undefined),
+    )
+}
+
+/** Makes the messages visible again immediately, because their client never received them. */
+function releaseClaims(options: ReceiveOptions, head: CallHead, handles: readonly string[]): void {
   if (handles.length === 0) return
   const entries = handles.map((receiptHandle) => ({ receiptHandle }))
   const key = options.requestKeys.next()

@@ -18,6 +18,7 @@ import type {
   ListLedgersResponse,
   ReadRequest,
 } from '../../../rpc/generated/ledger-types.ts'
+import type { ByteBudget } from '../../../rpc/limits/byte-budget.ts'
 import { codecOf } from '../../../rpc/protos.ts'
 import {
   type CallContext,
@@ -53,6 +54,7 @@ export interface ClusterLedgersOptions {
   readonly identityOf: (context: CallContext) => CallerIdentity
   /** Whether another group forwarded the call. Such a call applies only to this group. */
   readonly isForwarded: (context: CallContext) => boolean
+  readonly budget?: ByteBudget
   readonly clock: Clock
 }
 
@@ -130,7 +132,8 @@ export class ClusterLedgers {
     if (this.#isHere(context, request.ledger)) return readHere(context, bytes, flow)
     this.#reads.enter(bytes.byteLength)
     try {
-      await this.#remote(context).read(request, flow)
+      const memory = this.#options.budget?.replyMemory(flow.over, `Ledger:${request.ledger}`)
+      await this.#remote(context).read(request, flow, memory)
     } finally {
       this.#reads.leave(bytes.byteLength)
     }

@@ -1,6 +1,7 @@
 /** Runs one caller's ledger calls on other broker groups. Streams become sequences of unary calls. */
 import { logIndex, type Millis } from '../../../base/brand.ts'
 import { BrokerError } from '../../../base/errors.ts'
+import type { ReplyMemory } from '../../../base/memory/memory-port.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { Deadline } from '../../../routing/deadline.ts'
@@ -82,7 +83,7 @@ export class RemoteLedgers {
   }
 
   /** Serves `Read` page by page. It continues through a change of the other group's leader. */
-  async read(asked: ReadRequest, flow: Flow): Promise<void> {
+  async read(asked: ReadRequest, flow: Flow, memory?: ReplyMemory): Promise<void> {
     const { ledger, follow } = asked
     let request = asked
     let source: { readonly group: string; readonly ledgerId: number } | undefined
@@ -96,7 +97,8 @@ export class RemoteLedgers {
         ? this.#locator.withGroup(ledger, signal, (group) => pageOf(group, signal))
         : pageOf(source.group, signal)
     let last = asked.toIndex ?? Number.MAX_SAFE_INTEGER - 1
-    while (!flow.over.aborted) {
+    /** Resolves to whether the read continues. It returns its waits unawaited, so that the page does not stay in memory. */
+    const relayPage = async (isReserved: boolean): Promise<boolean> => {
       const { entries, lastIndex } = await this.#retried(
         this.#clock.mono() + PAGE_MS_MAX,
         PAGE_MS_MAX,
@@ -107,10 +109,16 @@ export class RemoteLedgers {
       if (!follow) last = Math.min(last, lastIndex)
       const newest = entries.at(-1)
       if (newest === undefined) {
-        if (!follow || lastIndex >= last || (request.fromIndex ?? 0) > last) return
-        continue
+        memory?.release()
+        return follow && lastIndex < last && (request.fromIndex ?? 0) <= last
       }
-      if (!(await flow.send(readResponses.encode({ entries }))) || newest.index >= last) return
+      const response = readResponses.encode({ entries })
+      // A page that does not fit is dropped, and fetched again once there is memory for it.
+      if (!isReserved && memory?.tryReserve(response.length) === false)
+        return memory.reserve(response.length).then(() => relayPage(true))
+      const hasRoom = flow.send(response)
+      memory?.release()
+      const isLast = newest.index >= last
       // A stale page from a member that lags would end the read early.
       request = {
         ledger,
@@ -120,6 +128,12 @@ export class RemoteLedgers {
         previousAppendedAtMs: newest.appendedAtMs,
         toIndex: last,
       }
+      return hasRoom.then((isOpen) => isOpen && !isLast)
+    }
+    try {
+      while (!flow.over.aborted) if (!(await relayPage(false))) return
+    } finally {
+      memory?.release()
     }
   }
 

@@ -85,7 +85,7 @@ export class Connection implements HeldConnection<Fault> {
   constructor(transport: Transport, shared: Shared) {
     this.#transport = transport
     this.#shared = shared
-    this.#memory = new ConnectionMemory(shared.memory, shared.clock, () => this.#abort(NO_MEMORY))
+    this.#memory = new ConnectionMemory(shared.memory, shared.clock, transport, () => this.#abort(NO_MEMORY))
     this.#output = new Output(transport, shared.work, this.#memory.output, shared.counters)
     this.#requests = new Requests(shared, {
       submitted: (bytes) => this.#established?.permissions.pace(bytes),

@@ -11,6 +11,7 @@ import { guard } from '../../../../src/auth/guard.ts'
 import { grpcService } from '../../../../src/core/admin-binding.ts'
 import { consoleEntry } from '../../../../src/console/server/entry.ts'
 import { startMetricsEndpoint } from '../../../../src/health/endpoint/metrics-endpoint.ts'
+import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
 import type { CallContext, Method } from '../../../../src/rpc/service.ts'
 import type { ServerTls } from '../../../../src/rpc/transport/port-gate.ts'
@@ -36,6 +37,7 @@ export interface Ask extends Omit<RequestOptions, 'headers'> {
 
 export class ConsoleWorld {
   readonly users: World
+  readonly budget: ByteBudget
   readonly logger = new QuietLogger()
   /** The requests that passed access control. */
   readonly handled: object[] = []
@@ -46,6 +48,7 @@ export class ConsoleWorld {
 
   private constructor(mode: 'off' | 'log' | 'enforce') {
     this.users = new World({ mode })
+    this.budget = new ByteBudget(64 * 1024 * 1024, this.users.clock, this.logger)
     this.users.put('root', [], { type: 'Super' })
     this.users.put('reader', ['Get,List *'])
   }
@@ -67,7 +70,7 @@ export class ConsoleWorld {
         requiresTls: (world.tls?.mode ?? 'optional') !== 'optional',
         hosts: ['mq.example'],
       }),
-      backend: () => world.unavailable ?? { methods, access },
+      backend: () => world.unavailable ?? { methods, access, budget: world.budget },
       identity: { cluster: 'main', group: 'a', member: 1, version: '1.0.0' },
       filesDirectory,
       clock,

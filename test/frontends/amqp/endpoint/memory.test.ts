@@ -130,3 +130,27 @@ test('a message that has waited for memory in vain is rejected, and its connecti
   expect(verdictOf(await session.outcomeOf(1))).toBe('amqp:resource-limit-exceeded')
   expect(verdictOf(await sender.send('small'))).toBe('accepted')
 })
+
+test('the waiting deliveries of many stalled consumers do not take all the memory that evictions free', async () => {
+  const { amqp, budget, at, session } = await budgeted(2_048 * KIB)
+  const body = 'x'.repeat(200 * KIB)
+  const stalled = []
+  for (let count = 0; count < 40; count++) {
+    const one = await amqp.session({ at })
+    stalled.push(await one.receiver('q'))
+    one.client.stall()
+    await amqp.fill('q', [body])
+  }
+  const other = await session.receiver('other')
+  await amqp.fill('other', [body, body, body])
+  for (const receiver of stalled) receiver.flow(1)
+  await amqp.run(1_500, 100)
+  for (let count = 1; count <= 3; count++) {
+    const startMono = amqp.sim.clock.mono()
+    other.flow(1)
+    await other.receive(count)
+    expect(amqp.sim.clock.mono() - startMono).toBeLessThan(200)
+    await amqp.run(400, 100)
+  }
+  expect(budget.evicted.total).toBeGreaterThan(0)
+})

@@ -198,3 +198,22 @@ test('the ids of the retained messages that a client is owed are charged until t
   await client.receive(800)
   expect(budget.usedBytes).toBe(0)
 })
+
+test('the waiting deliveries of many stalled subscribers do not take all the memory that evictions free', async () => {
+  const { mqtt, publisher, budget, at } = await budgeted(2048 * KIB)
+  for (let count = 0; count < 60; count++) {
+    const stalled = await mqtt.connect({ at })
+    await stalled.subscribe('a')
+    stalled.stall()
+  }
+  const other = await mqtt.connect({ at })
+  await other.subscribe('b')
+  await publisher.publish('a', Buffer.alloc(200 * KIB))
+  await mqtt.run(1_500, 100)
+  for (let count = 1; count <= 5; count++) {
+    await publisher.publish('b', Buffer.alloc(200 * KIB))
+    await mqtt.run(300)
+    expect(other.messages.length).toBe(count)
+  }
+  expect(budget.evicted.total).toBeGreaterThan(0)
+})
