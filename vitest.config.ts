@@ -41,7 +41,7 @@ const SLOW = [
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
   'raft/slow-disks',
   '{raft/arbitrary-messages,sim/machines/*}',
-  'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls}',
+  'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls,limits/unread-replies}',
   'setup',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
