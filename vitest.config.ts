@@ -38,7 +38,7 @@ const SLOW = [
   'mutate/tester',
   'namesrv/{security,server}',
   'frontends/grpc/{access/confinement,send/cut-message}',
-  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,topic-restore/append-missing}',
+  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,resend/contract,resend/resend,resend/resend-entries}',
   'raft/slow-disks',
   '{raft/arbitrary-messages,sim/machines/*}',
   'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls,limits/unread-replies}',

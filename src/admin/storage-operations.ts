@@ -3,6 +3,17 @@ import { z } from 'zod'
 import { unless } from '../base/tasks/unless.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
 import { type RestoreBatch, type Scan, type ScanPage, TopicRestore } from '../broker/api/queries.ts'
+import {
+  type History,
+  type Origin,
+  type OriginQuery,
+  type OwedReader,
+  type PreparedReaders,
+  prepareReaders,
+  type ResendBatch,
+  type ResendItem,
+  ResendLeader,
+} from '../broker/api/resend.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {
@@ -37,6 +48,27 @@ const RESTORE = {
   ...LONG,
   charges: 'request',
 } as const
+const HISTORY = leaderRead('storage/history', json(z.object({ index: z.number() })), json<History>())
+const FIND_ORIGINS = leaderRead('storage/findOrigins', json<OriginQuery>(), json<boolean[]>())
+const PREPARE_READERS = {
+  ...leaderCall(
+    'storage/prepareReaders',
+    json<{ readonly readers: readonly OwedReader[] }>(),
+    json<PreparedReaders>(),
+  ),
+  ...LONG,
+}
+type Base64Item = Omit<ResendItem, 'bytes'> & { readonly bytes: string }
+const base64Resend = json<Omit<ResendBatch, 'items'> & { readonly items: readonly Base64Item[] }>()
+const RESEND = {
+  ...leaderCall('storage/resend', base64Resend, json(z.number())),
+  ...LONG,
+  charges: 'request',
+} as const
+const RESEND_RECALLS = {
+  ...leaderCall('storage/resendRecalls', json<{ readonly sends: readonly Origin[] }>(), json(z.number())),
+  ...LONG,
+}
 
 export class StorageOperations {
   readonly #calls: Calls
@@ -54,6 +86,38 @@ export class StorageOperations {
     calls.serve(RESTORE, (batch) =>
       restore.append({ ...batch, messages: batch.messages.map((text) => Buffer.from(text, 'base64')) }),
     )
+    const resends = new ResendLeader(broker)
+    calls.serve(HISTORY, ({ index }) => resends.history(index))
+    calls.serve(FIND_ORIGINS, (query) => resends.find(query))
+    calls.serve(PREPARE_READERS, ({ readers }) => prepareReaders(broker, readers))
+    calls.serve(RESEND, ({ items, ...batch }) =>
+      resends.resend({
+        ...batch,
+        items: items.map((one) => ({ ...one, bytes: Buffer.from(one.bytes, 'base64') })),
+      }),
+    )
+    calls.serve(RESEND_RECALLS, ({ sends }) => resends.recall(sends))
+  }
+
+  describeHistory(index: number): Promise<History> {
+    return this.#calls.toLeader(HISTORY, { index })
+  }
+
+  async findOrigins(query: OriginQuery): Promise<{ isKnown: boolean[] }> {
+    return { isKnown: await this.#calls.toLeader(FIND_ORIGINS, query) }
+  }
+
+  prepareReaders(readers: readonly OwedReader[]): Promise<PreparedReaders> {
+    return this.#calls.toLeader(PREPARE_READERS, { readers })
+  }
+
+  async resend(batch: ResendBatch): Promise<{ count: number }> {
+    const items = batch.items.map((one) => ({ ...one, bytes: Buffer.from(one.bytes).toString('base64') }))
+    return { count: await this.#calls.toLeader(RESEND, { ...batch, items }) }
+  }
+
+  async resendRecalls(sends: readonly Origin[]): Promise<{ count: number }> {
+    return { count: await this.#calls.toLeader(RESEND_RECALLS, { sends }) }
   }
 
   scanTopic(request: Scan): Promise<ScanPage> {

@@ -3,9 +3,9 @@ import { queueOffset } from '../base/brand.ts'
 import { mqttMessageOf } from '../broker/api/messages.ts'
 import { neededFrom } from '../broker/api/mqtt.ts'
 import { headerOf } from '../broker/api/queries.ts'
-import type { GroupView, Pointer, TopicView } from '../broker/api/state.ts'
+import type { GroupView, TopicView } from '../broker/api/state.ts'
 import type { DirectoryState } from './directory-state.ts'
-import { isFinished, type QueuePlace } from './saved-topic.ts'
+import { isFinished, type QueuePlace, type SavedPointer } from './saved-topic.ts'
 
 type Tables = Pick<DirectoryState, 'view' | 'kv'>
 
@@ -19,7 +19,7 @@ export interface Consumption {
 export const UNCONSUMED: Consumption = { consumed: false, consumedBy: [] }
 
 /** The consumer groups that read a topic, by any protocol. */
-export function readersOf({ view }: Tables, topic: TopicView): GroupView[] {
+export function readersOf({ view }: Pick<Tables, 'view'>, topic: TopicView): GroupView[] {
   return [...view.groups()].filter(
     ({ id, topics }) =>
       topics.includes(topic.id) || topic.queues.some((queue) => view.pullOffset(id, queue) !== undefined),
@@ -48,18 +48,20 @@ export function consumptionOf(
 }
 
 /** The messages that an MQTT subscription has not finished. One that matches several filters is repeated. */
-export async function* owedToMqtt({ view, kv }: Tables): AsyncGenerator<Pointer> {
+export async function* owedToMqtt({
+  view,
+  kv,
+}: Tables): AsyncGenerator<Pick<SavedPointer, 'pointer' | 'order'>> {
   for (const filter of view.mqtt.filters.values()) {
     const { queue } = filter
     let page: Uint8Array | undefined
     for (let at = Math.max(neededFrom(filter), queue.minOffset); at < queue.nextOffset; at++) {
       const offset = queueOffset(at)
-      let pointer = queue.pointerInMemory(offset) ?? (page && view.pointerInPage(page, offset))
-      if (pointer === undefined) {
+      if (page === undefined || view.entryInPage(page, offset) === undefined)
         page = await kv.get(view.pageKey(queue.queue, offset))
-        pointer = page && view.pointerInPage(page, offset)
-      }
-      if (pointer !== undefined) yield pointer
+      const pointer = queue.pointerInMemory(offset) ?? (page && view.pointerInPage(page, offset))
+      const entry = queue.entryInMemory(offset) ?? (page && view.entryInPage(page, offset))
+      if (pointer !== undefined) yield { pointer, order: entry?.position ?? 0 }
     }
   }
 }

@@ -2,16 +2,16 @@
 import type { Clock, Disk, Kv, Logger } from '../base/ports.ts'
 import type { LedgerMachine } from '../broker/api/ledger.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
-import { type BrokerMachine, type MachineView, machineOf, type Pointer } from '../broker/api/state.ts'
+import { type BrokerMachine, type MachineView, machineOf } from '../broker/api/state.ts'
 import { LOG_FOLDER, type LogShape } from '../dledger/log/files/segment.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
-import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
+import { openOfflineLog } from '../dledger/log/offline-log.ts'
 import { isPartial, setPartial } from '../dledger/log/partial-marker.ts'
 import { readCut } from '../dledger/set-aside/log-cut.ts'
 import { installSnapshot, isSnapshotReceived } from '../dledger/snapshot/snapshot-install.ts'
-import { hasCode } from '../store/has-code.ts'
 import { verifiedTables } from './backup-save.ts'
 import { applyRecords, checkedRecords } from './export-messages.ts'
+import { type Extent, ignoreDamage, SavedLog } from './saved-log.ts'
 
 export interface SourceDirectory {
   /**
@@ -28,19 +28,16 @@ export interface SourceDirectory {
   readonly limits: Omit<LogShape, 'segmentBytes'>
 }
 
-export type Extent = Pick<Pointer, 'position' | 'size'>
-
 /** The state at the end of a stopped member's log. It is valid only during the callback that receives it. */
 export interface DirectoryState {
   readonly view: MachineView
   readonly ledgers: LedgerMachine
   readonly kv: Kv
+  readonly log: SavedLog
   /** The directory holds only the end of a log, and its cluster kept everything below this position. Otherwise 0. */
   readonly startPosition: number
   /** The verified bytes; `undefined` if they are damaged or gone. */
   readonly read: (pointer: Extent) => Promise<Uint8Array | undefined>
-  /** As `read`, for bytes that are not a message. */
-  readonly readBytes: (pointer: Extent) => Promise<Buffer | undefined>
   /** Why the state may lack messages that the member accepted. */
   readonly warnings: readonly string[]
 }
@@ -78,11 +75,10 @@ export async function withDirectoryState<Result>(
       warnings.push(
         `entry ${machine.appliedIndex + 1} is damaged, so the entries up to ${lastIndex} were not read`,
       )
-    const readBytes = (pointer: Extent): Promise<Buffer | undefined> =>
-      readExtent(log, reader, pointer).catch(ignoreDamage)
+    const saved = new SavedLog(log, reader)
     const read = (pointer: Extent): Promise<Uint8Array | undefined> =>
-      readBytes(pointer).then(checkedMessage).catch(ignoreDamage)
-    return await use({ view: machine, ledgers, kv, startPosition, read, readBytes, warnings })
+      saved.bytes(pointer).then(checkedMessage).catch(ignoreDamage)
+    return await use({ view: machine, ledgers, kv, startPosition, read, log: saved, warnings })
   } finally {
     await log.files.close()
   }
@@ -108,28 +104,8 @@ async function replay(machine: BrokerMachine, kv: Kv, reader: LogReader, lastInd
   }
 }
 
-async function readExtent(
-  { index }: OfflineLog,
-  reader: LogReader,
-  { position, size }: Extent,
-): Promise<Buffer | undefined> {
-  if (size === 0) return Buffer.alloc(0)
-  const first = position < index.base.position ? undefined : index.pageAt(position)
-  if (first === undefined) return undefined
-  const page = await reader.pageOf(first)
-  const location = index.locationIn(page, page.indexAt(position))
-  const record = reader.cached(location.index) ?? (await reader.record(location))
-  const start = position - location.position
-  return Buffer.from(record.subarray(start, start + size))
-}
-
 /** `produce --resend` refuses a whole file for one malformed message. */
 function checkedMessage(stored: Uint8Array | undefined): Uint8Array | undefined {
   if (stored !== undefined) requireWellFormed(stored, headerOf(stored))
   return stored
-}
-
-function ignoreDamage(error: unknown): undefined {
-  if (['DATA_DAMAGED', 'BAD_REQUEST', 'EIO'].some((code) => hasCode(error, code))) return undefined
-  throw error
 }

@@ -1,39 +1,12 @@
-/**
- * Exports the ledger entries of a stopped member's state that a running cluster lacks. Two histories of a ledger share a
- * prefix, in which the indexes, times and bytes are equal. Later entries are compared by their bytes alone.
- */
+/** Exports the ledger entries of a stopped member's state that follow the shared history and have not been resent. */
 import type { LedgerView } from '../broker/api/ledger.ts'
+import { entryOrigin } from '../broker/api/resend.ts'
 import type { DirectoryState } from './directory-state.ts'
-import { type EntryPlace, entryLine, NO_ENTRY } from './exported-entry.ts'
+import { batchesOf } from './export-batches.ts'
+import type { ExportTarget, RunningLedger } from './export-target.ts'
+import { type EntryPlace, entryLine, NO_ENTRY, type WithOrigin } from './exported-line.ts'
 import { type SavedEntry, savedEntries } from './saved-ledger.ts'
-
-/** A ledger of the running cluster. */
-export interface RunningLedger {
-  readonly firstIndex: number
-  readonly lastIndex: number
-  /** `undefined` if the ledger does not hold the index. */
-  entryAt(index: number): Promise<{ readonly appendedAtMs: number; readonly body: Uint8Array } | undefined>
-  /** Reads the entries after `common`, or all if the ledger does not hold that entry. */
-  entriesAfter(common: EntryPlace): Promise<EntryMatches>
-}
-
-export interface EntryMatches {
-  /** Whether an entry has these bytes. Each entry matches only once. */
-  take(body: Uint8Array): Promise<boolean>
-  /** The oldest entry, if the ledger has deleted entries after the common one. */
-  readonly afterGap: Uint8Array | undefined
-  /** The number of entries that were read, and the size of their bodies. */
-  readonly count: number
-  readonly bytes: number
-}
-
-export interface LackingEntries {
-  /** The broker group that the lines name. */
-  readonly group: string
-  /** `undefined` if the cluster has no such ledger. */
-  readonly ledger: (name: string) => Promise<RunningLedger | undefined>
-  readonly write: (line: Uint8Array) => Promise<void>
-}
+import type { SharedHistory } from './shared-history.ts'
 
 export interface LedgerCounts {
   readonly ledger: string
@@ -49,7 +22,7 @@ export interface LedgerCounts {
 /** Returns the counts of each ledger that has entries in the directory. */
 export async function exportLackingEntries(
   state: DirectoryState,
-  target: LackingEntries,
+  target: ExportTarget,
 ): Promise<LedgerCounts[]> {
   const counts: LedgerCounts[] = []
   for (const ledger of state.ledgers.ledgers())
@@ -60,24 +33,32 @@ export async function exportLackingEntries(
 async function exportLedger(
   state: DirectoryState,
   ledger: LedgerView,
-  { group, write, ledger: find }: LackingEntries,
+  { group, write, cluster, shared }: ExportTarget,
 ): Promise<LedgerCounts> {
   const { name, retention, firstIndex } = ledger
-  const running = await find(name)
-  const common = await lastCommon(state, ledger, running)
-  const matches = common.index + 1 < ledger.nextIndex ? await running?.entriesAfter(common) : undefined
+  const running = await cluster.ledger(name)
+  const common = await lastCommon(state, ledger, running, shared)
   const present = Math.max(0, common.index + 1 - firstIndex)
   const counts = { ledger: name, missing: 0, present, unreadable: 0, needsCreation: false }
-  for await (const entry of savedEntries(state, ledger, common.index + 1)) {
-    const body = await state.readBytes(entry)
-    if (body === undefined) counts.unreadable++
-    else if ((await matches?.take(body)) === true) counts.present++
-    else {
-      await write(entryLine({ ...entry, group, ledger: name, common, retention }, body))
-      counts.missing++
-      counts.needsCreation = running === undefined
+  for await (const batch of batchesOf(savedEntries(state, ledger, common.index + 1), ({ size }) => size)) {
+    const entries: WithOrigin<EntryPlace & { readonly body: Buffer }>[] = []
+    for (const entry of batch) {
+      const body = await state.log.bytes(entry)
+      const { resent } = await state.log.provenance(entry)
+      if (body === undefined) counts.unreadable++
+      else entries.push({ ...entry, body, origin: resent ?? entryOrigin(name, entry, body) })
+    }
+    const isResent = await cluster.wereResent(
+      name,
+      entries.map(({ origin }) => origin),
+    )
+    for (const [at, entry] of entries.entries()) {
+      counts[isResent[at] === true ? 'present' : 'missing']++
+      if (isResent[at] !== true)
+        await write(entryLine({ ...entry, group, ledger: name, common, retention }, entry.body))
     }
   }
+  counts.needsCreation = counts.missing > 0 && running === undefined
   return counts
 }
 
@@ -85,12 +66,13 @@ async function lastCommon(
   state: DirectoryState,
   ledger: LedgerView,
   running: RunningLedger | undefined,
+  shared: SharedHistory,
 ): Promise<EntryPlace> {
   let common = NO_ENTRY
-  // The end of a cut log may have moved copies of entries from before the cut, so every pointer is checked.
-  if (state.startPosition > 0)
-    for await (const entry of savedEntries(state, ledger))
-      if (entry.position < state.startPosition) common = entry
+  // A moved entry has a new position, but keeps its time.
+  for await (const entry of savedEntries(state, ledger))
+    if (entry.position + entry.size <= shared.endPosition || entry.appendedAtMs < shared.endMs) common = entry
+  // The ledgers can prove a longer prefix than the logs, from which retention may have deleted the fork.
   let first = Math.max(common.index + 1, ledger.firstIndex, running?.firstIndex ?? 0)
   let last = Math.min(ledger.nextIndex - 1, running?.lastIndex ?? 0)
   while (first <= last) {
@@ -109,6 +91,6 @@ async function isCommon(
 ): Promise<boolean> {
   const other = await running?.entryAt(entry.index)
   return (
-    other?.appendedAtMs === entry.appendedAtMs && (await state.readBytes(entry))?.equals(other.body) === true
+    other?.appendedAtMs === entry.appendedAtMs && (await state.log.bytes(entry))?.equals(other.body) === true
   )
 }

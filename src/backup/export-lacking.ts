@@ -1,57 +1,53 @@
 /**
- * Exports the messages of a stopped member's state that a running cluster lacks. Messages are compared by fingerprint, so
- * the two histories need not be related.
+ * Exports the messages of a stopped member's state that are outside the shared history and have not been resent.
  *
  * A retry, a dead letter and an entry of an MQTT feed are not messages of their own: each marks its original as unconsumed.
  * Only if the topic no longer has the original is the message exported from there, under the topic that it was sent to.
  *
  * A dead letter or redriven message with a time to live outlives its original, so it is exported under its group's dead letter topic.
  */
-import { createHash } from 'node:crypto'
 import { z } from 'zod'
-import { logPosition } from '../base/brand.ts'
 import { utf8, utf8Text } from '../base/bytes.ts'
-import type { Kv } from '../base/ports.ts'
 import {
   DEAD_LETTER_PREFIX,
   holdsOldMessages,
   isDeadLetterTopic,
+  MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_NORMAL,
   retryTopicName,
 } from '../broker/api/catalog.ts'
+import { originTokenOf, queueToken } from '../broker/api/classic.ts'
 import { expiryInTopic, wasSentWithTimeToLive } from '../broker/api/delivery.ts'
-import { messageIdOf, topicOf } from '../broker/api/messages.ts'
-import { fingerprintOf, headerOf } from '../broker/api/queries.ts'
+import { topicOf } from '../broker/api/messages.ts'
+import { relayBacklog } from '../broker/api/mqtt.ts'
+import { headerOf } from '../broker/api/queries.ts'
+import { type Origin, originText, type OwedReader } from '../broker/api/resend.ts'
 import type { TopicView } from '../broker/api/state.ts'
 import { type Consumption, consumptionOf, owedToMqtt, readersOf, UNCONSUMED } from './consumed-messages.ts'
-import type { DirectoryState, Extent } from './directory-state.ts'
-import { creationOf, exportedLine, type Origin } from './exported-message.ts'
-import { savedPointers } from './saved-topic.ts'
+import type { DirectoryState } from './directory-state.ts'
+import { batchesOf } from './export-batches.ts'
+import { type ExportTarget, recalledAmong } from './export-target.ts'
+import { creationOf, type MessageFields, messageLine, outlivesRecall } from './exported-line.ts'
+import { OwedReaders } from './owed-readers.ts'
+import { type Extent, identityOf, type Provenance } from './saved-log.ts'
+import { type SavedPointer, savedPointers } from './saved-topic.ts'
 
 /** The keys of the scratch store, which no row of the tables has. */
 const [OWED_START, OWED_END] = ['~owed/', '~owed0']
-const DELETED_TOPIC: Origin['creation'] = { messageType: MESSAGE_TYPE_NORMAL, queueCount: 1, destination: 0 }
+const DELETED_TOPIC: MessageFields['creation'] = {
+  messageType: MESSAGE_TYPE_NORMAL,
+  queueCount: 1,
+  destination: 0,
+}
 
 /** A message that a consumer had not finished, although its own queue does not say so. */
 const OWED = z.object({
-  position: z.number().transform(logPosition),
-  size: z.number(),
+  pointer: z.object({ position: z.number(), size: z.number() }),
+  order: z.number(),
   /** The retry and dead letter topics that hold the message. */
   holders: z.array(z.string()),
-  hasOriginal: z.boolean(),
 })
 type Owed = z.output<typeof OWED>
-
-export interface LackingExport {
-  /** The broker group that the lines name. */
-  readonly group: string
-  /** Whether the cluster's topic has a message with this fingerprint. Each of its messages matches only once. */
-  readonly takeMatch: (topic: string, fingerprint: string) => Promise<boolean>
-  /** Holds a row for each retry, dead letter and undelivered MQTT message, because they may not fit in memory. */
-  readonly scratch: Kv
-  readonly nowMs: number
-  readonly write: (line: Uint8Array) => Promise<void>
-}
 
 export interface TopicCounts {
   readonly topic: string
@@ -61,6 +57,7 @@ export interface TopicCounts {
   delayed: number
   undecided: number
   deadLetters: number
+  /** The messages that are in the shared history, or were resent or recalled. */
   present: number
   /** The messages that the cluster lacks, but whose time to live has ended. */
   expired: number
@@ -69,157 +66,281 @@ export interface TopicCounts {
 }
 
 /** Returns the counts of each topic that has messages in the directory. */
-export async function exportLacking(state: DirectoryState, target: LackingExport): Promise<TopicCounts[]> {
+export async function exportLacking(state: DirectoryState, target: ExportTarget): Promise<TopicCounts[]> {
   const exporter = new Exporter(state, target)
-  const topics = [...state.view.topics()]
-  for (const topic of topics.filter(({ name }) => holdsOldMessages(name))) await exporter.visitHolder(topic)
-  for await (const pointer of owedToMqtt(state)) await exporter.noteOwed(pointer, undefined)
-  for (const topic of topics.filter(({ name }) => !holdsOldMessages(name))) await exporter.exportTopic(topic)
-  await exporter.exportOwed()
-  await exporter.exportOpenTransactions()
+  for await (const batch of batchesOf(exporter.unshared(), ({ stored }) => stored.length))
+    for (const topic of new Set(batch.map((found) => found.topic)))
+      await exporter.export(
+        topic,
+        batch.filter((found) => found.topic === topic),
+      )
   return [...exporter.counts.values()]
 }
 
-interface Found extends Consumption {
+/** `order` is the position that the message had when it entered its queue; 0 if that is not known. */
+interface Located {
+  readonly pointer: Extent
+  readonly order: number
+}
+
+interface Read extends Provenance {
+  readonly stored: Uint8Array
+  readonly origin: Origin
+  readonly transaction?: number
+}
+
+interface Found extends Read, Consumption {
   readonly topic: string
   readonly queueId: number
-  readonly stored: Uint8Array
   readonly kind: 'queued' | 'delayed' | 'undecided'
   readonly holders: readonly string[]
+  /** The other topics in which the cluster may hold the message. */
+  readonly otherTopics: readonly string[]
+  readonly mayBeInFeed: boolean
 }
+
+const PLAIN = {
+  ...UNCONSUMED,
+  queueId: 0,
+  kind: 'queued',
+  holders: [],
+  otherTopics: [],
+  mayBeInFeed: true,
+} as const
 
 class Exporter {
   readonly counts = new Map<string, TopicCounts>()
   readonly #state: DirectoryState
-  readonly #target: LackingExport
+  readonly #target: ExportTarget
+  readonly #readers: OwedReaders
   #hasOwed = false
 
-  constructor(state: DirectoryState, target: LackingExport) {
+  constructor(state: DirectoryState, target: ExportTarget) {
     this.#state = state
     this.#target = target
+    this.#readers = new OwedReaders(state.view)
   }
 
-  async visitHolder(topic: TopicView): Promise<void> {
-    const readers = readersOf(this.#state, topic)
-    for await (const { pointer, place } of savedPointers(this.#state, topic)) {
-      // The cluster has an original that precedes a cut, but not a dead letter that was made of it after the cut.
-      const precedesCut = pointer.position < this.#state.startPosition
-      const stored = await (precedesCut ? this.#state.read(pointer) : this.#read(pointer, topic.name))
-      if (stored === undefined) continue
+  /** The messages whose positions do not prove them shared. */
+  async *unshared(): AsyncGenerator<Found> {
+    const topics = [...this.#state.view.topics()]
+    for (const topic of topics.filter(({ name }) => holdsOldMessages(name))) yield* this.#ofHolder(topic)
+    for await (const located of owedToMqtt(this.#state)) {
+      const read = await this.#read(located, undefined)
+      if (read !== undefined) await this.#noteOwed(located, read, [])
+    }
+    for (const topic of topics.filter(({ name }) => !holdsOldMessages(name))) yield* this.#ofTopic(topic)
+    yield* this.#withoutOriginals()
+    yield* this.#openTransactions()
+  }
+
+  async export(topic: string, batch: readonly Found[]): Promise<void> {
+    const { cluster, nowMs } = this.#target
+    const counts = this.#countsOf(topic)
+    const isResent = await cluster.wereResent(
+      topic,
+      batch.map(({ origin }) => origin),
+    )
+    const recalled = await recalledAmong(
+      cluster,
+      batch.filter(({ stored }) => !outlivesRecall(stored, this.#state.view)),
+    )
+    for (const [at, found] of batch.entries()) {
+      if (isResent[at] === true || recalled.has(found) || (await this.#isHeld(found))) counts.present++
+      else if (expiryInTopic(topic, found.stored) <= nowMs) counts.expired++
+      else await this.#write(found, counts)
+    }
+  }
+
+  async *#ofHolder(holder: TopicView): AsyncGenerator<Found> {
+    const { name } = holder
+    const readers = readersOf(this.#state, holder)
+    const topic = DEAD_LETTER_PREFIX + ownerOf(name)
+    for await (const saved of savedPointers(this.#state, holder)) {
+      const read = await this.#read(saved, name)
+      if (read === undefined) continue
+      const { stored } = read
       // A dead letter that every reader has acknowledged can still be redriven.
-      if (!isDeadLetterTopic(topic.name) && consumptionOf(this.#state, readers, place, stored).consumed)
+      if (!isDeadLetterTopic(name) && consumptionOf(this.#state, readers, saved.place, stored).consumed)
         continue
-      if (wasSentWithTimeToLive(stored) && expiryInTopic(topic.name, stored) === Number.POSITIVE_INFINITY)
-        await this.#exportAsDeadLetter(stored, topic.name)
-      else await this.noteOwed(pointer, topic.name)
-    }
-  }
-
-  async noteOwed({ position, size }: Extent, holder: string | undefined): Promise<void> {
-    const stored = await this.#read({ position, size }, undefined)
-    if (stored === undefined) return
-    const owed = (await this.#owedOf(stored)) ?? { position, size, holders: [], hasOriginal: false }
-    const holders = holder === undefined ? owed.holders : [...new Set([...owed.holders, holder])]
-    await this.#saveOwed(stored, { ...owed, holders })
-  }
-
-  async exportTopic(topic: TopicView): Promise<void> {
-    const readers = readersOf(this.#state, topic)
-    for await (const { pointer, queueId, place } of savedPointers(this.#state, topic)) {
-      const stored = await this.#read(pointer, topic.name)
-      if (stored === undefined) continue
-      const owed = await this.#owedOf(stored)
-      if (owed !== undefined) await this.#saveOwed(stored, { ...owed, hasOriginal: true })
-      if (await this.#isPresent(stored, topic.name)) continue
-      const holders = owed?.holders ?? []
-      const { consumed, consumedBy } = consumptionOf(this.#state, readers, place, stored)
-      await this.#export({
-        topic: topic.name,
-        queueId,
-        stored,
-        kind: place === undefined ? 'delayed' : 'queued',
-        holders,
-        consumed: consumed && owed === undefined,
-        consumedBy: consumedBy.filter((group) => !holders.some((holder) => ownerOf(holder) === group)),
-      })
-    }
-  }
-
-  async exportOwed(): Promise<void> {
-    for await (const rows of this.#target.scratch.scan(utf8(OWED_START), utf8(OWED_END))) {
-      for (const [, value] of rows) {
-        const { holders, hasOriginal, ...pointer } = OWED.parse(JSON.parse(utf8Text(value)))
-        const stored = hasOriginal ? undefined : await this.#read(pointer, undefined)
-        const topic = stored && (topicOf(stored) ?? holders[0])
-        if (stored === undefined || topic === undefined || (await this.#isPresent(stored, topic, holders)))
-          continue
-        await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders, ...UNCONSUMED })
+      if (!wasSentWithTimeToLive(stored) || expiryInTopic(name, stored) !== Number.POSITIVE_INFINITY)
+        await this.#noteOwed(saved, read, [name])
+      else if (this.#isShared(read) && !this.#mayHaveEnteredLater(saved)) this.#countShared(saved, topic)
+      else {
+        const otherTopics = [name, retryTopicName(ownerOf(name), topicOf(stored) ?? '')]
+        yield { ...PLAIN, ...read, topic, holders: [topic], otherTopics, mayBeInFeed: false }
       }
     }
   }
 
-  async exportOpenTransactions(): Promise<void> {
+  async *#ofTopic(topic: TopicView): AsyncGenerator<Found> {
     const { view } = this.#state
-    for (const { topicId, queueId = 0, position, size } of view.transactions()) {
-      const topic = view.topicById(topicId)?.name
-      const stored = topic === undefined ? undefined : await this.#read({ position, size }, topic)
-      if (topic === undefined || stored === undefined || (await this.#isPresent(stored, topic))) continue
-      await this.#export({ topic, queueId, stored, kind: 'undecided', holders: [], ...UNCONSUMED })
+    const readers = readersOf(this.#state, topic)
+    const isForwarded = [...view.forwards()].some(({ from }) => from === topic.id)
+    for await (const saved of savedPointers(this.#state, topic)) {
+      const { queueId, place } = saved
+      const read = await this.#readUnshared(saved, topic.name)
+      if (read === undefined) continue
+      const owed = await this.#takeOwed(saved, read === 'shared' ? undefined : read.origin)
+      if (read === 'shared' || this.#willBeForwarded(read)) {
+        this.#countShared(saved, topic.name)
+        continue
+      }
+      const holders = owed.flatMap((one) => one.holders)
+      const { consumed, consumedBy } = consumptionOf(this.#state, readers, place, read.stored)
+      yield {
+        ...PLAIN,
+        ...read,
+        topic: topic.name,
+        queueId,
+        kind: place === undefined ? 'delayed' : 'queued',
+        holders,
+        mayBeInFeed: owed.length > 0 || place === undefined || relayBacklog(view.mqtt) > 0,
+        consumed: consumed && owed.length === 0 && !isForwarded,
+        consumedBy: consumedBy.filter((group) => !holders.some((holder) => ownerOf(holder) === group)),
+      }
     }
   }
 
-  async #exportAsDeadLetter(stored: Uint8Array, holder: string): Promise<void> {
-    const owner = ownerOf(holder)
-    const topic = DEAD_LETTER_PREFIX + owner
-    if (await this.#isPresent(stored, topic, [holder, retryTopicName(owner, topicOf(stored) ?? '')])) return
-    await this.#export({ topic, queueId: 0, stored, kind: 'queued', holders: [topic], ...UNCONSUMED })
-  }
-
-  /** Reads a stored message. An unreadable one is added to the counts of `topic`. */
-  async #read(pointer: Extent, topic: string | undefined): Promise<Uint8Array | undefined> {
-    if (pointer.position < this.#state.startPosition) return undefined
-    const stored = await this.#state.read(pointer)
-    if (stored === undefined && topic !== undefined) this.#countsOf(topic).unreadable++
-    return stored
-  }
-
-  async #isPresent(stored: Uint8Array, topic: string, holders: readonly string[] = []): Promise<boolean> {
-    const fingerprint = fingerprintOf(stored)
-    for (const name of [topic, ...holders]) {
-      if (!(await this.#target.takeMatch(name, fingerprint))) continue
-      this.#countsOf(topic).present++
-      return true
+  async *#withoutOriginals(): AsyncGenerator<Found> {
+    for await (const rows of this.#target.scratch.scan(utf8(OWED_START), utf8(OWED_END))) {
+      for (const [, value] of rows) {
+        const { holders, ...located } = OWED.parse(JSON.parse(utf8Text(value)))
+        const read = await this.#read(located, undefined)
+        const topic = read && (topicOf(read.stored) ?? holders[0])
+        if (read === undefined || topic === undefined || this.#isShared(read)) continue
+        yield { ...PLAIN, ...read, topic, holders, otherTopics: holders }
+      }
     }
+  }
+
+  async *#openTransactions(): AsyncGenerator<Found> {
+    const { view } = this.#state
+    for (const open of view.transactions()) {
+      const topic = view.topicById(open.topicId)?.name
+      const located = { pointer: open, order: open.transaction }
+      const read = await this.#read(located, topic)
+      if (topic === undefined || read === undefined) continue
+      if (this.#isShared(read)) this.#countShared(located, topic)
+      else yield { ...PLAIN, ...read, topic, queueId: open.queueId ?? 0, kind: 'undecided' }
+    }
+  }
+
+  /** Shared bytes can have entered their queue after the fork, as by a commit. Only a timer does so in every history. */
+  async #readUnshared(saved: SavedPointer, topic: string): Promise<Read | 'shared' | undefined> {
+    const isLate = this.#mayHaveEnteredLater(saved)
+    if (!isLate && this.#isShared({ firstPosition: saved.order || saved.pointer.position })) return 'shared'
+    const read = await this.#read(saved, topic)
+    if (read === undefined || !this.#isShared(read)) return read
+    return isLate && headerOf(read.stored).messageType !== MESSAGE_TYPE_DELAY ? read : 'shared'
+  }
+
+  /** An unreadable message is added to the counts of `topic`, unless it precedes a cut. */
+  async #read({ pointer, order }: Located, topic: string | undefined): Promise<Read | undefined> {
+    const { read, log, startPosition } = this.#state
+    const stored = await read(pointer)
+    if (stored === undefined) {
+      if (topic !== undefined && pointer.position >= startPosition) this.#countsOf(topic).unreadable++
+      return undefined
+    }
+    const provenance = await log.provenance({ position: order || pointer.position, size: pointer.size })
+    return { stored, ...provenance, ...identityOf(stored, provenance) }
+  }
+
+  #isShared({ firstPosition }: Provenance): boolean {
+    return firstPosition < this.#target.shared.endPosition
+  }
+
+  #mayHaveEnteredLater({ sinceSeconds }: SavedPointer): boolean {
+    return sinceSeconds > 0 && sinceSeconds >= Math.floor(this.#target.shared.endMs / 1000)
+  }
+
+  /** The end of a cut log does not count what precedes the cut. */
+  #countShared({ pointer }: Located, topic: string): void {
+    if (pointer.position >= this.#state.startPosition) this.#countsOf(topic).present++
+  }
+
+  /** Whether the cluster makes this copy itself: it runs the same forward, and has the source message or gets it from this export. */
+  #willBeForwarded({ forwarded }: Read): boolean {
+    if (forwarded === undefined) return false
+    const { view } = this.#state
+    const own = [...view.forwards()].find(({ from, to }) => from === forwarded.from && to === forwarded.to)
+    const [from, to] = [forwarded.from, forwarded.to].map((id) => view.topicById(id)?.name)
+    return (
+      this.#target.cluster.forwards.some(
+        (one) => one.from === from && one.to === to && one.startedAtMs === own?.startedAt,
+      ) &&
+      forwarded.parts.every(
+        ({ queue, start }) => start >= (view.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY),
+      )
+    )
+  }
+
+  async #isHeld(found: Found): Promise<boolean> {
+    for (const name of [found.topic, ...found.otherTopics])
+      if (await this.#target.cluster.holds(name, found)) return true
     return false
   }
 
-  async #export({ topic, queueId, stored, kind, holders, consumed, consumedBy }: Found): Promise<void> {
-    const { group, nowMs, write } = this.#target
-    const counts = this.#countsOf(topic)
-    if (expiryInTopic(topic, stored) <= nowMs) {
-      counts.expired++
-      return
-    }
-    const saved = this.#state.view.topic(topic)
+  async #write(found: Found, counts: TopicCounts): Promise<void> {
+    const { topic, queueId, stored, origin, transaction, kind, holders, consumed, consumedBy } = found
+    const { group, write } = this.#target
+    const { view } = this.#state
+    const saved = view.topic(topic)
     const creation = saved === undefined ? DELETED_TOPIC : creationOf(saved)
     const deadLetterOf = holders.filter(isDeadLetterTopic).map(ownerOf)
-    const origin = { group, topic, queueId, undecided: kind === 'undecided', creation }
+    const fields = { group, topic, origin, transaction, queueId, undecided: kind === 'undecided', creation }
     const marks = { consumed, consumedBy, ...(deadLetterOf.length > 0 && { deadLetterOf }) }
-    await write(exportedLine({ ...origin, ...marks }, Buffer.from(stored)))
+    await write(messageLine({ ...fields, ...marks, owedTo: this.#owedTo(found) }, Buffer.from(stored), view))
     counts.missing++
     if (kind !== 'queued') counts[kind]++
     if (consumed) counts.consumed++
     if (deadLetterOf.length > 0) counts.deadLetters++
   }
 
-  async #owedOf(stored: Uint8Array): Promise<Owed | undefined> {
-    const value = this.#hasOwed ? await this.#target.scratch.get(owedKey(stored)) : undefined
-    return value && OWED.parse(JSON.parse(utf8Text(value)))
+  #owedTo({ topic, stored, kind, holders, consumedBy, mayBeInFeed }: Found): OwedReader[] {
+    const readers = this.#readers
+    const groups = readers
+      .groupsOf(topic)
+      .filter((one) => one.topic !== topic || !consumedBy.includes(one.group ?? ''))
+    const owners = [...new Set(holders.map(ownerOf))].filter(
+      (name) => !groups.some(({ group }) => group === name),
+    )
+    return [
+      ...groups,
+      ...owners.flatMap((name) => readers.group(this.#state.view.group(name), topicOf(stored) ?? topic)),
+      ...(mayBeInFeed ? readers.subscribersOf(stored, kind !== 'queued') : []),
+    ]
   }
 
-  async #saveOwed(stored: Uint8Array, owed: Owed): Promise<void> {
+  /** A classic consumer's retry is a copy, which names the queue and offset of its original. Any other is a pointer to the original. */
+  async #noteOwed(
+    { pointer: { position, size }, order }: Located,
+    { stored, origin }: Read,
+    holders: readonly string[],
+  ): Promise<void> {
+    const key = owedKey(originTokenOf(headerOf(stored)) ?? origin)
+    const known = (await this.#owedAt(key)) ?? { pointer: { position, size }, order, holders: [] }
+    const owed: Owed = { ...known, holders: [...new Set([...known.holders, ...holders])] }
     this.#hasOwed = true
-    await this.#target.scratch.batch([{ key: owedKey(stored), value: utf8(JSON.stringify(owed)) }])
+    await this.#target.scratch.batch([{ key, value: utf8(JSON.stringify(owed)) }])
+  }
+
+  /** Removes the rows of which this message is the original. */
+  async #takeOwed({ place }: SavedPointer, origin: Origin | undefined): Promise<Owed[]> {
+    const taken: Owed[] = []
+    for (const link of this.#hasOwed ? [origin, place && queueToken(place.queue, place.offset)] : []) {
+      const owed = link === undefined ? undefined : await this.#owedAt(owedKey(link))
+      if (link === undefined || owed === undefined) continue
+      taken.push(owed)
+      await this.#target.scratch.batch([{ key: owedKey(link), value: null }])
+    }
+    return taken
+  }
+
+  async #owedAt(key: Uint8Array): Promise<Owed | undefined> {
+    const value = await this.#target.scratch.get(key)
+    return value && OWED.parse(JSON.parse(utf8Text(value)))
   }
 
   #countsOf(topic: string): TopicCounts {
@@ -239,12 +360,11 @@ class Exporter {
   }
 }
 
-/** A classic consumer's retry has other bytes than its original, but the same topic, id and body. Producers can reuse an id. */
-function owedKey(stored: Uint8Array): Uint8Array {
-  const { headerBytes, bodyStart, bodyLength } = headerOf(stored)
-  const body = stored.subarray(headerBytes + bodyStart, headerBytes + bodyStart + bodyLength)
-  const bodyHash = createHash('sha256').update(body).digest('base64')
-  return utf8(`${OWED_START}${topicOf(stored)}/${messageIdOf(stored) || fingerprintOf(stored)}/${bodyHash}`)
+/** The keys sort by position, or by queue and offset. */
+function owedKey(link: Origin | bigint): Uint8Array {
+  return utf8(
+    OWED_START + (typeof link === 'bigint' ? `token/${link.toString().padStart(20, '0')}` : originText(link)),
+  )
 }
 
 /** The consumer group of `%DLQ%group`, `%RETRY%group` or `%RETRY%group+topic`. */

@@ -9,16 +9,27 @@ import type { Kv, KvWrite } from '../base/ports.ts'
 import { holdsOldMessages } from '../broker/api/catalog.ts'
 import { readRestorePoint } from '../broker/api/classic.ts'
 import type { LedgerId, LedgersView, LedgerView } from '../broker/api/ledger.ts'
+import { entryOrigin, originText } from '../broker/api/resend.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
 import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
 import { readFully } from '../store/read-fully.ts'
 import { type SavedFolder, verifiedTables } from './backup-save.ts'
-import { type EntryOrigin, type EntryPlace, entryLine, NO_ENTRY } from './exported-entry.ts'
-import { creationOf, exportedLine, type Origin } from './exported-message.ts'
+import {
+  creationOf,
+  type EntryFields,
+  type EntryPlace,
+  entryLine,
+  type MessageFields,
+  messageLine,
+  NO_ENTRY,
+  recallLine,
+} from './exported-line.ts'
+import { OwedReaders } from './owed-readers.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedEntries } from './saved-ledger.ts'
+import { identityOf, SavedLog } from './saved-log.ts'
 import { savedPointers } from './saved-topic.ts'
 
 const BATCH_BYTES = 1024 * 1024
@@ -28,7 +39,7 @@ export interface ExportedFolder extends Pick<SavedFolder, 'disk' | 'kv' | 'clock
 }
 
 export interface Exported {
-  /** The number of lines, including those of ledger entries. */
+  /** The number of lines, including those of ledger entries and recalls. */
   readonly messages: number
   /** The part of `messages` whose transactions were still open. */
   readonly undecided: number
@@ -39,7 +50,11 @@ export interface Exported {
 type Write = (chunks: readonly Uint8Array[]) => Promise<void>
 
 interface Found {
-  readonly origin: Origin | EntryOrigin
+  readonly fields: MessageFields | EntryFields
+  /** The position with which a moved message entered its queue. */
+  readonly order?: number
+  /** The message was delayed or undecided. */
+  readonly isWaiting?: boolean
   readonly position: number
   readonly size: number
 }
@@ -68,7 +83,12 @@ export async function exportMessagesAfter(
     const first = afterIndex + 1
     const start =
       afterIndex < base.index ? 0 : ((await reader.locate(first, first, 0)).locations[0]?.position ?? 0)
-    const found = new Collector(machine, log, identity.group, afterIndex, write)
+    const found = new Collector(
+      { machine, last: await lastState(folder, reader, lastIndex), log, saved: new SavedLog(log, reader) },
+      identity.group,
+      afterIndex,
+      write,
+    )
     if (machine.appliedIndex > afterIndex) {
       if (tables.kv === undefined)
         throw new BrokerError(
@@ -97,12 +117,24 @@ export async function exportMessagesAfter(
   }
 }
 
+/** The state at the end of the log, which knows the readers of the messages. */
+async function lastState(
+  { disk, kv }: ExportedFolder,
+  reader: LogReader,
+  lastIndex: number,
+): Promise<BrokerMachine> {
+  const { machine } = await machineOf((await verifiedTables(disk, kv)).rows())
+  while (machine.appliedIndex < lastIndex)
+    applyRecords(machine, await checkedRecords(reader, machine.appliedIndex + 1, lastIndex))
+  return machine
+}
+
 async function collectHeld(view: BrokerMachine, kv: Kv, start: number, found: Collector): Promise<void> {
   for (const topic of view.topics()) {
     if (holdsOldMessages(topic.name)) continue
-    for await (const { pointer, queueId, timerId } of savedPointers({ view, kv }, topic)) {
+    for await (const { pointer, queueId, timerId, order } of savedPointers({ view, kv }, topic)) {
       if (pointer.position < start) continue
-      found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId)
+      found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId, order)
       await found.flush()
     }
   }
@@ -182,6 +214,14 @@ export async function checkedRecords(
   return splitRawRecords(records, 'the log').records
 }
 
+interface Sources {
+  /** The machine that applies the log again. */
+  readonly machine: BrokerMachine
+  readonly last: BrokerMachine
+  readonly log: OfflineLog
+  readonly saved: SavedLog
+}
+
 class Collector implements MachineObserver {
   count = 0
   deletedCount = 0
@@ -195,17 +235,27 @@ class Collector implements MachineObserver {
   readonly #delayed = new Map<number, Found>()
   /** For each ledger, the entry before its first exported one. */
   readonly #common = new Map<LedgerId, EntryPlace>()
+  readonly #last: BrokerMachine
+  readonly #saved: SavedLog
+  readonly #readers: OwedReaders
+  /** The recalls of the shared history, if the state at the fork is known. */
+  #sharedRecalls: ReadonlySet<string> = new Set()
   #isObserving = false
 
-  constructor(machine: BrokerMachine, log: OfflineLog, group: string, afterIndex: number, write: Write) {
+  constructor({ machine, last, log, saved }: Sources, group: string, afterIndex: number, write: Write) {
     this.#machine = machine
     this.#log = log
+    this.#last = last
+    this.#saved = saved
+    this.#readers = new OwedReaders(last)
     this.#group = group
     this.#afterIndex = afterIndex
     this.#write = write
   }
 
   observes(index: number): boolean {
+    if (index === this.#afterIndex + 1)
+      this.#sharedRecalls = new Set(Array.from(this.#machine.recalled.all(), originText))
     this.#isObserving = index > this.#afterIndex
     return this.#isObserving
   }
@@ -226,14 +276,21 @@ class Collector implements MachineObserver {
     const common = this.#common.get(id) ?? previous
     this.#common.set(id, common)
     this.#ready.push({
-      origin: { group: this.#group, ledger: name, ...place, common, retention },
+      fields: { group: this.#group, ledger: name, ...place, common, retention },
       position,
       size,
     })
   }
 
-  accepted(topicId: TopicId, queueId: number, position: number, size: number, timerId?: number): void {
-    const found = { origin: this.#originOf(topicId, queueId, false), position, size }
+  accepted(
+    topicId: TopicId,
+    queueId: number,
+    position: number,
+    size: number,
+    timerId?: number,
+    order = 0,
+  ): void {
+    const found = { fields: this.#fieldsOf(topicId, queueId, false), position, size, order }
     if (timerId === undefined) this.#ready.push(found)
     else this.#delayed.set(timerId, found)
   }
@@ -245,16 +302,22 @@ class Collector implements MachineObserver {
   /** Returns the number of open transactions from the position `start` on. The successor resolves the earlier ones. */
   async finish(start: number): Promise<number> {
     const open = [...this.#machine.transactions()].filter(({ transaction }) => transaction >= start)
-    for (const found of this.#delayed.values()) this.#ready.push(found)
+    for (const found of this.#delayed.values()) this.#ready.push({ ...found, isWaiting: true })
     for (const { topicId, queueId = 0, position, size } of open)
-      this.#ready.push({ origin: this.#originOf(topicId, queueId, true), position, size })
+      this.#ready.push({ fields: this.#fieldsOf(topicId, queueId, true), position, size, isWaiting: true })
     await this.flush()
+    for (const send of this.#last.recalled.all()) {
+      if (this.#sharedRecalls.has(originText(send))) continue
+      await this.#write([recallLine(this.#group, send)])
+      this.count++
+    }
     return open.length
   }
 
   async flush(): Promise<void> {
     const { files, index, shape } = this.#log
-    for (const { origin, position, size } of this.#ready.splice(0)) {
+    for (const found of this.#ready.splice(0)) {
+      const { position, size } = found
       const file = position < index.base.position ? undefined : files.at(position)
       // An empty ledger entry can be at the very end of a segment.
       if (file === undefined && size > 0) {
@@ -263,12 +326,26 @@ class Collector implements MachineObserver {
       }
       const stored = Buffer.alloc(size)
       if (file !== undefined) await readFully(file, stored, position % shape.segmentBytes)
-      await this.#write(['ledger' in origin ? entryLine(origin, stored) : exportedLine(origin, stored)])
+      await this.#write([await this.#lineOf(found, stored)])
       this.count++
     }
   }
 
-  #originOf(topicId: TopicId, queueId: number, undecided: boolean): Origin {
+  async #lineOf(
+    { fields, position, size, order = 0, isWaiting = false }: Found,
+    bytes: Buffer,
+  ): Promise<Uint8Array> {
+    const provenance = await this.#saved.provenance({ position: order || position, size })
+    if ('ledger' in fields)
+      return entryLine(
+        { ...fields, origin: provenance.resent ?? entryOrigin(fields.ledger, fields, bytes) },
+        bytes,
+      )
+    const owedTo = [...this.#readers.groupsOf(fields.topic), ...this.#readers.subscribersOf(bytes, isWaiting)]
+    return messageLine({ ...fields, ...identityOf(bytes, provenance), owedTo }, bytes, this.#last)
+  }
+
+  #fieldsOf(topicId: TopicId, queueId: number, undecided: boolean): MessageFields {
     const topic = this.#machine.topicById(topicId) ?? broken('an accepted message has a topic', { topicId })
     return { group: this.#group, topic: topic.name, queueId, undecided, creation: creationOf(topic) }
   }

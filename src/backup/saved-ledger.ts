@@ -3,7 +3,7 @@ import type { LogPosition } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Kv } from '../base/ports.ts'
 import { type LedgersView, type LedgerView, pointerAt, pointersIn } from '../broker/api/ledger.ts'
-import type { EntryPlace } from './exported-entry.ts'
+import type { EntryPlace } from './exported-line.ts'
 
 export interface SavedEntry extends EntryPlace {
   readonly position: LogPosition

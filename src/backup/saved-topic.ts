@@ -28,12 +28,14 @@ interface Queued {
   readonly pointer: Pointer
   readonly queueId: number
   readonly place: QueuePlace
-  /** The position in the queue's page, which orders the messages of different queues. */
+  /** The position in the queue's page, which no move changes. It orders the messages of different queues. */
   readonly order: number
+  /** As in `QueueEntry`. */
+  readonly sinceSeconds: number
 }
 
 /** A queued message has a `place`, and a delayed one a `timerId`. */
-interface SavedPointer extends Pick<Queued, 'pointer' | 'queueId'> {
+export interface SavedPointer extends Omit<Queued, 'place'> {
   readonly liteTopic: string
   readonly place?: QueuePlace
   readonly timerId?: number
@@ -65,10 +67,8 @@ export async function* savedPointers(
     ...Array.from(view.liteTopics(topic.id), ({ name, queue }) => ({ liteTopic: name, queues: [queue] })),
   ]
   for (const { liteTopic, queues } of parts) {
-    for await (const { pointer, queueId, place } of inLogOrder(
-      queues.map((queue) => queued(state, queue, held, group)),
-    ))
-      yield { pointer, queueId, liteTopic, place }
+    for await (const one of inLogOrder(queues.map((queue) => queued(state, queue, held, group))))
+      yield { ...one, liteTopic }
   }
   if (!view.timersByTopic.has(topic.id)) return
   for await (const rows of kv.scan(timerRowKey({ dueMs: millis(0), id: 0 }), TIMER_ROWS_END)) {
@@ -76,7 +76,14 @@ export async function* savedPointers(
       const timer = readTimer(key, value)
       if (timer?.topicId !== topic.id) continue
       const { queueId = timer.id % topic.writableCount } = timer
-      yield { pointer: timer, queueId, liteTopic: '', timerId: timer.id }
+      yield {
+        pointer: timer,
+        queueId,
+        liteTopic: '',
+        timerId: timer.id,
+        order: timer.position,
+        sinceSeconds: 0,
+      }
     }
   }
 }
@@ -100,11 +107,13 @@ async function* queued(
         'DATA_DAMAGED',
         `the backup lacks the message at offset ${offset} of queue ${queueId}`,
       )
+    const entry = view.entryInMemory(queue, offset) ?? (page && view.entryInPage(page, offset))
     yield {
       pointer,
       queueId,
       place: { queue, offset },
-      order: (page && view.entryInPage(page, offset))?.position ?? 0,
+      order: entry?.position ?? 0,
+      sinceSeconds: entry?.sinceSeconds ?? 0,
     }
   }
 }

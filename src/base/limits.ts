@@ -13,6 +13,11 @@ export const MESSAGE_PROPERTIES_COUNT_MAX = 128
 export const MESSAGE_OVERHEAD_BYTES_MAX = 16 * KIB
 export const BATCH_BYTES_MAX = 16 * MIB
 export const BATCH_MESSAGES_MAX = 1024
+/** The messages, ledger entries, recalls or readers in one call of a resend. */
+export const RESEND_ITEMS_MAX = 512
+/** A broker group remembers this many resent origins and recalled sends. `apply` depends on both. */
+export const RESENT_ORIGINS_MAX = 2_097_152
+export const RECALLED_SENDS_MAX = 131_072
 /** Any name in a request, whether or not it can exist. `request-rules.ts` has the rules for names. */
 export const NAME_BYTES_MAX = 255
 export const TOPIC_NAME_LENGTH_MAX = 127

@@ -72,6 +72,8 @@ export class Broker {
   readonly logger: Logger
   readonly settings: GroupSettings
   readonly log: DLedgerServer<Reply>
+  /** What lies below the replicated log and beside the machine. Only for reading. */
+  readonly stores: Pick<BrokerOptions, 'log' | 'ledgers'>
   readonly operations: Operations
   readonly classic: ClassicBroker
   /** Its `submit` works only on the leader. */
@@ -133,6 +135,7 @@ export class Broker {
   constructor(options: BrokerOptions, events: BrokerEvents) {
     const { machine, clock, clusterId } = options
     this.machine = machine
+    this.stores = { log: options.log, ledgers: options.ledgers }
     this.logger = options.logger
     this.memory = options.memory
     this.#clock = clock

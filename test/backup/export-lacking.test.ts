@@ -1,22 +1,20 @@
 /** The lines of `data export` for the state of a stopped member, and their way back into another group. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { parseExportedLine } from '../../src/backup/exported-message.ts'
+import { parseExportedLine } from '../../src/backup/exported-line.ts'
 import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { queueToken } from '../../src/broker/classic/message-token.ts'
-import { parseTransactionId } from '../../src/broker/machine/index.ts'
+import { encodeCommand, parseTransactionId } from '../../src/broker/machine/index.ts'
 import { headerOf } from '../../src/broker/restore/restored-message.ts'
-import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
 import { segmentPath } from '../../src/dledger/log/files/segment.ts'
 import { readPage } from '../../src/dledger/snapshot/row-pages.ts'
 import { RowsFile } from '../../src/dledger/snapshot/rows-file.ts'
 import { SIDE_ENDING, SideFiles } from '../../src/dledger/snapshot/side-files.ts'
-import { ClusterMessages } from '../../src/ops/data/cluster-messages.ts'
-import { copyMissing } from '../../src/ops/topic-restore/copy-missing.ts'
 import { exportOf } from '../support/set-aside.ts'
 import { groupRequest, requestKey, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimKv } from '../support/sim-kv.ts'
 import { SimMqtt } from '../support/sim-mqtt.ts'
+import { branchOf, SimCluster } from '../support/sim-resend.ts'
 import { storedFor } from '../support/stored.ts'
 
 const topic = 'orders'
@@ -75,38 +73,20 @@ async function stopped(sim: SimBroker) {
   return { disk: sim.disk, kv: sim.kv, limits: SMALL_LOG }
 }
 
-/** Compares with the topics of these groups, as the command does. */
-function exportAgainst(source, sims: readonly SimBroker[]) {
-  const groups = sims.map((sim, n) => {
-    const leader = new TopicRestore(sim.broker)
-    return {
-      name: `group-${n}`,
-      leader: { scan: (scan) => sim.finish(leader.scan(scan)), append: (batch) => leader.append(batch) },
-      hasTopic: async (name: string) => sim.broker.machine.topic(name) !== undefined,
-    }
-  })
-  const cluster = new ClusterMessages(groups, new SimKv(), { note: () => {}, onProgress: () => {} })
-  return exportOf(source, (name, fingerprint) => cluster.takeMatch(name, fingerprint))
-}
-
-async function resend(sim: SimBroker, lines: readonly string[], name = topic): Promise<void> {
-  async function* messages() {
-    yield* lines.map((line) => parseExportedLine(line, 'a line')).filter(({ undecided }) => !undecided)
-  }
-  const copying = { name, target: { count: 1, writableCount: 1 }, savedAtMs: 0, onProgress: () => {} }
-  await sim.finish(
-    copyMissing(messages(), { ...copying, leader: new TopicRestore(sim.broker), scratch: new SimKv() }),
-  )
-}
+const exportAgainst = (source, sims: readonly SimBroker[]) =>
+  new SimCluster(Object.fromEntries(sims.entries())).export(source)
+const resend = (sim: SimBroker, lines: readonly string[]) => new SimCluster({ a: sim }).resend(lines)
 
 const fields = (lines: readonly string[], ...names: string[]): unknown[] =>
   lines.map((line) => [JSON.parse(line).preview.trim(), ...names.map((name) => JSON.parse(line)[name])])
 
 test.each(['current', 'behind the log', 'damaged'])(
-  'with tables that are %s, the file has what neither of two unrelated groups has, and nothing after a resend',
+  'with tables that are %s, the file has what follows the history that any group shares, and nothing after a resend',
   async (tables) => {
-    const [old, one, other] = [await start(), await start(), await start()]
-    for (const body of ['in one', 'lost', 'in other']) await send(old, body)
+    const [old, one] = [await start(), await start()]
+    for (const body of ['first', 'second']) await send(old, body)
+    const other = await branchOf(old)
+    await send(old, 'lost')
     await old.run(12_000, 500)
     const earlier = old.kv.copy()
     for (const resolution of ['commit', 'rollback']) {
@@ -118,8 +98,7 @@ test.each(['current', 'behind the log', 'damaged'])(
     await send(old, 'open', { messageType: TOPIC_TYPES.TRANSACTION })
     const deliveryTimestamp = { seconds: Math.ceil(old.broker.now() / 1000) + 600 }
     await send(old, 'delayed', { messageType: TOPIC_TYPES.DELAY, deliveryTimestamp })
-    for (const body of ['newer', 'in one']) await send(one, body)
-    await send(other, 'in other')
+    for (const body of ['newer', 'lost']) await send(one, body)
     const source = await stopped(old)
     if (tables === 'behind the log') source.kv = earlier
     if (tables === 'damaged') {
@@ -160,6 +139,33 @@ test('a message is consumed only if every group had finished it, and a dead lett
   ])
 })
 
+test('a classic group with an offset in only one queue is owed the messages of the others', async () => {
+  const sim = await SimBroker.start()
+  const { machine, log } = sim.broker
+  await sim.finish(sim.admin.createTopic(topic, TOPIC_TYPES.MIXED, 2))
+  for (const body of ['in 0', 'in 1']) await send(sim, body)
+  await consume(sim, 'fast', 2)
+  await sim.finish(sim.admin.createGroup(groupRequest('classic', 'earliest', 0, 9)))
+  const groupId = machine.group('classic').id
+  for (const command of [
+    {
+      type: 'updateOffset',
+      request: requestKey(),
+      groupId,
+      queue: machine.topic(topic).queues[0],
+      offset: 1,
+    },
+    { type: 'setProtocol', groupId, isClassic: true },
+  ])
+    await sim.finish(log.propose(encodeCommand(command)))
+  expect(
+    fields((await exportOf(await stopped(sim))).lines, 'consumed', 'consumedBy', 'owedTo'),
+  ).toMatchObject([
+    ['in 0', true, ['fast', 'classic'], []],
+    ['in 1', false, ['fast'], [{ group: 'classic' }]],
+  ])
+})
+
 test('a dead letter whose original is gone returns to the topic that it was sent to, once', async () => {
   const [sim, running] = [await start(), await start()]
   for (const body of ['acked', 'dead']) await send(sim, body)
@@ -197,7 +203,7 @@ test.each(['kept', 'purged'])(
     for (const [at, line] of lines.entries()) {
       const { topic: name, creation } = JSON.parse(line)
       await running.finish(running.admin.createTopic(name, creation.messageType, creation.queueCount))
-      await resend(running, [line], name)
+      await resend(running, [line])
       expect((await exportAgainst(source, [running])).lines).toEqual(lines.slice(at + 1))
     }
   },

@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { exportMessagesAfter } from '../../src/backup/export-messages.ts'
-import { parseExportedLine } from '../../src/backup/exported-message.ts'
+import { parseExportedLine } from '../../src/backup/exported-line.ts'
 import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { encodeSendToQueue, parseTransactionId } from '../../src/broker/machine/index.ts'
 import { headerOf } from '../../src/broker/restore/restored-message.ts'
-import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
 import { segmentPath } from '../../src/dledger/log/files/segment.ts'
 import { requestKey, SimBroker, SMALL_LOG } from '../support/sim-broker.ts'
 import { SimMqtt } from '../support/sim-mqtt.ts'
+import { SimCluster } from '../support/sim-resend.ts'
 import { storedFor } from '../support/stored.ts'
 
 const topic = 'rescued'
@@ -71,8 +71,10 @@ test('repeated, refused, recalled and rolled-back messages are left out', async 
     'published',
     'delayed',
     'open',
+    '',
   ])
-  expect(result).toEqual({ messages: 6, undecided: 1, warnings: [] })
+  expect(JSON.parse(lines[6]).recalled.position).toBe(timer.dueMs)
+  expect(result).toEqual({ messages: 7, undecided: 1, warnings: [] })
 })
 
 test('a damaged record before the fork fails the export instead of emptying it', async () => {
@@ -94,18 +96,14 @@ test('a damaged record before the fork fails the export instead of emptying it',
 test('a resent publish of a version 1 file reaches MQTT subscribers', async () => {
   const { mqtt, sim, device } = await start()
   await device.subscribe('#', { qos: 1 })
-  const line = parseExportedLine(readFileSync(FIXTURE, 'utf8').split('\n')[3], 'line 4')
-  const batch = { ...line, name: topic, session: 's', sequence: 1, messages: [line.stored] }
-  const leader = new TopicRestore(sim.broker)
-  await sim.finish(leader.scan(batch))
-  await sim.finish(leader.append(batch))
+  await new SimCluster({ a: sim }).resend([readFileSync(FIXTURE, 'utf8').split('\n')[3]])
   await mqtt.until('the message arrives', () => device.payloads.length > 0)
   expect(device.payloads).toEqual(['published'])
 })
 
 test('a line that is cut, altered or newer is refused by its number', () => {
   const [line] = readFileSync(FIXTURE, 'utf8').split('\n')
-  for (const text of [line.slice(0, -9), line.replace(/.{8}"}$/, '"}'), line.replace(':1,', ':2,'), 'null'])
+  for (const text of [line.slice(0, -9), line.replace(/.{8}"}$/, '"}'), line.replace(':1,', ':4,'), 'null'])
     expect(() => parseExportedLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
 })
 

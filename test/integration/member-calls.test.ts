@@ -32,7 +32,8 @@ const ADDRESSES = {
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
     members/promote members/switch
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
-    storage/scanTopic storage/restoreMessages`,
+    storage/scanTopic storage/restoreMessages storage/history storage/findOrigins storage/prepareReaders
+    storage/resend storage/resendRecalls`,
   'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place

@@ -117,3 +117,14 @@ test('a file of site return is sent once, however often the command runs', async
   expect((await run('produce', '--resend', file, '--create')).text).toMatch(/Sent 5 .*1 open transaction/s)
   expect((await run('produce', 'rescued', '--resend', file, '--json')).text).toContain('"sent":0,"present":5')
 })
+
+test('a resend that cannot serve a reader lists it and fails, until the operator gives up on it', async () => {
+  const file = fileURLToPath(new URL('../formats/exported-messages-3.jsonl', import.meta.url))
+  const { code, text } = await run('produce', '--resend', file, '--create')
+  expect(text).toMatch(/Absent: MQTT client device with the filter mqtt\/#, owed 1 message: .*line \d/)
+  expect([code, text]).toEqual([1, expect.stringContaining('subscribe again')])
+  expect(await run('produce', '--resend', file, '--skip-absent-readers')).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('Sent 1 message'),
+  })
+})

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { parseAnyLine } from '../../src/backup/exported-message.ts'
+import { parseExportedLine } from '../../src/backup/exported-line.ts'
 import { readJsonRecords } from '../../src/ops/json-records.ts'
 
 const FILE = readFileSync(new URL('../formats/exported-messages-2.jsonl', import.meta.url), 'utf8')
@@ -13,7 +13,7 @@ async function read(content: string): Promise<unknown[]> {
   const records: unknown[] = []
   const input = { name: 'file', stream: Readable.from([Buffer.from(content)]) }
   for await (const { text, firstLine } of readJsonRecords(input, 10_000))
-    records.push(parseAnyLine(text, `line ${firstLine}`, firstLine))
+    records.push(parseExportedLine(text, `line ${firstLine}`, firstLine))
   return records
 }
 
@@ -28,7 +28,7 @@ test.each(
     'trailing commas': FILE.replaceAll('}\n', ',},\n'),
   }),
 )('a file with %s has the same records', async (_, content) => {
-  expect(await read(content)).toEqual(LINES.map((line) => parseAnyLine(line, 'line')))
+  expect(await read(content)).toEqual(LINES.map((line) => parseExportedLine(line, 'line')))
 })
 
 test.each([

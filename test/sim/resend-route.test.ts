@@ -4,10 +4,9 @@ import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { ownerOf } from '../../src/base/cluster/placement.ts'
 import { fingerprintOf } from '../../src/broker/restore/restored-message.ts'
 import { TopicRestore } from '../../src/broker/restore/topic-restore.ts'
-import { copyMissingAmong } from '../../src/ops/topic-restore/copy-missing.ts'
-import { routeAmong } from '../../src/ops/topic-restore/resend-route.ts'
+import { routeAmong } from '../../src/ops/resend/resend-route.ts'
 import { NEVER, World } from '../cluster/growth/world.ts'
-import { SimKv } from '../support/sim-kv.ts'
+import { SimCluster } from '../support/sim-resend.ts'
 import { storedFor } from '../support/stored.ts'
 
 const name = 'orders'
@@ -27,28 +26,25 @@ async function start(type: number, holders = GROUPS): Promise<World> {
 
 function line(group: string, body: string, system = {}) {
   const stored = storedFor({ messageId: body, ...system }, {}, body)
-  return { group, queueId: 0, isPending: true, liteTopic: system.liteTopic ?? '', stored }
+  return { group, queueId: 0, stored }
 }
 
 function resend(world: World, lines) {
-  const shards = GROUPS.flatMap((group) => {
-    const { broker } = world.at(group).sim
-    const topic = broker.machine.topic(name)
-    if (topic === undefined) return []
-    const { epoch, groups, next = [] } = topic.placement ?? {}
-    return {
-      group,
-      isActive: broker.brokerGroups.groups.get(group).state === 'active',
-      placement: groups && { epoch, brokerGroups: groups, nextBrokerGroups: next },
-      leader: new TopicRestore(broker),
-      target: { count: 1, writableCount: 1 },
-    }
-  })
-  async function* saved() {
-    yield* lines
+  const common = {
+    version: 3,
+    topic: name,
+    undecided: false,
+    creation: { messageType: 1, queueCount: 1, destination: 0 },
   }
-  const copying = { name, scratch: new SimKv(), savedAtMs: 0, dryRun: false, onProgress() {} }
-  return world.finish(copyMissingAmong(saved(), { ...copying, shards, route: routeAmong(name, shards) }))
+  const texts = lines.map((one, position) =>
+    JSON.stringify({
+      ...common,
+      ...one,
+      origin: { position, check: 1 },
+      stored: one.stored.toString('base64'),
+    }),
+  )
+  return new SimCluster(Object.fromEntries(GROUPS.map((group) => [group, world.at(group).sim]))).resend(texts)
 }
 
 /** The numbers of the lines that the group holds, in its order. */
@@ -66,9 +62,9 @@ test('lines of a group that is draining, removed or without the topic go to an a
   const lines = ['b', 'b', 'removed', 'c', 'a', 'b'].map((group, n) => line(group, `${n}`))
   await resend(world, lines.slice(0, 1))
   await drain(world, 'b')
-  expect(await resend(world, lines)).toMatchObject({ restored: 5, present: 1 })
+  expect(await resend(world, lines)).toMatchObject({ sent: 5, present: 1 })
   await drain(world, 'b', true)
-  expect(await resend(world, lines)).toMatchObject({ restored: 0, present: 6 })
+  expect(await resend(world, lines)).toMatchObject({ sent: 0, present: 6 })
   expect([await held(world, 'a', lines), await held(world, 'b', lines)]).toEqual([[1, 2, 3, 4, 5], [0]])
 })
 
@@ -79,8 +75,8 @@ test.each([
   const world = await start(TOPIC_TYPES[type])
   const keys = [...KEYS, ...KEYS]
   const lines = keys.map((key, n) => line('a', `${n}`, system(key)))
-  expect(await resend(world, lines)).toMatchObject({ restored: keys.length })
-  expect(await resend(world, lines)).toMatchObject({ restored: 0, present: keys.length })
+  expect(await resend(world, lines)).toMatchObject({ sent: keys.length })
+  expect(await resend(world, lines)).toMatchObject({ sent: 0, present: keys.length })
   for (const group of GROUPS) {
     const numbers = await held(world, group, lines)
     expect(numbers).not.toEqual([])

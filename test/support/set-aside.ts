@@ -1,6 +1,8 @@
 /** Reads set-aside data of the simulated disk as `data export` does. */
 import { withDirectoryState } from '../../src/backup/directory-state.ts'
-import { exportLacking, type LackingExport, type TopicCounts } from '../../src/backup/export-lacking.ts'
+import { exportState, type StateCounts } from '../../src/backup/export-state.ts'
+import { sharedHistory } from '../../src/backup/shared-history.ts'
+import type { RunningCluster } from '../../src/ops/resend/running-cluster.ts'
 import type { LogShape } from '../../src/dledger/log/files/segment.ts'
 import { ManualClock, QuietLogger } from './manual-clock.ts'
 import { SimDisk } from './sim-disk.ts'
@@ -16,16 +18,24 @@ export async function copyOn(disk: SimDisk, name: string): Promise<SimDisk> {
   return copy
 }
 
-export interface SimExport {
+const EMPTY_CLUSTER = {
+  forwards: [],
+  histories: () => [],
+  holds: async () => false,
+  wereResent: async () => [],
+  wereRecalled: async () => [],
+  ledger: async () => undefined,
+}
+
+export interface SimExport extends StateCounts {
   readonly lines: string[]
-  readonly topics: TopicCounts[]
   readonly warnings: readonly string[]
 }
 
 /** By default, the cluster has no message. */
 export function exportOf(
   source: { disk: SimDisk; kv: SimKv | undefined; limits: Omit<LogShape, 'segmentBytes'>; nowMs?: number },
-  takeMatch: LackingExport['takeMatch'] = async () => false,
+  cluster: Pick<RunningCluster, keyof typeof EMPTY_CLUSTER> = EMPTY_CLUSTER,
 ): Promise<SimExport> {
   const own = { disk: source.disk.copy(), kv: source.kv?.copy(), spareKv: new SimKv() }
   return withDirectoryState(
@@ -33,14 +43,15 @@ export function exportOf(
     async (state) => {
       const lines: string[] = []
       const write = async (line: Uint8Array): Promise<void> => void lines.push(Buffer.from(line).toString())
-      const topics = await exportLacking(state, {
+      const counts = await exportState(state, {
         group: 'a',
-        takeMatch,
+        cluster,
+        shared: await sharedHistory(state, cluster.histories()),
         scratch: new SimKv(),
         nowMs: source.nowMs ?? 0,
         write,
       })
-      return { lines, topics, warnings: state.warnings }
+      return { lines, ...counts, warnings: state.warnings }
     },
   )
 }

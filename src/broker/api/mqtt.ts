@@ -1,7 +1,7 @@
 /** The state of MQTT sessions, and the operations that change it. */
 export { addressedName, DISPATCH_PROPERTY, NAME_PROPERTY } from '../machine/mqtt/addressed-name.ts'
 export { relayBacklog, relayCursor } from '../machine/mqtt/addressed-sends.ts'
-export { neededFrom } from '../machine/mqtt/backlog.ts'
+export { neededFrom, owedToShare, owedToSubscription } from '../machine/mqtt/backlog.ts'
 export { LevelTree } from '../machine/mqtt/level-tree.ts'
 export {
   batchLayout,

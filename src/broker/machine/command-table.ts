@@ -18,6 +18,7 @@ import { BULK_LEVEL } from './levels.ts'
 import { LITE_COMMANDS } from './lite/lite-declarations.ts'
 import { MQTT_COMMANDS } from './mqtt/mqtt-declarations.ts'
 import { QUEUE_COMMANDS } from './queue/queue-declarations.ts'
+import { RESEND_COMMANDS } from './resend/resend-declarations.ts'
 import { RETENTION_COMMANDS } from './retention/retention-declarations.ts'
 import type { MachineState } from './state.ts'
 import { TIMER_COMMANDS } from './timer/timer-declarations.ts'
@@ -37,6 +38,7 @@ export const COMMANDS: CommandTable = {
   ...LITE_COMMANDS,
   ...MQTT_COMMANDS,
   ...QUEUE_COMMANDS,
+  ...RESEND_COMMANDS,
   ...RETENTION_COMMANDS,
   ...TIMER_COMMANDS,
   ...TRANSACTION_COMMANDS,

@@ -30,6 +30,7 @@ import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { BarredReader, EndStranded, ReleaseKept, TrimmedQueue } from './retention/release-commands.ts'
 import type { Compact, PassFloor } from './retention/compaction.ts'
 import type { SetLeases } from './lease/leases.ts'
+import type { NoteRecalls, Resend, Resent } from './resend/resend-commands.ts'
 import type { SetForks } from './consume/fork-table.ts'
 import type { SetNameValue } from './names/name-values.ts'
 import type { AppendStaged, Staged, StageMessages } from './queue/staged-codec.ts'
@@ -322,6 +323,8 @@ export interface Recall {
   readonly type: 'recall'
   readonly request: RequestKey
   readonly timer: Timer
+  /** The check of the message's send, which the group remembers from `ORIGINS_LEVEL` on. */
+  readonly check?: number | undefined
 }
 
 /** Re-appends pending delayed messages that are below the rising floor. */
@@ -379,6 +382,8 @@ export type Command =
   | SetLeases
   | SetNameValue
   | SetForks
+  | Resend
+  | NoteRecalls
   | StageMessages
   | AppendStaged
   | ChangeSettings
@@ -459,6 +464,7 @@ export type Reply =
   | { readonly type: 'amqpResults'; readonly results: readonly AmqpResult[] }
   | EndReply
   | Staged
+  | Resent
   | InProgress
   /** The reply to a command that belongs to another machine in the same log. */
   | { readonly type: 'part'; readonly reply: PartReply }

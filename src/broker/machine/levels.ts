@@ -247,3 +247,5 @@ export const JMS_GROUP_NOT_FIFO_LEVEL = 16
 export const WAITING_ATTEMPTS_LEVEL = 16
 /** Claims and acknowledgements are ranges (`consume/claim-range.ts`). */
 export const CLAIM_RANGES_LEVEL = 16
+/** The group records the origins that were resent, and the sends that were recalled (`resend/origin-set.ts`). */
+export const ORIGINS_LEVEL = 17

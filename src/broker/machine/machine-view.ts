@@ -41,6 +41,7 @@ import type { UserTable } from './access/users.ts'
 import type { DirectoryView } from './cluster/directory.ts'
 import { isAbandoned } from './catalog/reclaim-groups.ts'
 import type { MqttView } from './mqtt/mqtt-state.ts'
+import type { OriginSetView } from './resend/origin-set.ts'
 import type { Fork } from './consume/fork-table.ts'
 import type { NameValueView } from './names/name-values.ts'
 import { fenceOf } from './cluster/send-fence.ts'
@@ -224,6 +225,15 @@ export class MachineView {
   /** Oldest first. */
   get forks(): readonly Fork[] {
     return this.state.forkTable.forks
+  }
+
+  /** Its keys are those of `resentKey`. */
+  get resent(): OriginSetView {
+    return this.state.resent
+  }
+
+  get recalled(): OriginSetView {
+    return this.state.recalled
   }
 
   /** Changes whenever a setting does. It is comparable only within one machine. */

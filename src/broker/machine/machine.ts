@@ -72,6 +72,7 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
     if (part !== null) {
       state.neededByPart = () => part.neededFrom()
       state.retainedByPart = () => part.retainedBytes
+      state.applyInPart = (...command) => part.apply(...command)
       state.memoryOfPart = () => part.memoryBytes
     }
     this.#savedIndex = state.appliedIndex

@@ -9,7 +9,10 @@ import {
   DEDUPE_IDS_MAX,
   IN_FLIGHT_SHARED,
   PARKED_PER_GROUP_TOPIC_MAX,
+  RECALLED_SENDS_MAX,
+  RESENT_ORIGINS_MAX,
 } from '../../base/limits.ts'
+import type { MachinePart } from '../../base/state-machine.ts'
 import { type MemoryPlan, planMemory } from '../../base/memory/memory-plan.ts'
 import { Users } from './access/users.ts'
 import { AmqpState } from './amqp/amqp-state.ts'
@@ -41,6 +44,8 @@ import { NameValues } from './names/name-values.ts'
 import { OpenTransactions } from './transaction/open-transactions.ts'
 import { RequestWindow } from './dedupe/request-window.ts'
 import { SendWindow } from './dedupe/send-window.ts'
+import { OriginSet } from './resend/origin-set.ts'
+import { TABLE_RECALLED, TABLE_RESENT } from './rows/tables.ts'
 import { RowTracker } from './rows/rows.ts'
 import { SettingsTable } from './settings/settings-table.ts'
 import { Timers } from './timer/timers.ts'
@@ -89,6 +94,8 @@ export class MachineState {
   readonly settings = new SettingsTable(this.rows)
   readonly nameValues = new NameValues(this.rows)
   readonly forkTable = new ForkTable(this.rows)
+  readonly resent = new OriginSet(this.rows, TABLE_RESENT, RESENT_ORIGINS_MAX)
+  readonly recalled = new OriginSet(this.rows, TABLE_RECALLED, RECALLED_SENDS_MAX)
   readonly brokerGroups = new Directory(this.rows)
   /** The bulk operation that is running. */
   bulk: BulkOperation | undefined
@@ -111,6 +118,7 @@ export class MachineState {
   retainedByPart: () => number = () => 0
   /** See `MachinePart.memoryBytes`. */
   memoryOfPart: () => number = () => 0
+  applyInPart: MachinePart['apply'] | undefined
 
   /** The current entry has deleted a queue or a group, or raised the level (`dangling.ts`). */
   mayDangle = false

@@ -19,13 +19,15 @@ interface Restoring {
   readonly now: Millis
   /** Unique to this copy, so that deduplication does not take it for a repeat of its purged original. */
   readonly identity: string
+  /** A resent copy keeps this half of its original's identity, by which `sendOf` knows the client. */
+  readonly identityA?: number
   /** MQTT subscribers have not received the message, because it was still delayed or a failover lost it. */
   readonly isPending: boolean
 }
 
 export function restoredMessage(
   stored: Uint8Array,
-  { topic, now, identity, isPending }: Restoring,
+  { topic, now, identity, identityA, isPending }: Restoring,
 ): Uint8Array {
   const saved = headerOf(stored)
   requireWellFormed(stored, saved)
@@ -44,7 +46,7 @@ export function restoredMessage(
     messageType: isCommitted ? MESSAGE_TYPE_NORMAL : messageType,
     value: isTyped ? value : undefined,
     hash: isTyped ? hash : undefined,
-    identityA: hashes.readUInt32BE(0),
+    identityA: identityA ?? hashes.readUInt32BE(0),
     identityB: hashes.readUInt32BE(4),
     isAddressed: isPending && (isAddressed === true || isMqtt === true),
     storedAtMs: now,

@@ -3,35 +3,32 @@
  * earlier run may arrive after the scan has begun. A session ensures that: opening one ends the topic's previous session
  * and waits for its batch, and a session ends with the term.
  */
-import { lacksPriorityQueue } from '../../base/amqp/priority.ts'
 import { millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { messageUnits, QUERIES } from '../../base/scheduler.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import type { Reply, Timer, TopicId } from '../machine/commands.ts'
+import type { Timer, TopicId } from '../machine/commands.ts'
 import {
   encodeSend,
   encodeSendToQueue,
-  MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_LITE,
   readTimer,
   TIMER_ROWS_END,
   timerRowKey,
 } from '../machine/index.ts'
+import type { Origin } from '../machine/resend/origin-set.ts'
 import type { TopicView } from '../machine/view.ts'
-import { fullCatalogRefusal } from '../memory-budgets.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { HeldOffsets } from './held-offsets.ts'
-import { fingerprintOf, headerOf, restoredMessage } from './restored-message.ts'
+import { messageOrigin } from './origin.ts'
+import { fingerprintOf, restoredMessage } from './restored-message.ts'
+import { awaitRoom, proposeRestored } from './restored-send.ts'
 
 const PAGE_ITEMS_MAX = 4_096
 const PAGE_BYTES_TARGET = 16 * 1024 * 1024
-/** The wait for memory ends before the call times out. */
-const MEMORY_WAIT_MS_MAX = 30_000
-const MEMORY_POLL_MS = 1_000
 const FIRST: ScanPosition = { queue: 0, dueMs: 0, offset: 0 }
 
 /** Queue 0 stands for the timers, whose offset is the timer id. */
@@ -45,11 +42,13 @@ export interface ScanPosition {
 export interface Scan {
   readonly name: string
   readonly session: string
+  readonly byOrigin?: boolean
   readonly start?: ScanPosition | undefined
 }
 
 export interface ScanPage {
   readonly fingerprints: readonly string[]
+  readonly origins?: readonly Origin[]
   readonly next?: ScanPosition
 }
 
@@ -80,22 +79,24 @@ export class TopicRestore {
     this.#broker = broker
   }
 
-  async scan({ name, session, start }: Scan): Promise<ScanPage> {
+  async scan({ name, session, start, byOrigin = false }: Scan): Promise<ScanPage> {
     const { machine, log, scheduler } = this.#broker
     await readBarrier(log)
     const topic = requireTopic(machine, name)
     if (session !== '' && start === undefined) await this.#open(topic, session)
     const fingerprints: string[] = []
+    const origins: Origin[] = []
     let [items, bytes] = [0, 0]
-    for await (const [next, stored] of this.#held(topic, start ?? FIRST)) {
-      if (items++ === PAGE_ITEMS_MAX || bytes >= PAGE_BYTES_TARGET) return { fingerprints, next }
+    for await (const [next, stored, position] of this.#held(topic, start ?? FIRST)) {
+      if (items++ === PAGE_ITEMS_MAX || bytes >= PAGE_BYTES_TARGET) return { fingerprints, origins, next }
       if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
       scheduler.charge(messageUnits(stored?.length ?? 0))
       if (stored === undefined) continue
       bytes += stored.length
-      fingerprints.push(fingerprintOf(stored))
+      if (byOrigin) origins.push(messageOrigin(stored, position))
+      else fingerprints.push(fingerprintOf(stored))
     }
-    return { fingerprints }
+    return { fingerprints, origins }
   }
 
   /** A repeat of the last batch has the outcome of the first attempt. After any failure, the caller must scan again. */
@@ -130,22 +131,25 @@ export class TopicRestore {
   async *#held(
     topic: TopicView,
     start: ScanPosition,
-  ): AsyncGenerator<[ScanPosition, Uint8Array | undefined]> {
+  ): AsyncGenerator<[next: ScanPosition, stored: Uint8Array | undefined, position: number]> {
     const { machine, log, reader } = this.#broker
     if (start.queue === 0 && (machine.timersByTopic.get(topic.id) ?? 0) > 0) {
       const first = timerRowKey({ dueMs: millis(start.dueMs), id: start.offset })
       for await (const rows of log.scanRows(first, TIMER_ROWS_END)) {
         for (const timer of rows.flatMap(([key, value]) => readTimer(key, value) ?? [])) {
           const stored = timer.topicId === topic.id ? await this.#delayed(timer) : undefined
-          yield [{ queue: 0, dueMs: timer.dueMs, offset: timer.id }, stored]
+          yield [{ queue: 0, dueMs: timer.dueMs, offset: timer.id }, stored, timer.position]
         }
       }
     }
     const held = new HeldOffsets(machine)
     const queues = [...allQueuesOf(machine, topic)].filter((queue) => queue >= start.queue)
     for (const queue of queues.sort((one, other) => one - other)) {
-      for (const offset of held.of(queue, queue === start.queue ? start.offset : 0))
-        yield [{ queue, dueMs: 0, offset }, await reader.read(queue, offset)]
+      for (const offset of held.of(queue, queue === start.queue ? start.offset : 0)) {
+        const stored = await reader.read(queue, offset)
+        const entry = stored && (await reader.entry(queue, offset))
+        yield [{ queue, dueMs: 0, offset }, stored, entry?.position ?? 0]
+      }
     }
   }
 
@@ -158,53 +162,23 @@ export class TopicRestore {
     }
   }
 
-  /** The log would refuse the batch, and a refusal costs the command another scan of the whole topic. */
-  async #awaitMemory(): Promise<void> {
-    const { memory, clientClock } = this.#broker
-    for (let waitedMs = 0; ; waitedMs += MEMORY_POLL_MS) {
-      const refusal = memory?.admit(0) ?? null
-      if (refusal === null) return
-      if (waitedMs >= MEMORY_WAIT_MS_MAX) throw refusal
-      await clientClock.sleep(MEMORY_POLL_MS, new AbortController().signal)
-    }
-  }
-
-  /** The topic's permission does not apply, so that an operator can keep producers out during the restore. */
   async #store(topic: TopicView, batch: RestoreBatch, term: number): Promise<void> {
-    const { machine, log, room, lite, groupSpace } = this.#broker
+    const broker = this.#broker
     const { session, sequence, queueId, liteTopic, isPending } = batch
     if (batch.messages.length === 0) return
-    await this.#awaitMemory()
-    groupSpace.requireSpace()
-    const full = lacksPriorityQueue(topic, queueId) ? fullCatalogRefusal(machine) : null
-    if (full !== null) throw full
-    const now = this.#broker.storeTime()
+    await awaitRoom(broker)
+    const now = broker.storeTime()
     const messages = batch.messages.map((stored, at) =>
       restoredMessage(stored, { topic, now, isPending, identity: `${session}/${sequence}/${at}` }),
     )
-    const send = {
-      messages,
-      count: messages.length,
-      bytes: messages.reduce((sum, { length }) => sum + length, 0),
-      messageTypes: new Set(messages.map((stored) => headerOf(stored).messageType)),
-    }
     if (liteTopic !== '' && messages.some((stored) => liteTopicOf(stored) !== liteTopic))
       throw new BrokerError('BAD_REQUEST', 'a message to restore belongs to another lite topic')
-    room.keep(topic, send)
-    if (send.messageTypes.has(MESSAGE_TYPE_DELAY)) await this.#broker.delays.admit(send)
-    const isLite = topic.messageType === MESSAGE_TYPE_LITE
-    const command = isLite
-      ? encodeSend(topic.id, send.count, messages, send.bytes)
-      : encodeSendToQueue(topic.id, queueId, send)
-    const reply = await lite.withOpen(
-      topic.id,
-      isLite && liteTopic !== '' ? [liteTopic] : [],
-      async (): Promise<Reply | undefined> => {
-        if (log.status.term !== term) throw leaderChanged(topic)
-        const applied = await room.admit(topic.id, send, () => log.propose(command))
-        return applied.reply.type === 'changedMeanwhile' ? undefined : applied.reply
-      },
-    )
+    const reply = await proposeRestored(broker, topic, [queueId], messages, (send) => {
+      if (broker.log.status.term !== term) throw leaderChanged(topic)
+      return topic.messageType === MESSAGE_TYPE_LITE
+        ? encodeSend(topic.id, send.count, messages, send.bytes)
+        : encodeSendToQueue(topic.id, queueId, send)
+    })
     if (expectReply(reply, 'sent').messages.some(({ repeated }) => repeated))
       throw new BrokerError('BUSY', 'deduplication dropped a restored message', { outcome: 'unknown' })
   }

@@ -1,5 +1,6 @@
 /** The leader's admission check for delayed messages, and their recall. */
 import { BrokerError } from '../../base/errors.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import { CLOCKS_AGREE_MS } from '../clock/agreed-time.ts'
 import type { LeaderClock } from '../clock/leader-clock.ts'
 import type { RecallRequest, SendRequest } from '../leader-port.ts'
@@ -7,11 +8,13 @@ import type { LogPosition } from '../../base/brand.ts'
 import type { Timer, TimerName } from '../machine/commands.ts'
 import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKey } from '../machine/index.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
+import { ORIGINS_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { isOtherMessage } from '../queue/other-message.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import { sendOf } from '../restore/origin.ts'
 import type { TimerMetrics } from './timer-metrics.ts'
 
 /** Attempts of a recall whose timer changes after each read, which happens only while retention moves it. */
@@ -73,8 +76,9 @@ export class MessageRecall {
       if (await isOtherMessage(this.#options.reader, pending, messageId)) {
         throw new BrokerError('BAD_REQUEST', 'no message has this recall handle')
       }
+      const check = await this.#checkOf(pending)
       const { reply } = await this.#options.log.propose(
-        encodeCommand({ type: 'recall', request: requestKey, timer }),
+        encodeCommand({ type: 'recall', request: requestKey, timer, check }),
       )
       if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
       if (reply.type === 'changedMeanwhile') continue
@@ -82,6 +86,14 @@ export class MessageRecall {
       return
     }
     throw new BrokerError('BUSY', 'the message is being moved; try again')
+  }
+
+  /** A message that cannot be read is recalled all the same. */
+  async #checkOf(pending: Timer | undefined): Promise<number | undefined> {
+    const { view, reader } = this.#options
+    if (pending === undefined || view.level < ORIGINS_LEVEL) return undefined
+    const stored = await unless(['DATA_DAMAGED'], reader.message(pending))
+    return stored && sendOf(stored)?.check
   }
 
   /** `undefined` if the timer has fired or was recalled. */

@@ -28,7 +28,7 @@ const COLUMNS: readonly Column<TopicCounts>[] = [
 
 /** `connection` has the flags that reach the cluster, each after a space. */
 export function exportText(result: DirectoryExport, connection: string): string {
-  const { output, messages, topics, ledgers, notCarried } = result
+  const { output, messages, recalls, topics, ledgers, notCarried } = result
   const sum = (key: 'consumed' | 'undecided'): number => topics.reduce((all, one) => all + one[key], 0)
   const create = [...topics, ...ledgers].some(({ needsCreation }) => needsCreation) ? ' --create' : ''
   const lines = [
@@ -37,7 +37,7 @@ export function exportText(result: DirectoryExport, connection: string): string 
       ({ ledger, missing, present }) =>
         `Entries of ledger ${ledger}: ${missing} missing, ${present} present.`,
     ),
-    `Wrote ${countText(messages, 'message')} that the cluster lacks to ${output}.`,
+    `Wrote ${countText(messages - recalls, 'message')}${recalls > 0 ? ` and ${countText(recalls, 'recall')}` : ''} that the cluster lacks to ${output}.`,
     `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,
     sum('undecided') > 0 &&
       `${countText(sum('undecided'), 'open transaction')} will be left out. Set "undecided" to false in the lines that their producers committed.`,

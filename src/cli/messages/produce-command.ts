@@ -66,6 +66,7 @@ interface ProduceOptions extends CommonOptions {
   readonly lines?: true
   readonly resend?: string
   readonly skipConsumed?: true
+  readonly skipAbsentReaders?: true
   readonly create?: true
   readonly count: number
   readonly size?: number
@@ -130,6 +131,10 @@ export function addProduceCommand(program: Command): void {
       ]),
     )
     .option('--skip-consumed', 'with --resend: leave out the messages that "data export" marked as consumed')
+    .option(
+      '--skip-absent-readers',
+      'with --resend: send messages even if a reader that was owed them cannot get them',
+    )
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }
@@ -165,6 +170,8 @@ async function produce(
 ): Promise<void> {
   if (options.skipConsumed === true && options.resend === undefined)
     throw new UsageError('--skip-consumed needs --resend')
+  if (options.skipAbsentReaders === true && options.resend === undefined)
+    throw new UsageError('--skip-absent-readers needs --resend')
   if (options.resend !== undefined) {
     if (text !== undefined) throw new UsageError('give either BODY or --resend')
     const { runResend } = await import('../topic-restore/run-resend.ts')

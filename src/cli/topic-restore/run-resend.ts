@@ -1,44 +1,84 @@
 /** Runs `produce --resend` and prints its result. */
+import { BrokerError } from '../../base/errors.ts'
 import { noteCoverage } from '../clients/cluster-scope.ts'
 import { openInput } from '../input/byte-input.ts'
 import { type CommonOptions, endpointsOf } from '../options/cli-options.ts'
 import { progressFor } from '../output/progress.ts'
-import { note, say } from '../output/terminal.ts'
+import { escapeCell, note, say } from '../output/terminal.ts'
 import { countText } from '../../ops/format.ts'
-import { resend } from '../../ops/topic-restore/resend.ts'
+import type { UnservedReader } from '../../ops/resend/reader-check.ts'
+import { resend, type ResendResult } from '../../ops/resend/resend.ts'
+
+const SHOWN_MESSAGES_MAX = 10
 
 export async function runResend(
   path: string,
   topic: string | undefined,
-  options: CommonOptions & { readonly create?: true; readonly skipConsumed?: true },
+  options: CommonOptions & Readonly<Partial<Record<'create' | 'skipConsumed' | 'skipAbsentReaders', true>>>,
 ): Promise<void> {
   const skipsConsumed = options.skipConsumed === true
-  const { sent, present, expired, undecided, skipped, ledgerEntries } = await resend(
+  const result = await resend(
     {
       path,
       topic,
       addresses: endpointsOf(options).addresses,
       createsTopics: options.create === true,
       skipsConsumed,
+      skipsAbsentReaders: options.skipAbsentReaders === true,
     },
     { note, startProgress: () => progressFor(options), openInput, onCoverage: noteCoverage },
   )
+  const { undecided, skipped, heldBack } = result
   if (undecided > 0)
     note(
       `warning: left out ${countText(undecided, 'open transaction')}. Set "undecided" to false in the lines that their producers committed.`,
     )
   say(
     options.json === true
-      ? JSON.stringify({
-          sent,
-          present,
-          expired,
-          undecided,
-          ...(skipsConsumed && { skipped }),
-          ledgerEntries,
-        })
-      : `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired${skipsConsumed ? `, ${skipped} skipped as consumed` : ''}.`,
+      ? JSON.stringify({ ...result, skipped: skipsConsumed ? skipped : undefined })
+      : resultText(result, skipsConsumed),
   )
-  if (options.json !== true && ledgerEntries !== undefined)
-    say(`Ledger entries: ${ledgerEntries.appended} appended, ${ledgerEntries.present} already present.`)
+  if (heldBack > 0) throw new BrokerError('ILLEGAL_OPERATION', adviceFor(result))
+}
+
+function resultText(result: ResendResult, skipsConsumed: boolean): string {
+  const { sent, present, expired, recalled, skipped, ledgerEntries, createdGroups, unserved } = result
+  const others =
+    (recalled > 0 ? `, ${recalled} recalled` : '') + (skipsConsumed ? `, ${skipped} skipped as consumed` : '')
+  return [
+    `Sent ${countText(sent, 'message')}; ${present} already present, ${expired} expired${others}.`,
+    ...(ledgerEntries
+      ? [`Ledger entries: ${ledgerEntries.appended} appended, ${ledgerEntries.present} already present.`]
+      : []),
+    ...createdGroups.map((name) => `Created consumer group ${name}, which was owed messages.`),
+    ...unserved.map((reader) => escapeCell(unservedText(reader))),
+  ].join('\n')
+}
+
+function unservedText(reader: UnservedReader): string {
+  const { isAbsent, count, messages } = reader
+  const shown = messages
+    .slice(0, SHOWN_MESSAGES_MAX)
+    .map(({ messageId, line }) => `${messageId} (line ${line})`)
+  const rest = count > shown.length ? ', and the later lines that name it in "owedTo"' : ''
+  return `${isAbsent ? 'Absent' : 'Waiting'}: ${readerText(reader)}, owed ${countText(count, 'message')}: ${shown.join(', ')}${rest}`
+}
+
+function readerText({ group, topic, clientId, filter }: UnservedReader): string {
+  if (group) return `consumer group ${group} of topic ${topic}`
+  if (clientId) return `MQTT client ${clientId} with the filter ${filter}`
+  return filter ? `the MQTT subscription ${filter}` : 'more MQTT clients than a line can name'
+}
+
+function adviceFor({ heldBack, unserved }: ResendResult): string {
+  const steps = new Set(
+    unserved
+      .filter(({ isAbsent }) => isAbsent)
+      .map(({ group }) =>
+        group
+          ? 'Let each absent consumer group read its topic once.'
+          : 'Let each absent MQTT client connect and subscribe again.',
+      ),
+  )
+  return `held back ${countText(heldBack, 'message')} for absent readers. ${[...steps].join(' ')} Then repeat the command. To give up on those readers, add --skip-absent-readers.`
 }

@@ -58,8 +58,8 @@ export async function compact(cluster: GroupClients, request: CompactRequest): P
   return storage(cluster.on(group))('Compact', { target, ignoreLagging })
 }
 
-/** Passes a call of `topic restore` to the one broker group that it names. */
-export function restoreStep<Name extends 'ScanTopic' | 'RestoreMessages'>(
+/** Passes a call of a restore, an export or a resend to the one broker group that it names. */
+export function restoreStep<Name extends keyof StorageCalls>(
   name: Name,
 ): (
   cluster: GroupClients,

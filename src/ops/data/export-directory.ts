@@ -3,16 +3,16 @@ import { open, realpath, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type DirectoryState, withDirectoryState } from '../../backup/directory-state.ts'
-import { exportLacking, type TopicCounts } from '../../backup/export-lacking.ts'
-import { exportLackingEntries, type LedgerCounts } from '../../backup/export-lacking-entries.ts'
+import type { TopicCounts } from '../../backup/export-lacking.ts'
+import type { LedgerCounts } from '../../backup/export-lacking-entries.ts'
+import { exportState } from '../../backup/export-state.ts'
+import { sharedHistory } from '../../backup/shared-history.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { LOG_FOLDER } from '../../dledger/log/files/segment.ts'
 import { originOf } from '../../dledger/set-aside/copy-list.ts'
 import { refuseHalfMoved } from '../../dledger/set-aside/set-aside.ts'
 import { isCorruption } from '../../dledger/tables/tables-damaged.ts'
-import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
-import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { renameDurably } from '../../store/durable-files.ts'
 import { runningOwner } from '../../store/folder-lock.ts'
 import { ignoreMissing } from '../../store/has-code.ts'
@@ -20,17 +20,12 @@ import { LevelKv } from '../../store/level-kv.ts'
 import { NodeDisk } from '../../store/node-disk.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { withScratch } from '../backup/verify-backup.ts'
-import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
-import { openFailoverClient } from '../clients/connections.ts'
-import { listBackupGroups } from '../clients/snapshot-client.ts'
+import type { CoverageListener } from '../clients/admin-client.ts'
 import { UsageError } from '../exit-codes.ts'
 import { countText } from '../format.ts'
 import { LOG_LIMITS } from '../member/offline-member.ts'
 import type { Operator } from '../operator.ts'
-import { ClusterLedger, type LedgerClient } from '../topic-restore/cluster-ledger.ts'
-import { leaderOf } from '../topic-restore/restore-topic.ts'
-import { describe } from '../topic-restore/target-topic.ts'
-import { type ClusterGroup, ClusterMessages } from './cluster-messages.ts'
+import { type ClusterClients, openCluster, withClients } from '../resend/open-cluster.ts'
 import { refuseUnfinished } from './delete-copy.ts'
 import { DirectoryView } from './directory-view.ts'
 
@@ -55,8 +50,9 @@ export interface DirectoryExport {
   readonly output: string
   /** The broker group that the lines name. */
   readonly group: string
-  /** The number of lines, including those of ledger entries. */
+  /** The number of lines, including those of ledger entries and recalls. */
   readonly messages: number
+  readonly recalls: number
   /** `needsCreation`: the topic has lines, and does not exist in the broker group. */
   readonly topics: readonly (TopicCounts & { readonly needsCreation: boolean })[]
   readonly ledgers: readonly LedgerCounts[]
@@ -67,37 +63,25 @@ export interface DirectoryExport {
 }
 
 /** As `exportDirectory`, against the cluster of these members. */
-export async function exportForCluster(
+export function exportForCluster(
   request: ExportRequest,
   addresses: readonly string[],
   io: ExportIo & { readonly onCoverage: CoverageListener },
 ): Promise<DirectoryExport> {
-  const names = (await listBackupGroups(addresses)).map(({ name }) => name)
-  using admin = new AdminClient(addresses, io.onCoverage)
-  using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
-  using ledgerClient = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
-  const groups = names.map((name): ClusterGroup => {
-    const brokerGroups = names.length > 1 ? [name] : []
-    return {
-      name,
-      leader: leaderOf(storage, brokerGroups, () => undefined),
-      hasTopic: async (topic) => (await describe(admin, { name: topic, brokerGroups })) !== undefined,
-    }
-  })
-  return await exportDirectory(request, { groups, ledgerClient }, io)
+  return withClients(addresses, io, (clients) => exportDirectory(request, clients, io))
 }
 
 /** Changes neither the directory nor the cluster. The file gets its name only when it is complete. */
 export async function exportDirectory(
   request: ExportRequest,
-  { groups, ledgerClient }: { readonly groups: readonly ClusterGroup[]; readonly ledgerClient: LedgerClient },
+  clients: ClusterClients,
   io: ExportIo,
 ): Promise<DirectoryExport> {
   const output = resolve(request.output)
   await checkOutput(output, request.overwrite === true)
   const { path, disk } = await openSource(request.directory)
   const logStamp = await disk.logStamp()
-  const group = targetGroup(groups, request.into, (await originOf(path)).group)
+  const group = targetGroup(clients.groups, request.into, (await originOf(path)).group)
   using progress = io.startProgress()
   progress.update(`Reading ${path}`)
   return await withScratch(request.scratch ?? tmpdir(), async (scratch, folder) => {
@@ -113,26 +97,31 @@ export async function exportDirectory(
       logger: SILENT,
       limits: LOG_LIMITS,
     }
-    const cluster = new ClusterMessages(groups, scratch, {
-      note: io.note,
-      onProgress: (text) => progress.update(text),
-    })
+    const cluster = await openCluster(
+      { ...clients, scratch, onProgress: (text) => progress.update(text) },
+      'export',
+    )
+    if (cluster.warning !== undefined) io.note(`warning: ${cluster.warning}`)
     return await withDirectoryState(source, async (state) => {
-      const takeMatch = (topic: string, fingerprint: string): Promise<boolean> =>
-        cluster.takeMatch(topic, fingerprint)
-      const ledger = (name: string): Promise<ClusterLedger | undefined> =>
-        ClusterLedger.find(name, ledgerClient, scratch)
-      const { counts, ledgers } = await writeWhole(output, async (write) => {
-        const counts = await exportLacking(state, { group, takeMatch, scratch, nowMs: Date.now(), write })
-        const ledgers = await exportLackingEntries(state, { group, ledger, write })
+      const shared = await sharedHistory(state, cluster.histories())
+      const {
+        topics: counts,
+        ledgers,
+        recalls,
+      } = await writeWhole(output, async (write) => {
+        const all = await exportState(state, { group, cluster, shared, scratch, nowMs: Date.now(), write })
         // A member in another container, or one that has started meanwhile, shows only by its writes.
         if ((await (await DirectoryView.open(path)).logStamp()) !== logStamp)
           refuseRunning(`The log in ${path} changed during the export`)
-        return { counts, ledgers }
+        return all
       })
       const topics: DirectoryExport['topics'][number][] = []
       for (const one of counts)
-        topics.push({ ...one, needsCreation: one.missing > 0 && !(await cluster.hasTopic(group, one.topic)) })
+        topics.push({
+          ...one,
+          needsCreation:
+            one.missing > 0 && !(await cluster.holdersOf(one.topic)).some((holder) => holder.group === group),
+        })
       const sum = (key: 'missing' | 'unreadable'): number =>
         [...counts, ...ledgers].reduce((all, one) => all + one[key], 0)
       const damage =
@@ -141,7 +130,8 @@ export async function exportDirectory(
       return {
         output,
         group,
-        messages: sum('missing'),
+        messages: sum('missing') + recalls,
+        recalls,
         topics,
         ledgers,
         notCarried: notCarried(state),
@@ -194,7 +184,7 @@ function refuseRunning(reason: string): never {
 }
 
 function targetGroup(
-  groups: readonly ClusterGroup[],
+  groups: ClusterClients['groups'],
   into: string | undefined,
   saved: string | undefined,
 ): string {

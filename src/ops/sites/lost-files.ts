@@ -111,7 +111,7 @@ export function isPrefixOfAny({ runs, lastIndex }: LogTerms, ends: readonly stri
   return ends.some((end) => end.startsWith(start) && Number(end.slice(start.length)) >= lastIndex)
 }
 
-/** A message can be stored twice, so each saved line stands for one occurrence. */
+/** A member of version 1.0 writes lines without origins, so each saved line stands for one occurrence. */
 class LineCounts {
   readonly #counts = new Map<string, number>()
 
@@ -147,6 +147,9 @@ async function* linesOf(input: Readable): AsyncGenerator<string> {
   }
 }
 
+/** A longer log can name other readers in the line of the same origin. */
 function digestOf(line: string): string {
-  return createHash('sha256').update(line).digest('base64')
+  return createHash('sha256')
+    .update(line.replace(/"owedTo":\[.*\](?=,"(messageId|outlivesRecall)":)/, ''))
+    .digest('base64')
 }

@@ -36,49 +36,20 @@ export interface CopyCounts {
   expired: number
 }
 
-/** One broker group's part of the running topic. */
-export type Shard = Pick<Copying, 'leader' | 'target'>
-
-export interface ClusterCopying<Message> extends Omit<Copying, keyof Shard> {
-  /** A message that any of the shards holds is present. */
-  readonly shards: readonly Shard[]
-  /** Other topics whose messages also count as present. */
-  readonly otherTopics?: readonly Pick<Copying, 'name' | 'leader'>[]
-  /** Chooses one of `shards` for a missing message. */
-  readonly route: (message: Message) => Shard
-}
-
 interface Batch extends Omit<SavedMessage, 'stored'> {
-  readonly shard: Shard
   readonly messages: Uint8Array[]
 }
 
-export function copyMissing(saved: AsyncIterable<SavedMessage>, copying: Copying): Promise<CopyCounts> {
-  return copyMissingAmong(saved, { ...copying, shards: [copying], route: () => copying })
-}
-
-/** As `copyMissing`, for a topic in several broker groups. */
-export async function copyMissingAmong<Message extends SavedMessage>(
-  saved: AsyncIterable<Message>,
-  copying: ClusterCopying<Message>,
-): Promise<CopyCounts> {
-  const { name, shards, route, scratch, savedAtMs, dryRun, onProgress } = copying
+export async function copyMissing(saved: AsyncIterable<SavedMessage>, copying: Copying): Promise<CopyCounts> {
+  const { name, leader, target, scratch, savedAtMs, dryRun, onProgress } = copying
   const session = randomUUID()
-  let heldCount = 0
-  for (const { leader, target } of shards)
-    if (target !== undefined) heldCount += await countHeld({ ...copying, leader }, session)
-  for (const other of copying.otherTopics ?? [])
-    heldCount += await countHeld({ ...copying, ...other }, session)
+  const heldCount = target === undefined ? 0 : await countHeld(copying, session)
   const counts = { restored: 0, delayed: 0, present: 0, expired: 0 }
   const batches = new Map<string, Batch>()
-  const sequences = new Map<Shard, number>()
-  let bytes = 0
+  let [sequence, bytes] = [0, 0]
   const flush = async (): Promise<void> => {
-    for (const { shard, ...batch } of batches.values()) {
-      const sequence = (sequences.get(shard) ?? 0) + 1
-      sequences.set(shard, sequence)
-      await shard.leader.append({ name, session, sequence, ...batch })
-    }
+    for (const batch of batches.values())
+      await leader.append({ name, session, sequence: ++sequence, ...batch })
     batches.clear()
     bytes = 0
   }
@@ -91,12 +62,11 @@ export async function copyMissingAmong<Message extends SavedMessage>(
     else {
       counts.restored++
       if (isPending) counts.delayed++
-      const shard = route(message)
-      if (dryRun || shard.target === undefined) continue
+      if (dryRun || target === undefined) continue
       if (bytes + stored.length > ENTRY_BYTES_TARGET) await flush()
-      const queueId = queueIdOf(message, shard.target)
-      const key = `${shards.indexOf(shard)}/${queueId}/${isPending}/${liteTopic}`
-      const batch = batches.get(key) ?? { shard, queueId, liteTopic, isPending, messages: [] }
+      const queueId = queueIdOf(message, target)
+      const key = `${queueId}/${isPending}/${liteTopic}`
+      const batch = batches.get(key) ?? { queueId, liteTopic, isPending, messages: [] }
       batches.set(key, batch)
       bytes += stored.length
       if (batch.messages.push(stored) === BATCH_MESSAGES_MAX) await flush()
@@ -107,7 +77,7 @@ export async function copyMissingAmong<Message extends SavedMessage>(
 }
 
 /** Counts each message of the running topic under `session` and its fingerprint, and returns their number. */
-export async function countHeld(
+async function countHeld(
   { name, leader, scratch, dryRun, onProgress }: Omit<Copying, 'target' | 'savedAtMs'>,
   session: string,
 ): Promise<number> {
@@ -124,7 +94,7 @@ export async function countHeld(
 }
 
 /** Returns false, and changes nothing, if the count would become negative. */
-export async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
+async function addCount(scratch: Kv, name: string, change: number): Promise<boolean> {
   // The prefix keeps the key apart from the rows of the replayed backup.
   const key = utf8(`~${name}`)
   const count = Number(utf8Text((await scratch.get(key)) ?? utf8('0'))) + change
@@ -133,8 +103,8 @@ export async function addCount(scratch: Kv, name: string, change: number): Promi
 }
 
 /** A message group goes where its new messages go. A classic producer has chosen the queue itself. */
-function queueIdOf(
-  { stored, queueId }: SavedMessage,
+export function queueIdOf(
+  { stored, queueId }: Pick<SavedMessage, 'stored' | 'queueId'>,
   { count, writableCount, isPriority }: TargetQueues,
 ): number {
   const { messageType, isClassic, hash, value } = headerOf(stored)

@@ -125,7 +125,7 @@ async function restoreGroup(
   return { group, into, savedAtMs, created, ...counts, openTransactions, warnings }
 }
 
-export function leaderOf(
+function leaderOf(
   storage: ReturnType<typeof openFailoverClient<StorageCalls>>,
   brokerGroups: readonly string[],
   onStored: () => void,

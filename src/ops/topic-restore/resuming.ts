@@ -11,6 +11,7 @@ export async function resuming<T>(
   copy: (onStored: () => void) => Promise<T>,
   operator: Pick<Operator, 'note'>,
   sleep: (ms: number) => Promise<unknown> = setTimeout,
+  advice = 'Once the error is resolved, a repeat continues it without duplicates.',
 ): Promise<T> {
   let failures = 0
   const onStored = (): void => {
@@ -27,9 +28,7 @@ export async function resuming<T>(
         })
       const pauseMs = PAUSES_MS[failures++]
       if (pauseMs === undefined || !TRANSIENT.includes(cause.code)) {
-        operator.note(
-          'The command is incomplete. Once the error is resolved, a repeat continues it without duplicates.',
-        )
+        operator.note(`The command is incomplete. ${advice}`)
         throw cause
       }
       operator.note(`warning: ${cause.message}; continuing, and counting what was restored so far as present`)

@@ -26,6 +26,16 @@ export type StorageCalls = {
   readonly ScanTopic: { readonly request: ScanTopicRequest; readonly response: ScanTopicResponse }
   /** For `topic restore`: appends messages of a backup. A repeat of the last batch stores nothing. After an error, scan again. */
   readonly RestoreMessages: { readonly request: RestoreMessagesRequest; readonly response: RestoreMessagesResponse }
+  /** For `data export`: what is needed to find the part of another log that this broker group shares. */
+  readonly DescribeHistory: { readonly request: DescribeHistoryRequest; readonly response: DescribeHistoryResponse }
+  /** For `data export` and `produce --resend`: which origins were resent, or which sends were recalled. */
+  readonly FindOrigins: { readonly request: FindOriginsRequest; readonly response: FindOriginsResponse }
+  /** For `produce --resend`: creates the missing consumer groups, and reports which readers would get a new message. */
+  readonly PrepareReaders: { readonly request: PrepareReadersRequest; readonly response: PrepareReadersResponse }
+  /** For `produce --resend`: stores the items whose origins are new, in order. Needs format level 17. */
+  readonly Resend: { readonly request: ResendRequest; readonly response: ResendResponse }
+  /** For `produce --resend`: cancels and remembers the sends that another history has recalled. Needs format level 17. */
+  readonly ResendRecalls: { readonly request: ResendRecallsRequest; readonly response: ResendResponse }
 }
 
 export interface PurgeTopicRequest {
@@ -106,6 +116,8 @@ export interface ScanTopicRequest {
   readonly session: string
   /** The `next` of the previous page. */
   readonly start?: TopicScanPosition
+  /** Lists origins instead of fingerprints. */
+  readonly byOrigin: boolean
   /** In a cluster of several broker groups, exactly one. */
   readonly brokerGroups: readonly string[]
 }
@@ -120,6 +132,7 @@ export interface ScanTopicResponse {
   readonly fingerprints: readonly string[]
   /** Absent on the last page. */
   readonly next?: TopicScanPosition
+  readonly origins: readonly StoredOrigin[]
 }
 
 export interface RestoreMessagesRequest {
@@ -139,3 +152,104 @@ export interface RestoreMessagesRequest {
 }
 
 export type RestoreMessagesResponse = Readonly<Record<string, never>>
+
+/** Where a message or ledger entry was first stored, as in the lines of `data export`. */
+export interface StoredOrigin {
+  readonly position: number
+  readonly check: number
+}
+
+export interface DescribeHistoryRequest {
+  /** The log entry whose check is wanted. */
+  readonly index: number
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface DescribeHistoryResponse {
+  readonly level: number
+  /** The applied entries that the leader's log holds. */
+  readonly firstIndex: number
+  readonly lastIndex: number
+  /** Equal in two logs that are equal up to `index`. Absent if the log does not hold that entry. */
+  readonly check?: number
+  readonly forks: readonly HistoryFork[]
+  readonly forwards: readonly HistoryForward[]
+}
+
+/** The last entry before a restore, a recovery or a site failover, and its log time. */
+export interface HistoryFork {
+  readonly index: number
+  readonly timeMs: number
+}
+
+export interface HistoryForward {
+  readonly from: string
+  readonly to: string
+  readonly startedAtMs: number
+}
+
+export interface FindOriginsRequest {
+  /** A topic or ledger. Empty to look for recalled sends. */
+  readonly name: string
+  readonly origins: readonly StoredOrigin[]
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface FindOriginsResponse {
+  readonly isKnown: readonly boolean[]
+}
+
+/** A consumer group, or else an MQTT subscription. */
+export interface OwedReader {
+  readonly group: string
+  readonly topic: string
+  /** The group's settings, as an export has encoded them. Empty for the defaults. */
+  readonly settings: string
+  /** Empty for a shared subscription. */
+  readonly clientId: string
+  readonly filter: string
+}
+
+export interface PrepareReadersRequest {
+  readonly readers: readonly OwedReader[]
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface PrepareReadersResponse {
+  readonly isReady: readonly boolean[]
+  readonly createdGroups: readonly string[]
+}
+
+export interface ResendRequest {
+  /** A topic or ledger. */
+  readonly name: string
+  readonly isLedger: boolean
+  readonly items: readonly ResendItem[]
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface ResendItem {
+  /** As in StoredOrigin. */
+  readonly position: number
+  readonly check: number
+  /** A message as the log stores it, or the body of a ledger entry. */
+  readonly bytes: Uint8Array
+  readonly queueId: number
+  /** The number of the message's transaction, or 0. If it is still open here, it is committed instead. */
+  readonly transaction: number
+}
+
+export interface ResendRecallsRequest {
+  readonly sends: readonly StoredOrigin[]
+  /** In a cluster of several broker groups, exactly one. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface ResendResponse {
+  /** The items that were stored, or the delayed messages that were cancelled. */
+  readonly count: number
+}

@@ -251,7 +251,34 @@ const purges: Story = {
   },
 }
 
+const resends: Story = {
+  claim: 'a resent origin is stored once, and its reader and a recall are remembered',
+  covers: ['DescribeHistory', 'FindOrigins', 'PrepareReaders', 'Resend', 'ResendRecalls'].map(
+    (name) => `dledger.v1.Storage/${name}`,
+  ),
+  act: async (calls) => {
+    const [name, storage] = ['resent', 'dledger.v1.Storage']
+    const origins = [{ position: 1, check: 2 }]
+    const batch = { name, items: [{ ...origins[0], bytes: storedFor({}, {}, 'lost') }] }
+    const readers = [{ group: 'owed', topic: name }]
+    await newTopic(calls, name)
+    const { check } = await calls.ask(`${storage}/DescribeHistory`, { index: 1 })
+    expect(await calls.ask(`${storage}/PrepareReaders`, { readers })).toMatchObject({ isReady: [true] })
+    await calls.ask(`${storage}/Resend`, batch)
+    await calls.ask(`${storage}/ResendRecalls`, { sends: origins })
+    expect(await calls.ask(`${storage}/FindOrigins`, { name, origins })).toMatchObject({ isKnown: [true] })
+    return async (after) => {
+      expect(await after.ask(`${storage}/DescribeHistory`, { index: 1 })).toMatchObject({ check })
+      expect(await after.ask(`${storage}/PrepareReaders`, { readers })).toMatchObject({ createdGroups: [] })
+      expect(await after.ask(`${storage}/FindOrigins`, { origins })).toMatchObject({ isKnown: [true] })
+      expect(await after.ask(`${storage}/Resend`, batch)).toMatchObject({ count: 0 })
+      expect(bodies(await pulled(after, name, 0))).toEqual(['lost'])
+    }
+  },
+}
+
 export const ADMIN_STORIES: readonly Story[] = [
+  resends,
   purges,
   topics,
   groups,

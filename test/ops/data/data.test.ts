@@ -36,8 +36,13 @@ const MALFORMED = {
 }
 const QUIET = { note: () => {}, startProgress: () => ({ update() {}, end() {}, [Symbol.dispose]() {} }) }
 const EMPTY_CLUSTER = {
-  groups: [{ name: 'new', leader: undefined, hasTopic: async () => false }],
-  ledgerClient: { call: () => Promise.reject(new BrokerError('LEDGER_NOT_FOUND', 'the cluster is empty')) },
+  groups: [{ name: 'new', isActive: true }],
+  retry: (step) => step(),
+  admin: { call: () => Promise.reject(new BrokerError('TOPIC_NOT_FOUND', 'the cluster is empty')) },
+  storage: {
+    call: async () => ({ level: 17, firstIndex: 1, lastIndex: 0, forks: [], forwards: [], isKnown: [] }),
+  },
+  ledgers: { call: () => Promise.reject(new BrokerError('LEDGER_NOT_FOUND', 'the cluster is empty')) },
 }
 
 function temporary(parent = tmpdir()): string {
@@ -89,11 +94,11 @@ test('the directory of a running member is not exported', async () => {
   await expect(exported(data, output)).rejects.toThrow('Stop the member')
   await lock.release()
   // The lock of a member in another container names no visible process, so only its writes show.
-  const hasTopic = async (): Promise<boolean> => {
+  const retry = (step) => {
     for (const name of readdirSync(join(data, 'log'))) utimesSync(join(data, 'log', name), 1, 1)
-    return false
+    return step()
   }
-  const cluster = { ...EMPTY_CLUSTER, groups: [{ name: 'new', hasTopic }] }
+  const cluster = { ...EMPTY_CLUSTER, retry }
   await expect(exportDirectory({ directory: data, output }, cluster, QUIET)).rejects.toThrow(
     'Stop the member',
   )

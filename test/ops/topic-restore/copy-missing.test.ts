@@ -119,6 +119,14 @@ test('committed and delayed messages return once, and purged, open and rolled-ba
   expect(await restore([saved[0], saved[0]])).toMatchObject({ restored: 1, present: 1 })
 })
 
+test('newer messages with the same body do not stand in for those of the backup', async () => {
+  const before = await start()
+  for (const messageId of ['1', '2']) await send(before, 'sold', { messageId })
+  const { sim, restore } = await backUpAndPurge(before)
+  await send(sim, 'sold', { messageId: '3' })
+  expect(await restore()).toMatchObject({ restored: 2, present: 0 })
+})
+
 test('a group gets back what it had in flight or had not received', async () => {
   const before = await start()
   for (const body of ['held', 'acked']) await send(before, body)

@@ -57,6 +57,8 @@ import {
   TABLE_ENDED_ENDS,
   TABLE_ENDED_TRANSACTION,
   TABLE_FORKS,
+  TABLE_RESENT,
+  TABLE_RECALLED,
   TABLE_FORWARD,
   TABLE_GRACE,
   TABLE_GROUP,
@@ -92,6 +94,8 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_SETTING,
   TABLE_NAME_VALUE,
   TABLE_FORKS,
+  TABLE_RESENT,
+  TABLE_RECALLED,
   TABLE_LOSS,
   TABLE_ENDED_COUNTS,
   TABLE_TOPIC,
@@ -264,6 +268,8 @@ export class StateLoader {
     yield* this.#each(TABLE_USER, ({ key, value }) => state.users.restore(key, value))
     yield* this.#each(TABLE_SETTING, ({ key, value }) => state.settings.restore(key, value))
     yield* this.#each(TABLE_NAME_VALUE, ({ key, value }) => state.nameValues.restore(key, value))
+    yield* this.#each(TABLE_RESENT, ({ key, value }) => state.resent.restore(key, value))
+    yield* this.#each(TABLE_RECALLED, ({ key, value }) => state.recalled.restore(key, value))
     yield* this.#each(TABLE_FORKS, ({ key, value }) => state.forkTable.restore(key, value))
     yield* this.#each(TABLE_BROKER_GROUP, ({ key, value }) => state.brokerGroups.restore(key, value))
     yield* this.#each(TABLE_PLACEMENT, (row) => restorePlacement(state.rows, state.topics.byId, row))

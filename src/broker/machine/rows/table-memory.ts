@@ -68,6 +68,8 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_COMPACTION: 'fixed',
   TABLE_NAME_VALUE: 'fixed',
   TABLE_FORKS: 'fixed',
+  TABLE_RESENT: 'fixed',
+  TABLE_RECALLED: 'fixed',
   TABLE_MQTT_COUNTERS: 'fixed',
   TABLE_MQTT_HOLDER: 'fixed',
   TABLE_MQTT_CLUSTER: 'fixed',

@@ -41,6 +41,8 @@
  *    94 ended counts       u32 group id                         the messages that have ended for a group, by reason
  *    95 send page          u64 page number                      128 messages of the deduplication window
  *    96 claim range        u32 group id, u32 queue number, u64 offset    first deliveries of one receive
+ *    97 resent             u64 page number                      the origins that a resend has stored
+ *    98 recalled           u64 page number                      the sends that were recalled
  *   100 to 107 MQTT       u64 id                               see `mqtt-rows.ts`
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
  *   116 lost connection   u64 id                               see `lost-connections.ts`
@@ -97,6 +99,8 @@ export const TABLE_FORKS = 93
 export const TABLE_ENDED_COUNTS = 94
 export const TABLE_SEND_PAGE = 95
 export const TABLE_CLAIM_RANGE = 96
+export const TABLE_RESENT = 97
+export const TABLE_RECALLED = 98
 export const TABLE_MQTT_COUNTERS = 100
 export const TABLE_MQTT_HOLDER = 101
 export const TABLE_MQTT_SESSION = 102

@@ -41,7 +41,7 @@ export function fire(state: MachineState, command: Fire): Reply {
  */
 export function recall(state: MachineState, command: Recall): Reply {
   const { timers, requests, now, timeWithLeader } = state
-  const { timer } = command
+  const { timer, check } = command
   if (requests.find(command.request, REQUEST_KINDS.recall, timeWithLeader) >= 0) return DONE
   if (timer.id >= timers.nextId || timer.id === 0)
     return refused('BAD_REQUEST', 'no message has this recall handle')
@@ -49,6 +49,7 @@ export function recall(state: MachineState, command: Recall): Reply {
   if (timers.has(timer.id)) {
     if (!timers.holds(timer)) return { type: 'changedMeanwhile' }
     timers.remove(timer)
+    if (check !== undefined) state.recalled.add({ position: timer.dueMs, check })
     state.observer?.timerRecalled?.(timer.id)
   } else if (timer.id < state.peak.nextTimerId && timer.dueMs <= state.peak.timeMs) {
     // It may have fired before log time was set back.

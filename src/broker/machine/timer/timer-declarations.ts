@@ -9,7 +9,9 @@ import {
   FIRST_LEVEL,
   LARGE_TOPICS_LEVEL,
   MQTT_DEFERRED_SENDS_LEVEL,
+  ORIGINS_LEVEL,
 } from '../levels.ts'
+import { CHECK } from '../resend/origin-set.ts'
 import { purgeTimers } from '../retention/purge.ts'
 import { timerLayout, timerList, timerVersionOf } from './timer-codec.ts'
 import { fire, moveTimers, recall } from './timer-commands.ts'
@@ -31,11 +33,14 @@ export const TIMER_COMMANDS = {
   },
   recall: {
     kind: 29,
-    versions: LEVELS.map((level, at) => ({
-      level,
-      layout: struct({ request: REQUEST, timer: timerLayout(at + 1) }),
-    })),
-    versionOf: ({ timer }) => timerVersionOf([timer]),
+    versions: [
+      ...LEVELS.map((level, at) => ({
+        level,
+        layout: struct({ request: REQUEST, timer: timerLayout(at + 1) }),
+      })),
+      { level: ORIGINS_LEVEL, layout: struct({ request: REQUEST, timer: timerLayout(4), check: CHECK }) },
+    ],
+    versionOf: ({ timer, check }) => (check === undefined ? timerVersionOf([timer]) : 5),
     apply: recall,
     diskSpace: 'uses',
     isBulk: false,

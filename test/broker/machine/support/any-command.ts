@@ -5,6 +5,7 @@ import { utf8 } from '../../../../src/base/bytes.ts'
 import { hash64 } from '../../../../src/base/encoding/hash64.ts'
 import type { Prng } from '../../../../src/base/prng.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
+import { COMMAND_HEADER_BYTES, encodeCommand } from '../../../../src/broker/machine/codec/command-encode.ts'
 import type { Command, Reply } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/machine.ts'
 import { anyAmqpCommand } from './amqp-commands.ts'
@@ -193,6 +194,13 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     return [{ type: 'openLite', topicId, names: [text] }, sendOf(topicId, [message])]
   },
   ({ groupId }) => [{ type: 'reclaimGroups', idleMs: 3000, groupIds: [groupId] }],
+  ({ random, topicId, text }) => {
+    const body = Buffer.concat(
+      encodeCommand(sendOf(topicId, [storedMessage(random.below(4), text)])).chunks,
+    ).subarray(COMMAND_HEADER_BYTES)
+    const items = [1, 2].map((check) => ({ origin: { position: random.below(8), check }, body }))
+    return [{ type: 'resend', target: topicId, kind: 'send', items }]
+  },
   () => [{ type: 'noteRepeats', originals: [{ identityA: 1, identityB: 2 }] }],
   ({ request, random }) => {
     const value = random.pick([undefined, 1, 2])

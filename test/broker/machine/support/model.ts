@@ -103,6 +103,8 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'setLeases':
       case 'setNameValue':
       case 'setForks':
+      case 'resend':
+      case 'noteRecalls':
       case 'changeSettings':
       case 'setGrace':
       case 'activate':

@@ -266,6 +266,13 @@ export const SAMPLES: readonly Command[] = [
       { index: 70, time: 90, timeWithLeader: 80, branchTime: 9, otherSiteUntil: undefined },
     ],
   },
+  {
+    type: 'resend',
+    target: 7,
+    kind: 'send',
+    items: [{ origin: { position: FAR, check: 9 }, body: Buffer.alloc(3, 1) }],
+  },
+  { type: 'noteRecalls', sends: [{ position: FAR, check: 2 ** 48 - 1 }] },
   { type: 'setLeases', ttlMs: 65_000, names: ['lock/1/2', 'member/1/é'] },
   { type: 'setGrace', reviewedPausedMs: FAR - 1, endsAt: FAR },
   { type: 'endTransaction', transaction: FAR as LogPosition, topicId: 5, resolution: 'commit' },

@@ -2,28 +2,30 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { ExportedEntry } from '../../../../src/backup/exported-entry.ts'
-import { parseAnyLine, type parseExportedLine } from '../../../../src/backup/exported-message.ts'
+import { parseExportedLine } from '../../../../src/backup/exported-line.ts'
 import type { SavedMessage } from '../../../../src/backup/saved-topic.ts'
 import { assert, broken } from '../../../../src/base/assert.ts'
+import { BrokerError } from '../../../../src/base/errors.ts'
 import { EntryReader } from '../../../../src/broker/ledger/entry-reader.ts'
-import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
 import { TopicRestore } from '../../../../src/broker/restore/topic-restore.ts'
-import { appendMissing } from '../../../../src/ops/topic-restore/append-missing.ts'
+import { openCluster } from '../../../../src/ops/resend/open-cluster.ts'
+import { resendFile } from '../../../../src/ops/resend/resend.ts'
 import { copyMissing } from '../../../../src/ops/topic-restore/copy-missing.ts'
-import type { LedgerCalls } from '../../../../src/rpc/generated/ledger-types.ts'
 import { SimKv } from '../../../support/sim-kv.ts'
+import { sortedFileOf } from '../../../support/sorted-file.ts'
 import type { Cluster } from '../cluster.ts'
 import { streamOf } from '../data-directory.ts'
 import type { Service } from '../member.ts'
 import { keyOf, keysIn } from '../messages.ts'
+import { stub } from '../status.ts'
 import type { StoredMessage } from './history.ts'
 import type { Senders } from './senders.ts'
 import type { SiteOperator } from './site-operator.ts'
-import { idOf, JOBS, LEDGER } from './topics.ts'
+import { idOf, LEDGER } from './topics.ts'
 import type { World } from './world.ts'
 
-type Line = (ReturnType<typeof parseExportedLine> | ExportedEntry) & {
+interface Line {
+  readonly text: string
   readonly topic: string
   readonly key: string
   readonly undecided: boolean
@@ -34,6 +36,7 @@ interface LostFile {
   /** The superseded cluster. */
   readonly clusterId: string
   readonly lines: readonly Line[]
+  readonly recalls: readonly string[]
 }
 
 export class LostMessages {
@@ -42,6 +45,7 @@ export class LostMessages {
   readonly #world: World
   readonly #senders: Senders
   readonly #operator: SiteOperator
+  readonly #recalledInFiles = new Set<string>()
   readonly #readNames = new Set<string>()
 
   constructor(world: World, senders: Senders, operator: SiteOperator) {
@@ -67,6 +71,7 @@ export class LostMessages {
       const id = idOf(message)
       assert(!stored.has(id), 'no message is stored twice', { id, sender: owed.get(id) })
       assert(transactions.get(message.key) !== false, 'no rolled-back message is stored', { id })
+      assert(!this.#recalledInFiles.has(message.key), 'a recalled message stays recalled', { id })
       stored.add(id)
     }
     const lost = [...owed].filter(([id]) => !stored.has(id))
@@ -109,24 +114,17 @@ export class LostMessages {
         cluster:
           this.#world.groups.find((one) => one.group === group) ?? broken('a file names a group', { name }),
         clusterId,
-        lines: texts.map((text) => lineOf(text, name)),
+        lines: texts.flatMap((text) => lineOf(text, name)),
+        recalls: texts.filter((text) => lineOf(text, name).length === 0),
       }
     })
   }
 
   /** Adds the decided lines to `exported`, which has those of the cluster's earlier files. */
-  #checkFile(
-    { cluster, clusterId, lines }: LostFile,
-    stored: ReadonlySet<string>,
-    exported: Set<string>,
-    isExact: boolean,
-  ): void {
-    const world = this.#world
+  #checkFile(file: LostFile, stored: ReadonlySet<string>, exported: Set<string>, isExact: boolean): void {
+    const { cluster, clusterId, lines } = file
     const { owed, recalled, transactions } = this.#senders
-    // The survivor can hold a send of a deposed leader, whose retry the old site stored, or a repeated `topic restore`.
-    const repeated = world
-      .historyOf(world.latest.get(cluster) ?? '')
-      .keysUnknownTo(world.historyOf(clusterId))
+    const repeated = this.#repeatedKeys(file)
     for (const line of lines) {
       const { key, undecided } = line
       const id = idOf(line)
@@ -136,7 +134,7 @@ export class LostMessages {
       cluster.tally.add(`reached: exported ${undecided ? 'undecided' : (owed.get(id) ?? 'unacknowledged')}`)
       if (undecided) continue
       assert(!exported.has(id), 'a message is exported once', { id })
-      // A branch can continue a deposed leader's copy of a send, whose retry the survivor has stored and recalled.
+      // A stopped member cannot know that the survivor has recalled a retry. `checkStored` requires that the resend knows it.
       const isRecalled = recalled.has(key) && !repeated.includes(key)
       assert(!isRecalled && transactions.get(key) !== false, 'no withdrawn message is exported', {
         id,
@@ -146,50 +144,63 @@ export class LostMessages {
   }
 
   /**
-   * As `produce --resend --create`, which recognizes the messages that a topic has. It cannot recognize an expired one, nor an
-   * MQTT or AMQP message that two leaders have converted, so the operator deletes those lines.
+   * As `produce --resend --create`, twice. A retry that both sites stored has two origins, and a file that reaches back before the
+   * fork can have messages that the cluster has deleted, so the operator deletes those lines.
    */
-  async #resend({ cluster, lines }: LostFile, stored: Set<string>): Promise<void> {
-    const mayExpire = this.#world.has('outage')
-    const isConverted = (line: Line): boolean =>
-      line.topic === JOBS || ('stored' in line && readStoredHeader(line.stored)?.isMqtt === true)
-    const isDeleted = (line: Line): boolean => stored.has(idOf(line)) && (mayExpire || isConverted(line))
-    const wanted = lines.filter((line) => !line.undecided && !isDeleted(line))
-    for (const line of wanted) stored.add(idOf(line))
-    await this.#append(lines.filter((line) => 'ledger' in line))
-    const messages = wanted.filter((line) => 'stored' in line)
-    for (const topic of new Set(messages.map((line) => line.topic))) {
-      const own = messages.filter((line) => line.topic === topic)
-      // A retry would repeat the messages that the small retention has removed meanwhile, so each call sends few.
-      while (own.length > 0) {
-        const some = own.splice(0, mayExpire ? 16 : Infinity)
-        const { messageType } = some[0]?.creation ?? broken('there is a line')
-        await cluster.operator.run(`produce --resend ${topic}`, (service) =>
-          copyInto(service, topic, messageType, some),
-        )
-      }
+  async #resend(file: LostFile, stored: Set<string>): Promise<void> {
+    const world = this.#world
+    const repeated = this.#repeatedKeys(file)
+    const isDeleted = (line: Line): boolean =>
+      stored.has(idOf(line)) && (world.has('outage') || repeated.includes(line.key))
+    const wanted = file.lines.filter((line) => !line.undecided && !isDeleted(line))
+    for (const line of wanted) {
+      if (this.#senders.recalled.has(line.key) && !stored.has(idOf(line))) this.#recalledInFiles.add(line.key)
+      else stored.add(idOf(line))
     }
+    const texts = [...file.recalls, ...wanted.map(({ text }) => text)]
+    // The small log of an outage takes no full batch.
+    while (texts.length > 0) await this.#send(texts.splice(0, world.has('outage') ? 16 : Infinity))
   }
 
-  async #append(entries: readonly ExportedEntry[]): Promise<void> {
-    const [first] = entries
-    if (first === undefined) return
-    const addresses = this.#world.deployed().map(({ client }) => client)
-    const client = this.#operator.workstation.open<LedgerCalls>(addresses, 'dledger.v1.Ledger')
-    const appending = { ...first, client, creation: undefined, onStored: () => undefined }
-    await this.#operator.insist(`produce --resend ${first.ledger}`, () =>
-      appendMissing(() => streamOf(entries), { ...appending, scratch: new SimKv() }),
-    )
+  async #send(texts: readonly string[]): Promise<void> {
+    const world = this.#world
+    const sorted = await sortedFileOf(texts)
+    const clientOf = (service: string) => ({
+      call: (name: string, request: object) =>
+        this.#operator.workstation.call(world.deployed(), service, name, request),
+    })
+    const link = {
+      groups: world.groups.map(({ group }) => ({ name: group, isActive: true })),
+      admin: clientOf('Admin'),
+      storage: clientOf('Storage'),
+      ledgers: clientOf('Ledger'),
+      retry: (step: () => Promise<unknown>) => step(),
+      onProgress: () => undefined,
+    }
+    for (const _ of [1, 2])
+      await this.#operator.insist('produce --resend', async () => {
+        const cluster = await openCluster(stub({ ...link, scratch: new SimKv() }), 'resend')
+        const { heldBack } = await resendFile(sorted, cluster, { createsTopics: true }, 0)
+        if (heldBack > 0) throw new BrokerError('BUSY', 'a reader is absent')
+      })
+  }
+
+  /** The survivor can hold a send of a deposed leader, whose retry the old site stored, or a repeated `topic restore`. */
+  #repeatedKeys({ cluster, clusterId }: LostFile): string[] {
+    const world = this.#world
+    return world.historyOf(world.latest.get(cluster) ?? '').keysUnknownTo(world.historyOf(clusterId))
   }
 }
 
-function lineOf(text: string, source: string): Line {
-  const line = parseAnyLine(text, source)
-  if ('stored' in line) return { ...line, key: keyOf(line.stored) }
-  return { ...line, topic: line.ledger, key: keysIn(line.body).join(), undecided: false }
+/** Empty for a recall. */
+function lineOf(text: string, source: string): Line[] {
+  const line = parseExportedLine(text, source)
+  if ('recalled' in line) return []
+  if ('stored' in line) return [{ ...line, text, key: keyOf(line.stored) }]
+  return [{ text, topic: line.ledger, key: keysIn(line.body).join(), undecided: false }]
 }
 
-/** The common part of `topic restore` and `produce --resend`. */
+/** As `topic restore`. */
 export async function copyInto(
   { broker, admin }: Service,
   name: string,

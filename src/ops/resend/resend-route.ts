@@ -1,10 +1,11 @@
 /** Chooses the broker group for an exported message. The group that stored the message may no longer take it. */
-import type { SavedMessage } from '../../backup/saved-topic.ts'
+import type { ExportedMessage } from '../../backup/exported-line.ts'
 import { ownerOf } from '../../base/cluster/placement.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../../broker/api/catalog.ts'
 import { headerOf } from '../../broker/api/queries.ts'
 import type { TopicPlacement } from '../../rpc/generated/admin-types.ts'
+import type { TargetQueues } from '../topic-restore/copy-missing.ts'
 
 /** A broker group that holds the topic. */
 export interface Holder {
@@ -12,10 +13,11 @@ export interface Holder {
   /** The group is not draining. */
   readonly isActive: boolean
   readonly placement: TopicPlacement | undefined
+  readonly target: TargetQueues
 }
 
 /** `group` stored the message. */
-export type RoutedMessage = SavedMessage & { readonly group: string }
+type RoutedMessage = Pick<ExportedMessage, 'group' | 'queueId' | 'stored'>
 
 /**
  * A message with an ordered key goes to the key's present owner. Any other message stays in its group if possible, and
@@ -48,7 +50,7 @@ export function routeAmong<Target extends Holder>(
 }
 
 /** The hash of the lite topic or message group. A classic producer orders its messages by choosing a queue instead. */
-function orderedKeyOf({ stored }: SavedMessage): bigint | undefined {
+function orderedKeyOf({ stored }: RoutedMessage): bigint | undefined {
   const { messageType, isClassic, hash } = headerOf(stored)
   const hasKey =
     messageType === MESSAGE_TYPE_LITE || (messageType === MESSAGE_TYPE_FIFO && isClassic !== true)

@@ -1,77 +1,35 @@
 /** Ledger entries on their way from a stopped member, through the file of `site return` or `data export`, into a running ledger. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { withDirectoryState } from '../../../src/backup/directory-state.ts'
-import { exportLackingEntries } from '../../../src/backup/export-lacking-entries.ts'
-import { exportMessagesAfter } from '../../../src/backup/export-messages.ts'
-import { parseAnyLine, parseExportedLine } from '../../../src/backup/exported-message.ts'
-import { BrokerError } from '../../../src/base/errors.ts'
+import { parseExportedLine } from '../../../src/backup/exported-line.ts'
 import { LEDGER_APPEND_ENTRIES_MAX, LEDGER_ENTRY_BYTES_MAX } from '../../../src/base/limits.ts'
 import { segmentPath } from '../../../src/dledger/log/files/segment.ts'
-import { LedgerLeader } from '../../../src/frontends/ledger/ledger-leader.ts'
-import { LedgerService } from '../../../src/frontends/ledger/service.ts'
-import { LOG_LIMITS } from '../../../src/ops/member/offline-member.ts'
-import { appendMissing } from '../../../src/ops/topic-restore/append-missing.ts'
-import { ClusterLedger } from '../../../src/ops/topic-restore/cluster-ledger.ts'
-import { callsOf } from '../../../src/rpc/protos.ts'
-import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
-import { SimBroker, type SimBrokerOptions, SMALL_LOG } from '../../support/sim-broker.ts'
-import { SimKv } from '../../support/sim-kv.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { branchOf, copyOf, linesAfter, SimCluster } from '../../support/sim-resend.ts'
 
-const CALLS = callsOf('dledger.v1.Ledger')
 const FIXTURE = new URL('../../formats/exported-messages-2.jsonl', import.meta.url)
 const ledger = 'events'
 
 /** A group of one member with the service of ledgers. */
 class Site {
   readonly sim: SimBroker
-  readonly #service: LedgerService
-  readonly #limits: typeof LOG_LIMITS
+  readonly cluster: SimCluster
 
-  private constructor(sim: SimBroker, limits: typeof LOG_LIMITS) {
-    const { broker, ledgers, clock } = sim
-    const common = { view: ledgers, log: broker.log, clock }
-    const { room, repeats } = broker
+  private constructor(sim: SimBroker) {
     this.sim = sim
-    this.#limits = limits
-    this.#service = new LedgerService({
-      ...common,
-      leaderPart: new LedgerLeader({
-        ...common,
-        room,
-        repeats,
-        term: () => broker.log.role.term,
-        requireSpace() {},
-      }),
-      cluster: { leaderPlace: () => 'here', leaderChange: () => new Promise(() => undefined) },
-      leadership: () => broker.log.role,
-      members: { Transfer() {} },
-    })
+    this.cluster = new SimCluster({ a: sim })
   }
 
   static async start(options: SimBrokerOptions = {}): Promise<Site> {
-    return new Site(await SimBroker.start(options), options.segmentBytes ? SMALL_LOG : LOG_LIMITS)
+    return new Site(await SimBroker.start(options))
   }
 
-  /** A member that has the log up to here, and continues on its own. */
   async branch(options: SimBrokerOptions = {}): Promise<Site> {
-    const clock = new ManualClock()
-    clock.advance(this.sim.clock.mono() + 5_000)
-    return Site.start({ ...options, after: { clock, disk: this.sim.disk.copy(), kv: this.sim.kv.copy() } })
+    return new Site(await branchOf(this.sim, options))
   }
 
-  async call(name: string, request: object) {
-    const { path, request: requests, response } = CALLS[name]
-    const method = this.#service.methods().find((one) => one.path === path)
-    const context = {
-      signal: new AbortController().signal,
-      deadlineMono: Infinity,
-      metadata: () => undefined,
-    }
-    const bytes = await this.sim.finish(method.handle(context, requests.encode(request))).catch((error) => {
-      throw new BrokerError(error.metadata['dledger-code'], error.message)
-    })
-    return response.decode(bytes)
+  call(name: string, request: object) {
+    return this.cluster.call('Ledger', name, request)
   }
 
   append(texts: readonly string[], terms = {}) {
@@ -87,11 +45,7 @@ class Site {
   /** As `site return`. */
   async exportAfter(index: number): Promise<string[]> {
     await this.sim.finish(this.sim.broker.close())
-    const { disk, kv, clock } = this.sim
-    const lines: string[] = []
-    const folder = { disk, kv, clock, identity: { group: 'a' }, limits: this.#limits }
-    await exportMessagesAfter(folder, index, async (chunks) => void lines.push(chunks.join('')))
-    return lines
+    return linesAfter(copyOf(this.sim), index)
   }
 
   /** As `data export`. */
@@ -99,33 +53,13 @@ class Site {
     return (await this.compareWith(site)).lines
   }
 
-  compareWith(site: Pick<Site, 'call'>) {
-    const stores = { disk: this.sim.disk.copy(), kv: this.sim.kv.copy(), spareKv: new SimKv() }
-    const source = { ...stores, clock: new ManualClock(), logger: new QuietLogger(), limits: this.#limits }
-    return withDirectoryState(source, async (state) => {
-      const lines: string[] = []
-      const counts = await exportLackingEntries(state, {
-        group: 'a',
-        ledger: (name) => ClusterLedger.find(name, site, new SimKv()),
-        write: async (line) => void lines.push(Buffer.from(line).toString()),
-      })
-      return { lines, counts }
-    })
+  async compareWith(site: Site) {
+    const { lines, ledgers } = await site.cluster.export(copyOf(this.sim))
+    return { lines, counts: ledgers }
   }
 
-  /** The lines are of one ledger. */
-  resend(lines: readonly string[], changes = {}) {
-    const entries = lines.map((line) => parseAnyLine(line, 'a line'))
-    async function* saved() {
-      yield* entries
-    }
-    return appendMissing(saved, {
-      ...entries[0],
-      client: this,
-      scratch: new SimKv(),
-      onStored() {},
-      ...changes,
-    })
+  async resend(lines: readonly string[], options = {}) {
+    return (await this.cluster.resend(lines, options)).ledgerEntries
   }
 }
 
@@ -162,7 +96,7 @@ test('an export counts the common, the resent, the missing and the damaged entri
   await old.append(['first', 'tick'])
   const active = await old.branch({ segmentBytes: 1 << 17 })
   for (const text of ['resent', 'damaged', 'lost']) await old.append([text])
-  await active.append(['meanwhile', 'resent'])
+  await active.resend((await old.exportAgainst(active)).slice(0, 1))
   // Damage in the last segment would end the log.
   await old.sim.finish(old.sim.admin.createTopic('filler', 0, 1))
   for (let n = 0; n < 10; n++) await old.sim.send('filler', [`${n}`.padEnd(16_000)])
@@ -172,19 +106,6 @@ test('an export counts the common, the resent, the missing and the damaged entri
   const { lines, counts } = await old.compareWith(active)
   expect(previews(lines)).toEqual(['lost'])
   expect(counts).toEqual([{ ledger, present: 3, missing: 1, unreadable: 1, needsCreation: false }])
-})
-
-test('an export without entries of its own does not read the later entries of the running ledger', async () => {
-  const { old, active } = await forked()
-  await active.append(['meanwhile'])
-  const read: number[] = []
-  const call = async (name: string, request: object) => {
-    const response = await active.call(name, request)
-    if (name === 'ReadPage') read.push(...response.entries.map(({ index }) => index))
-    return response
-  }
-  expect(await old.compareWith({ call })).toMatchObject({ lines: [], counts: [{ present: 2 }] })
-  expect(Math.max(...read)).toBe(2)
 })
 
 test('an empty entry at the very end of a segment is exported', async () => {
@@ -211,22 +132,24 @@ test('a ledger that only the old site had is created with its retention, if that
   await old.append(['a', 'b', 'c'])
   const lines = await old.exportAfter(0)
   await expect(active.resend(lines)).rejects.toThrow('--create')
-  expect(await active.resend(lines, { creation: {} })).toEqual({ appended: 3, present: 0 })
+  expect(await active.resend(lines, { createsTopics: true })).toEqual({ appended: 3, present: 0 })
   expect((await active.call('Status', { ledger })).retention).toEqual(retention)
   // The ledger has dropped the first line, which must not return after the others.
   expect(await active.resend(lines)).toEqual({ appended: 0, present: 3 })
   expect(await active.texts()).toEqual(['b', 'c'])
 })
 
-test('an append that commits after the next attempt has read the ledger is stored once', async () => {
-  const { old, active, fork } = await forked()
-  await old.append(['lost'])
-  const lines = await old.exportAfter(fork)
-  const call = async (name: string, request: object) => {
-    if (name === 'Append') await active.resend(lines)
-    return active.call(name, request)
+test('of two resends that run together, apply stores one', async () => {
+  const { active } = await forked()
+  const request = {
+    name: ledger,
+    isLedger: true,
+    items: [{ position: 3, check: 1, bytes: Buffer.from('lost') }],
   }
-  expect(await active.resend(lines, { client: { call } })).toEqual({ appended: 0, present: 1 })
+  const { log } = active.sim.broker
+  const propose = log.propose.bind(log)
+  log.propose = async (command) => (await Promise.all([propose(command), propose(command)]))[1]
+  expect(await active.cluster.call('Storage', 'Resend', request)).toEqual({ count: 0 })
   expect(await active.texts()).toEqual(['first', 'tick', 'lost'])
 })
 
@@ -242,14 +165,14 @@ test('the largest entries, and more than one append can hold, are appended', asy
 })
 
 test('a full ledger refuses the entries, and takes them after a trim', async () => {
-  const { old, active, fork } = await forked({ entriesMax: 3 })
-  await old.append(['lost'])
+  const { old, active, fork } = await forked({ entriesMax: 4 })
+  await old.append(['fits', 'lost'])
   await active.append(['meanwhile'])
   const lines = await old.exportAfter(fork)
   await expect(active.resend(lines)).rejects.toMatchObject({ code: 'LIMIT_REACHED' })
   await active.call('Trim', { ledger, firstIndex: 3 })
   await active.resend(lines)
-  expect(await active.texts()).toEqual(['meanwhile', 'lost'])
+  expect(await active.texts()).toEqual(['meanwhile', 'fits', 'lost'])
 })
 
 test('an entry that retention has moved behind the fork is not new', async () => {
@@ -274,24 +197,23 @@ test('an entry that retention has moved behind the fork is not new', async () =>
   ])
 })
 
-test('a version 2 file is appended, and the reader of version 1 refuses its entries', async () => {
-  const [message, ...lines] = readFileSync(FIXTURE, 'utf8').trimEnd().split('\n')
+test('a version 2 file is appended once', async () => {
+  const lines = readFileSync(FIXTURE, 'utf8').trimEnd().split('\n')
   const active = await Site.start()
-  await active.resend(lines, { creation: {} })
+  await active.resend(lines, { createsTopics: true })
   expect(await active.texts()).toEqual(['tick', '', 'tick', 'last'])
-  expect(parseAnyLine(message, 'line 1')).toEqual(parseExportedLine(message, 'line 1'))
-  expect(() => parseExportedLine(lines[0], 'line 2')).toThrow(/line 2 is not a message.*version/)
+  expect(await active.resend(lines.slice(3))).toEqual({ appended: 0, present: 2 })
 })
 
 test('an entry that is cut, altered, too large or newer is refused by its number', () => {
   const line = readFileSync(FIXTURE, 'utf8').split('\n')[1]
   const large = Buffer.alloc(LEDGER_ENTRY_BYTES_MAX + 1).toString('base64')
-  const changed = [{ body: 'no base64' }, { body: large }, { version: 3 }, { common: null }]
+  const changed = [{ body: 'no base64' }, { body: large }, { version: 3 }, { version: 4 }, { common: null }]
   for (const text of [
     line.slice(0, -3),
     ...changed.map((one) => JSON.stringify({ ...JSON.parse(line), ...one })),
   ])
-    expect(() => parseAnyLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
+    expect(() => parseExportedLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
 })
 
 test('a ledger needs creation only if the cluster lacks it', async () => {
@@ -306,13 +228,13 @@ test.each([
   ['tick lost', 'tick'],
   ['lost tick', 'tick'],
   ['tick lost tick', 'tick tick'],
-])('of the lines "%s", a ledger that was trimmed to "%s" gets the one that it lacks', async (saved, kept) => {
+])('of the lines "%s", a ledger that was trimmed to "%s" gets all', async (saved, kept) => {
   const { old, active, fork } = await forked()
   await old.append(saved.split(' '))
   await active.append(['meanwhile', ...kept.split(' ')])
   await active.call('Trim', { ledger, firstIndex: 4 })
   await active.resend(await old.exportAfter(fork))
-  expect(await active.texts()).toEqual([...kept.split(' '), 'lost'])
+  expect(await active.texts()).toEqual(`${kept} ${saved}`.split(' '))
 })
 
 test('lines that would displace newer entries can go to a new ledger', async () => {
@@ -321,7 +243,10 @@ test('lines that would displace newer entries can go to a new ledger', async () 
   await active.append(['meanwhile', 'tick', 'other'])
   const lines = await old.exportAfter(fork)
   await expect(active.resend(lines)).rejects.toThrow('a new "ledger"')
-  await active.resend(lines, { ledger: 'rescued', creation: {} })
+  await active.resend(
+    lines.map((line) => line.replace(ledger, 'rescued')),
+    { createsTopics: true },
+  )
   expect(await active.texts('rescued')).toEqual(['lost', 'tick'])
   expect(await active.texts()).toEqual(['tick', 'other'])
 })
@@ -360,8 +285,7 @@ test.each([
 
 test.each([
   ['a b', 'x', 'x a b'],
-  ['a b c d', 'a', 'b c d'],
-  ['a b', 'x b', 'x b a'],
+  ['a b', 'a', 'a a b'],
 ])('the lines "%s" are appended to a ledger of three that got "%s"', async (saved, meanwhile, result) => {
   const { old, active, fork } = await forked({ entriesMax: 3, whenFull: 1 })
   await old.append(saved.split(' '))
@@ -376,7 +300,7 @@ test('a repeated resend displaces no newer entry', async () => {
   const lines = await old.exportAfter(fork)
   await active.resend(lines)
   await active.append(['live'])
-  await expect(active.resend(lines)).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
+  expect(await active.resend(lines)).toEqual({ appended: 0, present: 6 })
   expect(await active.texts()).toEqual(['e', 'f', 'live'])
 })
 
@@ -386,13 +310,6 @@ test('a file is appended once to a ledger that is smaller than the exported one'
   const lines = await old.exportAfter(0)
   await active.resend(lines)
   expect(await active.resend(lines)).toEqual({ appended: 0, present: 2 })
-})
-
-test('a ledger that drops its oldest entries and begins with the whole file lacks nothing', async () => {
-  const { old, active, fork } = await forked({ entriesMax: 2, whenFull: 1 })
-  await old.append(['lost'])
-  await active.append(['meanwhile', 'lost', 'live'])
-  expect(await active.resend(await old.exportAfter(fork))).toEqual({ appended: 0, present: 1 })
 })
 
 test('a file that exceeds the bytes of a ledger that drops its oldest entries is appended once', async () => {
@@ -415,17 +332,3 @@ test.each([
   expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
   expect(await active.texts()).toContain('y'.repeat(bytes))
 })
-
-test.each([
-  [4_096, { appended: 0, present: 2 }],
-  [4_095, { code: 'ILLEGAL_OPERATION' }],
-])(
-  'a line before %i held bytes of 4,096 counts as displaced only if they fill the ledger',
-  async (bytes, expected) => {
-    const { old, active, fork } = await forked({ bytesMax: 4_096, whenFull: 1 })
-    await old.append(['lost', 'x'.repeat(bytes)])
-    await active.append(['meanwhile', 'x'.repeat(bytes)])
-    await active.call('Trim', { ledger, firstIndex: 4 })
-    expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
-  },
-)

@@ -1,0 +1,70 @@
+/** Lists the readers to which a stopped member's state owed a message. In doubt, a reader is listed. */
+import { topicOfQueueGroup } from '../base/amqp/names.ts'
+import { mqttMessageOf } from '../broker/api/messages.ts'
+import { owedToShare, owedToSubscription, relayBacklog, type Subscription } from '../broker/api/mqtt.ts'
+import { type OwedReader, settingsOfGroup } from '../broker/api/resend.ts'
+import type { GroupView, MachineView, TopicView } from '../broker/api/state.ts'
+import { readersOf } from './consumed-messages.ts'
+
+/** One reader without any field stands for the rest, and no cluster has it. */
+export const LINE_SUBSCRIBERS_MAX = 4_096
+
+export class OwedReaders {
+  readonly #view: MachineView
+  readonly #byTopic = new Map<string, readonly OwedReader[]>()
+
+  constructor(view: MachineView) {
+    this.#view = view
+  }
+
+  /** The groups that read the topic, or a topic to which it is forwarded. */
+  groupsOf(name: string): readonly OwedReader[] {
+    const topic = this.#view.topic(name)
+    const readers = this.#byTopic.get(name) ?? (topic === undefined ? [] : this.#findGroups(topic))
+    this.#byTopic.set(name, readers)
+    return readers
+  }
+
+  /** Empty for the group of a JMS queue, which starts at the oldest message, and for that of a subscription that is not durable. */
+  group(group: GroupView | undefined, topic: string): OwedReader[] {
+    if (group === undefined) return []
+    const subscription = this.#view.amqp.byGroup.get(group.id)?.fields.source.subscription
+    const isQueue = topicOfQueueGroup(group.name) !== undefined
+    if (isQueue || subscription?.isDurable === false) return []
+    return [{ group: group.name, topic, settings: settingsOfGroup(group) }]
+  }
+
+  /** The persistent MQTT subscriptions that match the message. Once it has entered their feeds, only those with a backlog count. */
+  subscribersOf(stored: Uint8Array, isWaiting: boolean): OwedReader[] {
+    const { mqtt } = this.#view
+    const name = mqtt.filters.size === 0 ? undefined : mqttMessageOf(stored)?.name
+    const owesAll = isWaiting || relayBacklog(mqtt) > 0
+    const readers: OwedReader[] = []
+    for (const { subscriptions, shares, queue } of name === undefined
+      ? []
+      : mqtt.filterTree.filtersOf(name)) {
+      for (const one of subscriptions)
+        if (isPersistent(one) && (owesAll || owedToSubscription(one, queue.minOffset, queue.nextOffset) > 0))
+          readers.push({ clientId: one.session.fields.clientId, filter: one.text })
+      for (const share of shares) {
+        const member = share.members.find(isPersistent)
+        if (member && (owesAll || owedToShare(share, queue.minOffset, queue.nextOffset) > 0))
+          readers.push({ filter: member.text })
+      }
+    }
+    return readers.length > LINE_SUBSCRIBERS_MAX ? [...readers.slice(0, LINE_SUBSCRIBERS_MAX), {}] : readers
+  }
+
+  #findGroups(topic: TopicView): OwedReader[] {
+    const view = this.#view
+    const targets = [...view.forwards()].flatMap(({ from, to }) =>
+      from === topic.id ? (view.topicById(to) ?? []) : [],
+    )
+    const own = readersOf({ view }, topic).flatMap((group) => this.group(group, topic.name))
+    return [...new Set([...own, ...targets.flatMap(({ name }) => this.groupsOf(name))])]
+  }
+}
+
+function isPersistent({ session, fields }: Subscription): boolean {
+  return session.fields.expiryMs > 0 && fields.options.qos > 0
+}

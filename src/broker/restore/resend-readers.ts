@@ -1,0 +1,101 @@
+/** Ensures, as far as a broker group can, that the readers which a lost history owed a message will get its resent copy. */
+import { isJmsGroup } from '../../base/amqp/names.ts'
+import { queueOffset } from '../../base/brand.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Broker } from '../broker.ts'
+import { expectReply } from '../catalog/name-resolver.ts'
+import { decodeCommand } from '../machine/codec/command-decode.ts'
+import { COMMAND_HEADER_BYTES, COMMAND_KINDS, encodeCommand } from '../machine/codec/command-encode.ts'
+import type { Command } from '../machine/commands.ts'
+import type { MqttView } from '../machine/mqtt/mqtt-state.ts'
+import type { GroupView } from '../machine/view.ts'
+import { readBarrier } from '../replicated-log.ts'
+
+/** As `OwedReader` in storage.proto: a consumer group, or else an MQTT subscription. */
+export interface OwedReader {
+  readonly group?: string | undefined
+  readonly topic?: string | undefined
+  readonly settings?: string | undefined
+  readonly clientId?: string | undefined
+  readonly filter?: string | undefined
+}
+
+export interface PreparedReaders {
+  readonly isReady: readonly boolean[]
+  readonly createdGroups: readonly string[]
+}
+
+/** A missing MQTT session is not created: its client would be told that the session is present, and would not subscribe again. */
+export async function prepareReaders(
+  broker: Broker,
+  readers: readonly OwedReader[],
+): Promise<PreparedReaders> {
+  const { machine, log } = broker
+  await readBarrier(log)
+  const missing = new Set(readers.flatMap(({ group }) => (group && !machine.group(group) ? group : [])))
+  const isReady: boolean[] = []
+  for (const reader of readers)
+    isReady.push(reader.group ? await prepareGroup(broker, reader) : isSubscribed(machine.mqtt, reader))
+  return { isReady, createdGroups: [...missing].filter((name) => machine.group(name) !== undefined) }
+}
+
+/** The value of `OwedReader.settings`; `undefined` for a group that a client has created. */
+export function settingsOfGroup({ policy, start, automatic }: GroupView): string | undefined {
+  if (automatic !== undefined) return undefined
+  return Buffer.concat(encodeCommand({ ...policy, type: 'createGroup', name: '', start }).chunks).toString(
+    'base64',
+  )
+}
+
+/** A group skips no message that arrives after its creation, unless it has asked for a later time (`group-start.ts`). */
+async function prepareGroup(
+  broker: Broker,
+  { group: name = '', topic: topicName = '', settings }: OwedReader,
+): Promise<boolean> {
+  const { machine, log } = broker
+  const propose = async (command: Command): Promise<unknown> =>
+    expectReply((await log.propose(encodeCommand(command))).reply, 'group')
+  const topic = machine.topic(topicName)
+  if (topic === undefined && isJmsGroup(name)) return true
+  if (machine.group(name) === undefined) await propose(creationOf(name, settings))
+  const group = machine.group(name)
+  if (group === undefined) return false
+  if (topic === undefined || group.topics.includes(topic.id)) return true
+  // The subscription of that name now reads another topic.
+  if (machine.amqp.byGroup.has(group.id)) return false
+  if (isJmsGroup(name)) {
+    // A new subscription adopts the positions of its group, and starts at the end without them.
+    const timeOffsets = topic.queues.map(() => queueOffset(0))
+    await propose({ type: 'contact', group: name, topicId: topic.id, timeOffsets })
+    return true
+  }
+  const startsLater = group.start.from === 'time' && group.start.time > broker.storeTime()
+  return !startsLater || topic.queues.every((queue) => machine.pullOffset(group.id, queue) !== undefined)
+}
+
+function creationOf(name: string, settings = ''): Command {
+  if (settings === '') return { type: 'contact', group: name, topicId: null, timeOffsets: [] }
+  const bytes = Buffer.from(settings, 'base64')
+  try {
+    const command = decodeCommand(
+      COMMAND_KINDS.createGroup,
+      bytes[1] ?? 0,
+      bytes.subarray(COMMAND_HEADER_BYTES),
+    )
+    return Object.assign(command, { name })
+  } catch (cause) {
+    throw new BrokerError('BAD_REQUEST', `the saved settings of consumer group ${name} are malformed`, {
+      cause,
+    })
+  }
+}
+
+function isSubscribed(mqtt: MqttView, { clientId = '', filter = '' }: OwedReader): boolean {
+  const sessions = clientId === '' ? mqtt.sessions.values() : [mqtt.byClientId.get(clientId)]
+  for (const session of sessions) {
+    const qos = session?.subscriptions.get(filter)?.fields.options.qos
+    if (qos !== undefined && session?.isEnded === false && (qos > 0 || session.fields.connection !== 0))
+      return true
+  }
+  return false
+}

@@ -1,0 +1,57 @@
+/** Admits and proposes the messages of `topic restore` and `produce --resend`. */
+import { lacksPriorityQueue } from '../../base/amqp/priority.ts'
+import type { Broker } from '../broker.ts'
+import type { EncodedCommand } from '../machine/codec/command-header.ts'
+import type { Reply } from '../machine/commands.ts'
+import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import type { TopicView } from '../machine/view.ts'
+import { fullCatalogRefusal } from '../memory-budgets.ts'
+import { liteTopicOf } from '../queue/stored-field.ts'
+import { headerOf } from './restored-message.ts'
+
+/** The wait for memory ends before the call times out. */
+const MEMORY_WAIT_MS_MAX = 30_000
+const MEMORY_POLL_MS = 1_000
+
+export interface RestoredSend {
+  readonly messages: readonly Uint8Array[]
+  readonly count: number
+  readonly bytes: number
+}
+
+/** Waits out a shortage of memory, because a refusal can cost the command another scan of the whole topic. */
+export async function awaitRoom({ memory, clientClock, groupSpace }: Broker): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += MEMORY_POLL_MS) {
+    const refusal = memory?.admit(0) ?? null
+    if (refusal === null) return groupSpace.requireSpace()
+    if (waitedMs >= MEMORY_WAIT_MS_MAX) throw refusal
+    await clientClock.sleep(MEMORY_POLL_MS, new AbortController().signal)
+  }
+}
+
+/** The topic's permission does not apply, so that an operator can keep producers out meanwhile. */
+export async function proposeRestored(
+  { machine, log, room, lite, delays }: Broker,
+  topic: TopicView,
+  queueIds: readonly number[],
+  messages: readonly Uint8Array[],
+  encode: (send: RestoredSend) => EncodedCommand,
+): Promise<Reply> {
+  const full = queueIds.some((id) => lacksPriorityQueue(topic, id)) ? fullCatalogRefusal(machine) : null
+  if (full !== null) throw full
+  const send = {
+    messages,
+    count: messages.length,
+    bytes: messages.reduce((sum, { length }) => sum + length, 0),
+    messageTypes: new Set(messages.map((stored) => headerOf(stored).messageType)),
+  }
+  room.keep(topic, send)
+  if (send.messageTypes.has(MESSAGE_TYPE_DELAY)) await delays.admit(send)
+  const liteTopics = new Set(topic.messageType === MESSAGE_TYPE_LITE ? messages.map(liteTopicOf) : [])
+  liteTopics.delete('')
+  return lite.withOpen(topic.id, [...liteTopics], async (): Promise<Reply | undefined> => {
+    const command = encode(send)
+    const { reply } = await room.admit(topic.id, send, () => log.propose(command))
+    return reply.type === 'changedMeanwhile' ? undefined : reply
+  })
+}

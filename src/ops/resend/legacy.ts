@@ -1,0 +1,119 @@
+/** What only the files of versions 1 and 2, and clusters below `ORIGINS_LEVEL`, need. In doubt, a message is stored twice. */
+import { randomUUID } from 'node:crypto'
+import type { ExportedEntry, ExportedMessage } from '../../backup/exported-line.ts'
+import type { AskHistory } from '../../backup/shared-history.ts'
+import { utf8, utf8Text } from '../../base/bytes.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Kv } from '../../base/ports.ts'
+import { unless } from '../../base/tasks/unless.ts'
+import { liteTopicOf } from '../../broker/api/messages.ts'
+import { fingerprintOf, headerOf } from '../../broker/api/queries.ts'
+import {
+  checkOf,
+  entryOrigin,
+  type Origin,
+  originText,
+  type OwedReader,
+  type PreparedReaders,
+  type ResendBatch,
+  type ResendItem,
+} from '../../broker/api/resend.ts'
+import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
+import { LEDGER_CALL } from './cluster-ledger.ts'
+import { type ClusterLink, RunningCluster, STORAGE_CALL } from './running-cluster.ts'
+
+/** An old line of a message has no log position. Its store time stands in, and equal lines of one file are numbered. */
+export async function legacyOriginOf(line: ExportedMessage | ExportedEntry, scratch: Kv): Promise<Origin> {
+  if ('ledger' in line) return entryOrigin(line.ledger, line, line.body)
+  const position = headerOf(line.stored).storedAtMs
+  const key = utf8(`~equal/${line.topic}/${position}/${checkOf(line.stored)}`)
+  const earlierCount = utf8Text((await scratch.get(key)) ?? new Uint8Array())
+  await scratch.batch([{ key, value: utf8(String(Number(earlierCount) + 1)) }])
+  return { position, check: checkOf(line.stored, earlierCount) }
+}
+
+/** A cluster that can neither compare logs nor remember resends. */
+export class LegacyCluster extends RunningCluster {
+  override readonly warning =
+    `the cluster is below format level ${ORIGINS_LEVEL} and does not remember resends, so a line that is sent twice is stored twice. To avoid that, upgrade every member first`
+  readonly #isExport: boolean
+
+  constructor(link: ClusterLink, isExport: boolean) {
+    super(link, [])
+    this.#isExport = isExport
+  }
+
+  override histories(): AskHistory[] {
+    return []
+  }
+
+  /**
+   * An export leaves out the first message with an id, a born time and a content that the topic holds, and lists any equal one. A
+   * resend leaves out nothing, because it cannot know which of several equal messages a line is.
+   */
+  override async holds(topic: string, { stored }: { readonly stored: Uint8Array }): Promise<boolean> {
+    if (!this.#isExport) return false
+    const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
+    if ((await this.link.scratch.get(key)) === undefined) return false
+    await this.link.scratch.batch([{ key, value: null }])
+    return true
+  }
+
+  override async wereResent(_name: string, origins: readonly Origin[]): Promise<boolean[]> {
+    return origins.map(() => false)
+  }
+
+  /** Only an existing consumer group is known to be ready. */
+  override async prepare(readers: readonly OwedReader[]): Promise<PreparedReaders> {
+    const { admin, retry } = this.link
+    const isReady: boolean[] = []
+    for (const { group: name } of readers) {
+      const group =
+        name && (await retry(() => unless(['GROUP_NOT_FOUND'], admin.call('DescribeGroup', { name }))))
+      isReady.push(Boolean(group))
+    }
+    return { isReady, createdGroups: [] }
+  }
+
+  override recall(): Promise<number> {
+    const advice = 'upgrade every member, or delete the lines with "recalled"'
+    return Promise.reject(
+      new BrokerError(
+        'ILLEGAL_OPERATION',
+        `the file has recalls, which need format level ${ORIGINS_LEVEL}: ${advice}`,
+      ),
+    )
+  }
+
+  override store(group: string, { name, isLedger, items }: ResendBatch): Promise<number> {
+    return this.link.retry(() => (isLedger ? this.#append(name, items) : this.#restore(group, name, items)))
+  }
+
+  async #append(ledger: string, items: readonly ResendItem[]): Promise<number> {
+    const idempotencyKey = `resend/${checkOf(items.map(originText).join())}`
+    const request = { ledger, entries: items.map(({ bytes }) => bytes), idempotencyKey }
+    return (await this.link.ledgers.call('Append', request, LEDGER_CALL)).repeated ? 0 : items.length
+  }
+
+  async #restore(group: string, name: string, items: readonly ResendItem[]): Promise<number> {
+    const { storage } = this.link
+    const session = { name, session: randomUUID(), brokerGroups: this.scopeOf(group) }
+    const batches = new Map<string, { queueId: number; liteTopic: string; messages: Uint8Array[] }>()
+    for (const { queueId, bytes } of items) {
+      const liteTopic = liteTopicOf(bytes)
+      const key = liteTopic === '' ? String(queueId) : `/${liteTopic}`
+      const batch = batches.get(key) ?? { queueId, liteTopic, messages: [] }
+      batches.set(key, batch)
+      batch.messages.push(bytes)
+    }
+    // The first page of a scan opens the session.
+    await storage.call('ScanTopic', session, STORAGE_CALL)
+    for (const [at, batch] of [...batches.values()].entries())
+      await storage.call(
+        'RestoreMessages',
+        { ...session, ...batch, sequence: at + 1, isPending: true },
+        STORAGE_CALL,
+      )
+    return items.length
+  }
+}

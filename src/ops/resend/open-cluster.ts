@@ -1,0 +1,51 @@
+/** Connects `data export` and `produce --resend` to a cluster. */
+import { unless } from '../../base/tasks/unless.ts'
+import type { History } from '../../broker/api/resend.ts'
+import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
+import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
+import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
+import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
+import { callCluster } from '../clients/cluster-client.ts'
+import { openFailoverClient } from '../clients/connections.ts'
+import type { Operator } from '../operator.ts'
+import { resuming } from '../topic-restore/resuming.ts'
+import { LegacyCluster } from './legacy.ts'
+import { type ClusterLink, RunningCluster, STORAGE_CALL } from './running-cluster.ts'
+
+export type ClusterClients = Omit<ClusterLink, 'scratch' | 'onProgress'>
+
+export async function withClients<Result>(
+  addresses: readonly string[],
+  io: Pick<Operator, 'note'> & { readonly onCoverage: CoverageListener },
+  use: (clients: ClusterClients) => Promise<Result>,
+): Promise<Result> {
+  const listed = await callCluster({ addresses }, 'List', {})
+  const groups = listed.groups.flatMap(({ group }) =>
+    group === null ? [] : [{ name: group.name, isActive: group.state !== 'draining' }],
+  )
+  using admin = new AdminClient(addresses, io.onCoverage)
+  using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
+  using ledgers = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  return await use({
+    groups,
+    admin,
+    storage,
+    ledgers,
+    retry: (step) => resuming(step, io, undefined, 'Once the error is resolved, repeat it.'),
+  })
+}
+
+export async function openCluster(link: ClusterLink, purpose: 'export' | 'resend'): Promise<RunningCluster> {
+  const { groups, storage, retry } = link
+  const forwards: History['forwards'][number][] = []
+  for (const { name } of groups) {
+    const request = { brokerGroups: groups.length > 1 ? [name] : [] }
+    const history = await retry(() =>
+      unless(['NOT_IMPLEMENTED'], storage.call('DescribeHistory', request, STORAGE_CALL)),
+    )
+    if (history === undefined || history.level < ORIGINS_LEVEL)
+      return new LegacyCluster(link, purpose === 'export')
+    forwards.push(...history.forwards)
+  }
+  return new RunningCluster(link, forwards)
+}

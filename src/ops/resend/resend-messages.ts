@@ -1,0 +1,110 @@
+/** Sends the exported messages of topics, in their order. */
+import { batchesOf } from '../../backup/export-batches.ts'
+import { recalledAmong } from '../../backup/export-target.ts'
+import type { ExportedMessage, MessageFields } from '../../backup/exported-line.ts'
+import { expiryInTopic } from '../../broker/api/delivery.ts'
+import type { ResendItem } from '../../broker/api/resend.ts'
+import { queueIdOf } from '../topic-restore/copy-missing.ts'
+import { ReaderCheck } from './reader-check.ts'
+import { type Holder, routeAmong } from './resend-route.ts'
+import type { RunningCluster } from './running-cluster.ts'
+import type { Numbered } from './sorted-file.ts'
+
+type Line = Numbered<ExportedMessage>
+
+export class MessageResend {
+  readonly counts = { sent: 0, present: 0, expired: 0, recalled: 0, heldBack: 0 }
+  readonly readers: ReaderCheck
+  readonly #cluster: RunningCluster
+  readonly #nowMs: number
+  readonly #skipsAbsentReaders: boolean
+
+  constructor(cluster: RunningCluster, nowMs: number, skipsAbsentReaders: boolean) {
+    this.readers = new ReaderCheck(cluster)
+    this.#cluster = cluster
+    this.#nowMs = nowMs
+    this.#skipsAbsentReaders = skipsAbsentReaders
+  }
+
+  /** An origin is stored only once, so a message waits for all of its readers. The rest of its topic waits too, to keep the order. */
+  async send(topic: string, lines: AsyncIterable<Line>): Promise<void> {
+    const { counts, readers } = this
+    const route = routeAmong(topic, await this.#cluster.holdersOf(topic))
+    let isHeldBack = false
+    for await (const batch of batchesOf(lines, ({ stored }) => stored.length)) {
+      const routed = (await this.#missingOf(topic, batch)).map((line) => ({ line, holder: route(line) }))
+      await readers.prepare(routed.map(({ line }) => line))
+      const ready: typeof routed = []
+      for (const { line, holder } of routed) {
+        const absent = readers.absentOf(line)
+        isHeldBack ||= absent.length > 0 && !this.#skipsAbsentReaders
+        readers.noteUnserved(line, isHeldBack ? (line.owedTo ?? []) : absent)
+        if (isHeldBack) counts.heldBack++
+        else ready.push({ line, holder })
+      }
+      await this.#store(topic, ready)
+      this.#cluster.link.onProgress(`Topic ${topic}: ${counts.sent} sent, ${counts.present} present`)
+    }
+  }
+
+  async #missingOf(topic: string, lines: readonly Line[]): Promise<Line[]> {
+    const cluster = this.#cluster
+    const isResent = await cluster.wereResent(
+      topic,
+      lines.map(({ origin }) => origin),
+    )
+    const recalled = await recalledAmong(
+      cluster,
+      lines.filter(({ outlivesRecall }) => outlivesRecall !== true),
+    )
+    const missing: Line[] = []
+    for (const [at, line] of lines.entries()) {
+      if (isResent[at] === true || (await cluster.holds(topic, line))) this.counts.present++
+      else if (recalled.has(line)) this.counts.recalled++
+      else if (expiryInTopic(topic, line.stored) <= this.#nowMs) this.counts.expired++
+      else missing.push(line)
+    }
+    return missing
+  }
+
+  async #store(
+    name: string,
+    routed: readonly { readonly line: Line; readonly holder: Holder }[],
+  ): Promise<void> {
+    for (const target of new Set(routed.map(({ holder }) => holder))) {
+      const items = routed.flatMap(({ line, holder }) => (holder === target ? itemOf(line, holder) : []))
+      const count = await this.#cluster.store(target.group, { name, isLedger: false, items })
+      this.counts.sent += count
+      this.counts.present += items.length - count
+    }
+  }
+}
+
+/** Creates the topic in the active groups of its lines. Another group gets it only if no active group would have it. */
+export async function createMissing(
+  cluster: RunningCluster,
+  topic: string,
+  creations: ReadonlyMap<string, MessageFields['creation']>,
+): Promise<void> {
+  const isActive = (group: string): boolean => cluster.activeInsteadOf(group) === group
+  const activeFirst = [...creations].sort(([a], [b]) => Number(isActive(b)) - Number(isActive(a)))
+  for (const [group, { destination, ...creation }] of activeFirst) {
+    const holders = await cluster.holdersOf(topic)
+    if (holders.some((one) => one.isActive && (one.group === group || !isActive(group)))) continue
+    const place = { name: topic, brokerGroups: cluster.scopeOf(cluster.activeInsteadOf(group)) }
+    await cluster.link.admin.call('CreateTopic', {
+      ...place,
+      ...creation,
+      ...(destination > 0 && { destination }),
+    })
+  }
+}
+
+function itemOf(line: Line, { target }: Holder): ResendItem {
+  return {
+    ...line.origin,
+    bytes: line.stored,
+    queueId: queueIdOf(line, target),
+    transaction: line.transaction ?? 0,
+  }
+}
