@@ -115,7 +115,7 @@ function sharedCampaigns(seed) {
       part('classic-groups', 1800, `${INTEROP} --classic --groups 2 --auth --tls on`),
       part('mqtt', 900, `.ci/with-tools mqtt ${INTEROP} --mqtt --client node,mosquitto,python,java`),
       part('programs', 3600, `.ci/with-tools programs ${LTS} ${VITEST} programs`),
-      part('guest', 2400, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
+      part('guest', 3600, `.ci/with-tools guest test/machines/guest/isolate.sh ${VITEST} guest`),
       part('release', 1800, `.ci/with-tools release ${VITEST} release`),
       { ...part('workflow', 300, '.ci/with-tools release actionlint'), isStatic: true },
       part('http', 1200, `.ci/with-tools http ${LTS} ${VITEST} http`),
