@@ -1,68 +1,52 @@
-/** Checks that the consumers of a run exercised the deliveries that followers build from their own logs. */
+/** Checks that followers still deliver from their own logs after the faults of a run. */
 import { securityOf } from '../harness/clients/security.ts'
 import { sleep } from '../harness/wait.ts'
 import { openClient } from '../src/rpc/client.ts'
 import type { AdminCalls } from '../src/rpc/generated/admin-types.ts'
 import type { Judgement } from './verdict.ts'
 
-const SAMPLE_MS = 2_000
-const FIRST_SAMPLE_MS = 200
-const FIRST_DELIVERY_MS_MAX = 10_000
-const SAMPLE = /^rocketmq_dledger_follower_deliveries_total\{.*source="(local|fetched)".*\} (\d+)$/gm
+const PAUSE_MS = 250
+/** Faults can gather all consumers on the leader. They spread again within 5 s, and these samples take at least a minute. */
+const SAMPLES_MAX = 240
+const CALL_MS_MAX = 2_000
+const LOCAL_COUNT = /^rocketmq_dledger_follower_deliveries_total\{.*source="local".*\} (\d+)$/m
 
-/** Samples the members' counters throughout a run, because a killed member forgets them. */
-export class FollowerDeliveryWatch {
-  readonly #addresses: () => readonly string[]
-  readonly #last = new Map<string, number>()
-  readonly #sums = { local: 0, fetched: 0 }
-  readonly #timer = setInterval(() => void this.#sampleAll(), SAMPLE_MS).unref()
-
-  constructor(addresses: () => readonly string[]) {
-    this.#addresses = addresses
-  }
-
-  /** Adds a member's metrics page. A counter that has decreased belongs to a new process. */
-  add(address: string, page: string): void {
-    for (const [, source, text] of page.matchAll(SAMPLE)) {
-      const [key, count] = [`${address} ${source}`, Number(text)]
-      const last = this.#last.get(key) ?? 0
-      this.#sums[source === 'local' ? 'local' : 'fetched'] += count < last ? count : count - last
-      this.#last.set(key, count)
+/** Waits until the counter of a member rises. The group must have recovered, and its clients must still be running. */
+export async function judgeFollowerDeliveries(
+  addresses: readonly string[],
+  metricsOf: (address: string) => Promise<string> = readMetrics,
+  pause: (ms: number) => Promise<unknown> = sleep,
+): Promise<Judgement> {
+  const judge = 'follower deliveries'
+  const counts = new Map<string, number>()
+  for (let sample = 0; sample < SAMPLES_MAX; sample++) {
+    for (const address of addresses) {
+      const [, text] = LOCAL_COUNT.exec(await metricsOf(address).catch(() => '')) ?? []
+      if (text === undefined) continue
+      const count = Number(text)
+      if (count > (counts.get(address) ?? count))
+        return {
+          judge,
+          verdict: true,
+          details: [`${address} delivered from its own log after the last fault`],
+        }
+      counts.set(address, count)
     }
+    await pause(PAUSE_MS)
   }
-
-  /**
-   * Waits a bounded time for the first delivery. A fault that stops all members erases their counters, and the consumers
-   * then gather at the member that starts first, which often becomes the leader.
-   */
-  async awaitFirst(): Promise<void> {
-    const end = performance.now() + FIRST_DELIVERY_MS_MAX
-    while (this.#sums.local === 0 && performance.now() < end) {
-      await sleep(FIRST_SAMPLE_MS)
-      await this.#sampleAll()
-    }
+  const answered = `${counts.size} of ${addresses.length} members reported their counters`
+  return {
+    judge,
+    verdict: false,
+    details: [`no follower delivered from its own log after the last fault; ${answered}`],
   }
+}
 
-  /** Ends the sampling. */
-  async judge(): Promise<Judgement> {
-    clearInterval(this.#timer)
-    await this.#sampleAll()
-    const { local, fetched } = this.#sums
-    const details = [`followers read ${local} messages from their own logs, and fetched ${fetched}`]
-    return { judge: 'follower deliveries', verdict: local > 0, details }
-  }
-
-  /** A member that is down or cut off has no sample. */
-  async #sampleAll(): Promise<void> {
-    await Promise.allSettled(this.#addresses().map((address) => this.#sample(address)))
-  }
-
-  async #sample(address: string): Promise<void> {
-    const client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
-    try {
-      this.add(address, (await client.call('GetMetrics', {}, { timeoutMs: SAMPLE_MS })).text)
-    } finally {
-      client.close()
-    }
+async function readMetrics(address: string): Promise<string> {
+  const client = openClient<AdminCalls>({ service: 'dledger.v1.Admin', address, ...securityOf(address) })
+  try {
+    return (await client.call('GetMetrics', {}, { timeoutMs: CALL_MS_MAX })).text
+  } finally {
+    client.close()
   }
 }

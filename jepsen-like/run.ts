@@ -14,7 +14,7 @@ import { checkInjected } from './checkers/injected.ts'
 import { changesIn, checkKnown } from './checkers/known.ts'
 import { restoreFromBackup } from './cluster/backup-restore.ts'
 import { beforeFinalRestore, finalRestore, noFinalRestore } from './final-restore.ts'
-import { FollowerDeliveryWatch } from './follower-deliveries.ts'
+import { judgeFollowerDeliveries } from './follower-deliveries.ts'
 import { acknowledgedIn, type History, type HistoryEvent } from './history.ts'
 import { FAULTS } from './nemesis/faults.ts'
 import { unservedBy } from './name-server.ts'
@@ -65,10 +65,6 @@ async function run(at: RunPlace): Promise<RunReport> {
     streams: { members: () => members, seed: options.seed, folder },
   })
   const histories = running.map(({ history }) => history)
-  const followers = mustFollowersDeliver()
-    ? new FollowerDeliveryWatch(() => context.cluster.endpoints)
-    : undefined
-  await followers?.awaitFirst()
   // Make the initial setup durable, so that a power cut loses only later writes.
   context.disks?.sync()
   const prng = new Prng(options.seed)
@@ -88,8 +84,9 @@ async function run(at: RunPlace): Promise<RunReport> {
   const judgements: Judgement[] = nemesis.gaveUp
     ? []
     : [await settledJudgement(context, () => machineOf(stalls, options))]
+  if (mustFollowersDeliver() && judgements[0]?.verdict === true)
+    judgements.push(await judgeFollowerDeliveries(context.cluster.endpoints))
   await Promise.all(running.map((one) => one.run.stopSending()))
-  if (followers !== undefined && !nemesis.gaveUp) judgements.push(await followers.judge())
   const isWhole = judgements[0]?.verdict === true && context.ended().length === 0 && options.nodes === ''
   const canRestore = isWhole && options.sites !== 2
   // A restore gives all members the same state, and would hide that they had diverged.

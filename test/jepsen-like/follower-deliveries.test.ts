@@ -1,28 +1,21 @@
 import { expect, test } from 'vitest'
-import { FollowerDeliveryWatch } from '../../jepsen-like/follower-deliveries.ts'
+import { judgeFollowerDeliveries } from '../../jepsen-like/follower-deliveries.ts'
 
-const page = (source: string, count: number): string =>
+const line = (source: string, count: number): string =>
   `rocketmq_dledger_follower_deliveries_total{node_id="1",source="${source}"} ${count}\n`
 
-test('a run fails if its followers only fetched', async () => {
-  const watch = new FollowerDeliveryWatch(() => [])
-  watch.add('a', page('local', 0) + page('fetched', 9))
-  expect((await watch.judge()).verdict).toBe(false)
-})
-
-test('the deliveries of a member count across its restarts', async () => {
-  const watch = new FollowerDeliveryWatch(() => [])
-  for (const count of [5, 7, 2, 0]) watch.add('a', page('local', count))
-  expect(await watch.judge()).toMatchObject({ verdict: true, details: [expect.stringContaining('read 9 ')] })
-})
-
-test('the wait before the first fault lasts until a follower has delivered', async () => {
-  let samples = 0
-  const watch = new FollowerDeliveryWatch(() => {
-    watch.add('a', page('local', samples++))
-    return []
-  })
-  await watch.awaitFirst()
-  expect(samples).toBeGreaterThanOrEqual(2)
-  await watch.judge()
+test.each<[string, boolean, (ms: number) => string | undefined]>([
+  ['delivered only before the faults ended', false, () => line('local', 9)],
+  ['only fetches', false, (ms) => line('fetched', ms) + line('local', 0)],
+  ['reports its earlier deliveries late', false, (ms) => (ms < 1_000 ? undefined : line('local', 9))],
+  ['gets a consumer only after half a minute', true, (ms) => line('local', ms < 30_000 ? 9 : 10)],
+])('the verdict on a follower that %s is %s', async (_, expected, pageAt) => {
+  let nowMs = 0
+  const { verdict } = await judgeFollowerDeliveries(
+    ['leader', 'follower'],
+    async (address) =>
+      address === 'leader' ? line('local', 0) : (pageAt(nowMs) ?? Promise.reject(new Error('timeout'))),
+    async (ms) => (nowMs += ms),
+  )
+  expect(verdict).toBe(expected)
 })
