@@ -9,6 +9,16 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
       'places.set(queue, offset < 0 ? offset : queue.nextOffset)',
     ],
   ]),
+  ...mutantsOf('broker/consume/read-claimed.ts', 'directed', [
+    [
+      'drops a claimed message as filtered although its tag matches',
+      ': filter.matches(stored)',
+      ': filter.mayMatch(0)',
+    ],
+  ]),
+  ...mutantsOf('broker/filter/tag-filter.ts', 'directed', [
+    ['filters out the tags that a consumer has asked for', 'tag.trim()', 'tag.trim().toUpperCase()'],
+  ]),
   ...mutantsOf('broker/machine/forward/forward.ts', 'directed', [
     [
       'unaccountably drops the first message of a forwarded batch',

@@ -136,6 +136,7 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
       const { queues } = await inspectGroup(broker, admin, group)
       if (queues.length === 0) return false
       const place = queues.find(({ attempts }) => attempts > 0) ?? scratch.prng.pick(queues)
+      scratch.cluster.accounts.requests.addSkip(group, place)
       return skipMessage(broker, { ...place, group, deadLetter: scratch.prng.pick([true, false]) })
     },
   ],

@@ -3,7 +3,6 @@ import { assert } from '../../../src/base/assert.ts'
 import { Aborter } from '../../../src/base/signal.ts'
 import { positionToken } from '../../../src/broker/classic/message-token.ts'
 import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
-import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import {
   isRetryTopic,
   MESSAGE_TYPE_DELAY,
@@ -16,6 +15,7 @@ import {
 import { LITE_ACTIONS } from '../../../src/broker/machine/lite/lite-commands.ts'
 import { parseTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
 import { classicMember } from './classic-session.ts'
+import { COLLIDING_TAG, modeledFilter } from './filter-model.ts'
 import type { Service } from './member.ts'
 import { fitsClassicBatch, keyOf, type Protocol, sendTo } from './messages.ts'
 import type { Operation, Scratch } from './scratch.ts'
@@ -250,8 +250,9 @@ async function receive({ broker, clock }: Service, scratch: Scratch): Promise<vo
 
 function filterOf(scratch: Scratch): MessageFilter {
   const { prng } = scratch
-  if (prng.chance(0.6)) return parseFilter('tag', prng.pick(['*', '*', 'even', scratch.text()]))
-  return parseFilter('sql', `text ${prng.pick(['=', '<>'])} '${scratch.text()}'`)
+  if (prng.chance(0.6))
+    return modeledFilter('tag', prng.pick(['*', '*', 'even', `${scratch.text()} || ${COLLIDING_TAG}`]))
+  return modeledFilter('sql', `text ${prng.pick(['=', '<>'])} '${scratch.text()}'`)
 }
 
 /** Draws a group, a queue, and an offset in or just outside that queue. */

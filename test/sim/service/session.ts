@@ -1,7 +1,7 @@
 /** The protocol-independent interface of a consumer's session in the service ring. */
 import type { MessageFilter } from '../../../src/broker/filter/message-filter.ts'
-import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import type { GroupPlan } from './catalog.ts'
+import { modeledFilter } from './filter-model.ts'
 
 /** How long a receive or a pull waits for messages. */
 export const POLL_MS = 400
@@ -33,5 +33,5 @@ export function expressionOf({ filter }: GroupPlan): string {
 
 /** The filter of a group's subscription. */
 export function filterOf(plan: GroupPlan): MessageFilter {
-  return parseFilter(plan.filter ?? 'tag', expressionOf(plan))
+  return modeledFilter(plan.filter ?? 'tag', expressionOf(plan))
 }

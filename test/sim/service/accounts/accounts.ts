@@ -11,6 +11,7 @@ import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
 import type { AppendListener } from '../../../../src/broker/machine/rows/rows.ts'
 import type { Cluster } from '../cluster.ts'
 import { keysIn, messageKey } from '../messages.ts'
+import { ClientRequests } from './client-requests.ts'
 import { ForwardAccounts } from './forward-accounts.ts'
 import { GroupAccounts } from './group-accounts.ts'
 import { QueueAccounts } from './queue-accounts.ts'
@@ -22,6 +23,7 @@ const FIRST_SERIAL = 800_000
 const NOTHING: Command = { type: 'advance' }
 
 export class Accounts {
+  readonly requests = new ClientRequests()
   readonly #cluster: Cluster
   readonly #queues = new QueueAccounts()
   readonly #forwards = new ForwardAccounts()
@@ -34,15 +36,20 @@ export class Accounts {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
-    this.#groups = new GroupAccounts(cluster, this.#queues.all)
+    this.#groups = new GroupAccounts(cluster, this.#queues.all, this.requests)
   }
 
   /** Watches one process of a member, before it starts. */
-  watch({ machine, receivers }: Broker): void {
+  watch({ machine, receivers, operations }: Broker): void {
     const receive = receivers.receive.bind(receivers)
     receivers.receive = (groupId, topicId, request) => {
-      this.#groups.filters.add(groupId, request)
+      this.requests.addReceive(groupId, request)
       return receive(groupId, topicId, request)
+    }
+    const ack = operations.ack.bind(operations)
+    operations.ack = (request) => {
+      this.requests.addAck(request.requestKey)
+      return ack(request)
     }
     const apply = machine.apply.bind(machine)
     machine.apply = (meta, data) => {
@@ -117,6 +124,7 @@ export class Accounts {
   }
 
   #follow(step: Step): void {
+    this.requests.follow(step)
     this.#queues.follow(step)
     this.#forwards.follow(step, this.#queues.all)
     this.#groups.follow(step)

@@ -9,7 +9,7 @@ import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
 import { attemptOf } from '../../../../src/broker/machine/consume/delivery-number.ts'
 import { WAITING_ATTEMPTS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Cluster } from '../cluster.ts'
-import { ReceiveFilters } from './receive-filters.ts'
+import type { ClientRequests } from './client-requests.ts'
 import { dischargeOf, hasExpired, isHidden, resetTarget } from './rules.ts'
 import type { Copy, Debt, QueueAccount, Step } from './step.ts'
 
@@ -26,7 +26,7 @@ interface GroupAccount {
 }
 
 export class GroupAccounts {
-  readonly filters = new ReceiveFilters()
+  readonly #clientRequests: ClientRequests
   readonly #cluster: Cluster
   readonly #queues: ReadonlyMap<number, QueueAccount>
   readonly #groups = new Map<number, GroupAccount>()
@@ -35,7 +35,8 @@ export class GroupAccounts {
   readonly #requests = new Set<string>()
   #serial = 0
 
-  constructor(cluster: Cluster, queues: ReadonlyMap<number, QueueAccount>) {
+  constructor(cluster: Cluster, queues: ReadonlyMap<number, QueueAccount>, clientRequests: ClientRequests) {
+    this.#clientRequests = clientRequests
     this.#cluster = cluster
     this.#queues = queues
   }
@@ -122,7 +123,7 @@ export class GroupAccounts {
       held.delete(offset)
       const copy = offset < end ? queue.copies.get(offset) : undefined
       if (copy === undefined || copy.position < this.#cluster.lostBelow) continue
-      const discharge = dischargeOf(step, debt, copy, this.filters)
+      const discharge = dischargeOf(step, debt, copy, this.#clientRequests)
       // A group that both receives and pulls has consumed what lies before its stored offset, wherever its cursor is.
       const wasPulled =
         step.command.type === 'trim' && offset < (group?.pullOffsets.get(queue.queue)?.offset ?? 0)

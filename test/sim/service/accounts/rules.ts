@@ -1,18 +1,18 @@
 /** The model of the commands: which messages each may take from a topic or from a consumer group, as the manual states it. */
 import { isDeepStrictEqual } from 'node:util'
-import { parseFilter } from '../../../../src/broker/filter/parse-filter.ts'
 import { expiresAtOf } from '../../../../src/broker/consume/time-to-live.ts'
 import type { Operation } from '../../../../src/broker/machine/amqp/operations.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
+import { selects } from '../filter-model.ts'
 import { keysIn } from '../messages.ts'
-import type { ReceiveFilters } from './receive-filters.ts'
+import type { ClientRequests } from './client-requests.ts'
 import type { Copy, Debt, QueueAccount, Step } from './step.ts'
 
 const RETRY_TOPIC = /^%RETRY%(?<group>[^+]+)(\+(?<origin>.+))?$/
 
 /** Why a group is no longer owed a message after this command; `false` if the message must be counted as lost. */
-export function dischargeOf(step: Step, debt: Debt, copy: Copy, filters: ReceiveFilters): string | false {
+export function dischargeOf(step: Step, debt: Debt, copy: Copy, requests: ClientRequests): string | false {
   const { command, appended } = step
   const { offset } = copy
   const isOfDebt = ({ groupId, queue }: Place): boolean =>
@@ -25,9 +25,18 @@ export function dischargeOf(step: Step, debt: Debt, copy: Copy, filters: Receive
   if (isPurged(command, debt.queue, offset)) return 'purged'
   if (appended.some(({ key, queue }) => key === copy.key && queue.topic === `%DLQ%${debt.group}`))
     return 'dead-lettered'
-  if (command.type === 'ack') return command.receipts.some(isOfCopy) && 'acknowledged'
-  if (command.type === 'expire')
-    return command.receipts.some(isOfCopy) && (command.reason ?? (hasExpired(step, copy) && 'expired'))
+  if (command.type === 'ack' || command.type === 'expire') {
+    if (!command.receipts.some(isOfCopy)) return false
+    if (command.type === 'ack' && requests.hasAck(command.request)) return 'acknowledged'
+    const drops = {
+      expired: hasExpired(step, copy) && 'expired',
+      filtered: requests.holderRejects(debt, copy) && 'filtered after its claim',
+      skipped: requests.hasSkip(debt, copy) && 'skipped',
+    }
+    if (command.type === 'expire') return drops[command.reason ?? 'expired']
+    // At older format levels, the leader drops a message with an acknowledgement of its own.
+    return drops.expired || drops.filtered || drops.skipped
+  }
   if (endsAsExpired(command, debt.queue, offset)) return hasExpired(step, copy) && 'expired'
   if (command.type === 'commitOffset' || command.type === 'updateOffset')
     return isOfDebt(command) && offset < command.offset && 'committed'
@@ -38,7 +47,7 @@ export function dischargeOf(step: Step, debt: Debt, copy: Copy, filters: Receive
     )
   if (!('groupId' in command) || command.groupId !== debt.groupId) return false
   if (command.type === 'claim' || command.type === 'claimInOrder')
-    return filters.rejects(command, copy.stored) ? 'filtered' : hasExpired(step, copy) && 'expired'
+    return requests.rejects(command, copy.stored) ? 'filtered' : hasExpired(step, copy) && 'expired'
   if (command.type === 'requeue') return keysIn(command.stored).includes(copy.key) && 'requeued'
   return (
     command.type === 'syncLite' &&
@@ -126,7 +135,7 @@ function amqpDischargeOf(
   return (
     source !== undefined &&
     source.selector !== '' &&
-    !parseFilter('sql', source.selector).matches(copy.stored) &&
+    !selects({ language: 'sql', text: source.selector }, copy.stored) &&
     'filtered'
   )
 }
