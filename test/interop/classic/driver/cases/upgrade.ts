@@ -35,12 +35,14 @@ export async function upgradeUnder<Client>(
         runs.push(runCase(client, traffic).finally(() => resolve([])))
       }),
   )
-  const upgraded: Promise<void> = Promise.all(started).then(async (senders) => {
+  const upgradeGroups = async (): Promise<void> => {
+    const senders = await Promise.all(started)
     const progress = async (): Promise<void> =>
       void (await Promise.all(senders.flat().map((one) => one.progress())))
     for (const [index, group] of groups.groups.entries())
       await upgrade(group, (id) => groups.cli(index, 'member', 'transfer', String(id)), progress)
-  })
+  }
+  const upgraded: Promise<void> = upgradeGroups()
   await Promise.allSettled([upgraded, ...runs])
   await Promise.all(runs)
 }
