@@ -7,16 +7,39 @@ import { timesReporter } from './test/support/times-reporter.ts'
 
 /** Unit tests that change the state of their process, such as its timers. Each gets a process of its own. */
 const ISOLATED = [
-  'store/{level-kv,real-clock,thread-pool}',
+  'store/{level-kv,real-clock}',
   'observe/*',
   'console/browser/core/poller',
   'jepsen-like/fault-context',
 ].map(testFile)
 
+/** Unit tests that need Linux, root or a program other than `node` and `sh`. This list overrides the others. */
+const LINUX = [
+  // Bash, Git, flock and GNU tools.
+  'ci/*',
+  'cli/{completion/shell-scripts,deploy/{deploy,restore}-command}',
+  'frontends/classic/failover/address-movers',
+  'mutate/selection',
+  'jepsen-like/scripts',
+  'ops/{debug/bundle,deploy/host-state,restore/data-scripts}',
+  'store/disk-space',
+  'unpack',
+  // OpenSSL.
+  'dledger/peers/cluster-channel',
+  'ops/deployment/cert-files',
+  'rpc/tls/{authority,certificate,tls-material,tls-options}',
+  // Named pipes, /dev/full, /dev/shm and /proc.
+  'observe/{log-output,log-output-files}',
+  'ops/data/data',
+  'store/{direct-writer,thread-pool}',
+  // Root.
+  'store/file-owners',
+].map(testFile)
+
 /** Unit tests that take too long for `npm test`. */
 const SLOW = [
   // Most tests in these directories run a whole simulated broker, sign certificates or start programs.
-  '{admin,backup,ci,cluster,health}/**/*',
+  '{admin,backup,cluster,health}/**/*',
   'console/server/**/*',
   'frontends/{admin,amqp,classic,ledger,mqtt}/**/*',
   'broker/{*,!(machine)/**/*}',
@@ -24,25 +47,37 @@ const SLOW = [
   'ops/deploy/**/*',
   'dledger/{membership,peers,relay,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',
+  // The tests of the test tools load much code that no quick test needs.
+  'jepsen-like/**/!(fault-context)',
+  '{bench,mutants,mutate}/*',
   // Each of these files takes a second or more.
   'auth/{credentials,mqtt-policy,policy}',
+  'base/encoding/wire',
   'broker/machine/{large-counters,machine,model,rows/{loadable,loader},ledger/{machine,move,page}}',
   'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/{pop,claim-range},dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant,settle},lite/{lite,lite-idle},mqtt/{apply-mqtt,limits}}',
   'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/floor,timer/timer-sums}',
+  'broker/machine/{catalog/topic-changes,dedupe/dedupe-ring,fifo/waiting-attempts,lite/lite-model,retention/merge-moved}',
   'cli/{command-table,init/init-command,output/text-table}',
   'client/{access-failure,spool/spool-store}',
+  'console/browser/bundle',
+  'core/quotas/quotas',
+  'dledger/{log/files/{meta-store,segment-index},set-aside/*}',
   'dledger/{server,log/{log-recovery,page-loader}}',
-  'jepsen-like/scripts',
-  'member/{old-folder,own-certificate}',
-  'mutate/tester',
+  'load/load',
+  'member/{memory/memory-guard,old-folder,own-certificate}',
   'namesrv/{security,server}',
+  'frontends/http/{front-end,translation}',
   'frontends/grpc/{access/confinement,send/cut-message}',
   'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,resend/contract,resend/resend,resend/resend-entries}',
+  'ops/{deployment/init,record/*,restore/restore,sites/deployed-sites,topic-restore/copy-missing,verify/traffic}',
   'raft/slow-disks',
+  'routing/groups/{consumer-group-copies,link-calls}',
   '{raft/arbitrary-messages,sim/machines/*}',
   'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls,limits/unread-replies}',
+  'rpc/reflection/reflection',
   'setup',
+  'sim/{group-removal,interrupted-switch,kept-quota,resend-route,size-limit}',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
 
@@ -53,7 +88,7 @@ const FUZZ = [
 ].map(testFile)
 
 /** The tests with real processes that `npm test` runs. */
-const SMOKE = [testFile('integration/{all-clients,command-line,metrics,topics}')]
+const SMOKE = [testFile('integration/{command-line,metrics,npm-start}')]
 
 const REAL_PROCESSES = ['test/integration/**/*.test.ts']
 
@@ -127,6 +162,7 @@ export default defineConfig({
         include: ['test/**/*.test.ts'],
         exclude: [
           ...ISOLATED,
+          ...LINUX,
           ...SLOW,
           ...FUZZ,
           ...REAL_PROCESSES,
@@ -151,8 +187,9 @@ export default defineConfig({
         // Starting a process and importing the sources takes longer than most files do.
         isolate: false,
       }),
-      project('isolated', 0, '100%', { include: ISOLATED }),
-      project('slow', 0, '100%', { include: SLOW, isolate: false }),
+      project('isolated', 0, '100%', { include: ISOLATED, exclude: LINUX }),
+      project('slow', 0, '100%', { include: SLOW, exclude: LINUX, isolate: false }),
+      project('linux', 0, '100%', { include: LINUX, isolate: false }),
       project('fuzz', 0, '100%', { include: FUZZ }),
       project('smoke', 1, PROCESS_WORKERS, { include: SMOKE }),
       project('integration', 1, PROCESS_WORKERS, {

@@ -20,6 +20,15 @@ export function serverPorts(count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, serverPort))
 }
 
+/** For `dledger dev`: the first of three client ports, the first of three peer ports, and the port of the name server. */
+export async function devPorts(): Promise<[number, number, number]> {
+  for (;;) {
+    const start = await freePort()
+    const rest = await Promise.all(Array.from({ length: 6 }, freePort))
+    if (rest.every((port, n) => port === start + 1 + n)) return [start, start + 3, start + 6]
+  }
+}
+
 export function isFree(port: number, host = '127.0.0.1'): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer().once('error', () => resolve(false))

@@ -137,7 +137,8 @@ export function runNode(args, env = {}) {
   return status ?? 1
 }
 
-function install() {
+/** Installs the packages, unless they match the lock file. */
+export function install() {
   const wanted = hashOf(['package-lock.json', 'package.json'])
   if (textOf(INSTALL_MARK) === wanted) return
   if (!installedAsLocked()) {

@@ -7,6 +7,7 @@ import { ROOT, runNode, setUp } from './setup.mjs'
 
 setUp()
 const args = process.argv.slice(2)
-const others = args.length === 0 ? ['smoke'] : ['slow', 'fuzz']
+const linux = process.platform === 'linux' ? ['linux'] : []
+const others = args.length === 0 ? ['smoke'] : ['slow', 'fuzz', ...linux]
 const projects = ['unit', 'isolated', ...others].map((name) => `--project=${name}`)
 process.exitCode = runNode([join(ROOT, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...projects, ...args])

@@ -41,7 +41,7 @@ const LEADER_FAULTS = 'kill-leader,kill-all,restart-leader,pause-leader,isolate-
 export function partsOf(isFull, seed) {
   const inputs = isFull ? `FUZZ_REQUESTS=${process.env.FUZZ_REQUESTS ?? 100_000} PROPERTY_SEED=${seed} ` : ''
   return [
-    part('test', 1200, `${inputs}npm test`),
+    part('test', 1200, `${inputs}.ci/as-user npm test && ${inputs}${VITEST} linux`),
     { ...part('format', 300, 'npm run format:check'), isStatic: true },
     { ...part('lint', 600, 'npm run lint'), isStatic: true },
     { ...part('types', 300, 'npm run types'), isStatic: true },

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { keepLogs } from '../../harness/kept-logs.ts'
-import { freePort } from '../../harness/ports.ts'
+import { devPorts } from '../../harness/ports.ts'
 import { shellWord } from '../../src/base/text/shell-word.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
@@ -80,7 +80,7 @@ let dev: Dev
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'dledger-dev-'))
-  const [port, peerPort, namesrvPort] = await freePorts()
+  const [port, peerPort, namesrvPort] = await devPorts()
   args = [
     '--data',
     folder,
@@ -246,14 +246,5 @@ async function until(holds: () => boolean, what: () => string): Promise<void> {
   while (!holds()) {
     if (performance.now() > end) throw new Error(`waited in vain for ${what()}`)
     await new Promise((resolve) => setTimeout(resolve, 250))
-  }
-}
-
-/** Three places with room for three ports each. */
-async function freePorts(): Promise<[number, number, number]> {
-  for (;;) {
-    const start = await freePort()
-    const rest = await Promise.all(Array.from({ length: 6 }, freePort))
-    if (rest.every((port, n) => port === start + 1 + n)) return [start, start + 3, start + 6]
   }
 }

@@ -42,7 +42,7 @@ type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values
 type Texts = ReadonlyMap<string, string>
 
 /** The projects of vitest.config.ts whose tests load the sources into their own process, where the mutants are. */
-const DEFAULT_PROJECTS = ['unit', 'slow', 'isolated']
+const DEFAULT_PROJECTS = ['unit', 'slow', 'isolated', 'linux']
 const NAMED_PROJECTS = [...DEFAULT_PROJECTS, 'fuzz']
 
 /** Returns the exit code. The working directory is the project's. */

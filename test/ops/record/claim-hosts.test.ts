@@ -19,7 +19,7 @@ describe.each(COMMANDS)('%s', (command) => {
     edit(conf, 'info', 'error')
     await station.deploy(conf)
     await expect(station[command](old)).rejects.toThrow(
-      /have revision 2 of cluster c \(g0: g0-\w+\), but \S+ last saw revision 1.*\n {2}- .*error}\n {2}\+ .*info}\nRun "dledger pull .*--replace-revision 2\./,
+      /have revision 2 of cluster c \(g0: g0-\w+\), but .+ last saw revision 1.*\n {2}- .*error}\n {2}\+ .*info}\nRun "dledger pull .*--replace-revision 2\./,
     )
     await expect(station[command](old, { replaceRevision: 1 })).rejects.toThrow(
       '--replace-revision 2 instead of 1.',

@@ -3,6 +3,7 @@ import { copyFileSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { copyOf, DATA, deployed, edit } from '../deploy/workstation.ts'
+import { shellWord } from '../../../src/base/text/shell-word.ts'
 
 test('a restore sets the data of every member aside, and records the new cluster', async () => {
   const { station, conf } = await deployed()
@@ -22,7 +23,9 @@ test('any copy of the directory continues an interrupted restore, and no member 
   const copy = copyOf(conf)
   station.failOnce('restore', 'c')
   await expect(station.restore(conf)).rejects.toThrow('The restore is unfinished')
-  await expect(station.deploy(copy)).rejects.toThrow(`repeat "dledger restore ${copy} --from /backups"`)
+  await expect(station.deploy(copy)).rejects.toThrow(
+    `repeat "dledger restore ${shellWord(copy)} --from /backups"`,
+  )
   await expect(station.deploy(copy, { withoutHost: ['c'] })).rejects.toThrow('/backups --without-host c"')
   await station.restore(copy)
   expect(station.ports.lines).toContain('Continuing an unfinished restore.')

@@ -9,6 +9,7 @@ import { failOverDeployment, returnDeployment } from '../../../src/ops/sites/dep
 import { DeploymentModel } from '../deploy/deployment-model.ts'
 import { FakePorts } from '../deploy/fake-ports.ts'
 import { temporaryDirectory, TwoSites } from './two-sites.ts'
+import { shellWord } from '../../../src/base/text/shell-word.ts'
 
 const FILE = `{version: 1, cluster: c, security: open, joins: ["other:8081"],
   hostSets: [{sites: {east: [h1, h2, h3], west: [h4, h5, h6]}, groups: [{name: g, layout: single}]}]}`
@@ -172,7 +173,7 @@ test('the run that finishes a return names the files of the earlier runs, and a 
   expect(await resendsOf()).toEqual([path])
   groups.g.repair()
   expect(await resendsOf()).toEqual([path])
-  expect(ports.lines.at(-1)).toContain(`--resend ${path} --profile ${directory}`)
+  expect(ports.lines.at(-1)).toContain(`--resend ${shellWord(path)} --profile ${shellWord(directory)}`)
   expect(await resendsOf()).toEqual([])
 })
 
