@@ -103,10 +103,11 @@ test('a run waits for the lock of the record, and then reads the record again', 
   const { root, run, commit, record } = repository({
     a: PASS,
     // Stands for another run, which writes only after this run waits for the lock.
-    b: `mv ${RECORD} other.log; exec 9>>ci-runs/record.lock; flock 9
-      setsid timeout 100 sh -c 'until grep -q -- "-> FLOCK.*:$(stat -c %i ci-runs/record.lock) " /proc/locks
+    // In a pid namespace, /proc/locks lists a lock only while the process that took it is alive.
+    b: `mv ${RECORD} other.log
+      setsid flock ci-runs/record.lock timeout 100 sh -c 'until grep -q -- "-> FLOCK.*:$(stat -c %i ci-runs/record.lock) " /proc/locks
         do sleep 0.02; done; mv other.log ${RECORD}' >/dev/null 2>&1 &
-      until test "$(cut -d' ' -f6 /proc/$!/stat)" = $!; do sleep 0.02; done; ${PASS}`,
+      while flock --nonblock ci-runs/record.lock true; do sleep 0.02; done; ${PASS}`,
   })
   commit()
   await run('--full')
