@@ -21,7 +21,7 @@ const LINUX = [
   'frontends/classic/failover/address-movers',
   'mutate/selection',
   'jepsen-like/scripts',
-  'ops/{debug/bundle,deploy/host-state,restore/data-scripts}',
+  'ops/{debug/bundle,deploy/host-state,probe,restore/data-scripts}',
   'store/disk-space',
   'unpack',
   // OpenSSL.
@@ -189,7 +189,7 @@ export default defineConfig({
       }),
       project('isolated', 0, '100%', { include: ISOLATED, exclude: LINUX }),
       project('slow', 0, '100%', { include: SLOW, exclude: LINUX, isolate: false }),
-      project('linux', 0, '100%', { include: LINUX, isolate: false }),
+      project('linux', 0, '100%', { include: LINUX }),
       project('fuzz', 0, '100%', { include: FUZZ }),
       project('smoke', 1, PROCESS_WORKERS, { include: SMOKE }),
       project('integration', 1, PROCESS_WORKERS, {
