@@ -62,7 +62,15 @@ test.each([
   ['ssh: connect to host b port 22: No route to host', 1, 'refuses'],
   ['', 255, 'refuses'],
 ])('the ssh failure "%s" with exit code %i: %s', async (text, code, type) => {
-  const hosts = sshHosts(`echo '${text}' >&2; exit ${code}; : {host}`)
+  const hosts = sshHosts(`echo '${text}' >&2; exit ${code}; : ssh {host}`)
+  expect(await probe('a', () => hosts.run('a', ''))).toMatchObject({ type })
+})
+
+test.each([
+  ['container a is not running', 'silent'],
+  ['Error from server (Forbidden)', 'refuses'],
+])('the failure "%s" of a command other than ssh: %s', async (text, type) => {
+  const hosts = sshHosts(`echo '${text}' >&2; exit 1; : {host}`)
   expect(await probe('a', () => hosts.run('a', ''))).toMatchObject({ type })
 })
 

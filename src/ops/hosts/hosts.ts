@@ -7,14 +7,18 @@ import { SilenceError } from '../probe.ts'
 
 const TIMEOUT_MS = 300_000
 const ERROR_LENGTH_MAX = 4_000
-/** The exit code of `timeout`, with which any command of `--ssh` can report a silent host. */
+/** The exit code of `timeout`. */
 const TIMED_OUT = 124
 const SSH_FAILED = 255
 /** OpenSSH has one exit code for all of its failures, so only these lines distinguish a silent host from one that rejects us. */
 const SSH_SILENCE =
   /^(?:ssh: Could not resolve hostname |Connection timed out during banner exchange|Timeout, server \S+ not responding|(?:ssh: connect to host \S+ port \d+|channel \d+: open failed: connect failed): (?:Connection refused|(?:Connection|Operation) timed out|No route to host|Network is unreachable|Host is (?:down|unreachable)|Name or service not known|Temporary failure in name resolution))/m
+const DENIAL = /denied|forbidden|unauthori[sz]ed|not permitted|password|certificate|credential|^sudo:/im
+/** The first line that a script writes to standard error. It proves that the host runs. */
+const STARTED = 'dledger: script started'
 /** The PATH is that of systemd's units. */
 const PRELUDE = `set -euo pipefail; umask 022; cd /
+echo '${STARTED}' >&2
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 fail() { echo "$1" >&2; exit 1; }`
 
@@ -54,20 +58,22 @@ export function sshHosts(template: string = process.env['DLEDGER_SSH'] || SSH_DE
           reject(isSilent ? new SilenceError(message) : new BrokerError('INCOMPLETE', message))
         }
         const timer = setTimeout(
-          () => fail(`no result within ${timeoutMs / 1_000} s`, result === ''),
+          () => fail(`no result within ${timeoutMs / 1_000} s`, !hasStarted),
           timeoutMs,
         )
-        let [result, errors] = ['', '']
+        let [result, errors, hasStarted] = ['', '', false]
         if (output === undefined)
           child.stdout.setEncoding('utf8').on('data', (text: string) => (result += text))
         else child.stdout.pipe(output).on('error', ({ message }) => fail(message))
-        child.stderr
-          .setEncoding('utf8')
-          .on('data', (text: string) => (errors = (errors + text).slice(-ERROR_LENGTH_MAX)))
+        child.stderr.setEncoding('utf8').on('data', (text: string) => {
+          errors += text
+          hasStarted ||= errors.includes(STARTED)
+          errors = errors.replace(STARTED, '').slice(-ERROR_LENGTH_MAX)
+        })
         child.on('error', ({ message }) => fail(message))
         child.on('close', (code, signal) => {
           clearTimeout(timer)
-          const isSilent = code === TIMED_OUT || (code === SSH_FAILED && SSH_SILENCE.test(errors))
+          const isSilent = !hasStarted && isSilentHost(template, code, errors)
           if (code === 0) resolve(result)
           else fail(errors.trim() || `the script ended with ${signal ?? `exit code ${code}`}`, isSilent)
         })
@@ -79,6 +85,13 @@ export function sshHosts(template: string = process.env['DLEDGER_SSH'] || SSH_DE
         else input.on('error', ({ message }) => fail(message)).pipe(child.stdin)
       }),
   }
+}
+
+/** Judges a command of `--ssh` that failed before the script started. */
+function isSilentHost(template: string, code: number | null, errors: string): boolean {
+  if (code === SSH_FAILED) return SSH_SILENCE.test(errors)
+  // Other exit codes of ssh come from the host. Commands such as `docker exec` have no common way to report a stopped host.
+  return /(?:^|[\s/])ssh\s/.test(template) ? code === TIMED_OUT : !DENIAL.test(errors)
 }
 
 /** Like `Promise.all`, but waits for every host and reports all failures. */

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { sshHosts } from '../../../src/ops/hosts/hosts.ts'
+import { probe } from '../../../src/ops/probe.ts'
 import { parseRoom, roomScript } from '../../../src/ops/restore/data-scripts.ts'
 import { shellWord } from '../../../src/base/text/shell-word.ts'
 
@@ -39,4 +40,9 @@ test('copies are listed, and neither they nor empty directories count as present
     ['before-g-0000000a', 'before-g-0000000b.part'],
     0,
   ])
+})
+
+test.each([1, 124])('a host whose script fails with exit code %i is not silent', async (code) => {
+  const result = await probe('a', () => sshHosts('HOST={host}').run('a', `echo broken >&2; exit ${code}`))
+  expect(result).toMatchObject({ type: 'refuses', reason: 'a: broken' })
 })
