@@ -146,7 +146,8 @@ describe('a group of a later level', () => {
   test('is saved from a stopped member, with its tables only if they give their digest', async () => {
     const digest = await applyLaterCommand()
     await sim.log.close()
-    const save = () => saveBackup({ ...sim, identity: IDENTITY, limits: SMALL_LOG }, async () => {})
+    const { disk, kv, clock } = sim
+    const save = () => saveBackup({ disk, kv, clock, identity: IDENTITY, limits: SMALL_LOG }, async () => {})
     expect(await save()).toMatchObject({ appliedIndex: sim.log.lastIndex, digest })
     await sim.kv.batch([{ key: LATER_KEY, value: Uint8Array.of(8) }])
     expect(await save()).toMatchObject({ appliedIndex: 0, tail: { lastIndex: sim.log.lastIndex } })
