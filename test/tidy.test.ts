@@ -157,6 +157,9 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
         'test/frontends/mqtt/admin and test/frontends/amqp/admin use them through their services',
       ] as const,
   ),
+  ['broker/restore/copied-spans.ts', 'test/ops/resend exports moved, forwarded and resent messages'],
+  ['broker/restore/resend-leader.ts', 'test/ops/resend uses it through the storage service'],
+  ['broker/restore/resend-readers.ts', 'test/ops/resend uses it through the storage service'],
   ['admin/mqtt-totals.ts', 'test/frontends/mqtt/admin uses it through its service'],
   ['ops/deploy/real-ports.ts', 'test/lab deploys real hosts'],
   ...[
@@ -167,6 +170,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
     'ops/import/',
     'ops/member/init-member.ts',
     'ops/restart/restart-ports.ts',
+    'ops/topic-restore/restore-topic.ts',
   ].map((path) => [path, 'test/integration runs their commands'] as const),
   ...['auth/sasl-plain.ts', 'base/memory/frame-buffer.ts', 'core/holder/store-calls.ts'].map(
     (path) =>

@@ -4,10 +4,7 @@ import { mqttMessageOf } from '../broker/api/messages.ts'
 import { neededFrom } from '../broker/api/mqtt.ts'
 import { headerOf } from '../broker/api/queries.ts'
 import type { GroupView, TopicView } from '../broker/api/state.ts'
-import type { DirectoryState } from './directory-state.ts'
-import { isFinished, type QueuePlace, type SavedPointer } from './saved-topic.ts'
-
-type Tables = Pick<DirectoryState, 'view' | 'kv'>
+import { isFinished, type QueuePlace, type SavedPointer, type Tables } from './saved-topic.ts'
 
 export interface Consumption {
   /** The message had at least one reader, and all its readers had finished it. */

@@ -17,7 +17,7 @@ export interface SavedMessage {
   readonly heldIn?: string
 }
 
-type Tables = Pick<ReplayedState, 'view' | 'kv'>
+export type Tables = Pick<ReplayedState, 'view' | 'kv'>
 
 export interface QueuePlace {
   readonly queue: QueueNumber

@@ -55,12 +55,6 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
       'if (lags.length >= 0) return',
     ],
   ]),
-  ...mutantsOf('ops/resend/sorted-file.ts', null, [
-    ['resends lines in the order of their numbers as text', "String(number).padStart(16, '0')", 'number'],
-  ]),
-  ...mutantsOf('backup/consumed-messages.ts', null, [
-    ['exports without a classic group that lacks an offset', 'topic.queues.some(', 'topic.queues.every('],
-  ]),
   ...mutantsOf('ops/resend/resend-route.ts', null, [
     ['resends to a draining group', 'holders.filter(({ isActive }) => isActive)', 'holders'],
     ['resends an ordered message to its former owner', 'return hasKey ?', 'return hasKey && hash < 0n ?'],

@@ -159,7 +159,7 @@ export class LostMessages {
     }
     const texts = [...file.recalls, ...wanted.map(({ text }) => text)]
     // The small log of an outage takes no full batch.
-    while (texts.length > 0) await this.#send(texts.splice(0, world.has('outage') ? 16 : Infinity))
+    while (texts.length > 0) await this.#send(texts.splice(0, world.has('outage') ? 6 : Infinity))
   }
 
   async #send(texts: readonly string[]): Promise<void> {
