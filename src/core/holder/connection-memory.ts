@@ -99,6 +99,10 @@ export function clientMemoryOf(budget: ByteBudget): ClientMemory {
     isMinor: (bytes) => budget.isMinor(bytes),
     waiting: (evict) => new ClientBytes(budget, { evict }),
     unread: (transport, evict) =>
-      new ClientBytes(budget, { evict, sentBytes: () => transport.sentBytes ?? 0 }).asReply(),
+      new ClientBytes(budget, {
+        evict,
+        sentBytes: () => transport.sentBytes ?? 0,
+        retriesReplies: true,
+      }).asReply(),
   }
 }

@@ -34,6 +34,8 @@ const MEDIUM_SHARE = 15 / 16
 const BESIDE_BULK_SHARE = 1 / 8
 /** A deferred reply starts only while replies hold at most this share, which leaves room for the largest read. */
 const DEFERRED_SHARE = 1 / 4
+/** A delivery that has been deferred for `READ_WAIT_MS_MAX` starts if replies then hold at most this share. */
+const OVERDUE_SHARE = 1 / 2
 /** Replies that their clients read slowly are not evicted, up to this share. */
 const SLOW_SHARE = DEFERRED_SHARE
 /** The read of a small reply has room that large calls cannot take, and still leaves some to other small calls. */
@@ -132,9 +134,9 @@ export class ByteBudget {
   /** Charges `bytes`, or returns false and counts a refusal. `holder` has the bytes that the call already holds. */
   acquire(bytes: number, holder?: ClientBytes): boolean {
     if (this.#tryChargeMedium(bytes, bytes + (holder?.bytes ?? 0))) return true
-    const mayStart = holder === undefined || !this.#isDeferred(holder) || this.#admitsDeferred(holder)
+    const mayStart = holder === undefined || !this.#isDeferred(holder, bytes) || this.#admitsDeferred(holder)
     if (mayStart && this.#tryCharge(bytes, this.#shareOf(bytes, holder), holder)) return true
-    if (holder?.isReply === true) holder.refusedMono = this.#clock.mono()
+    holder?.refused(this.#clock.mono())
     this.refused.add({ usedBytes: this.#usedBytes, limitBytes: this.limitBytes })
     return false
   }
@@ -256,9 +258,12 @@ export class ByteBudget {
     return this.#clock.mono() - this.#replyEvictedMono < DEFERRAL_MS
   }
 
-  /** MQTT and AMQP deliveries do not wait in a queue, but ask again. */
-  #isDeferred({ refusedMono }: ClientBytes): boolean {
-    return refusedMono !== undefined && this.#clock.mono() - refusedMono < DEFERRAL_MS && this.#isDeferring
+  #isDeferred({ refusals }: ClientBytes, bytes: number): boolean {
+    if (refusals === undefined || !this.#isDeferring) return false
+    const now = this.#clock.mono()
+    if (now - refusals.lastMono >= DEFERRAL_MS) return false
+    const isOverdue = now - refusals.firstMono >= READ_WAIT_MS_MAX
+    return !isOverdue || this.#replyBytes + bytes > OVERDUE_SHARE * this.limitBytes
   }
 
   /** Evicts stalled calls other than `spared` until a deferred reply may start. */
@@ -385,6 +390,11 @@ export interface Evictable {
   evict(): void
   /** A count that grows while the client reads the call's reply. */
   sentBytes?(): number
+  /**
+   * A refused reply is offered again, as in MQTT and AMQP, so a refusal can defer it. Other replies are deferred only
+   * before their read, because a refusal discards them.
+   */
+  readonly retriesReplies?: boolean
 }
 
 /** The bytes of one call that wait for its client: an incomplete request, or a response that it has not read. */
@@ -402,8 +412,8 @@ export class ClientBytes {
   sinceMono = 0
   /** When a sample last showed that the client reads. */
   readMono: number | undefined
-  /** When a reply last did not fit. */
-  refusedMono: number | undefined
+  /** The latest series of refusals of replies that are offered again. */
+  refusals: { readonly firstMono: number; lastMono: number } | undefined
 
   constructor(budget: ByteBudget, call: Evictable) {
     this.#budget = budget
@@ -452,6 +462,14 @@ export class ClientBytes {
   evict(): void {
     this.#call.evict()
     this.resize(0)
+  }
+
+  /** Called by the budget. */
+  refused(nowMono: number): void {
+    if (this.#call.retriesReplies !== true) return
+    if (this.refusals !== undefined && nowMono - this.refusals.lastMono < DEFERRAL_MS)
+      this.refusals.lastMono = nowMono
+    else this.refusals = { firstMono: nowMono, lastMono: nowMono }
   }
 
   /** Called by the budget. The first bytes of a reply show no progress, because they only fill the socket's buffers. */

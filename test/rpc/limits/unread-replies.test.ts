@@ -2,13 +2,20 @@
 import { connect as connectHttp2 } from 'node:http2'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { once } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Readable } from 'node:stream'
+import { connect as connectTls } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { NEVER_ABORTED } from '../../../src/base/signal.ts'
+import { clientMemoryOf } from '../../../src/core/holder/connection-memory.ts'
+import type { Transport } from '../../../src/core/holder/ports.ts'
 import { encodeHead } from '../../../src/frontends/classic/codec/frame.ts'
 import { RemotingConnection } from '../../../src/frontends/classic/server/connection.ts'
-import { ByteBudget, ClientBytes, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
+import { ByteBudget, ClientBytes, READ_WAIT_MS_MAX, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
 import type { HttpService, Method } from '../../../src/rpc/service.ts'
+import { loadOrCreateCertificate, type ServerCertificate } from '../../../src/rpc/tls/certificate.ts'
 import { framed } from '../../../src/rpc/transport/framing.ts'
 import { loadTransport } from '../../../src/rpc/transport/load-transport.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
@@ -94,15 +101,59 @@ test('a deferred read is served once evictions end, although other replies keep 
   expect(await Promise.all(reads)).toEqual([true, true])
 })
 
+/** Refuses one reply of `output`. In each call of the result, a second passes, and new unread replies hold 3/8 of the budget. */
+function refuseOnce(
+  { budget, clock }: ReturnType<typeof world>,
+  output: Pick<ClientBytes, 'resize'>,
+): () => void {
+  const stall = (bytes: number): void =>
+    expect(new ClientBytes(budget, { evict: ignore }).asReply().resize(bytes)).toBe(true)
+  stall(56 * MIB)
+  expect(output.resize(2 * MIB)).toBe(false)
+  return () => {
+    clock.advance(STALLED_MS)
+    expect(budget.acquire(56 * MIB)).toBe(true)
+    budget.release(56 * MIB)
+    stall(24 * MIB)
+  }
+}
+
+test('after one refusal, a connection still takes the replies whose reads were granted', async () => {
+  const one = world(64 * MIB)
+  const output = new ClientBytes(one.budget, { evict: ignore }).asReply()
+  refuseOnce(one, output)()
+  expect(await one.read('healthy', 2 * MIB)).toBe(true)
+  expect(output.resize(2 * MIB)).toBe(true)
+})
+
+test('a deferred subscriber is served although new replies keep stalling', () => {
+  const one = world(64 * MIB)
+  const output = clientMemoryOf(one.budget).unread({} as Transport, ignore)
+  const nextSecond = refuseOnce(one, output)
+  const startMono = one.clock.mono()
+  do nextSecond()
+  while (!output.resize(2 * MIB) && one.clock.mono() - startMono < 60_000)
+  expect(one.clock.mono() - startMono).toBe(READ_WAIT_MS_MAX)
+})
+
+async function certificate(): Promise<ServerCertificate> {
+  const folder = await mkdtemp(join(tmpdir(), 'unread-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  return loadOrCreateCertificate(folder, [], Date.now())
+}
+
 /** Starts a server whose every reply is `REPLY`. The result makes a request on a new connection, and does not read. */
 async function listen(
   transport: string,
   kind: string,
+  isTls: boolean,
   budget: ByteBudget,
   clock: ManualClock,
 ): Promise<() => Readable> {
+  const options = { host: '127.0.0.1', rejectUnauthorized: false }
   const tcp = (port: number, request: string | Uint8Array): Readable => {
-    const socket = connect(port, '127.0.0.1').on('error', ignore).pause()
+    const socket = isTls ? connectTls(port, options) : connect(port, options.host)
+    socket.on('error', ignore).pause()
     onTestFinished(() => void socket.destroy())
     socket.write(request)
     return socket
@@ -130,12 +181,16 @@ async function listen(
   const server = await serve(methods, {
     budget,
     http,
+    ...(isTls && { tls: { ...(await certificate()), mode: 'optional' } }),
     transport: await loadTransport(transport as 'builtin'),
   })
   onTestFinished(() => server.close(0))
   if (kind === 'http1') return () => tcp(server.port, 'POST /v1/t HTTP/1.1\r\nHost: t\r\n\r\n')
   return () => {
-    const session = connectHttp2(`http://127.0.0.1:${server.port}`).on('error', ignore)
+    const session = connectHttp2(`${isTls ? 'https' : 'http'}://127.0.0.1:${server.port}`, options).on(
+      'error',
+      ignore,
+    )
     onTestFinished(() => session.destroy())
     const path = kind === 'http2' ? '/v1/t' : `/t/${kind}`
     const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
@@ -148,16 +203,18 @@ async function listen(
 
 test.each([
   ...['unary', 'stream', 'flow', 'http2'].flatMap((kind) => [
-    ['builtin', kind],
-    ['grpc-js', kind],
+    ['builtin', kind, 'TCP'],
+    ['grpc-js', kind, 'TCP'],
   ]),
-  ['builtin', 'http1'],
-  ['classic', 'pull'],
+  ['builtin', 'http1', 'TCP'],
+  ['builtin', 'http1', 'TLS'],
+  ['grpc-js', 'unary', 'TLS'],
+  ['classic', 'pull', 'TCP'],
 ])(
-  '%s %s: the stalled reader is evicted, the slow one is served, and a smaller read passes',
-  async (transport, kind) => {
+  '%s %s over %s: the stalled reader is evicted, the slow one is served, and a smaller read passes',
+  async (transport, kind, carrier) => {
     const { clock, budget, read, run, roundTripMs } = world(136 * MIB)
-    const request = await listen(transport, kind, budget, clock)
+    const request = await listen(transport, kind, carrier === 'TLS', budget, clock)
     const slow = request()
     await until(() => budget.usedBytes >= REPLY.length)
     request()
