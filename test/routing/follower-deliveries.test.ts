@@ -1,18 +1,28 @@
 /** When a follower trusts its own log. The leader and the follower are two logs on simulated disks. */
 import { expect, test } from 'vitest'
 import { logIndex, term } from '../../src/base/brand.ts'
-import { NEVER_ABORTED } from '../../src/base/signal.ts'
+import { Aborter, NEVER_ABORTED } from '../../src/base/signal.ts'
 import { FailStopBoundary } from '../../src/dledger/fail-stop-boundary.ts'
 import { CommittedRanges } from '../../src/dledger/log/committed-ranges.ts'
 import { RECORD_HEADER_BYTES } from '../../src/dledger/log/files/record-codec.ts'
+import {
+  encodeRecords,
+  recordResolver,
+  referToRecords,
+} from '../../src/frontends/classic/consumer/reply-records.ts'
+import { addressBytes } from '../../src/frontends/classic/message/address.ts'
+import { deliveringCluster } from '../../src/frontends/grpc/receive/delivering-cluster.ts'
+import { issueHandle } from '../../src/frontends/grpc/receive/issued-handle.ts'
+import { referenceItems } from '../../src/frontends/grpc/receive/referenced-reply.ts'
 import { FollowerDeliveries } from '../../src/routing/follower-deliveries.ts'
 import { ByteBudget, READ_WAIT_MS_MAX } from '../../src/rpc/limits/byte-budget.ts'
+import { storedOne } from '../frontends/classic/message/classic-messages.ts'
 import { append, openLog } from '../support/log-harness.ts'
 import { ManualClock, QuietLogger, settle } from '../support/manual-clock.ts'
 import { SimDisk } from '../support/sim-disk.ts'
 
-const STORED = Buffer.from('the message')
-const OTHER = Buffer.from('another one')
+const STORED = Buffer.from(storedOne({ KEYS: 'one' }))
+const OTHER = Buffer.from(storedOne({ KEYS: 'two' }))
 
 async function pair() {
   const clock = new ManualClock()
@@ -158,4 +168,74 @@ test('a follower that lacks memory does not switch to whole replies', async () =
   clock.advance(READ_WAIT_MS_MAX)
   await expect(reply).rejects.toMatchObject({ code: 'BUSY', outcome: 'none' })
   expect(follower.deliveries.wantsReferences).toBe(true)
+})
+
+test.each([
+  { failure: 'lacks memory', code: 'BUSY', isReleased: true },
+  { failure: 'has lost its client', code: 'NO_LEADER', isReleased: true },
+  { failure: 'cannot get the bytes', code: 'NO_LEADER', isReleased: false },
+])(
+  'a follower that $failure releases the claims of a receive: $isReleased',
+  async ({ failure, code, isReleased }) => {
+    const { clock, leader, follower, message } = await pair()
+    const context = {
+      view: { brokerGroups: { groups: new Map() } },
+      storeHost: 'host',
+      deliveryMask: { issue: ({ attempt }) => attempt },
+      deliveries: leader.deliveries,
+    }
+    const head = { method: 'receiveMessage', acceptsReferences: true }
+    const receipt = { groupId: 1, queue: 2, offset: 3, attempt: 1, deadline: 30_000 }
+    const claims = [{ ...message, topic: 't', deadLetter: false, queueId: 0, attempt: 1, receipt }]
+    const items = referenceItems(context, head, { group: 'g', claims })
+    const released: string[] = []
+    const cluster = deliveringCluster({
+      calls: { forward: async () => items },
+      deliveries: follower.deliveries,
+      context,
+      release: (_, handles) => released.push(...handles),
+    })
+    if (failure === 'cannot get the bytes') leader.state.floor = leader.log.end
+    else follower.budget.overdraw(1 << 20)
+    const signal = new Aborter()
+    const reply = cluster.callLeader(head, Buffer.alloc(0), signal)
+    await settle()
+    if (failure === 'has lost its client') signal.abort('gone')
+    clock.advance(READ_WAIT_MS_MAX)
+    await expect(reply).rejects.toMatchObject({ code })
+    expect(released).toEqual(isReleased ? [issueHandle(context, receipt)] : [])
+  },
+)
+
+test('without memory, a classic pull is refused, and a pop waits for memory or its deadline', async () => {
+  const { clock, leader, follower, message } = await pair()
+  await append(follower.log, 2, [STORED])
+  const context = { cluster: 'east', deliveries: follower.deliveries }
+  const answerOf = (popReceipt?: string) => ({
+    topic: 't',
+    storeAddress: addressBytes('192.0.2.1', 10_911),
+    bytesMax: 1 << 20,
+    records: [{ ...message, queueId: 0, queueOffset: 0, commitLogOffset: 1n, arrivedAtMs: 1, popReceipt }],
+  })
+  const ask = (popReceipt?: string, signal = NEVER_ABORTED) => {
+    const reply = { code: 0, ...referToRecords(leader, { acceptsReferences: true }, answerOf(popReceipt)) }
+    return recordResolver(context).resolve({ fields: { consumerGroup: 'g' } }, reply, signal)
+  }
+  follower.budget.overdraw(1 << 20)
+  const deadline = new Aborter()
+  const results = Promise.allSettled([ask(), ask('receipt', deadline), ask('receipt')])
+  for (const waitingReads of [2, 1]) {
+    clock.advance(READ_WAIT_MS_MAX)
+    await settle()
+    expect(follower.budget.waitingReads).toBe(waitingReads)
+    deadline.abort('due')
+  }
+  follower.budget.release(1 << 20)
+  clock.advance(0)
+  expect(await results).toMatchObject([
+    { reason: { code: 'BUSY' } },
+    { reason: { outcome: 'unknown' } },
+    { value: { body: encodeRecords(context, answerOf('receipt')).body } },
+  ])
+  expect([follower.budget.usedBytes, follower.deliveries.wantsReferences]).toEqual([0, true])
 })
