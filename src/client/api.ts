@@ -230,9 +230,9 @@ export interface RejectedSend {
   readonly code: ErrorCode
   /** The path of the file that holds it. */
   readonly file: string
-  /** Empty if the code is `SPOOL_DAMAGED`. */
+  /** Empty if the file is corrupt or unreadable (`SPOOL_DAMAGED`). */
   readonly topic: string
-  /** Ready to be passed to `sendBatch`. Empty if the code is `SPOOL_DAMAGED`. */
+  /** Ready to be passed to `sendBatch`. Empty if the file is corrupt or unreadable (`SPOOL_DAMAGED`). */
   readonly messages: readonly Message[]
   /** Deletes the file. */
   discard(): Promise<void>

@@ -47,8 +47,11 @@ export interface RunOptions {
   readonly timeoutMs?: number | undefined
   /** The operation may run at two members at once, and cancelling one attempt does not undo the other. */
   readonly allowsBackup?: boolean
-  /** BUSY ends the operation, because the caller repeats it on its own schedule. */
-  readonly failsWhenBusy?: boolean
+  /**
+   * Set by a caller that repeats a BUSY operation on its own schedule, to the number of such failures in a row. Each repeat
+   * starts one member further. Other operations follow only after a success there, because BUSY can concern one topic.
+   */
+  readonly busyCount?: number
   /** Replaces the id of the client. */
   readonly clientId?: string
 }
@@ -112,13 +115,19 @@ export class Connection {
     }
     try {
       for (let attempts = 1, backoffMs = BACKOFF_MS_MIN; !scope.signal.aborted; attempts++) {
-        const address = this.#address()
+        const preferred = this.#address()
+        const address = attempts === 1 ? this.#after(preferred, options.busyCount ?? 0) : preferred
         const channels = this.#open(address, outcome)
         const limitMs = Math.ceil(Math.min(attemptTimeoutMs + waitMs, Math.max(1, deadline - clock.mono())))
         const request = { timeoutMs: limitMs, signal: scope.signal, metadata: metadataOf(clientId) }
         let error: DledgerError
         try {
           const first = attempt(channels, request, address)
+          if (address !== preferred)
+            first.then(
+              () => (this.#preferred = address),
+              () => {},
+            )
           if (!mayBackUp || limitMs < 2 * backupAfterMs || book.addresses.length === 1) return await first
           return await withBackup(clock, backupAfterMs, first, () => backUp(address, channels, request))
         } catch (thrown) {
@@ -140,10 +149,10 @@ export class Connection {
           error.code === 'TLS_FAILED'
             ? book.addresses.every((one) => failedHandshakes.has(one))
             : !isTransient(error)
-        if (!isFinal) this.avoid(address)
-        if (isFinal || (error.code === 'BUSY' && options.failsWhenBusy === true)) {
+        if (isFinal || (error.code === 'BUSY' && options.busyCount !== undefined)) {
           throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
         }
+        this.avoid(address)
         let nextMono = clock.mono()
         if (attempts % book.addresses.length === 0) {
           book.refresh()
@@ -212,9 +221,9 @@ export class Connection {
     return this.#preferred
   }
 
-  #after(address: string): string {
+  #after(address: string, steps = 1): string {
     const { addresses } = this.options.book
-    return addresses[(addresses.indexOf(address) + 1) % addresses.length] ?? ''
+    return addresses[(addresses.indexOf(address) + steps) % addresses.length] ?? ''
   }
 
   #open(address: string, outcome: Outcome): Channels {

@@ -23,7 +23,8 @@ const CLIENT_FAULTS: readonly ErrorCode[] = ['CLOSED', 'NOT_IMPLEMENTED', 'TLS_F
 export interface ResenderOptions {
   readonly store: SpoolStore
   readonly directory: string
-  readonly transmit: (send: Send) => Promise<unknown>
+  /** `busyCount` is as in `RunOptions`. */
+  readonly transmit: (send: Send, busyCount: number) => Promise<unknown>
   /** Called whenever sends may have left the backlog. */
   readonly onProgress: () => void
 }
@@ -63,11 +64,13 @@ export class Resender {
 
   async #drain(topicKey: string): Promise<void> {
     let failure: DledgerError | undefined
+    let busyCount = 0
     while (this.#hasWork(topicKey)) {
       // A retry has one send, because that costs little and may fit a quota that a batch exceeds.
       failure = await (failure === undefined
-        ? this.#batches.run(() => this.#resendOldest(topicKey, BATCH_FILES_MAX))
-        : this.#retries.run(() => this.#resendOldest(topicKey, 1)))
+        ? this.#batches.run(() => this.#resendOldest(topicKey, BATCH_FILES_MAX, 0))
+        : this.#retries.run(() => this.#resendOldest(topicKey, 1, busyCount)))
+      busyCount = failure?.code === 'BUSY' ? busyCount + 1 : 0
       this.#options.onProgress()
       if (failure !== undefined) await this.#pauseAfter(failure)
     }
@@ -75,7 +78,11 @@ export class Resender {
   }
 
   /** Returns the failure, if any, because of which a send is still pending. */
-  async #resendOldest(topicKey: string, filesMax: number): Promise<DledgerError | undefined> {
+  async #resendOldest(
+    topicKey: string,
+    filesMax: number,
+    busyCount: number,
+  ): Promise<DledgerError | undefined> {
     const { store } = this.#options
     const { closed } = this.#connection
     const files = closed.aborted ? [] : store.oldest(topicKey, filesMax, BATCH_BYTES_TARGET)
@@ -84,29 +91,30 @@ export class Resender {
     const intact: Spooled[] = []
     for (const [i, file] of files.entries()) {
       const send = sends[i]
-      if (send !== undefined) intact.push({ file, send })
+      // A file that was unreadable when the spool was opened has lost its place in its topic's order.
+      if (send !== undefined && topicKeyOf(send) === topicKey) intact.push({ file, send })
       else
         await this.#reject(
           file,
-          new DledgerError('SPOOL_DAMAGED', 'its file is corrupt', { outcome: 'unknown' }),
+          new DledgerError('SPOOL_DAMAGED', 'its file is corrupt or was unreadable', { outcome: 'unknown' }),
         )
     }
-    return this.#resend(firstBatchOf(intact))
+    return this.#resend(firstBatchOf(intact), busyCount)
   }
 
-  async #resend(batch: readonly Spooled[]): Promise<DledgerError | undefined> {
+  async #resend(batch: readonly Spooled[], busyCount: number): Promise<DledgerError | undefined> {
     const { store, transmit } = this.#options
     const [first] = batch
     if (first === undefined) return undefined
     const messages = batch.flatMap(({ send }) => send.messages)
-    const error = await transmit({ ...first.send, messages }).then(() => undefined, publicError)
+    const error = await transmit({ ...first.send, messages }, busyCount).then(() => undefined, publicError)
     if (error === undefined) await this.#persist(() => store.remove(batch.map(({ file }) => file)))
     else if (!isRefusal(error)) return error
     else if (batch.length === 1) await this.#reject(first.file, error)
     else {
       // The broker refuses a batch as a whole, so each send is judged alone.
       for (const spooled of batch) {
-        const failure = await this.#resend([spooled])
+        const failure = await this.#resend([spooled], busyCount)
         if (failure !== undefined) return failure
       }
     }
@@ -148,7 +156,7 @@ function isRefusal(error: DledgerError): boolean {
   return !isTransient(error) && !CLIENT_FAULTS.includes(error.code)
 }
 
-/** The longest prefix that has one client id and topic, and fits the limit of a batch. */
+/** The longest prefix that has one client id, and fits the limit of a batch. */
 function firstBatchOf(all: readonly Spooled[]): Spooled[] {
   const batch: Spooled[] = []
   let messageCount = 0
@@ -156,7 +164,7 @@ function firstBatchOf(all: readonly Spooled[]): Spooled[] {
     const { send } = spooled
     const first = batch[0]?.send ?? send
     messageCount += send.messages.length
-    const isAlike = send.clientId === first.clientId && topicKeyOf(send) === topicKeyOf(first)
+    const isAlike = send.clientId === first.clientId
     if (batch.length > 0 && (!isAlike || messageCount > BATCH_MESSAGES_MAX)) break
     batch.push(spooled)
   }

@@ -37,7 +37,7 @@ export class Spooler implements Spool {
     this.#closed = connection.closed
     this.#resender = new Resender(connection, {
       ...options,
-      transmit: (send) => this.#transmit(send, { failsWhenBusy: true }),
+      transmit: (send, busyCount) => this.#transmit(send, { busyCount }),
       onProgress: () => this.#events.emit('change'),
     })
     for (const topicKey of options.store.topicKeys()) this.#resender.start(topicKey)

@@ -8,6 +8,7 @@ import { BLOCK_BYTES, SpoolStore } from '../../../src/client/spool/spool-store.t
 import { Spooler } from '../../../src/client/spool/spooler.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
+import { settle } from '../../support/manual-clock.ts'
 import { SimDisk, SimDiskError } from '../../support/sim-disk.ts'
 import { dropped, fakeGroup, OK } from '../fake-group.ts'
 import { until } from '../../support/stepped-clock.ts'
@@ -17,6 +18,7 @@ async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK
   const broker = {
     isUp: false,
     refusal: 0,
+    busyAddress: '',
     deniedPrefix: '-',
     denial: Code.UNAUTHORIZED as number,
     /** The broker answers a denied topic only once this has resolved. */
@@ -25,9 +27,10 @@ async function start(disk: SimDisk, clientId = 'first', bytesMax = 1_000 * BLOCK
     stored: [] as string[],
     requests: 0,
   }
-  const group = fakeGroup(({ request, options }) => {
+  const group = fakeGroup(({ address, request, options }) => {
     if (!broker.isUp) throw dropped()
     broker.requests++
+    if (address === broker.busyAddress) return { status: { code: Code.TOO_MANY_REQUESTS, message: 'busy' } }
     if (broker.refusal !== 0) return { status: { code: broker.refusal, message: 'refused' } }
     const { messages } = request as SendMessageRequest
     if (messages[0]?.topic?.name?.startsWith(broker.deniedPrefix) === true && broker.refusalsLeft-- > 0) {
@@ -170,6 +173,45 @@ test('a busy topic is retried with one send a pause, each time at the next membe
   expect(client.calls.length).toBeLessThanOrEqual(client.reports.length + 1)
   expect(new Set(client.calls.map(({ address }) => address)).size).toBe(3)
   for (const { request } of client.calls) expect((request as SendMessageRequest).messages).toHaveLength(1)
+})
+
+test('the retries of a busy topic do not move other calls to another member, which may be silent', async () => {
+  const client = await start(new SimDisk())
+  Object.assign(client.broker, { isUp: true, deniedPrefix: 'full', denial: Code.TOO_MANY_REQUESTS })
+  await client.send('1', 'full')
+  const addresses = new Set<string>()
+  while (client.reports.length < 6) {
+    addresses.add(await client.connection.run({}, async (_, __, address) => address))
+    await settle()
+  }
+  expect(addresses.size).toBe(1)
+})
+
+test('a backlog leaves a busy member after one refusal', async () => {
+  const disk = new SimDisk()
+  const first = await start(disk)
+  for (const id of ['1', '2', '3']) await first.send(id)
+  await first.close()
+  const client = await start(disk)
+  client.broker.busyAddress = await client.connection.run({}, async (_, __, address) => address)
+  await client.recover()
+  expect(client.broker.stored).toEqual(['first/1', 'first/2', 'first/3'])
+  expect(client.reports.map(({ code }) => code)).toEqual(['BUSY'])
+})
+
+test('a send that was unreadable at the start is set aside, and not stored out of order', async () => {
+  const disk = new SimDisk()
+  const first = await start(disk)
+  for (const id of ['1', '2', '3']) await first.send(id)
+  await first.close()
+  let reads = 0
+  disk.hook = ({ kind }) => {
+    if (kind === 'read' && ++reads === 2) throw new SimDiskError('EIO')
+  }
+  const client = await start(disk)
+  await client.recover()
+  expect(client.broker.stored).toEqual(['first/1', 'first/3'])
+  expect(await client.rejected()).toMatchObject([{ code: 'SPOOL_DAMAGED', messages: [{ messageId: '2' }] }])
 })
 
 test('no send overtakes a refused one if the permission is granted during the suspension', async () => {
