@@ -17,7 +17,12 @@ const NETWORK_FAILURES: readonly (readonly [NetworkFailure, RegExp, description:
     'the server closed the connection during the TLS handshake; check that it offers TLS',
   ],
   ['reset', /ECONNRESET|socket hang up|EPIPE/, 'the connection was reset'],
-  ['unreachable', /EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/, 'the host cannot be reached'],
+  // Linux reports a blackhole route as EINVAL, and a prohibited one as EACCES.
+  [
+    'unreachable',
+    /EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT|connect (?:EINVAL|EACCES)/,
+    'the host cannot be reached',
+  ],
 ]
 
 /** `waitedMs` is how long the caller was ready to wait. */

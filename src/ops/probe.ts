@@ -40,8 +40,9 @@ export class SilenceError extends BrokerError {
 
 /** Long enough for TCP to repeat a lost SYN twice. */
 const CONNECT_MS_MAX = 4_000
+/** The last two are those of a blackhole route and a prohibited one. */
 const SILENT_CODES: ReadonlySet<unknown> = new Set(
-  'ECONNREFUSED EHOSTUNREACH EHOSTDOWN ENETUNREACH ETIMEDOUT ENOTFOUND EAI_AGAIN'.split(' '),
+  'ECONNREFUSED EHOSTUNREACH EHOSTDOWN ENETUNREACH ETIMEDOUT ENOTFOUND EAI_AGAIN EINVAL EACCES'.split(' '),
 )
 
 /** Runs `ask`, which is one call to `target` over gRPC, ssh or TCP. */

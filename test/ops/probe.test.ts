@@ -18,6 +18,8 @@ function failed(code: number, text: string, named?: string): Promise<never> {
 test.each([
   ['connect ECONNREFUSED', 'silent', UNAVAILABLE],
   ['connect EHOSTUNREACH', 'silent', UNAVAILABLE],
+  ['connect EINVAL', 'silent', UNAVAILABLE],
+  ['connect EACCES', 'silent', UNAVAILABLE],
   ['Name resolution failed', 'silent', UNAVAILABLE],
   ['Deadline exceeded', 'silent', DEADLINE_EXCEEDED],
   ['unable to verify the first certificate', 'tls', UNAVAILABLE],
@@ -52,6 +54,8 @@ test.each([
   ['ssh: connect to host a port 22: No route to host', 255, 'silent'],
   ['ssh: connect to host a port 22: Connection refused', 255, 'silent'],
   ['ssh: connect to host a port 22: Operation timed out', 255, 'silent'],
+  ['ssh: connect to host a port 22: Invalid argument', 255, 'silent'],
+  ['ssh: connect to host a port 22: Permission denied', 255, 'silent'],
   ['ssh: Could not resolve hostname a: Name or service not known', 255, 'silent'],
   ['channel 0: open failed: connect failed: No route to host', 255, 'silent'],
   ['', 124, 'silent'],

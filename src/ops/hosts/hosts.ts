@@ -12,7 +12,7 @@ const TIMED_OUT = 124
 const SSH_FAILED = 255
 /** OpenSSH has one exit code for all of its failures, so only these lines distinguish a silent host from one that rejects us. */
 const SSH_SILENCE =
-  /^(?:ssh: Could not resolve hostname |Connection timed out during banner exchange|Timeout, server \S+ not responding|(?:ssh: connect to host \S+ port \d+|channel \d+: open failed: connect failed): (?:Connection refused|(?:Connection|Operation) timed out|No route to host|Network is unreachable|Host is (?:down|unreachable)|Name or service not known|Temporary failure in name resolution))/m
+  /^(?:ssh: Could not resolve hostname |Connection timed out during banner exchange|Timeout, server \S+ not responding|(?:ssh: connect to host \S+ port \d+|channel \d+: open failed: connect failed): (?:Connection refused|(?:Connection|Operation) timed out|No route to host|Invalid argument|Permission denied|Network is unreachable|Host is (?:down|unreachable)|Name or service not known|Temporary failure in name resolution))/m
 const DENIAL = /denied|forbidden|unauthori[sz]ed|not permitted|password|certificate|credential|^sudo:/im
 /** The first line that a script writes to standard error. It proves that the host runs. */
 const STARTED = 'dledger: script started'

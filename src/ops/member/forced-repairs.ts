@@ -112,6 +112,6 @@ export async function requireLostMajority(
   stopAtRefusals(
     refusalsAmong(results),
     'the majority may not be lost',
-    `Nothing was changed. Start member ${survivor.id} and follow "status". To let this command ask those members, add --ca FILE and --profile FILE. If their data is lost, stop whatever listens at these addresses, and repeat the command.`,
+    `Nothing was changed. Start member ${survivor.id} and follow "status". To let this command ask those members, add --ca FILE and --profile FILE. If their data is lost, stop whatever listens at these addresses, and repeat the command (docs/operating/recovery.md#silence-and-refusal).`,
   )
 }

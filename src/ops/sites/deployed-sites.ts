@@ -329,7 +329,7 @@ function deployedOf(
       stopAtRefusals(
         refusals,
         'a group may still have a leader',
-        "Correct the cause, or stop those members. After a failover, a site may know only an earlier secret than that of the directory's profile.",
+        "Correct the cause, or stop those members (docs/operating/recovery.md#silence-and-refusal). After a failover, a site may know only an earlier secret than that of the directory's profile.",
       )
     },
     async answers() {
