@@ -41,6 +41,7 @@ import { PeerAdmission } from '../dledger/membership/peer-admission.ts'
 import type { History } from '../dledger/rollback/history.ts'
 import type { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
 import { decodeTestimony, NO_TESTIMONY } from '../dledger/rollback/testimony.ts'
+import { WitnessFile } from '../dledger/rollback/witness-file.ts'
 
 /** The running member's handlers for incoming traffic. */
 export interface LinkUser {
@@ -376,6 +377,9 @@ export class PeerLink {
     return {
       source: {
         isStandby,
+        ownHistory: async (disk) =>
+          (await WitnessFile.open(disk, this.#parts.identity.identity.clusterId)).content,
+        historyOf: (peer) => this.historyOf(peer),
         get peers() {
           return others()
         },

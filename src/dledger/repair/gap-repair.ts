@@ -13,6 +13,9 @@
  * In all but the first case the local log may have continued past these records, so the member durably records that it
  * is in doubt before writing them.
  *
+ * Records of another history never replace entries that this member knows to be committed. If most voters have such a
+ * history, the record counts as deleted, so that the member sets its log aside for a snapshot.
+ *
  * This file never truncates. It reports to the caller if the committed log diverges from the last local record, or if
  * the peers have deleted the record.
  */
@@ -22,11 +25,19 @@ import { BrokerError, messageOf } from '../../base/errors.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import { REPAIR_BYTES_MAX } from '../../base/limits.ts'
 import type { Clock, DiskFile, Logger } from '../../base/ports.ts'
+import type { EntryMark } from '../../raft/index.ts'
 import { readIfReadable } from '../../store/read-fully.ts'
 import type { RecordIndex } from '../log/log-index.ts'
 import type { FetchedLog, LogSource } from './repair-codec.ts'
 import { type LogRecord, parseHeader, RECORD_HEADER_BYTES } from '../log/files/record-codec.ts'
 import { splitRecords } from '../replication/record-run.ts'
+import {
+  committedMarks,
+  type History,
+  marksConflict,
+  mostConflict,
+  withApplied,
+} from '../rollback/history.ts'
 import { RecordsGone } from './records-gone.ts'
 import { type LogShape, type SegmentFiles, segmentStart } from '../log/files/segment.ts'
 import { intactSuffix } from './intact-suffix.ts'
@@ -63,6 +74,7 @@ export class GapRepair {
   /** The fetch size. It is small if intact records closely followed the last repair. */
   #bytesMax = SMALL_FETCH_BYTES
   #lastFilled = 0
+  #history: History | undefined
 
   constructor(options: GapRepairOptions) {
     this.#options = options
@@ -79,6 +91,7 @@ export class GapRepair {
    */
   async fill(): Promise<Filled> {
     const { source, clock, logger, signal, index } = this.#options
+    this.#history ??= await this.#ownHistory()
     const first = (index.lastIndex + 1) as LogIndex
     const begunAt = clock.mono()
     let warnedAt = begunAt
@@ -99,6 +112,8 @@ export class GapRepair {
       if (peers.length === 0) throw noPeerHasRecords(index.lastIndex)
       const counting = replies.filter(({ peer }) => peers.includes(peer))
       const active = peers.filter((peer) => source.isStandby?.(peer) !== true)
+      const histories = active.map((peer) => source.historyOf?.(peer))
+      isGone ||= this.#history !== undefined && mostConflict(this.#history, histories)
       // Only the standbys of a single voter can report that a switch has made them the voters.
       const needed = active.length > 0 ? active : peers
       const allReplied = needed.every((id) => counting.some(({ peer }) => peer === id))
@@ -110,14 +125,27 @@ export class GapRepair {
         warnedAt = clock.mono()
         if (isGone) {
           logger.warn({ index: first }, 'the others have removed the damaged record')
-          const { committedIndex } = this.#options
-          const term = index.termOf(Math.max(index.base.index, Math.min(committedIndex, index.lastIndex)))
-          throw new RecordsGone(first, { index: committedIndex, term })
+          throw new RecordsGone(first, this.#applied())
         }
         logger.warn({ index: first }, 'repair waits for a peer that has the record')
       }
       await clock.sleep(PAUSE_MS, signal)
     }
+  }
+
+  /** See `RecordsGone.applied`. */
+  #applied(): EntryMark {
+    const { committedIndex, index } = this.#options
+    const term = index.termOf(Math.max(index.base.index, Math.min(committedIndex, index.lastIndex)))
+    return { index: committedIndex, term }
+  }
+
+  /** The term of the last applied entry is certain only if this member has entered no later term. */
+  async #ownHistory(): Promise<History | undefined> {
+    const { source, files, term } = this.#options
+    const saved = await source.ownHistory?.(files.disk)
+    const extended = saved && withApplied(saved, this.#applied())
+    return extended?.committed?.term === term ? extended : saved
   }
 
   async #fetch(peer: NodeId, first: LogIndex): Promise<FetchedLog | undefined> {
@@ -164,11 +192,16 @@ export class GapRepair {
       chain: index.lastCrc,
       term: index.termOf(index.lastIndex),
     }
+    const ownMarks = this.#history === undefined ? [] : committedMarks(this.#history)
+    const keptIndex = Math.max(
+      this.#options.committedIndex,
+      Math.min(ownMarks.at(-1)?.index ?? 0, fetched.commitIndex),
+    )
     const accepted = splitRecords(fetched.records, before.term, shape, () => before)
     if (accepted.type === 'refused') {
       const alone = splitRecords(fetched.records, before.term, shape, () => undefined)
       const head = alone.type === 'ok' ? alone.records[0] : undefined
-      const counts = isRight || first <= fetched.commitIndex
+      const counts = first > keptIndex && (isRight || first <= fetched.commitIndex)
       const isOther = head?.index === first && head.chain !== before.chain && counts
       if (!isOther) logger.warn({ peer, index: first, reason: accepted.reason }, 'repair was refused')
       return isOther ? 'otherHistory' : undefined
@@ -177,6 +210,13 @@ export class GapRepair {
     const records = joining ?? (isRight ? accepted.records : this.#provenRecords(accepted.records, fetched))
     this.#bytesMax = joining === undefined ? REPAIR_BYTES_MAX : SMALL_FETCH_BYTES
     if (joining === undefined && records.length === 0) return undefined
+    const replacing = records
+      .filter((one) => one.index <= keptIndex)
+      .map((one) => ({ index: one.index, term: one.term, crc: one.headerCrc }))
+    if (joining === undefined && marksConflict(ownMarks, replacing)) {
+      logger.warn({ peer, index: first, reason: 'the peer has another history' }, 'repair was refused')
+      return undefined
+    }
     if (joining === undefined) await this.#options.raiseDoubt()
     // If the next record starts a new segment, the current segment must end with the last intact record.
     if (accepted.records[0]?.position !== index.end) await this.#options.files.trim(index.end)

@@ -8,6 +8,8 @@
  */
 import { type LogIndex, logIndex, type NodeId, type Term, term } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
+import type { Disk } from '../../base/ports.ts'
+import type { History } from '../rollback/history.ts'
 
 /** A peer's reply. */
 export interface FetchedLog {
@@ -25,6 +27,10 @@ export interface LogSource {
   readonly peers: readonly NodeId[]
   /** Whether a peer is a standby, which has no committed entry that all voters lack. Default: false. */
   isStandby?(peer: NodeId): boolean
+  /** The committed history of this member, as it was last saved on `disk`. Default: unknown. */
+  ownHistory?(disk: Disk): Promise<History>
+  /** The history in the peer's last greeting. Default: unknown. */
+  historyOf?(peer: NodeId): History | undefined
   /** Rejects if the peer is not reached in time or cannot answer. */
   fetch(peer: NodeId, first: LogIndex, bytesMax: number, timeoutMs?: number): Promise<FetchedLog>
 }

@@ -3,8 +3,7 @@
  * never lets two of them conflict, however old they are, so a conflict proves that a member lost data. Pure.
  */
 import { type LogIndex, logIndex, type Term } from '../../base/brand.ts'
-import type { EntryMark } from '../../raft/index.ts'
-import type { LogStore } from '../log/log-store.ts'
+import type { EntryMark, TermRun } from '../../raft/index.ts'
 
 /** The outline covers this many of the latest terms that are not known to be committed. */
 const PENDING_TERMS_MAX = 4
@@ -35,10 +34,15 @@ export interface History {
   readonly pending?: readonly HistoryMark[]
 }
 
-export type OutlinedLog = Pick<
-  LogStore,
-  'base' | 'lastIndex' | 'termRuns' | 'termOf' | 'isIndexInMemory' | 'headerCrcOf'
->
+/** The part of `LogStore` that an outline is made from. */
+export interface OutlinedLog {
+  readonly base: EntryMark
+  readonly lastIndex: LogIndex
+  readonly termRuns: readonly TermRun[]
+  termOf(index: LogIndex): Term
+  isIndexInMemory(index: LogIndex): boolean
+  headerCrcOf(index: LogIndex): number
+}
 
 /** Whether one member lacks an entry that the other has committed, and cannot get it from Raft. `log` refines `own`. */
 export function conflicts(own: History, other: History, log?: OutlinedLog): boolean {
@@ -62,6 +66,14 @@ export function marksConflict(some: readonly HistoryMark[], others: readonly His
   return some.some((one) => one.index >= commonIndex && later.some((other) => excludes(one, other)))
 }
 
+/** Whether the committed entries of most of the `others` conflict with those of `own`. An unknown history conflicts with none. */
+export function mostConflict(own: History, others: readonly (History | undefined)[]): boolean {
+  const conflicting = others.filter(
+    (other) => other && marksConflict(committedMarks(own), committedMarks(other)),
+  )
+  return 2 * conflicting.length > others.length
+}
+
 export function committedMarks({ termStarts, committed }: History): HistoryMark[] {
   const marks: HistoryMark[] = []
   for (const [at, { index, term, previousTerm, secondCrc }] of termStarts.entries()) {
@@ -72,6 +84,16 @@ export function committedMarks({ termStarts, committed }: History): HistoryMark[
     if (secondCrc !== undefined) marks.push({ index: logIndex(index + 1), term, crc: secondCrc })
   }
   return committed === undefined ? marks : [...marks, committed]
+}
+
+/** After a crash, the tables can know later commits than the saved outline, which has every term but not its latest entries. */
+export function withApplied(own: History, applied: EntryMark | undefined): History {
+  const last = own.committed ?? own.termStarts.at(-1)
+  if (last === undefined || applied === undefined || applied.index <= last.index) return own
+  return {
+    ...own,
+    committed: { index: applied.index, term: last.term > applied.term ? last.term : applied.term },
+  }
 }
 
 /** The `pending` entries of a log that is committed up to `commitIndex`. */

@@ -2,8 +2,13 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { FolderDisk, Logger } from '../../base/ports.ts'
 import type { LogSource } from '../repair/repair-codec.ts'
-import { committedMarks, type History, type HistoryMark, marksConflict } from '../rollback/history.ts'
-import { copyNames } from '../set-aside/layout.ts'
+import {
+  committedMarks,
+  type History,
+  type HistoryMark,
+  marksConflict,
+  mostConflict,
+} from '../rollback/history.ts'
 import { hasRoomToKeepLog, prepareSnapshotCut } from '../set-aside/log-cut.ts'
 import type { SnapshotHead } from './snapshot-head.ts'
 
@@ -25,11 +30,8 @@ export async function keepReplacedLog(replaced: ReplacedLog, head: SnapshotHead)
   const relation = relationOf(replaced, head)
   if (relation === 'shared') return
   // Most such logs only lag, so their copies must not fill the disk.
-  if (relation === 'unknown') {
-    const hasCopy = (await copyNames(disk)).some((name) => name.startsWith(COPY_PREFIX))
-    if (hasCopy || !(await hasRoomToKeepLog(disk)))
-      return logger.warn({ hasCopy }, 'a log that is too old to compare is replaced without a copy')
-  }
+  if (relation === 'unknown' && !(await hasRoomToKeepLog(disk)))
+    return logger.warn({}, 'a log that is too old to compare is replaced without a copy')
   const copy = `${COPY_PREFIX}${head.index}-${head.chain.toString(16).padStart(8, '0')}`
   await prepareSnapshotCut(disk, copy)
   if (relation === 'unknown') logger.warn({ copy }, 'a log that is too old to compare is set aside')
@@ -45,7 +47,7 @@ export function snapshotPeers(
   const isConflicting = (peer: NodeId): boolean =>
     marksConflict(committedMarks(own), committedMarks(historyOf(peer) ?? { termStarts: [] }))
   const voters = source.peers.filter((peer) => source.isStandby?.(peer) !== true)
-  const isOutvoted = 2 * voters.filter(isConflicting).length > voters.length
+  const isOutvoted = mostConflict(own, voters.map(historyOf))
   return source.peers.filter((peer) => isConflicting(peer) === isOutvoted)
 }
 

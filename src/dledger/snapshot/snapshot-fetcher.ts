@@ -3,13 +3,13 @@
  * the majority's history will do, even without a leader, because its tables and committed log are identical. Intact local records
  * after the snapshot are kept (log-tail.ts). Further ones may be lost, so the member starts in doubt.
  */
-import { type LogIndex, logIndex, type NodeId, term, type Term } from '../../base/brand.ts'
+import { type LogIndex, logIndex, type NodeId, type Term } from '../../base/brand.ts'
 import { BytesError } from '../../base/bytes.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import type { Clock, FolderDisk, Logger } from '../../base/ports.ts'
-import type { Conflict, EntryMark } from '../../raft/index.ts'
+import type { Conflict } from '../../raft/index.ts'
 import { divergedText } from '../rollback/diverged-file.ts'
-import type { History } from '../rollback/history.ts'
+import { type History, withApplied } from '../rollback/history.ts'
 import { WitnessFile } from '../rollback/witness-file.ts'
 import { finishCut } from '../set-aside/log-cut.ts'
 import { DoubtFile } from '../repair/doubt-file.ts'
@@ -130,13 +130,6 @@ async function takeSnapshot(
   } finally {
     await receiver.close()
   }
-}
-
-/** After a crash, the tables can know later commits than the saved outline, which has every term but not its latest entries. */
-function withApplied(own: History, applied: EntryMark | undefined): History {
-  const last = own.committed ?? own.termStarts.at(-1)
-  if (last === undefined || applied === undefined || applied.index <= last.index) return own
-  return { ...own, committed: { index: applied.index, term: term(Math.max(last.term, applied.term)) } }
 }
 
 /** The first peer that offers a snapshot at `needed` or later, and the snapshot's head. */

@@ -125,7 +125,7 @@ test('a disk without room for the copy keeps the old log until it has room', asy
 test.each([
   ['is too old to compare', {}, 1],
   ['is too old to compare, on a tight disk', { freeBytes: 1_000 }, 0],
-  ['is too old to compare, beside an earlier copy', { folder: 'before-snapshot-9-00000000' }, 0],
+  ['is too old to compare, beside an earlier copy', { folder: 'before-snapshot-9-00000000' }, 1],
   ['precedes the founding of the cluster', { foundedAt: OLD_INDEX }, 0],
   ['lags behind a member of 1.0.0', { peer: history([1, 1], [9, 2]) }, 0],
 ])('a log that %s', async (_, changes, copies) => {

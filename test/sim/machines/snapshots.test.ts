@@ -47,6 +47,27 @@ test.each([0, 1])('a damaged log of another history with %i elections is set asi
   expect(await copiesAfterReturn(world, minority[0])).toEqual([['lost']])
 })
 
+test.each([1, 2])(
+  'the group does not repair a log that is damaged %i entries into another history',
+  async (entries) => {
+    const { world, minority, majority, lost } = await fork({ ...PLAN, majorityWrites: 20 })
+    const { log } = majority[0].parts.storage
+    const directory = minority[0].snapshot()
+    const [segment] = directory.disk.paths().filter((path) => path.endsWith('.segment'))
+    let at: number = log.positionOf(log.termRuns[log.termRuns.length - 1].first)
+    if (entries === 2) at += Buffer.from(directory.disk.bytesOf(segment)).readUInt32BE(at + 4)
+    directory.disk.edit(segment, (bytes) => bytes.with(at, 0))
+    minority[0].revert(directory)
+    minority[0].start()
+    await world.run(10_000)
+    await world.healthy()
+    expect(lost.filter((name) => minority[0].has(name))).toEqual([])
+    const { disk } = minority[0].snapshot()
+    const copy = await copyOn(disk, (await copyNames(disk))[0])
+    expect(Buffer.compare(copy.bytesOf(segment), directory.disk.bytesOf(segment))).toBe(0)
+  },
+)
+
 test('a log is set aside if the group has forgotten the terms around the fork', async () => {
   const { world, minority, majority } = await fork(PLAN)
   await elect(world, majority, TERM_STARTS_MAX + 4)
