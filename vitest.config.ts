@@ -69,7 +69,7 @@ const SLOW = [
   'namesrv/{security,server}',
   'frontends/http/{front-end,translation}',
   'frontends/grpc/{access/confinement,send/cut-message}',
-  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,resend/contract,resend/resend,resend/resend-entries}',
+  'ops/{backup/procedures,deployment/cert-files,restore/restore-order,sites/site-reports,resend/contract,resend/repeats,resend/resend,resend/resend-entries}',
   'ops/{deployment/init,record/*,restore/restore,sites/deployed-sites,topic-restore/copy-missing,verify/traffic}',
   'raft/slow-disks',
   'routing/groups/{consumer-group-copies,link-calls}',

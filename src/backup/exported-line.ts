@@ -6,6 +6,7 @@ import { messageIdOf } from '../broker/api/messages.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
 import { CHECK_END, type Origin, sendOf } from '../broker/api/resend.ts'
 import type { MachineView, TopicView } from '../broker/api/state.ts'
+import { ORIGINS_LEVEL } from '../broker/machine/levels.ts'
 import { checkedValue } from '../config/config-errors.ts'
 import { withoutNulls } from '../config/config-keys.ts'
 import { parseJson } from '../config/json-reader.ts'
@@ -37,6 +38,8 @@ const MESSAGE = z.object({
   transaction: WHOLE.optional(),
   /** The producer had recalled an equal message, but not this one. */
   outlivesRecall: flag.optional(),
+  /** The message's history was below `ORIGINS_LEVEL`, so an earlier resend may have left no record. */
+  predatesOrigins: flag.optional(),
   owedTo: z
     .array(z.object({ group: TEXT, topic: TEXT, settings: TEXT, clientId: TEXT, filter: TEXT }))
     .optional(),
@@ -84,13 +87,14 @@ export function creationOf({
 export function messageLine(
   fields: WithOrigin<MessageFields> & Marks,
   stored: Buffer,
-  view: Pick<MachineView, 'recalled'>,
+  view: Pick<MachineView, 'recalled' | 'level'>,
 ): Uint8Array {
   const { storedAtMs, headerBytes, bodyStart, bodyLength } = headerOf(stored)
   const start = headerBytes + bodyStart
   const preview = stored.toString('utf8', start, start + Math.min(bodyLength, PREVIEW_BYTES_MAX))
   return lineOf({
     ...fields,
+    ...(view.level < ORIGINS_LEVEL && { predatesOrigins: true }),
     ...(outlivesRecall(stored, view) && { outlivesRecall: true }),
     messageId: messageIdOf(stored),
     storedAtMs,
@@ -134,7 +138,8 @@ export function parseExportedLine(text: string, source: string, firstLine = 1): 
     const { version, origin, recalled, ledger } = checkedValue(HEAD, json)
     if (recalled !== undefined) return { recalled }
     if (version === VERSION && origin === undefined) throw new Error('origin: missing')
-    return { ...(ledger === undefined ? messageOf(json) : entryOf(json)), origin }
+    if (ledger !== undefined) return { ...entryOf(json), origin }
+    return { ...messageOf(json), ...(version < VERSION && { predatesOrigins: true }), origin }
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause
     const [reason] = cause.message.split('\n')

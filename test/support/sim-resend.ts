@@ -25,6 +25,7 @@ const CONTEXT = { signal: new AbortController().signal, deadlineMono: Infinity, 
 export class SimCluster {
   /** Surrounds each call of the storage service. */
   intercept = (_name: string, call: () => Promise<object>): Promise<object> => call()
+  retry = <Result>(step: () => Promise<Result>): Promise<Result> => step()
   readonly #sims: Readonly<Record<string, SimBroker>>
   readonly #methods: ReadonlyMap<SimBroker, readonly Method[]>
 
@@ -68,7 +69,7 @@ export class SimCluster {
       storage: { call: (name, request) => this.intercept(name, () => this.call('Storage', name, request)) },
       ledgers: { call: (name, request) => this.call('Ledger', name, request) },
       scratch: new SimKv(),
-      retry: (step) => step(),
+      retry: this.retry,
       onProgress() {},
     }
     return openCluster(link, purpose)

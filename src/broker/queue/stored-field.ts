@@ -6,13 +6,18 @@ import { readStoredHeader } from '../machine/queue/stored-message.ts'
 /** `Message.topic` and `Resource.name`. */
 const TOPIC_FIELD = 1
 const NAME_FIELD = 2
-/** `SystemProperties.message_id` and `.lite_topic`. */
+/** `SystemProperties.message_id`, `.born_timestamp` and `.lite_topic`. */
 const MESSAGE_ID_FIELD = 3
+const BORN_TIME_FIELD = 7
 const LITE_TOPIC_FIELD = 21
 
 /** The id that the producer assigned; `undefined` if the bytes are not a message. */
 export function messageIdOf(stored: Uint8Array): string | undefined {
   return systemText(stored, MESSAGE_ID_FIELD)
+}
+
+export function hasBornTime(stored: Uint8Array): boolean {
+  return (systemText(stored, BORN_TIME_FIELD) ?? '') !== ''
 }
 
 /** The lite topic that a message was sent to; empty when it names none. */

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { MESSAGE_TYPE_DELAY, MESSAGE_TYPE_TRANSACTION } from '../machine/catalog/topics.ts'
+import { attributeHashes } from '../machine/dedupe/attributes-hash.ts'
 import type { Origin } from '../machine/resend/origin-set.ts'
 import { messageIdOf } from '../queue/stored-field.ts'
 import { headerOf } from './restored-message.ts'
@@ -30,12 +31,18 @@ export function entryOrigin(
 
 /**
  * What a recall of the message cancels; `undefined` unless it is delayed. A producer recalls its send, of which two histories can
- * each have stored an attempt. So this names the client and the message, and its position is the due time.
+ * each have stored an attempt. So the check covers what deduplication compares, and the position is the due time.
  */
 export function sendOf(stored: Uint8Array): Origin | undefined {
-  const { messageType, value, identityA, tagHash, bodyCrc } = headerOf(stored)
+  const { messageType, value, identityA, bodyCrc, headerBytes } = headerOf(stored)
   if (messageType !== MESSAGE_TYPE_DELAY) return undefined
-  return { position: value, check: checkOf(`${identityA}/${tagHash}/${bodyCrc}/${messageIdOf(stored)}`) }
+  const { stable } = attributeHashes(stored, headerBytes, stored.length)
+  return { position: value, check: checkOf(`${identityA}/${stable}/${bodyCrc}/${messageIdOf(stored)}`) }
+}
+
+/** Names a topic or ledger in the record of resends. One that is deleted and created again has a new id, and takes its lines again. */
+export function targetOf({ name, id }: { readonly name: string; readonly id: number }): number {
+  return checkOf(`${name}/${id}`)
 }
 
 export function checkOf(...parts: readonly (string | Uint8Array)[]): number {

@@ -19,12 +19,13 @@ import {
   timerRowKey,
 } from '../machine/index.ts'
 import { encodeAppend, encodeAppendBody } from '../machine/ledger/append-codec.ts'
+import type { LedgerView } from '../machine/ledger/view.ts'
 import { STAMP_MS_MAX } from '../machine/primitives.ts'
 import { CHECK_END, type Origin } from '../machine/resend/origin-set.ts'
 import { resentKey } from '../machine/resend/resend-commands.ts'
 import type { TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
-import { checkOf, originText, sendOf } from './origin.ts'
+import { checkOf, originText, sendOf, targetOf } from './origin.ts'
 import { headerOf, restoredMessage } from './restored-message.ts'
 import { awaitRoom, proposeRestored } from './restored-send.ts'
 
@@ -93,19 +94,22 @@ export class ResendLeader {
   async find({ name, origins }: OriginQuery): Promise<boolean[]> {
     const { machine, log } = this.#broker
     await readBarrier(log)
-    const target = checkOf(name)
-    return origins.map((one) =>
-      name === '' ? machine.recalled.has(one) : machine.resent.has(resentKey(target, one)),
+    if (name === '') return origins.map((one) => machine.recalled.has(one))
+    const targets = [machine.topic(name), this.#stores.ledgers.ledger(name)].flatMap((one) =>
+      one ? targetOf(one) : [],
     )
+    return origins.map((one) => targets.some((target) => machine.resent.has(resentKey(target, one))))
   }
 
   /** Returns the number of items that were new. After an error, some of the first items may be stored. */
   async resend({ name, isLedger, items }: ResendBatch): Promise<number> {
     const { machine, log } = this.#broker
     requireValid(items)
+    if (items.some(({ transaction }) => !Number.isSafeInteger(transaction)))
+      throw new BrokerError('BAD_REQUEST', 'the number of a transaction has at most 53 bits')
     await readBarrier(log)
-    const target = checkOf(name)
     for (let count = 0; ; ) {
+      const target = targetOf(isLedger ? this.#requireLedger(name) : requireTopic(machine, name))
       const rest = items.filter((item) => !machine.resent.has(resentKey(target, item)))
       if (rest.length === 0) return count
       await awaitRoom(this.#broker)
@@ -148,10 +152,15 @@ export class ResendLeader {
     return (await unless(['ILLEGAL_OPERATION'], recalled)) ?? false
   }
 
-  async #append(name: string, entries: readonly ResendItem[]): Promise<Reply> {
-    const { log, room } = this.#broker
+  #requireLedger(name: string): LedgerView {
     const ledger = this.#stores.ledgers.ledger(name)
     if (ledger === undefined) throw new BrokerError('LEDGER_NOT_FOUND', `ledger "${name}" does not exist`)
+    return ledger
+  }
+
+  async #append(name: string, entries: readonly ResendItem[]): Promise<Reply> {
+    const { log, room } = this.#broker
+    const ledger = this.#requireLedger(name)
     const items = entries.map(({ position, check, bytes }) => {
       const body = encodeAppendBody(
         { expectedLast: null, key: null },
@@ -161,7 +170,7 @@ export class ResendLeader {
       )
       return { origin: { position, check }, body: bodyOf(encodeAppend(ledger.id, body)) }
     })
-    const command = encodeCommand({ type: 'resend', target: checkOf(name), kind: 'append', items })
+    const command = encodeCommand({ type: 'resend', target: targetOf(ledger), kind: 'append', items })
     const heldBytes = ledger.bytes + ledger.entries * LEDGER_POINTER_BYTES
     return (await room.admitEntries(heldBytes, command.size, () => log.propose(command))).reply
   }
@@ -172,7 +181,7 @@ export class ResendLeader {
     const refusal = broker.brokerGroups.sendRefusal()
     if (refusal !== null) throw refusal
     const kind = topic.messageType === MESSAGE_TYPE_LITE ? 'send' : 'sendToQueue'
-    const head = { type: 'resend', target: checkOf(topic.name), kind } as const
+    const head = { type: 'resend', target: targetOf(topic), kind } as const
     const now = broker.storeTime()
     const copies: { origin: Origin; queueId: number; copy: Uint8Array; body: Uint8Array }[] = []
     for (const item of all) {

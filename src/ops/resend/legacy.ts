@@ -35,7 +35,8 @@ export async function legacyOriginOf(line: ExportedMessage | ExportedEntry, scra
 /** A cluster that can neither compare logs nor remember resends. */
 export class LegacyCluster extends RunningCluster {
   override readonly warning =
-    `the cluster is below format level ${ORIGINS_LEVEL} and does not remember resends, so a line that is sent twice is stored twice. To avoid that, upgrade every member first`
+    `the cluster is below format level ${ORIGINS_LEVEL}, so a repeated resend stores ledger entries and classic and AMQP messages again, and every MQTT subscription counts as absent. To avoid both, upgrade every member first`
+  override readonly recordsResends = false
   readonly #isExport: boolean
 
   constructor(link: ClusterLink, isExport: boolean) {
@@ -49,10 +50,10 @@ export class LegacyCluster extends RunningCluster {
 
   /**
    * An export leaves out the first message with an id, a born time and a content that the topic holds, and lists any equal one. A
-   * resend leaves out nothing, because it cannot know which of several equal messages a line is.
+   * resend cannot know which of several equal messages a line is, so it leaves out only a send that has no equals.
    */
   override async holds(topic: string, { stored }: { readonly stored: Uint8Array }): Promise<boolean> {
-    if (!this.#isExport) return false
+    if (!this.#isExport) return this.holdsSend(topic, stored)
     const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
     if ((await this.link.scratch.get(key)) === undefined) return false
     await this.link.scratch.batch([{ key, value: null }])
@@ -85,8 +86,23 @@ export class LegacyCluster extends RunningCluster {
     )
   }
 
-  override store(group: string, { name, isLedger, items }: ResendBatch): Promise<number> {
-    return this.link.retry(() => (isLedger ? this.#append(name, items) : this.#restore(group, name, items)))
+  override async store(group: string, { name, isLedger, items: all }: ResendBatch): Promise<number> {
+    const { scratch, retry } = this.link
+    const items: ResendItem[] = []
+    // Concatenated files repeat origins.
+    for (const item of all) {
+      const key = utf8(`~stored/${name}/${originText(item)}`)
+      if ((await scratch.get(key)) !== undefined) continue
+      await scratch.batch([{ key, value: Uint8Array.of(1) }])
+      items.push(item)
+    }
+    if (items.length === 0) return 0
+    let attempts = 0
+    return retry(() => {
+      // The failed attempt may have stored some of the items.
+      if (attempts++ > 0) this.forgetScans()
+      return isLedger ? this.#append(name, items) : this.#restore(group, name, items)
+    })
   }
 
   async #append(ledger: string, items: readonly ResendItem[]): Promise<number> {
@@ -98,16 +114,17 @@ export class LegacyCluster extends RunningCluster {
   async #restore(group: string, name: string, items: readonly ResendItem[]): Promise<number> {
     const { storage } = this.link
     const session = { name, session: randomUUID(), brokerGroups: this.scopeOf(group) }
+    // The first page of a scan opens the session, and waits for the last batch of an earlier one.
+    await storage.call('ScanTopic', session, STORAGE_CALL)
     const batches = new Map<string, { queueId: number; liteTopic: string; messages: Uint8Array[] }>()
     for (const { queueId, bytes } of items) {
+      if (await this.holdsSend(name, bytes)) continue
       const liteTopic = liteTopicOf(bytes)
       const key = liteTopic === '' ? String(queueId) : `/${liteTopic}`
       const batch = batches.get(key) ?? { queueId, liteTopic, messages: [] }
       batches.set(key, batch)
       batch.messages.push(bytes)
     }
-    // The first page of a scan opens the session.
-    await storage.call('ScanTopic', session, STORAGE_CALL)
     for (const [at, batch] of [...batches.values()].entries())
       await storage.call(
         'RestoreMessages',

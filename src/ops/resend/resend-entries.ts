@@ -45,7 +45,7 @@ async function withoutOriginals(running: ClusterLedger, entries: readonly Entry[
   return rest
 }
 
-async function requireLedger(
+export async function requireLedger(
   cluster: RunningCluster,
   { group, ledger, retention }: Part,
   creates: boolean,

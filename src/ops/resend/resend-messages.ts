@@ -26,11 +26,14 @@ export class MessageResend {
     this.#skipsAbsentReaders = skipsAbsentReaders
   }
 
-  /** An origin is stored only once, so a message waits for all of its readers. The rest of its topic waits too, to keep the order. */
-  async send(topic: string, lines: AsyncIterable<Line>): Promise<void> {
+  /**
+   * An origin is stored only once, so a message waits for all of its readers. The rest of its topic waits too, to keep the order.
+   * With `holdsBackAll`, the call only checks the routes and readers.
+   */
+  async send(topic: string, lines: AsyncIterable<Line>, holdsBackAll = false): Promise<void> {
     const { counts, readers } = this
     const route = routeAmong(topic, await this.#cluster.holdersOf(topic))
-    let isHeldBack = false
+    let isHeldBack = holdsBackAll
     for await (const batch of batchesOf(lines, ({ stored }) => stored.length)) {
       const routed = (await this.#missingOf(topic, batch)).map((line) => ({ line, holder: route(line) }))
       await readers.prepare(routed.map(({ line }) => line))

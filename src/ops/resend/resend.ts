@@ -19,7 +19,7 @@ import type { CoverageListener } from '../clients/admin-client.ts'
 import type { Operator } from '../operator.ts'
 import { openCluster, withClients } from './open-cluster.ts'
 import type { UnservedReader } from './reader-check.ts'
-import { type AppendCounts, resendEntries } from './resend-entries.ts'
+import { type AppendCounts, requireLedger, resendEntries } from './resend-entries.ts'
 import { createMissing, MessageResend } from './resend-messages.ts'
 import type { RunningCluster } from './running-cluster.ts'
 import { type Selection, SortedFile } from './sorted-file.ts'
@@ -87,8 +87,16 @@ export async function resendFile(
     messages.counts.recalled += await cluster.recall(sends)
   if (createsTopics)
     for (const [topic, creations] of file.topics) await createMissing(cluster, topic, creations)
-  for (const topic of file.topics.keys()) await messages.send(topic, file.messagesOf(topic))
   const ledgerEntries = { appended: 0, present: 0 }
+  // Without a record a repeat can store duplicates, so the usual causes of a repeat are found before anything is stored.
+  if (!cluster.recordsResends) {
+    for (const part of file.ledgers.values()) await requireLedger(cluster, part, createsTopics)
+    const trial = new MessageResend(cluster, nowMs, skipsAbsentReaders)
+    for (const topic of file.topics.keys()) await trial.send(topic, file.messagesOf(topic), true)
+    const result = resultOf(file, trial, ledgerEntries)
+    if (!skipsAbsentReaders && result.unserved.some(({ isAbsent }) => isAbsent)) return result
+  }
+  for (const topic of file.topics.keys()) await messages.send(topic, file.messagesOf(topic))
   for (const [name, part] of file.ledgers) {
     cluster.link.onProgress(`Ledger ${name}`)
     const { appended, present } = await resendEntries(
@@ -100,6 +108,10 @@ export async function resendFile(
     ledgerEntries.appended += appended
     ledgerEntries.present += present
   }
+  return resultOf(file, messages, ledgerEntries)
+}
+
+function resultOf(file: SortedFile, messages: MessageResend, ledgerEntries: AppendCounts): ResendResult {
   return {
     ...messages.counts,
     undecided: file.counts.undecided,

@@ -1,11 +1,13 @@
 /** The cluster that an export is compared with and a resend goes to. Every broker group is asked, because an earlier run may have chosen any. */
 import { randomUUID } from 'node:crypto'
 import type { ComparedCluster } from '../../backup/export-target.ts'
+import type { ExportedMessage, WithOrigin } from '../../backup/exported-line.ts'
 import type { AskHistory } from '../../backup/shared-history.ts'
 import { utf8 } from '../../base/bytes.ts'
 import type { Kv } from '../../base/ports.ts'
 import { unless } from '../../base/tasks/unless.ts'
-import type { ScanPosition } from '../../broker/api/queries.ts'
+import { hasBornTime } from '../../broker/api/messages.ts'
+import { fingerprintOf, headerOf, type ScanPosition } from '../../broker/api/queries.ts'
 import {
   type History,
   type Origin,
@@ -41,7 +43,8 @@ export class RunningCluster implements ComparedCluster {
   readonly forwards: History['forwards']
   /** What this cluster cannot promise. */
   readonly warning: string | undefined = undefined
-  /** For each topic that was scanned, the prefix of its origins in the scratch store. */
+  readonly recordsResends: boolean = true
+  /** For each scan of a topic, the prefix of its origins or fingerprints in the scratch store. */
   readonly #prefixes = new Map<string, string>()
 
   constructor(link: ClusterLink, forwards: History['forwards']) {
@@ -86,8 +89,9 @@ export class RunningCluster implements ComparedCluster {
 
   async holds(
     topic: string,
-    { origin }: { readonly origin: Origin; readonly stored: Uint8Array },
+    { origin, stored, predatesOrigins }: WithOrigin<Pick<ExportedMessage, 'stored' | 'predatesOrigins'>>,
   ): Promise<boolean> {
+    if (predatesOrigins === true && (await this.holdsSend(topic, stored))) return true
     return (
       (await this.link.scratch.get(utf8((await this.scanned(topic, true)) + originText(origin)))) !==
       undefined
@@ -125,9 +129,25 @@ export class RunningCluster implements ComparedCluster {
     return (await this.#callAll('ResendRecalls', { sends })).reduce((sum, { count }) => sum + count, 0)
   }
 
+  /**
+   * Recognizes a copy that has no record. The id, born time and content name one send of a gRPC, HTTP or MQTT client. A classic
+   * producer can send one object twice in a millisecond, and an AMQP worker can send a job back unchanged, so theirs prove nothing.
+   */
+  protected async holdsSend(topic: string, stored: Uint8Array): Promise<boolean> {
+    const { isClassic, isAmqp } = headerOf(stored)
+    if (isClassic === true || isAmqp === true || !hasBornTime(stored)) return false
+    const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
+    return (await this.link.scratch.get(key)) !== undefined
+  }
+
+  protected forgetScans(): void {
+    this.#prefixes.clear()
+  }
+
   /** Lists the topic's messages in the scratch store, once, and returns the prefix of their keys. */
   protected async scanned(name: string, byOrigin: boolean): Promise<string> {
-    const known = this.#prefixes.get(name)
+    const scan = `${byOrigin}/${name}`
+    const known = this.#prefixes.get(scan)
     if (known !== undefined) return known
     const prefix = `~${randomUUID()}/`
     let count = 0
@@ -148,7 +168,7 @@ export class RunningCluster implements ComparedCluster {
         start = page.next
       } while (start !== undefined)
     }
-    this.#prefixes.set(name, prefix)
+    this.#prefixes.set(scan, prefix)
     return prefix
   }
 

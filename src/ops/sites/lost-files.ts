@@ -147,9 +147,9 @@ async function* linesOf(input: Readable): AsyncGenerator<string> {
   }
 }
 
-/** A longer log can name other readers in the line of the same origin. */
+/** A longer log can have other readers and a higher level, which change the line of the same origin. */
 function digestOf(line: string): string {
   return createHash('sha256')
-    .update(line.replace(/"owedTo":\[.*\](?=,"(messageId|outlivesRecall)":)/, ''))
+    .update(line.replace(/"owedTo":\[.*\](,"predatesOrigins":true)?(?=,"(messageId|outlivesRecall)":)/, ''))
     .digest('base64')
 }

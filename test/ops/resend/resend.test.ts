@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { machineOf } from '../../../src/broker/load-machine.ts'
 import { resentKey } from '../../../src/broker/machine/resend/resend-commands.ts'
-import { checkOf } from '../../../src/broker/restore/origin.ts'
+import { targetOf } from '../../../src/broker/restore/origin.ts'
 import { resend } from '../../../src/ops/resend/resend.ts'
 import { Readable } from 'node:stream'
 import { NEVER, World } from '../../cluster/growth/world.ts'
@@ -83,13 +83,15 @@ test('the rows of level 17 hold the origins and the recall of that file', async 
   async function* rows() {
     yield JSON.parse(fixture('origins-1.json')).map((row) => row.map((hex) => Buffer.from(hex, 'hex')))
   }
-  const { machine } = await machineOf(rows())
+  const { machine, ledgers } = await machineOf(rows())
   const unknown = linesOf(3)
     .map((line) => JSON.parse(line))
     .filter(({ topic, ledger, origin, recalled }) =>
       recalled
         ? !machine.recalled.has(recalled)
-        : !machine.resent.has(resentKey(checkOf(topic ?? ledger), origin)),
+        : !machine.resent.has(
+            resentKey(targetOf(topic ? machine.topic(topic) : ledgers.ledger(ledger)), origin),
+          ),
     )
   expect(unknown.map(({ topic }) => topic)).toEqual(['delayed', 'mqtt'])
 })
@@ -99,4 +101,13 @@ test('malformed settings of a group are refused, and nothing is sent', async () 
   const lines = changed({ owedTo: [{ group: 'g', topic: 'rescued', settings: 'AAAA' }] })
   await expect(cluster.resend(lines, CREATE)).rejects.toThrow('settings of consumer group g are malformed')
   expect(await cluster.resend(changed({}))).toMatchObject({ sent: 1 })
+})
+
+test.each(['position', 'check', 'transaction'])('a %s beyond 53 bits is refused', async (field) => {
+  const cluster = await empty()
+  await cluster.resend(changed({}), CREATE)
+  const items = [{ bytes: Buffer.from(JSON.parse(linesOf(1)[0]).stored, 'base64'), [field]: 2 ** 53 }]
+  await expect(cluster.call('Storage', 'Resend', { name: 'rescued', items })).rejects.toMatchObject({
+    code: 'BAD_REQUEST',
+  })
 })

@@ -6,7 +6,7 @@ export const RESENT_KINDS = ['send', 'sendToQueue', 'append'] as const
 /** Stores the items whose origins are new to the target, in order. It ends before an item that is refused. */
 export interface Resend {
   readonly type: 'resend'
-  /** A check of the name of the topic or ledger, so that an operator can also send a line under another name. */
+  /** The `targetOf` of the topic or ledger, so that an operator can also send a line to another one. */
   readonly target: number
   readonly kind: (typeof RESENT_KINDS)[number]
   /** `body` is that of a command of `kind` with one message or entry. An empty body only records the origin. */

@@ -1,0 +1,121 @@
+/** What a resend takes for done: in a re-created topic or ledger, beside a recall, and where no origins were recorded. */
+import { expect, test } from 'vitest'
+import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { codecOf } from '../../../src/rpc/protos.ts'
+import { copyOf } from '../../support/sim-resend.ts'
+import { Site } from './site.ts'
+
+const atLevel = (level: number) => ({ peerLevels: { peers: () => [2], levelOf: () => level } })
+const exported = async (from: Site, to: Site): Promise<string[]> =>
+  (await to.cluster.export(copyOf(from.sim))).lines
+
+async function forked(level: number): Promise<[old: Site, active: Site]> {
+  const old = await Site.start(atLevel(level))
+  return [old, await old.branch()]
+}
+
+/** With a born time, as a stock client sends. */
+async function send({ sim }: Site, name: string, system: object, userProperties = {}) {
+  const systemProperties = { messageType: 1, bodyEncoding: 1, bornTimestamp: { seconds: 1 }, ...system }
+  const encoded = codecOf('apache.rocketmq.v2.SendMessageRequest').encode({
+    messages: [{ topic: { name }, systemProperties, userProperties, body: Buffer.from('a') }],
+  })
+  return (
+    await sim.finish(sim.broker.operations.send(cutSendRequest(encoded, 'client', sim.broker.now())))
+  )[0]
+}
+
+test('a topic and a ledger that were deleted after a resend get their lines again', async () => {
+  const [old, active] = await forked(17)
+  for (const name of ['plain', 'ledger']) await old.write(name, 'a')
+  const lines = await exported(old, active)
+  await active.cluster.resend(lines)
+  await active.propose({ type: 'deleteTopic', name: 'plain' })
+  await active.cluster.call('Ledger', 'DeleteLedger', { name: 'ledger' })
+  expect(await exported(old, active)).toEqual(lines)
+  for (const _ of [1, 2]) await active.cluster.resend(lines, { createsTopics: true })
+  for (const name of ['plain', 'ledger']) expect(await active.held(name)).toEqual(['a'])
+})
+
+test('a resent recall spares the messages that differ only in a property or a key', async () => {
+  const old = await Site.start()
+  const delay = {
+    messageId: 'ID',
+    messageType: TOPIC_TYPES.DELAY,
+    deliveryTimestamp: { seconds: old.dueMs / 1_000 },
+  }
+  const first = await send(old, 'delayed', delay, { order: '1' })
+  await send(old, 'delayed', delay, { order: '2' })
+  await send(old, 'delayed', { ...delay, keys: ['key'] }, { order: '1' })
+  const active = await old.branch()
+  await old.recall(first)
+  await active.cluster.resend(await exported(old, active))
+  expect([old, active].map(({ sim }) => sim.broker.machine.timers.count)).toEqual([2, 2])
+})
+
+test('sends that were resent below level 17 are recognized, also after the upgrade', async () => {
+  const [old, active] = await forked(16)
+  for (const messageId of ['A', 'B']) await send(old, 'plain', { messageId })
+  for (const _ of [1, 2]) await old.write('mqtt', 'a')
+  await send(active, 'plain', { messageId: 'C' })
+  await active.write('mqtt', 'a')
+  const lines = await exported(old, active)
+  await active.cluster.resend(lines.slice(0, 1))
+  expect(await active.cluster.resend(lines)).toMatchObject({ sent: 3, present: 1 })
+
+  const upgraded = await active.branch(atLevel(17))
+  while (upgraded.sim.broker.machine.level < 17) await upgraded.sim.run(5_000, 500)
+  const ofVersion1 = lines.map((line) =>
+    JSON.stringify({ ...JSON.parse(line), version: 1, origin: undefined, predatesOrigins: undefined }),
+  )
+  for (const file of [lines, ofVersion1, await exported(old, upgraded)])
+    expect(await upgraded.cluster.resend(file)).toMatchObject({ sent: 0, present: 4 })
+})
+
+test('below level 17, an equal JMS message does not stand for a lost one', async () => {
+  const [old, active] = await forked(16)
+  await old.write('jms', 'a')
+  const [line] = await exported(old, active)
+  const twin = JSON.stringify({ ...JSON.parse(line), origin: { position: 1, check: 1 } })
+  for (const one of [line, twin]) await active.cluster.resend([one])
+  expect(await active.held('jms')).toEqual(['a', 'a'])
+})
+
+test('below level 17, the concatenated files of two members are stored once', async () => {
+  const [old, active] = await forked(16)
+  for (const name of ['jms', 'jms', 'ledger', 'ledger']) await old.write(name, 'a')
+  const lines = await exported(old, active)
+  await active.cluster.resend([...lines, ...lines])
+  for (const name of ['jms', 'ledger']) expect(await active.held(name)).toEqual(['a', 'a'])
+})
+
+test('below level 17, a batch whose reply is lost is stored once', async () => {
+  const [old, active] = await forked(16)
+  await send(old, 'plain', { messageId: 'A' })
+  let failures = 1
+  active.cluster.retry = (step) => step().catch(step)
+  active.cluster.intercept = async (name, call) => {
+    const reply = await call()
+    if (name === 'RestoreMessages' && failures-- > 0) throw new BrokerError('TIMEOUT', 'no reply')
+    return reply
+  }
+  await active.cluster.resend(await exported(old, active))
+  expect(await active.held('plain')).toEqual(['a'])
+})
+
+test('below level 17, a resend that asks for a repeat has stored nothing', async () => {
+  const [old, active] = await forked(16)
+  await old.visitMqtt('device')
+  for (const name of ['plain', 'mqtt', 'jms', 'ledger']) await old.write(name, 'a')
+  const lines = await exported(old, active)
+  expect(await active.cluster.resend(lines)).toMatchObject({ sent: 0, heldBack: 3 })
+  const options = { skipsAbsentReaders: true }
+  for (const name of ['"topic":"jms', '"ledger":"ledger']) {
+    const renamed = lines.map((line) => line.replace(name, `${name}2`))
+    await expect(active.cluster.resend(renamed, options)).rejects.toThrow('--create')
+  }
+  await active.cluster.resend(lines, options)
+  for (const name of ['plain', 'mqtt', 'jms', 'ledger']) expect(await active.held(name)).toEqual(['a'])
+})
