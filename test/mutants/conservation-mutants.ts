@@ -56,8 +56,8 @@ const BUGS: readonly Bug[] = [
   [
     'backup/backup-save.ts',
     'ends the backup of a crashed member at its tables',
-    'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv)',
-    'const { applied, rows: tableRows } = await verifiedTables(disk, kv)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
+    'const { base, lastIndex, end } = index\n    const { applied, rows: tableRows } = await verifiedTables(disk, kv, Infinity, examineAnyLevel)',
+    'const { applied, rows: tableRows } = await verifiedTables(disk, kv, Infinity, examineAnyLevel)\n    const [base, lastIndex, end] = [index.base, applied.index, index.endOf(applied.index)]',
   ],
   [
     'broker/retention/late-pointers.ts',

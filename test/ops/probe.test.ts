@@ -32,16 +32,13 @@ test.each([
   ['something new', 'error', UNAVAILABLE],
   ['the leader is late', 'error', DEADLINE_EXCEEDED, 'TIMEOUT'],
   ['the leader: connect ECONNREFUSED', 'error', UNAVAILABLE, 'CLOSED'],
-])(
-  'the gRPC failure "%s" counts as %s, also in a verdict',
-  async (text, expected, code, named = undefined) => {
-    const describeMember = (): Promise<never> => failed(code, text, named)
-    const result = await probe('a:1', describeMember)
-    expect(result.type === 'refuses' ? result.cause : result.type).toBe(expected)
-    const verdicts = judgeCluster(await gather(['a:1'], { describeMember }))
-    expect(refusalsIn(verdicts)).toMatchObject(expected === 'silent' ? [] : [result])
-  },
-)
+])('the gRPC failure "%s" counts as %s, also in a verdict', async (text, expected, code, named?: string) => {
+  const describeMember = (): Promise<never> => failed(code, text, named)
+  const result = await probe('a:1', describeMember)
+  expect(result.type === 'refuses' ? result.cause : result.type).toBe(expected)
+  const verdicts = judgeCluster(await gather(['a:1'], { describeMember }))
+  expect(refusalsIn(verdicts)).toMatchObject(expected === 'silent' ? [] : [result])
+})
 
 test('a refusal is found at an address that no answering member lists', async () => {
   const describeMember = async (address: string) =>
