@@ -7,6 +7,7 @@ import { smallBytes } from './memory/small-bytes.ts'
 
 const TWO_32 = 0x1_0000_0000
 const utf8Decoder = new TextDecoder('utf-8', { fatal: false })
+const markKeepingDecoder = new TextDecoder('utf-8', { fatal: false, ignoreBOM: true })
 const exactDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const utf8Encoder = new TextEncoder()
 
@@ -35,6 +36,11 @@ export function putAscii(bytes: Uint8Array, at: number, text: string): boolean {
 
 export function utf8Text(bytes: Uint8Array): string {
   return utf8Decoder.decode(bytes)
+}
+
+/** As `utf8Text`, but a leading byte order mark stays part of the text. */
+export function utf8TextWithBom(bytes: Uint8Array): string {
+  return markKeepingDecoder.decode(bytes)
 }
 
 /** Writes a whole number below 2^53 as eight bytes. */

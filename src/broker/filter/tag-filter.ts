@@ -2,7 +2,7 @@
  * Filters by tag (RocketMQ: FilterType TAG). `a || b` asks for messages with one of these tags, compared
  * exactly; a message without a tag has none of them. Pure.
  */
-import { utf8, utf8Text } from '../../base/bytes.ts'
+import { utf8, utf8TextWithBom } from '../../base/bytes.ts'
 import { crc32Between } from '../../base/crc32.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
@@ -71,7 +71,7 @@ function tagOf(stored: Uint8Array): string | undefined {
   try {
     while (reader.next()) {
       const isTag = reader.field === TAG_FIELD && reader.wireType === WIRE_BYTES
-      if (isTag) tag = utf8Text(stored.subarray(reader.valueStart, reader.valueEnd))
+      if (isTag) tag = utf8TextWithBom(stored.subarray(reader.valueStart, reader.valueEnd))
     }
   } catch (error) {
     if (error instanceof WireError) return undefined

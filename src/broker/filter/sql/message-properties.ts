@@ -2,7 +2,7 @@
  * Reads named properties from a stored message without decoding it: user properties, and system properties under their
  * RocketMQ names (MessageConst). The body is skipped.
  */
-import { utf8, utf8Text } from '../../../base/bytes.ts'
+import { utf8, utf8TextWithBom } from '../../../base/bytes.ts'
 import { timestampMs, WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { readStoredHeader } from '../../machine/queue/stored-message.ts'
 import { RESERVED_PROPERTY_FIELD } from '../../message/classic-part.ts'
@@ -107,7 +107,7 @@ export class MessageProperties {
 }
 
 function textOf(bytes: Uint8Array, start: number, end: number): string | null {
-  return start === end ? null : utf8Text(bytes.subarray(start, end))
+  return start === end ? null : utf8TextWithBom(bytes.subarray(start, end))
 }
 
 function hasBytes(bytes: Uint8Array, start: number, wanted: Uint8Array): boolean {
