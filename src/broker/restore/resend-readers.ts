@@ -34,8 +34,14 @@ export async function prepareReaders(
   await readBarrier(log)
   const missing = new Set(readers.flatMap(({ group }) => (group && !machine.group(group) ? group : [])))
   const isReady: boolean[] = []
-  for (const reader of readers)
-    isReady.push(reader.group ? await prepareGroup(broker, reader) : isSubscribed(machine.mqtt, reader))
+  try {
+    for (const reader of readers)
+      isReady.push(reader.group ? await prepareGroup(broker, reader) : isSubscribed(machine.mqtt, reader))
+  } catch (cause) {
+    if (!(cause instanceof BrokerError)) throw cause
+    // Groups that were created before the failure remain.
+    throw new BrokerError(cause.code, cause.message, { outcome: 'unknown', cause })
+  }
   return { isReady, createdGroups: [...missing].filter((name) => machine.group(name) !== undefined) }
 }
 
