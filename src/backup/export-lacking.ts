@@ -59,6 +59,8 @@ export interface TopicCounts {
   deadLetters: number
   /** The messages that are in the shared history, or were resent or recalled. */
   present: number
+  /** The part of `present` that was delayed at the fork, and has lines for its newer readers. Absent if there is none. */
+  shared?: number
   /** The messages that the cluster lacks, but whose time to live has ended. */
   expired: number
   /** The messages whose bytes are damaged or missing in the directory. */
@@ -87,6 +89,8 @@ interface Read extends Provenance {
   readonly stored: Uint8Array
   readonly origin: Origin
   readonly transaction?: number
+  /** A delayed message of the shared history. */
+  readonly isShared?: true
 }
 
 interface Found extends Read, Consumption {
@@ -146,8 +150,13 @@ class Exporter {
       batch.filter(({ stored }) => !outlivesRecall(stored, this.#state.view)),
     )
     for (const [at, found] of batch.entries()) {
-      if (isResent[at] === true || recalled.has(found) || (await this.#isHeld(found))) counts.present++
-      else if (expiryInTopic(topic, found.stored) <= nowMs) counts.expired++
+      const isExpired = expiryInTopic(topic, found.stored) <= nowMs
+      if (isResent[at] === true || recalled.has(found)) counts.present++
+      else if (found.isShared === true || (await this.#isHeld(found))) {
+        counts.present++
+        if (!isExpired && (found.isShared === true || found.kind === 'delayed'))
+          await this.#writeShared(found, counts)
+      } else if (isExpired) counts.expired++
       else await this.#write(found, counts)
     }
   }
@@ -229,10 +238,16 @@ class Exporter {
   /** Shared bytes can have entered their queue after the fork, as by a commit. Only a timer does so in every history. */
   async #readUnshared(saved: SavedPointer, topic: string): Promise<Read | 'shared' | undefined> {
     const isLate = this.#mayHaveEnteredLater(saved)
-    if (!isLate && this.#isShared({ firstPosition: saved.order || saved.pointer.position })) return 'shared'
+    const mayBeOwed =
+      (isLate || saved.place === undefined) && this.#readers.mayHaveNewer(topic, this.#target.shared.endMs)
+    if (!isLate && this.#isShared({ firstPosition: saved.order || saved.pointer.position })) {
+      const delayed = mayBeOwed ? await this.#read(saved, undefined) : undefined
+      return delayed === undefined ? 'shared' : { ...delayed, isShared: true }
+    }
     const read = await this.#read(saved, topic)
     if (read === undefined || !this.#isShared(read)) return read
-    return isLate && headerOf(read.stored).messageType !== MESSAGE_TYPE_DELAY ? read : 'shared'
+    if (isLate && headerOf(read.stored).messageType !== MESSAGE_TYPE_DELAY) return read
+    return mayBeOwed ? { ...read, isShared: true } : 'shared'
   }
 
   /** An unreadable message is added to the counts of `topic`, unless it precedes a cut. */
@@ -296,6 +311,18 @@ class Exporter {
     if (kind !== 'queued') counts[kind]++
     if (consumed) counts.consumed++
     if (deadLetterOf.length > 0) counts.deadLetters++
+  }
+
+  async #writeShared(found: Found, counts: TopicCounts): Promise<void> {
+    const { topic, queueId, stored, origin } = found
+    const { group, shared, write } = this.#target
+    const { view } = this.#state
+    const saved = view.topic(topic)
+    const owedTo = this.#readers.newerAmong(this.#owedTo(found), shared.endMs)
+    if (saved === undefined || owedTo.length === 0) return
+    const fields = { group, topic, origin, queueId, undecided: false, creation: creationOf(saved) }
+    await write(messageLine({ ...fields, shared: true, owedTo }, Buffer.from(stored), view))
+    counts.shared = (counts.shared ?? 0) + 1
   }
 
   #owedTo({ topic, stored, kind, holders, consumedBy, mayBeInFeed }: Found): OwedReader[] {

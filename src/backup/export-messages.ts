@@ -3,13 +3,14 @@
  * results, so it is applied again: only `apply` knows which sends were refused, repeated, rolled back or recalled.
  */
 import { broken } from '../base/assert.ts'
-import { logIndex, logPosition } from '../base/brand.ts'
+import { logIndex, logPosition, millis } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Kv, KvWrite } from '../base/ports.ts'
 import { holdsOldMessages } from '../broker/api/catalog.ts'
 import { readRestorePoint } from '../broker/api/classic.ts'
+import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.ts'
 import type { LedgerId, LedgersView, LedgerView } from '../broker/api/ledger.ts'
-import { entryOrigin, originText } from '../broker/api/resend.ts'
+import { entryOrigin, originText, sendOf } from '../broker/api/resend.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
@@ -29,7 +30,7 @@ import {
 import { OwedReaders } from './owed-readers.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedEntries } from './saved-ledger.ts'
-import { identityOf, SavedLog } from './saved-log.ts'
+import { type Extent, identityOf, SavedLog } from './saved-log.ts'
 import { savedPointers } from './saved-topic.ts'
 
 const BATCH_BYTES = 1024 * 1024
@@ -47,6 +48,7 @@ export interface Exported {
   readonly warnings: readonly string[]
 }
 
+type Timer = NonNullable<ReturnType<typeof readTimer>>
 type Write = (chunks: readonly Uint8Array[]) => Promise<void>
 
 interface Found {
@@ -55,6 +57,8 @@ interface Found {
   readonly order?: number
   /** The message was delayed or undecided. */
   readonly isWaiting?: boolean
+  /** Only for a message of the shared history: the time of the fork. */
+  readonly forkedAtMs?: number
   readonly position: number
   readonly size: number
 }
@@ -100,12 +104,16 @@ export async function exportMessagesAfter(
         next <= Math.min(machine.appliedIndex, lastIndex);
       )
         next += (await checkedRecords(reader, next, lastIndex)).length
-      await collectHeld(machine, tables.kv, start, found)
       const forkedAtMs = await timeAt(reader, log, afterIndex)
+      await collectHeld(machine, tables.kv, { start, forkedAtMs }, found)
       await collectHeldEntries({ ledgers, kv: tables.kv }, { start, forkedAtMs }, found)
       warnings.push(
         `retention has replaced the state at entry ${afterIndex}, so the file has the later messages that the topics and ledgers still held, including forwarded copies and older messages that retention had moved`,
       )
+    } else {
+      const timers = await replayToFork(machine, tables.rows(), reader, afterIndex)
+      const forkedAtMs = timers.length > 0 ? await timeAt(reader, log, afterIndex) : 0
+      for (const timer of timers) found.addShared(timer.topicId, timer, forkedAtMs, timer.id)
     }
     ledgers.setObserver((...entry) => found.appended(...entry))
     await replay(machine, reader, lastIndex, found)
@@ -129,12 +137,45 @@ async function lastState(
   return machine
 }
 
-async function collectHeld(view: BrokerMachine, kv: Kv, start: number, found: Collector): Promise<void> {
+/** Applies the log up to `forkIndex` to the machine that was loaded from `rows`, and returns the timers that are then pending. */
+async function replayToFork(
+  machine: BrokerMachine,
+  rows: Parameters<typeof machineOf>[0],
+  reader: LogReader,
+  forkIndex: number,
+): Promise<Timer[]> {
+  const timers = new Map<string, Timer>()
+  const firstKey = timerRowKey({ dueMs: millis(0), id: 0 })
+  const note = (key: Uint8Array, value: Uint8Array | null): void => {
+    if (Buffer.compare(key, firstKey) < 0 || Buffer.compare(key, TIMER_ROWS_END) >= 0) return
+    const timer = value === null ? undefined : readTimer(key, value)
+    if (timer === undefined) timers.delete(key.join())
+    else timers.set(key.join(), timer)
+  }
+  for await (const chunk of rows) for (const [key, value] of chunk) note(key, value)
+  while (machine.appliedIndex < forkIndex) {
+    const records = await checkedRecords(reader, machine.appliedIndex + 1, forkIndex)
+    for (const { key, value } of applyRecords(machine, records)) note(key, value)
+  }
+  return [...timers.values()]
+}
+
+async function collectHeld(
+  view: BrokerMachine,
+  kv: Kv,
+  { start, forkedAtMs }: { readonly start: number; readonly forkedAtMs: number },
+  found: Collector,
+): Promise<void> {
   for (const topic of view.topics()) {
     if (holdsOldMessages(topic.name)) continue
-    for await (const { pointer, queueId, timerId, order } of savedPointers({ view, kv }, topic)) {
-      if (pointer.position < start) continue
-      found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId, order)
+    for await (const { pointer, queueId, timerId, order, sinceSeconds } of savedPointers(
+      { view, kv },
+      topic,
+    )) {
+      if (pointer.position >= start)
+        found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId, order)
+      else if (timerId !== undefined || sinceSeconds >= Math.max(1, Math.floor(forkedAtMs / 1000)))
+        found.addShared(topic.id, pointer, forkedAtMs, timerId)
       await found.flush()
     }
   }
@@ -295,6 +336,20 @@ class Collector implements MachineObserver {
     else this.#delayed.set(timerId, found)
   }
 
+  /** A message that was delayed at the fork gets a line only for its newer readers. */
+  addShared(topicId: TopicId, { position, size }: Extent, forkedAtMs: number, timerId?: number): void {
+    const name = this.#machine.topicById(topicId)?.name
+    if (name === undefined || holdsOldMessages(name) || !this.#readers.mayHaveNewer(name, forkedAtMs)) return
+    const found = {
+      fields: { ...this.#fieldsOf(topicId, 0, false), shared: true },
+      position,
+      size,
+      forkedAtMs,
+    }
+    if (timerId === undefined) this.#ready.push(found)
+    else this.#delayed.set(timerId, found)
+  }
+
   timerRecalled(timerId: number): void {
     this.#delayed.delete(timerId)
   }
@@ -321,27 +376,34 @@ class Collector implements MachineObserver {
       const file = position < index.base.position ? undefined : files.at(position)
       // An empty ledger entry can be at the very end of a segment.
       if (file === undefined && size > 0) {
-        this.deletedCount++
+        if (found.forkedAtMs === undefined) this.deletedCount++
         continue
       }
       const stored = Buffer.alloc(size)
       if (file !== undefined) await readFully(file, stored, position % shape.segmentBytes)
-      await this.#write([await this.#lineOf(found, stored)])
+      const line = await this.#lineOf(found, stored)
+      if (line === undefined) continue
+      await this.#write([line])
       this.count++
     }
   }
 
   async #lineOf(
-    { fields, position, size, order = 0, isWaiting = false }: Found,
+    { fields, position, size, order = 0, isWaiting = false, forkedAtMs }: Found,
     bytes: Buffer,
-  ): Promise<Uint8Array> {
+  ): Promise<Uint8Array | undefined> {
     const provenance = await this.#saved.provenance({ position: order || position, size })
     if ('ledger' in fields)
       return entryLine(
         { ...fields, origin: provenance.resent ?? entryOrigin(fields.ledger, fields, bytes) },
         bytes,
       )
-    const owedTo = [...this.#readers.groupsOf(fields.topic), ...this.#readers.subscribersOf(bytes, isWaiting)]
+    const readers = [
+      ...this.#readers.groupsOf(fields.topic),
+      ...this.#readers.subscribersOf(bytes, isWaiting),
+    ]
+    const owedTo = this.#readers.newerAmong(readers, forkedAtMs ?? 0)
+    if (forkedAtMs !== undefined && (owedTo.length === 0 || sendOf(bytes) === undefined)) return undefined
     return messageLine({ ...fields, ...identityOf(bytes, provenance), owedTo }, bytes, this.#last)
   }
 

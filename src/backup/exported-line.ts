@@ -35,6 +35,8 @@ const MESSAGE = z.object({
   creation: z.object({ messageType: WHOLE, queueCount: WHOLE, destination: WHOLE }),
   /** Only from `data export`: every reader had finished the message. */
   consumed: flag.optional(),
+  /** A delayed message that the cluster has too. A resend only prepares its readers. */
+  shared: flag.optional(),
   transaction: WHOLE.optional(),
   /** The producer had recalled an equal message, but not this one. */
   outlivesRecall: flag.optional(),

@@ -55,6 +55,17 @@ export class OwedReaders {
     return readers.length > LINE_SUBSCRIBERS_MAX ? [...readers.slice(0, LINE_SUBSCRIBERS_MAX), {}] : readers
   }
 
+  /** Leaves out the consumer groups of the shared history, which ends at `forkedAtMs`. An MQTT subscription has no creation time. */
+  newerAmong(readers: readonly OwedReader[], forkedAtMs: number): OwedReader[] {
+    return readers.filter(
+      ({ group = '' }) => (this.#view.group(group)?.createdAt ?? forkedAtMs) >= forkedAtMs,
+    )
+  }
+
+  mayHaveNewer(topic: string, forkedAtMs: number): boolean {
+    return this.#view.mqtt.filters.size > 0 || this.newerAmong(this.groupsOf(topic), forkedAtMs).length > 0
+  }
+
   #findGroups(topic: TopicView): OwedReader[] {
     const view = this.#view
     const targets = [...view.forwards()].flatMap(({ from, to }) =>

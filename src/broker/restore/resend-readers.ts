@@ -18,6 +18,7 @@ export interface OwedReader {
   readonly settings?: string | undefined
   readonly clientId?: string | undefined
   readonly filter?: string | undefined
+  readonly dueMs?: number | undefined
 }
 
 export interface PreparedReaders {
@@ -36,7 +37,11 @@ export async function prepareReaders(
   const isReady: boolean[] = []
   try {
     for (const reader of readers)
-      isReady.push(reader.group ? await prepareGroup(broker, reader) : isSubscribed(machine.mqtt, reader))
+      isReady.push(
+        reader.group
+          ? (await prepareGroup(broker, reader)) && startsInTime(broker, reader)
+          : isSubscribed(machine.mqtt, reader),
+      )
   } catch (cause) {
     if (!(cause instanceof BrokerError)) throw cause
     // Groups that were created before the failure remain.
@@ -77,6 +82,15 @@ async function prepareGroup(
   }
   const startsLater = group.start.from === 'time' && group.start.time > broker.storeTime()
   return !startsLater || topic.queues.every((queue) => machine.pullOffset(group.id, queue) !== undefined)
+}
+
+/** Whether the group certainly starts before a message that enters its topic at `dueMs`. */
+function startsInTime({ machine }: Broker, { group: name = '', dueMs = 0 }: OwedReader): boolean {
+  const group = machine.group(name)
+  if (dueMs === 0 || group === undefined) return true
+  const { id, start, createdAt } = group
+  if (isJmsGroup(name)) return createdAt < dueMs || !machine.amqp.byGroup.has(id)
+  return start.from === 'earliest' || (start.from === 'time' ? start.time : createdAt) < dueMs
 }
 
 function creationOf(name: string, settings = ''): Command {

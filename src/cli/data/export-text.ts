@@ -29,7 +29,8 @@ const COLUMNS: readonly Column<TopicCounts>[] = [
 /** `connection` has the flags that reach the cluster, each after a space. */
 export function exportText(result: DirectoryExport, connection: string): string {
   const { output, messages, recalls, topics, ledgers, notCarried } = result
-  const sum = (key: 'consumed' | 'undecided'): number => topics.reduce((all, one) => all + one[key], 0)
+  const sum = (key: 'consumed' | 'undecided' | 'shared'): number =>
+    topics.reduce((all, one) => all + (one[key] ?? 0), 0)
   const create = [...topics, ...ledgers].some(({ needsCreation }) => needsCreation) ? ' --create' : ''
   const lines = [
     topics.length > 0 && tableText(COLUMNS, topics),
@@ -37,7 +38,9 @@ export function exportText(result: DirectoryExport, connection: string): string 
       ({ ledger, missing, present }) =>
         `Entries of ledger ${ledger}: ${missing} missing, ${present} present.`,
     ),
-    `Wrote ${countText(messages - recalls, 'message')}${recalls > 0 ? ` and ${countText(recalls, 'recall')}` : ''} that the cluster lacks to ${output}.`,
+    `Wrote ${countText(messages - recalls - sum('shared'), 'message')}${recalls > 0 ? ` and ${countText(recalls, 'recall')}` : ''} that the cluster lacks to ${output}.`,
+    sum('shared') > 0 &&
+      `The file also names the newer readers of ${countText(sum('shared'), 'delayed message')} that the cluster has.`,
     `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,
     sum('undecided') > 0 &&
       `${countText(sum('undecided'), 'open transaction')} will be left out. Set "undecided" to false in the lines that their producers committed.`,

@@ -10,6 +10,8 @@ import type { UnservedReader } from '../../ops/resend/reader-check.ts'
 import { resend, type ResendResult } from '../../ops/resend/resend.ts'
 
 const SHOWN_MESSAGES_MAX = 10
+const SHARED_ADVICE =
+  'the listed readers may miss delayed messages that the cluster already has. Move each consumer group back to before their due time with "group reset NAME --topic TOPIC --to-time TIME", and let each MQTT client subscribe again before that time. Everything else was sent: to confirm, repeat the command with --skip-absent-readers.'
 
 export async function runResend(
   path: string,
@@ -39,6 +41,8 @@ export async function runResend(
       : resultText(result, skipsConsumed),
   )
   if (heldBack > 0) throw new BrokerError('ILLEGAL_OPERATION', adviceFor(result))
+  if (options.skipAbsentReaders !== true && result.unserved.some(({ isShared }) => isShared === true))
+    throw new BrokerError('ILLEGAL_OPERATION', SHARED_ADVICE)
 }
 
 function resultText(result: ResendResult, skipsConsumed: boolean): string {

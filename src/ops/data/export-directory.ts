@@ -130,7 +130,7 @@ export async function exportDirectory(
       return {
         output,
         group,
-        messages: sum('missing') + recalls,
+        messages: sum('missing') + recalls + counts.reduce((all, { shared = 0 }) => all + shared, 0),
         recalls,
         topics,
         ledgers,

@@ -8,9 +8,11 @@ import type { Numbered } from './sorted-file.ts'
 
 const LISTED_MESSAGES_MAX = 100
 
-export interface UnservedReader extends Omit<OwedReader, 'settings'> {
+export interface UnservedReader extends Omit<OwedReader, 'settings' | 'dueMs'> {
   /** False if the reader only waits, because the messages are held back for another one. */
   readonly isAbsent: boolean
+  /** The messages are delayed ones that the cluster has itself, so they are not held back. */
+  readonly isShared?: true
   count: number
   /** The first ones. The field `owedTo` of the file's lines names all. */
   readonly messages: { readonly line: number; readonly topic: string; readonly messageId: string }[]
@@ -42,11 +44,13 @@ export class ReaderCheck {
   }
 
   noteUnserved(line: Numbered<ExportedMessage>, readers: readonly OwedReader[]): void {
-    for (const { settings: _, ...reader } of readers) {
-      const key = keyOf(reader)
+    for (const { settings: _, dueMs, ...reader } of readers) {
+      const isShared = line.shared === true
+      const key = `${keyOf(reader)}/${isShared}`
       const known = this.unserved.get(key) ?? {
         ...reader,
-        isAbsent: this.#isReady.get(key) !== true,
+        isAbsent: this.#isReady.get(keyOf({ ...reader, dueMs })) !== true,
+        ...(isShared && { isShared }),
         count: 0,
         messages: [],
       }
@@ -61,6 +65,6 @@ export class ReaderCheck {
   }
 }
 
-function keyOf({ group, topic, clientId, filter }: OwedReader): string {
-  return JSON.stringify([group, topic, clientId, filter])
+function keyOf({ group, topic, clientId, filter, dueMs }: OwedReader): string {
+  return JSON.stringify([group, topic, clientId, filter, dueMs])
 }

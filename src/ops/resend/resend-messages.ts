@@ -3,7 +3,7 @@ import { batchesOf } from '../../backup/export-batches.ts'
 import { recalledAmong } from '../../backup/export-target.ts'
 import type { ExportedMessage, MessageFields } from '../../backup/exported-line.ts'
 import { expiryInTopic } from '../../broker/api/delivery.ts'
-import type { ResendItem } from '../../broker/api/resend.ts'
+import { type ResendItem, sendOf } from '../../broker/api/resend.ts'
 import { queueIdOf } from '../topic-restore/copy-missing.ts'
 import { ReaderCheck } from './reader-check.ts'
 import { type Holder, routeAmong } from './resend-route.ts'
@@ -47,6 +47,23 @@ export class MessageResend {
       }
       await this.#store(topic, ready)
       this.#cluster.link.onProgress(`Topic ${topic}: ${counts.sent} sent, ${counts.present} present`)
+    }
+  }
+
+  /** The cluster delivers its own copies of these delayed messages, so nothing is stored or held back. */
+  async prepareShared(lines: AsyncIterable<Line>): Promise<void> {
+    const { counts, readers } = this
+    for await (const batch of batchesOf(lines, ({ stored }) => stored.length)) {
+      const recalled = await recalledAmong(
+        this.#cluster,
+        batch.filter(({ outlivesRecall }) => outlivesRecall !== true),
+      )
+      const owed = batch
+        .filter((line) => !recalled.has(line) && expiryInTopic(line.topic, line.stored) > this.#nowMs)
+        .map(withDueTime)
+      await readers.prepare(owed)
+      for (const line of owed) readers.noteUnserved(line, readers.absentOf(line))
+      counts.present += batch.length
     }
   }
 
@@ -101,6 +118,11 @@ export async function createMissing(
       ...(destination > 0 && { destination }),
     })
   }
+}
+
+function withDueTime(line: Line): Line {
+  const dueMs = sendOf(line.stored)?.position
+  return { ...line, owedTo: Array.from(line.owedTo ?? [], (reader) => ({ ...reader, dueMs })) }
 }
 
 function itemOf(line: Line, { target }: Holder): ResendItem {

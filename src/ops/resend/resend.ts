@@ -42,7 +42,8 @@ export interface ResendIo extends Pick<Operator, 'note' | 'startProgress'> {
 
 /**
  * `undecided` counts the open transactions, and `skipped` the consumed messages, that are left out. `recalled` counts the lines that
- * are left out and the cluster's messages that are cancelled. The resend is complete only if none is `heldBack`.
+ * are left out and the cluster's messages that are cancelled. The resend is complete only if none is `heldBack`,
+ * and no unserved reader `isShared`.
  */
 export interface ResendResult
   extends Readonly<MessageResend['counts'] & Record<'undecided' | 'skipped', number>> {
@@ -87,6 +88,7 @@ export async function resendFile(
     messages.counts.recalled += await cluster.recall(sends)
   if (createsTopics)
     for (const [topic, creations] of file.topics) await createMissing(cluster, topic, creations)
+  await messages.prepareShared(file.sharedMessages())
   const ledgerEntries = { appended: 0, present: 0 }
   // Without a record a repeat can store duplicates, so the usual causes of a repeat are found before anything is stored.
   if (!cluster.recordsResends) {

@@ -66,6 +66,10 @@ export class SortedFile {
     for await (const line of this.#linesOf(`topic/${topic}`)) if ('stored' in line) yield line
   }
 
+  async *sharedMessages(): AsyncGenerator<Numbered<ExportedMessage>> {
+    for await (const line of this.#linesOf('shared')) if ('stored' in line) yield line
+  }
+
   async *entriesOf(ledger: string): AsyncGenerator<Numbered<ExportedEntry>> {
     for await (const line of this.#linesOf(`ledger/${ledger}`)) if ('ledger' in line) yield line
   }
@@ -82,10 +86,11 @@ export class SortedFile {
 
   /** Returns the part of the store that takes the line, or `undefined` if the line is left out. */
   #addMessage(
-    { topic, group, creation, undecided, consumed }: MessageFields,
+    { topic, group, creation, undecided, consumed, shared }: MessageFields,
     selection: Selection,
   ): string | undefined {
     if (topic !== (selection.topic ?? topic)) return undefined
+    if (shared === true) return 'shared'
     if (undecided || (selection.skipsConsumed === true && consumed === true)) {
       this.counts[undecided ? 'undecided' : 'skipped']++
       return undefined

@@ -210,6 +210,8 @@ export interface OwedReader {
   /** Empty for a shared subscription. */
   readonly clientId: string
   readonly filter: string
+  /** For a delayed message that the cluster has itself, its due time. Otherwise 0. */
+  readonly dueMs: number
 }
 
 export interface PrepareReadersRequest {

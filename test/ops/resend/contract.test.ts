@@ -271,6 +271,43 @@ test('a group that would start after the message is listed, and served once it h
   expect(await active.receive('late', 'plain')).toEqual(['a'])
 })
 
+test.each([
+  ['data export', 'neither history'],
+  ['data export', 'the lost history'],
+  ['data export', 'both histories'],
+  ['site return', 'neither history'],
+  ['site return', 'the lost history'],
+  ['site return', 'both histories'],
+])(
+  '%s serves or lists a newer reader of a shared delayed message that is due in %s',
+  async (command, dueIn) => {
+    const old = await Site.start()
+    await old.addGroup('older', 'delayed')
+    await old.sim.run(1_000, 250)
+    await old.send('delayed', 'a')
+    const recalled = await old.send('delayed', 'b')
+    const [fork, active] = [old.sim.log.lastIndex, await old.branch()]
+    const linesNow = () =>
+      command === 'data export' ? exported(old, active) : linesAfter(copyOf(old.sim), fork)
+    await old.write('rolledBack', 'c')
+    expect(await linesNow()).toEqual([])
+    await old.addGroup('newer', 'delayed')
+    await active.recall(recalled)
+    const isLate = dueIn === 'both histories'
+    if (dueIn !== 'neither history') await old.fire()
+    if (isLate) await active.fire()
+    const lines = await linesNow()
+    for (const createdGroups of [['newer'], []]) {
+      const result = await active.cluster.resend(lines)
+      const unserved = isLate ? [{ group: 'newer', isShared: true, count: 1 }] : []
+      expect(result).toMatchObject({ sent: 0, heldBack: 0, createdGroups, unserved })
+    }
+    await active.fire()
+    expect(await active.held('delayed')).toEqual(['a'])
+    if (!isLate) expect(await active.receive('newer', 'delayed')).toEqual(['a'])
+  },
+)
+
 test('a group of lite topics that the cluster lacks gets its messages', async () => {
   const old = await Site.start()
   const active = await old.branch()

@@ -192,10 +192,10 @@ export class LostMessages {
   }
 }
 
-/** Empty for a recall. */
+/** Empty for a recall, and for a shared message, which a resend never stores. */
 function lineOf(text: string, source: string): Line[] {
   const line = parseExportedLine(text, source)
-  if ('recalled' in line) return []
+  if ('recalled' in line || ('stored' in line && line.shared === true)) return []
   if ('stored' in line) return [{ ...line, text, key: keyOf(line.stored) }]
   return [{ text, topic: line.ledger, key: keysIn(line.body).join(), undecided: false }]
 }
