@@ -1,4 +1,5 @@
 /** Connects `data export` and `produce --resend` to a cluster. */
+import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import type { History } from '../../broker/api/resend.ts'
 import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
@@ -8,9 +9,12 @@ import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { callCluster } from '../clients/cluster-client.ts'
 import { openFailoverClient } from '../clients/connections.ts'
 import type { Operator } from '../operator.ts'
-import { resuming } from '../topic-restore/resuming.ts'
+import { resuming, TRANSIENT } from '../topic-restore/resuming.ts'
 import { LegacyCluster } from './legacy.ts'
 import { type ClusterLink, RunningCluster, STORAGE_CALL } from './running-cluster.ts'
+
+const JOIN_ADVICE =
+  'Every broker group must answer. If one was restored from a backup, first run "cluster join -e" with one member of each group.'
 
 export type ClusterClients = Omit<ClusterLink, 'scratch' | 'onProgress'>
 
@@ -26,12 +30,21 @@ export async function withClients<Result>(
   using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
   using ledgers = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  let needsAdvice = groups.length > 1
+  const advise = (error: unknown): never => {
+    if (needsAdvice && error instanceof BrokerError && TRANSIENT.includes(error.code)) {
+      needsAdvice = false
+      io.note(JOIN_ADVICE)
+    }
+    throw error
+  }
   return await use({
     groups,
     admin,
     storage,
     ledgers,
-    retry: (step) => resuming(step, io, undefined, 'Once the error is resolved, repeat it.'),
+    retry: (step) =>
+      resuming(() => step().catch(advise), io, undefined, 'Once the error is resolved, repeat it.'),
   })
 }
 

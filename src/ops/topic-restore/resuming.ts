@@ -5,7 +5,7 @@ import type { Operator } from '../operator.ts'
 
 /** The pauses after consecutive failures. A stored batch starts the sequence again. */
 const PAUSES_MS = [1_000, 2_000, 4_000, 8_000, 16_000]
-const TRANSIENT: readonly ErrorCode[] = ['BUSY', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT', 'CLOSED']
+export const TRANSIENT: readonly ErrorCode[] = ['BUSY', 'NOT_LEADER', 'NO_LEADER', 'TIMEOUT', 'CLOSED']
 
 export async function resuming<T>(
   copy: (onStored: () => void) => Promise<T>,
