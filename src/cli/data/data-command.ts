@@ -5,6 +5,7 @@ import { loadBrokerConfig } from '../../config/config-file.ts'
 import { listCopiesBelow } from '../../dledger/set-aside/copy-list.ts'
 import { deletableCopy, deleteCopy } from '../../ops/data/delete-copy.ts'
 import { setAsideDirectory, type SetAsideOptions } from '../../ops/data/set-aside-directory.ts'
+import { SECRET_FILES, SECRETS_DIRECTORY } from '../../ops/deployment/host-set.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { bytesText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
@@ -57,7 +58,7 @@ async function setAside(options: DirectoryOptions & SetAsideOptions): Promise<vo
   const result = await setAsideDirectory(directoryOf(options), options)
   if (options.json === true) say(JSON.stringify(result))
   else if (result.path === null) say('Nothing was set aside.')
-  else say(`Set aside ${bytesText(result.bytes)} in ${result.path}.\n${nextSteps(shellWord(result.path))}`)
+  else say(`Set aside ${bytesText(result.bytes)} in ${result.path}.\n${nextSteps(result.path)}`)
 }
 
 async function list(options: DirectoryOptions): Promise<void> {
@@ -81,8 +82,9 @@ async function remove(given: string, options: { readonly yes?: true; readonly js
 
 function nextSteps(path: string): string {
   return `\
-Save the messages that the cluster lacks: ${cliCommand()} data export ${shellWord(path)} --output lost.jsonl
-Then send them with "produce --resend", and free the space: ${cliCommand()} data delete ${shellWord(path)}`
+Save the messages that the cluster lacks: ${cliCommand()} data export ${shellWord(path)} --output lost.jsonl -e RUNNING_MEMBER
+For a secured cluster, add its CA and a super user, as in: --ca ${SECRETS_DIRECTORY}/${SECRET_FILES.ca} --profile ${SECRETS_DIRECTORY}/${SECRET_FILES.firstUser}
+Then send the messages with "produce --resend", and free the space: ${cliCommand()} data delete ${shellWord(path)}`
 }
 
 function directoryOf({ config, data }: DirectoryOptions): string {
