@@ -59,7 +59,15 @@ export async function recoverMember(
   const { members } = membersOf(identity, index.configurations, file)
   const others = members.filter(({ id }) => id !== config.id)
   // The file may have newer addresses than the log of a member that was down.
-  await requireLostMajority({ ...identity, id: config.id, lastIndex, members }, [...members, ...file], ports)
+  await requireLostMajority(
+    { ...identity, id: config.id, lastIndex, members },
+    [...members, ...file],
+    ports,
+  ).catch((cause: unknown) => {
+    if (identity.fenced === undefined || !(cause instanceof BrokerError)) throw cause
+    const fence = `member ${config.id} is fenced, and cannot start on this data. ${identity.fenced}`
+    throw new BrokerError(cause.code, `${fence}.\nThe recovery is refused: ${cause.message}`, { cause })
+  })
   const [removed, lastTerm] = [others.map(({ id }) => id), index.termOf(lastIndex)]
   const plan = {
     id: config.id,
