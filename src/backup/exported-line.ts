@@ -145,7 +145,9 @@ export function parseExportedLine(text: string, source: string, firstLine = 1): 
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause
     const [reason] = cause.message.split('\n')
-    throw new BrokerError('BAD_REQUEST', `${source} is not a message of "site return": ${reason}`, { cause })
+    throw new BrokerError('BAD_REQUEST', `${source} is incomplete, or not a line of an export: ${reason}`, {
+      cause,
+    })
   }
 }
 

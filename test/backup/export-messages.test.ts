@@ -104,7 +104,9 @@ test('a resent publish of a version 1 file reaches MQTT subscribers', async () =
 test('a line that is cut, altered or newer is refused by its number', () => {
   const [line] = readFileSync(FIXTURE, 'utf8').split('\n')
   for (const text of [line.slice(0, -9), line.replace(/.{8}"}$/, '"}'), line.replace(':1,', ':4,'), 'null'])
-    expect(() => parseExportedLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
+    expect(() => parseExportedLine(text, 'line 7')).toThrow(
+      'line 7 is incomplete, or not a line of an export',
+    )
 })
 
 async function exported(sim: SimBroker, fork: number, changes = {}) {

@@ -2,7 +2,7 @@
 import type { TopicCounts } from '../../backup/export-lacking.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { DirectoryExport } from '../../ops/data/export-directory.ts'
-import { countText } from '../../ops/format.ts'
+import { countText, listText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 
@@ -32,13 +32,19 @@ export function exportText(result: DirectoryExport, connection: string): string 
   const sum = (key: 'consumed' | 'undecided' | 'shared'): number =>
     topics.reduce((all, one) => all + (one[key] ?? 0), 0)
   const create = [...topics, ...ledgers].some(({ needsCreation }) => needsCreation) ? ' --create' : ''
+  const entries = ledgers.reduce((all, { missing }) => all + missing, 0)
+  const written = [
+    countText(messages - recalls - entries - sum('shared'), 'message'),
+    ...(entries > 0 ? [`${entries} ledger ${entries === 1 ? 'entry' : 'entries'}`] : []),
+    ...(recalls > 0 ? [countText(recalls, 'recall')] : []),
+  ]
   const lines = [
     topics.length > 0 && tableText(COLUMNS, topics),
     ...ledgers.map(
       ({ ledger, missing, present }) =>
         `Entries of ledger ${ledger}: ${missing} missing, ${present} present.`,
     ),
-    `Wrote ${countText(messages - recalls - sum('shared'), 'message')}${recalls > 0 ? ` and ${countText(recalls, 'recall')}` : ''} that the cluster lacks to ${output}.`,
+    `Wrote ${listText(written)} that the cluster lacks to ${output}.`,
     sum('shared') > 0 &&
       `The file also names the newer readers of ${countText(sum('shared'), 'delayed message')} that the cluster has.`,
     `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,

@@ -213,7 +213,9 @@ test('an entry that is cut, altered, too large or newer is refused by its number
     line.slice(0, -3),
     ...changed.map((one) => JSON.stringify({ ...JSON.parse(line), ...one })),
   ])
-    expect(() => parseExportedLine(text, 'line 7')).toThrow('line 7 is not a message of "site return"')
+    expect(() => parseExportedLine(text, 'line 7')).toThrow(
+      'line 7 is incomplete, or not a line of an export',
+    )
 })
 
 test('a ledger needs creation only if the cluster lacks it', async () => {
