@@ -152,8 +152,8 @@ export class Watchdog {
     if (directory.isCorrupt) return
     // Clients can fill a small disk outside a declared fault, and a job must then refuse to write.
     const isDiskFull = directory.disk.capacityBytes - directory.disk.usedBytes < DISK_RESERVE_BYTES
-    if (isDiskFull && error instanceof BrokerError && error.code === 'DISK_FULL') return
     await cluster.sleep(FAULT_WINDOW_MS)
+    if (isDiskFull && error instanceof BrokerError && error.code === 'DISK_FULL') return
     assert(!cluster.isFaultFreeSince(sinceMs), 'no job fails without a fault', {
       id,
       name: job.name,
