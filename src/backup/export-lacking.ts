@@ -18,6 +18,7 @@ import {
 } from '../broker/api/catalog.ts'
 import { originTokenOf, queueToken } from '../broker/api/classic.ts'
 import { expiryInTopic, wasSentWithTimeToLive } from '../broker/api/delivery.ts'
+import { isHomeGroup } from '../broker/api/holders.ts'
 import { topicOf } from '../broker/api/messages.ts'
 import { relayBacklog } from '../broker/api/mqtt.ts'
 import { headerOf } from '../broker/api/queries.ts'
@@ -101,6 +102,7 @@ interface Found extends Read, Consumption {
   /** The other topics in which the cluster may hold the message. */
   readonly otherTopics: readonly string[]
   readonly mayBeInFeed: boolean
+  readonly relayed?: true
 }
 
 const PLAIN = {
@@ -204,7 +206,8 @@ class Exporter {
         queueId,
         kind: place === undefined ? 'delayed' : 'queued',
         holders,
-        mayBeInFeed: owed.length > 0 || place === undefined || relayBacklog(view.mqtt) > 0,
+        mayBeInFeed:
+          owed.length > 0 || place === undefined || relayBacklog(view.mqtt) > 0 || !isHomeGroup(view),
         consumed: consumed && owed.length === 0 && !isForwarded,
         consumedBy: consumedBy.filter((group) => !holders.some((holder) => ownerOf(holder) === group)),
       }
@@ -212,13 +215,15 @@ class Exporter {
   }
 
   async *#withoutOriginals(): AsyncGenerator<Found> {
+    const isInCluster = this.#state.view.brokerGroups.groups.size > 1
     for await (const rows of this.#target.scratch.scan(utf8(OWED_START), utf8(OWED_END))) {
       for (const [, value] of rows) {
         const { holders, ...located } = OWED.parse(JSON.parse(utf8Text(value)))
         const read = await this.#read(located, undefined)
         const topic = read && (topicOf(read.stored) ?? holders[0])
         if (read === undefined || topic === undefined || this.#isShared(read)) continue
-        yield { ...PLAIN, ...read, topic, holders, otherTopics: holders }
+        const relayed = isInCluster && holders.length === 0 && headerOf(read.stored).isAddressed === true
+        yield { ...PLAIN, ...read, topic, holders, otherTopics: holders, ...(relayed && { relayed }) }
       }
     }
   }
@@ -298,14 +303,15 @@ class Exporter {
   }
 
   async #write(found: Found, counts: TopicCounts): Promise<void> {
-    const { topic, queueId, stored, origin, transaction, kind, holders, consumed, consumedBy } = found
+    const { topic, queueId, stored, origin, transaction, kind, holders, consumed, consumedBy, relayed } =
+      found
     const { group, write } = this.#target
     const { view } = this.#state
     const saved = view.topic(topic)
     const creation = saved === undefined ? DELETED_TOPIC : creationOf(saved)
     const deadLetterOf = holders.filter(isDeadLetterTopic).map(ownerOf)
     const fields = { group, topic, origin, transaction, queueId, undecided: kind === 'undecided', creation }
-    const marks = { consumed, consumedBy, ...(deadLetterOf.length > 0 && { deadLetterOf }) }
+    const marks = { relayed, consumed, consumedBy, ...(deadLetterOf.length > 0 && { deadLetterOf }) }
     await write(messageLine({ ...fields, ...marks, owedTo: this.#owedTo(found) }, Buffer.from(stored), view))
     counts.missing++
     if (kind !== 'queued') counts[kind]++
@@ -325,7 +331,7 @@ class Exporter {
     counts.shared = (counts.shared ?? 0) + 1
   }
 
-  #owedTo({ topic, stored, kind, holders, consumedBy, mayBeInFeed }: Found): OwedReader[] {
+  #owedTo({ topic, stored, kind, holders, consumedBy, mayBeInFeed, relayed }: Found): OwedReader[] {
     const readers = this.#readers
     const groups = readers
       .groupsOf(topic)
@@ -337,6 +343,7 @@ class Exporter {
       ...groups,
       ...owners.flatMap((name) => readers.group(this.#state.view.group(name), topicOf(stored) ?? topic)),
       ...(mayBeInFeed ? readers.subscribersOf(stored, kind !== 'queued') : []),
+      ...(relayed === true ? [readers.ofOtherGroups()] : []),
     ]
   }
 

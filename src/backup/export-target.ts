@@ -13,7 +13,10 @@ export interface RunningLedger {
 export interface ComparedCluster {
   readonly forwards: History['forwards']
   /** Whether the topic holds the original. This decides for a message of the shared history whose position does not prove it. */
-  holds(topic: string, message: { readonly origin: Origin; readonly stored: Uint8Array }): Promise<boolean>
+  holds(
+    topic: string,
+    message: { readonly origin: Origin; readonly stored: Uint8Array; readonly relayed?: true },
+  ): Promise<boolean>
   /** `name` is that of a topic or ledger. Each call takes one batch. */
   wereResent(name: string, origins: readonly Origin[]): Promise<boolean[]>
   wereRecalled(sends: readonly Origin[]): Promise<boolean[]>

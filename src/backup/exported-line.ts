@@ -37,13 +37,24 @@ const MESSAGE = z.object({
   consumed: flag.optional(),
   /** A delayed message that the cluster has too. A resend only prepares its readers. */
   shared: flag.optional(),
+  /** The home group's copy of a message for MQTT devices that another broker group stored. */
+  relayed: flag.optional(),
   transaction: WHOLE.optional(),
   /** The producer had recalled an equal message, but not this one. */
   outlivesRecall: flag.optional(),
   /** The message's history was below `ORIGINS_LEVEL`, so an earlier resend may have left no record. */
   predatesOrigins: flag.optional(),
   owedTo: z
-    .array(z.object({ group: TEXT, topic: TEXT, settings: TEXT, clientId: TEXT, filter: TEXT }))
+    .array(
+      z.object({
+        group: TEXT,
+        topic: TEXT,
+        settings: TEXT,
+        clientId: TEXT,
+        filter: TEXT,
+        otherGroups: z.array(NAME).optional(),
+      }),
+    )
     .optional(),
   stored: z.string(),
 })

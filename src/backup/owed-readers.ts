@@ -1,7 +1,9 @@
 /** Lists the readers to which a stopped member's state owed a message. In doubt, a reader is listed. */
 import { topicOfQueueGroup } from '../base/amqp/names.ts'
+import { isHomeGroup } from '../broker/api/holders.ts'
 import { mqttMessageOf } from '../broker/api/messages.ts'
 import { owedToShare, owedToSubscription, relayBacklog, type Subscription } from '../broker/api/mqtt.ts'
+import { headerOf } from '../broker/api/queries.ts'
 import { type OwedReader, settingsOfGroup } from '../broker/api/resend.ts'
 import type { GroupView, MachineView, TopicView } from '../broker/api/state.ts'
 import { readersOf } from './consumed-messages.ts'
@@ -34,8 +36,16 @@ export class OwedReaders {
     return [{ group: group.name, topic, settings: settingsOfGroup(group) }]
   }
 
+  /** Stands for the readers that only the other broker groups know. */
+  ofOtherGroups(): OwedReader {
+    const { groups, own } = this.#view.brokerGroups
+    const others = [...groups.values()].filter(({ name }) => name !== own?.name)
+    return { otherGroups: others.map(({ clusterId }) => clusterId) }
+  }
+
   /** The persistent MQTT subscriptions that match the message. Once it has entered their feeds, only those with a backlog count. */
   subscribersOf(stored: Uint8Array, isWaiting: boolean): OwedReader[] {
+    if (!isHomeGroup(this.#view) && headerOf(stored).isAddressed === true) return [this.ofOtherGroups()]
     const { mqtt } = this.#view
     const name = mqtt.filters.size === 0 ? undefined : mqttMessageOf(stored)?.name
     const owesAll = isWaiting || relayBacklog(mqtt) > 0
@@ -63,7 +73,8 @@ export class OwedReaders {
   }
 
   mayHaveNewer(topic: string, forkedAtMs: number): boolean {
-    return this.#view.mqtt.filters.size > 0 || this.newerAmong(this.groupsOf(topic), forkedAtMs).length > 0
+    const mayHaveSubscribers = this.#view.mqtt.filters.size > 0 || !isHomeGroup(this.#view)
+    return mayHaveSubscribers || this.newerAmong(this.groupsOf(topic), forkedAtMs).length > 0
   }
 
   #findGroups(topic: TopicView): OwedReader[] {

@@ -63,6 +63,7 @@ export class SimCluster {
     const link = {
       groups: Object.entries(this.#sims).map(([name, { broker }]) => ({
         name,
+        clusterId: broker.brokerGroups.groups.get(name)?.clusterId,
         isActive: broker.brokerGroups.groups.get(name)?.state !== 'draining',
       })),
       admin: { call: (name, request) => answerAdmin(this.#simOf(request), name, request) },

@@ -1,7 +1,7 @@
 /** The origins of messages and ledger entries, and the leader's part of exports and resends. */
 export { CHECK_END, type Origin } from '../machine/resend/origin-set.ts'
 export { copiesIn, type CopySource } from '../restore/copied-spans.ts'
-export { checkOf, entryOrigin, messageOrigin, originText, sendOf } from '../restore/origin.ts'
+export { checkOf, entryOrigin, messageOrigin, originText, relayMarkOf, sendOf } from '../restore/origin.ts'
 export {
   type History,
   historyCheckOf,

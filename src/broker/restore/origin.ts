@@ -21,6 +21,14 @@ export function messageOrigin(stored: Uint8Array, firstPosition: number): Origin
   return { position: isDeferred && isAmqp !== true ? storedAtMs : firstPosition, check: checkOf(stored) }
 }
 
+/**
+ * A resend records this beside the origin of a message that its broker group relays, because the home group's copy has the same bytes,
+ * but does not know the original's position. It only ever leaves out such a copy, and never an original.
+ */
+export function relayMarkOf(stored: Uint8Array): Origin {
+  return { position: headerOf(stored).storedAtMs, check: checkOf('relay/', stored) }
+}
+
 export function entryOrigin(
   ledger: string,
   { index, appendedAtMs }: { readonly index: number; readonly appendedAtMs: number },

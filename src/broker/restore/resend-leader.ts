@@ -175,13 +175,17 @@ export class ResendLeader {
     return (await room.admitEntries(heldBytes, command.size, () => log.propose(command))).reply
   }
 
-  /** Stores the first item at least. */
+  /** Stores the first item at least. A batch without any bytes only records its origins. */
   async #send(topic: TopicView, all: readonly ResendItem[]): Promise<Reply> {
     const broker = this.#broker
     const refusal = broker.brokerGroups.sendRefusal()
     if (refusal !== null) throw refusal
     const kind = topic.messageType === MESSAGE_TYPE_LITE ? 'send' : 'sendToQueue'
     const head = { type: 'resend', target: targetOf(topic), kind } as const
+    if (all.every(({ bytes }) => bytes.length === 0)) {
+      const items = all.map((origin) => ({ origin, body: origin.bytes }))
+      return (await broker.log.propose(encodeCommand({ ...head, items }))).reply
+    }
     const now = broker.storeTime()
     const copies: { origin: Origin; queueId: number; copy: Uint8Array; body: Uint8Array }[] = []
     for (const item of all) {

@@ -7,7 +7,6 @@ import { expectReply } from '../catalog/name-resolver.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, encodeCommand } from '../machine/codec/command-encode.ts'
 import type { Command } from '../machine/commands.ts'
-import type { MqttView } from '../machine/mqtt/mqtt-state.ts'
 import type { GroupView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 
@@ -19,6 +18,8 @@ export interface OwedReader {
   readonly clientId?: string | undefined
   readonly filter?: string | undefined
   readonly dueMs?: number | undefined
+  /** Only in a file: stands for the readers that the broker groups with these cluster ids had stored. */
+  readonly otherGroups?: string[] | undefined
 }
 
 export interface PreparedReaders {
@@ -40,7 +41,7 @@ export async function prepareReaders(
       isReady.push(
         reader.group
           ? (await prepareGroup(broker, reader)) && startsInTime(broker, reader)
-          : isSubscribed(machine.mqtt, reader),
+          : isSubscribed(broker, reader),
       )
   } catch (cause) {
     if (!(cause instanceof BrokerError)) throw cause
@@ -110,12 +111,27 @@ function creationOf(name: string, settings = ''): Command {
   }
 }
 
-function isSubscribed(mqtt: MqttView, { clientId = '', filter = '' }: OwedReader): boolean {
+/** Whether an existing subscription gets the message. It has no creation time, but an offline session has not subscribed since it left. */
+export function isServedBy(
+  {
+    qos,
+    connected,
+    sinceMs,
+  }: { readonly qos: number; readonly connected: boolean; readonly sinceMs: number },
+  { dueMs = 0 }: OwedReader,
+  nowMs: number,
+): boolean {
+  return (qos > 0 || connected) && (dueMs === 0 || (connected ? nowMs : sinceMs) < dueMs)
+}
+
+function isSubscribed({ machine: { mqtt, now } }: Broker, reader: OwedReader): boolean {
+  const { clientId = '', filter = '' } = reader
   const sessions = clientId === '' ? mqtt.sessions.values() : [mqtt.byClientId.get(clientId)]
   for (const session of sessions) {
     const qos = session?.subscriptions.get(filter)?.fields.options.qos
-    if (qos !== undefined && session?.isEnded === false && (qos > 0 || session.fields.connection !== 0))
-      return true
+    if (qos === undefined || session?.isEnded !== false) continue
+    const { connection, changedAt } = session.fields
+    if (isServedBy({ qos, connected: connection !== 0, sinceMs: changedAt }, reader, now)) return true
   }
   return false
 }

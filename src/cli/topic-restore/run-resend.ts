@@ -11,7 +11,9 @@ import { resend, type ResendResult } from '../../ops/resend/resend.ts'
 
 const SHOWN_MESSAGES_MAX = 10
 const SHARED_ADVICE =
-  'the listed readers may miss delayed messages that the cluster already has. Move each consumer group back to before their due time with "group reset NAME --topic TOPIC --to-time TIME", and let each MQTT client subscribe again before that time. Everything else was sent: to confirm, repeat the command with --skip-absent-readers.'
+  'the listed readers may miss delayed messages that the cluster already has. Move each consumer group back to before their due time with "group reset NAME --topic TOPIC --to-time TIME", and let each MQTT client subscribe again before that time. If that time has passed, publish the message again for each client that missed it. Everything else was sent: to confirm, repeat the command with --skip-absent-readers.'
+const OTHER_GROUPS_ADVICE =
+  'Another broker group may have lost readers that this file cannot name. Let the MQTT clients subscribe again, and then resend with --skip-absent-readers, the file of the home group last.'
 
 export async function runResend(
   path: string,
@@ -68,7 +70,8 @@ function unservedText(reader: UnservedReader): string {
   return `${isAbsent ? 'Absent' : 'Waiting'}: ${readerText(reader)}, owed ${countText(count, 'message')}: ${shown.join(', ')}${rest}`
 }
 
-function readerText({ group, topic, clientId, filter }: UnservedReader): string {
+function readerText({ group, topic, clientId, filter, otherGroups }: UnservedReader): string {
+  if (otherGroups) return 'the readers that only another broker group knew'
   if (group) return `consumer group ${group} of topic ${topic}`
   if (clientId) return `MQTT client ${clientId} with the filter ${filter}`
   return filter ? `the MQTT subscription ${filter}` : 'more MQTT clients than a line can name'
@@ -78,11 +81,10 @@ function adviceFor({ heldBack, unserved }: ResendResult): string {
   const steps = new Set(
     unserved
       .filter(({ isAbsent }) => isAbsent)
-      .map(({ group }) =>
-        group
-          ? 'Let each absent consumer group read its topic once.'
-          : 'Let each absent MQTT client connect and subscribe again.',
-      ),
+      .map(({ group, otherGroups }) => {
+        if (group) return 'Let each absent consumer group read its topic once.'
+        return otherGroups ? OTHER_GROUPS_ADVICE : 'Let each absent MQTT client connect and subscribe again.'
+      }),
   )
   return `held back ${countText(heldBack, 'message')} for absent readers. ${[...steps].join(' ')} Then repeat the command. To give up on those readers, add --skip-absent-readers.`
 }

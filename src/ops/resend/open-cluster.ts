@@ -25,7 +25,9 @@ export async function withClients<Result>(
 ): Promise<Result> {
   const listed = await callCluster({ addresses }, 'List', {})
   const groups = listed.groups.flatMap(({ group }) =>
-    group === null ? [] : [{ name: group.name, isActive: group.state !== 'draining' }],
+    group === null
+      ? []
+      : [{ name: group.name, clusterId: group.clusterId, isActive: group.state !== 'draining' }],
   )
   using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')

@@ -31,7 +31,11 @@ export class ReaderCheck {
   async prepare(lines: readonly ExportedMessage[]): Promise<void> {
     const unknown = new Map<string, OwedReader>()
     for (const { owedTo = [] } of lines)
-      for (const reader of owedTo) if (!this.#isReady.has(keyOf(reader))) unknown.set(keyOf(reader), reader)
+      for (const reader of owedTo) {
+        const key = keyOf(reader)
+        if (reader.otherGroups) this.#isReady.set(key, this.#cluster.continues(reader.otherGroups))
+        else if (!this.#isReady.has(key)) unknown.set(key, reader)
+      }
     for await (const batch of batchesOf(unknown, ([key]) => key.length)) {
       const { isReady, createdGroups } = await this.#cluster.prepare(batch.map(([, reader]) => reader))
       for (const [at, [key]] of batch.entries()) this.#isReady.set(key, isReady[at] === true)
@@ -65,6 +69,6 @@ export class ReaderCheck {
   }
 }
 
-function keyOf({ group, topic, clientId, filter, dueMs }: OwedReader): string {
-  return JSON.stringify([group, topic, clientId, filter, dueMs])
+function keyOf({ group, topic, clientId, filter, dueMs, otherGroups }: OwedReader): string {
+  return JSON.stringify([group, topic, clientId, filter, dueMs, otherGroups])
 }

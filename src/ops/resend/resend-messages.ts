@@ -3,12 +3,12 @@ import { batchesOf } from '../../backup/export-batches.ts'
 import { recalledAmong } from '../../backup/export-target.ts'
 import type { ExportedMessage, MessageFields } from '../../backup/exported-line.ts'
 import { expiryInTopic } from '../../broker/api/delivery.ts'
-import { type ResendItem, sendOf } from '../../broker/api/resend.ts'
+import { relayMarkOf, type ResendItem, sendOf } from '../../broker/api/resend.ts'
 import { queueIdOf } from '../topic-restore/copy-missing.ts'
 import { ReaderCheck } from './reader-check.ts'
 import { type Holder, routeAmong } from './resend-route.ts'
 import type { RunningCluster } from './running-cluster.ts'
-import type { Numbered } from './sorted-file.ts'
+import type { Numbered, SortedFile } from './sorted-file.ts'
 
 type Line = Numbered<ExportedMessage>
 
@@ -26,11 +26,20 @@ export class MessageResend {
     this.#skipsAbsentReaders = skipsAbsentReaders
   }
 
+  /** With `holdsBackAll`, the call only checks the routes and readers. */
+  async send(file: SortedFile, holdsBackAll = false): Promise<void> {
+    for (const topic of file.topics.keys()) {
+      const isHeldBack = await this.#sendLines(topic, file.messagesOf(topic), holdsBackAll)
+      // Relayed copies come last, because the file may have their originals too.
+      await this.#sendLines(topic, file.relayedOf(topic), isHeldBack)
+    }
+  }
+
   /**
    * An origin is stored only once, so a message waits for all of its readers. The rest of its topic waits too, to keep the order.
-   * With `holdsBackAll`, the call only checks the routes and readers.
+   * Returns whether later lines must wait.
    */
-  async send(topic: string, lines: AsyncIterable<Line>, holdsBackAll = false): Promise<void> {
+  async #sendLines(topic: string, lines: AsyncIterable<Line>, holdsBackAll: boolean): Promise<boolean> {
     const { counts, readers } = this
     const route = routeAmong(topic, await this.#cluster.holdersOf(topic))
     let isHeldBack = holdsBackAll
@@ -46,8 +55,10 @@ export class MessageResend {
         else ready.push({ line, holder })
       }
       await this.#store(topic, ready)
+      await this.#markRelays(topic, batch, route)
       this.#cluster.link.onProgress(`Topic ${topic}: ${counts.sent} sent, ${counts.present} present`)
     }
+    return isHeldBack
   }
 
   /** The cluster delivers its own copies of these delayed messages, so nothing is stored or held back. */
@@ -85,6 +96,25 @@ export class MessageResend {
       else missing.push(line)
     }
     return missing
+  }
+
+  /** Also marks the originals of an earlier run, which may have been interrupted before this step. */
+  async #markRelays(name: string, lines: readonly Line[], route: (line: Line) => Holder): Promise<void> {
+    const originals = lines.filter(
+      ({ relayed, owedTo = [] }) => relayed !== true && owedTo.some(({ otherGroups }) => otherGroups),
+    )
+    const isResent = await this.#cluster.wereResent(
+      name,
+      originals.map(({ origin }) => origin),
+    )
+    const resent = originals.filter((_, at) => isResent[at] === true)
+    const items = resent.map(({ stored }) => ({
+      ...relayMarkOf(stored),
+      bytes: new Uint8Array(),
+      queueId: 0,
+      transaction: 0,
+    }))
+    if (resent[0]) await this.#cluster.store(route(resent[0]).group, { name, isLedger: false, items })
   }
 
   async #store(

@@ -94,11 +94,11 @@ export async function resendFile(
   if (!cluster.recordsResends) {
     for (const part of file.ledgers.values()) await requireLedger(cluster, part, createsTopics)
     const trial = new MessageResend(cluster, nowMs, skipsAbsentReaders)
-    for (const topic of file.topics.keys()) await trial.send(topic, file.messagesOf(topic), true)
+    await trial.send(file, true)
     const result = resultOf(file, trial, ledgerEntries)
     if (!skipsAbsentReaders && result.unserved.some(({ isAbsent }) => isAbsent)) return result
   }
-  for (const topic of file.topics.keys()) await messages.send(topic, file.messagesOf(topic))
+  await messages.send(file)
   for (const [name, part] of file.ledgers) {
     cluster.link.onProgress(`Ledger ${name}`)
     const { appended, present } = await resendEntries(

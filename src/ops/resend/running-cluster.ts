@@ -14,6 +14,7 @@ import {
   originText,
   type OwedReader,
   type PreparedReaders,
+  relayMarkOf,
   type ResendBatch,
 } from '../../broker/api/resend.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
@@ -28,7 +29,11 @@ export const STORAGE_CALL = { timeoutMs: 65_000 }
 
 export interface ClusterLink {
   /** `isActive`: the group is not draining. */
-  readonly groups: readonly { readonly name: string; readonly isActive: boolean }[]
+  readonly groups: readonly {
+    readonly name: string
+    readonly clusterId: string
+    readonly isActive: boolean
+  }[]
   readonly admin: Pick<AdminClient, 'call'>
   readonly storage: Pick<FailoverClient<StorageCalls>, 'call'>
   readonly ledgers: LedgerClient
@@ -63,6 +68,11 @@ export class RunningCluster implements ComparedCluster {
     return active.includes(group) ? group : (active[0] ?? group)
   }
 
+  /** Whether none of the broker groups that had these cluster ids was restored, recovered, failed over or removed. */
+  continues(clusterIds: readonly string[]): boolean {
+    return clusterIds.every((id) => this.link.groups.some(({ clusterId }) => clusterId === id))
+  }
+
   histories(): AskHistory[] {
     return this.link.groups.map(
       ({ name }) =>
@@ -89,8 +99,15 @@ export class RunningCluster implements ComparedCluster {
 
   async holds(
     topic: string,
-    { origin, stored, predatesOrigins }: WithOrigin<Pick<ExportedMessage, 'stored' | 'predatesOrigins'>>,
+    {
+      origin,
+      stored,
+      predatesOrigins,
+      relayed,
+    }: WithOrigin<Pick<ExportedMessage, 'stored' | 'predatesOrigins' | 'relayed'>>,
   ): Promise<boolean> {
+    // An original that was never lost proves nothing, because it may have been relayed again before its subscribers returned.
+    if (relayed === true) return (await this.wereResent(topic, [relayMarkOf(stored)])).includes(true)
     if (predatesOrigins === true && (await this.holdsSend(topic, stored))) return true
     return (
       (await this.link.scratch.get(utf8((await this.scanned(topic, true)) + originText(origin)))) !==

@@ -66,6 +66,10 @@ export class SortedFile {
     for await (const line of this.#linesOf(`topic/${topic}`)) if ('stored' in line) yield line
   }
 
+  async *relayedOf(topic: string): AsyncGenerator<Numbered<ExportedMessage>> {
+    for await (const line of this.#linesOf(`relayed/${topic}`)) if ('stored' in line) yield line
+  }
+
   async *sharedMessages(): AsyncGenerator<Numbered<ExportedMessage>> {
     for await (const line of this.#linesOf('shared')) if ('stored' in line) yield line
   }
@@ -86,7 +90,7 @@ export class SortedFile {
 
   /** Returns the part of the store that takes the line, or `undefined` if the line is left out. */
   #addMessage(
-    { topic, group, creation, undecided, consumed, shared }: MessageFields,
+    { topic, group, creation, undecided, consumed, shared, relayed }: MessageFields,
     selection: Selection,
   ): string | undefined {
     if (topic !== (selection.topic ?? topic)) return undefined
@@ -97,7 +101,7 @@ export class SortedFile {
     }
     const creations = this.topics.get(topic) ?? new Map<string, MessageFields['creation']>()
     if (!creations.has(group)) this.topics.set(topic, creations.set(group, creation))
-    return `topic/${topic}`
+    return `${relayed === true ? 'relayed' : 'topic'}/${topic}`
   }
 
   #addEntry({ group, ledger, common, retention }: EntryFields, { topic }: Selection): string | undefined {

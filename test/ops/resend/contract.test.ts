@@ -308,6 +308,23 @@ test.each([
   },
 )
 
+test.each(['before', 'after'])(
+  'an MQTT client that returns %s a shared delayed message is due gets it, or stays listed',
+  async (order) => {
+    const old = await Site.start()
+    await old.send('delayed', 'a', 'client', { originMqttTopic: 'delayed/1' })
+    const active = await old.branch()
+    await old.visitMqtt('device', 'delayed/#')
+    const lines = await exported(old, active)
+    if (order === 'after') await active.fire()
+    await active.visitMqtt('device', 'delayed/#')
+    const unserved = order === 'after' ? [{ clientId: 'device', isShared: true }] : []
+    expect(await active.cluster.resend(lines)).toMatchObject({ unserved })
+    await active.fire()
+    expect(await active.cluster.resend(lines)).toMatchObject({ unserved })
+  },
+)
+
 test('a group of lite topics that the cluster lacks gets its messages', async () => {
   const old = await Site.start()
   const active = await old.branch()

@@ -116,7 +116,7 @@ export class Site {
   }
 
   /** By default from a new client, so that deduplication stores an equal message again. */
-  async send(topic: string, body: string, client = `client-${++clients}`) {
+  async send(topic: string, body: string, client = `client-${++clients}`, userProperties = {}) {
     const { broker } = this.sim
     const delay = { messageType: TOPIC_TYPES.DELAY, deliveryTimestamp: { seconds: this.dueMs / 1_000 } }
     const systemProperties = {
@@ -126,7 +126,7 @@ export class Site {
       ...(topic === 'delayed' ? delay : SYSTEM[topic]),
     }
     const encoded = REQUESTS.encode({
-      messages: [{ topic: { name: topic }, systemProperties, body: Buffer.from(body) }],
+      messages: [{ topic: { name: topic }, systemProperties, userProperties, body: Buffer.from(body) }],
     })
     const request = cutSendRequest(encoded, client, broker.now())
     if (topic === 'chosen')

@@ -177,10 +177,14 @@ export class LostMessages {
       retry: (step: () => Promise<unknown>) => step(),
       onProgress: () => undefined,
     }
+    const options = { createsTopics: true, skipsAbsentReaders: false }
     for (const _ of [1, 2])
       await this.#operator.insist('produce --resend', async () => {
         const cluster = await openCluster(stub({ ...link, scratch: new SimKv() }), 'resend')
-        const { heldBack } = await resendFile(sorted, cluster, { createsTopics: true }, 0)
+        const { heldBack, unserved } = await resendFile(sorted, cluster, options, 0)
+        // The command advises the flag for the readers that a file cannot name.
+        const absent = unserved.filter(({ isAbsent }) => isAbsent)
+        options.skipsAbsentReaders = heldBack > 0 && absent.every(({ otherGroups }) => otherGroups)
         if (heldBack > 0) throw new BrokerError('BUSY', 'a reader is absent')
       })
   }
