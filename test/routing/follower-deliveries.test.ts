@@ -239,3 +239,17 @@ test('without memory, a classic pull is refused, and a pop waits for memory or i
   ])
   expect([follower.budget.usedBytes, follower.deliveries.wantsReferences]).toEqual([0, true])
 })
+
+test('a fetch that the leader refuses for lack of memory counts as a lost reply', async () => {
+  const { clock, leader, follower, resolve } = await pair()
+  leader.budget.overdraw(1 << 20)
+  const results = Promise.allSettled([resolve()])
+  for (const _wait of ['for the append', 'for memory']) {
+    await settle()
+    clock.advance(READ_WAIT_MS_MAX)
+  }
+  expect(await results).toMatchObject([
+    { reason: { code: 'NO_LEADER', outcome: 'unknown', cause: { code: 'BUSY' } } },
+  ])
+  expect(follower.deliveries.wantsReferences).toBe(false)
+})

@@ -26,6 +26,7 @@ export class SimCluster {
   /** Surrounds each call of the storage service. */
   intercept = (_name: string, call: () => Promise<object>): Promise<object> => call()
   retry = <Result>(step: () => Promise<Result>): Promise<Result> => step()
+  readonly progress: string[] = []
   readonly #sims: Readonly<Record<string, SimBroker>>
   readonly #methods: ReadonlyMap<SimBroker, readonly Method[]>
 
@@ -71,7 +72,7 @@ export class SimCluster {
       ledgers: { call: (name, request) => this.call('Ledger', name, request) },
       scratch: new SimKv(),
       retry: this.retry,
-      onProgress() {},
+      onProgress: (text) => this.progress.push(text),
     }
     return openCluster(link, purpose)
   }

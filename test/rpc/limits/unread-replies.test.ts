@@ -101,6 +101,30 @@ test('a deferred read is served once evictions end, although other replies keep 
   expect(await Promise.all(reads)).toEqual([true, true])
 })
 
+test('the memory that an eviction frees goes to a new small read, not to one that was waiting', async () => {
+  const { budget, read, run } = world(64 * MIB)
+  const stall = (): void => new ClientBytes(budget, { evict: ignore }).asReply().overdraw(32 * MIB)
+  stall()
+  await run(STALLED_MS / 2)
+  stall()
+  const waiting = read('stalled', 1_000)
+  await run(STALLED_MS / 2)
+  expect(await read('other', 1_000)).toBe(true)
+  expect([budget.evicted.total, budget.waitingReads]).toEqual([1, 1])
+  await run(STALLED_MS)
+  expect(await waiting).toBe(true)
+})
+
+test.each([
+  [8 * MIB, true],
+  [8 * MIB + 1, false],
+])('with %i other bytes charged, a medium call has room beside bulk replies: %s', (otherBytes, fits) => {
+  const { budget } = world(64 * MIB)
+  new ClientBytes(budget, { evict: ignore }).asReply().overdraw(48 * MIB)
+  budget.overdraw(otherBytes)
+  expect(budget.acquire(MIB / 2)).toBe(fits)
+})
+
 /** Refuses one reply of `output`. In each call of the result, a second passes, and new unread replies hold 3/8 of the budget. */
 function refuseOnce(
   { budget, clock }: ReturnType<typeof world>,

@@ -20,3 +20,12 @@ test('a set that was loaded from its rows holds the newest origins, and forgets 
   for (const rows of trackers) rows.settle()
   expect(trackers[1].digest.text()).toBe(trackers[0].digest.text())
 })
+
+test('a forgotten origin leaves the rows, so a restart does not bring it back', () => {
+  const rows = new RowTracker()
+  const [set, loaded] = [rows, new RowTracker()].map((one) => new OriginSet(one, TABLE_RESENT, CAPACITY))
+  for (let position = 0; position < CAPACITY + 12; position++) set.add({ position, check: 0 })
+  for (const { key, value } of rows.take()) if (value !== null) loaded.restore(key, value)
+  expect(loaded.has({ position: 0, check: 0 })).toBe(false)
+  expect([...loaded.all()]).toEqual([...set.all()])
+})

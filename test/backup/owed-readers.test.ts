@@ -1,0 +1,41 @@
+/** Which MQTT subscriptions the lines of an export name. */
+import { expect, test } from 'vitest'
+import { OwedReaders } from '../../src/backup/owed-readers.ts'
+import { NAME_PROPERTY } from '../../src/broker/machine/mqtt/addressed-name.ts'
+import { Site } from '../ops/resend/site.ts'
+import { exportOf } from '../support/set-aside.ts'
+import { persistent } from '../support/sim-mqtt.ts'
+import { copyOf } from '../support/sim-resend.ts'
+
+async function owedTo({ sim }: Site): Promise<object[]> {
+  await sim.run(1_000, 50)
+  return (await exportOf(copyOf(sim))).lines.flatMap((line) => JSON.parse(line).owedTo ?? [])
+}
+
+test('a subscription that has acknowledged a message is not owed it', async () => {
+  const site = await Site.start()
+  for (const clientId of ['away', 'served']) await site.visitMqtt(clientId)
+  await site.write('mqtt', 'a')
+  expect(await site.visitMqtt('served')).toEqual(['a'])
+  expect(await owedTo(site)).toEqual([{ clientId: 'away', filter: 'mqtt/#' }])
+})
+
+test('a message that has entered no feed is owed only to persistent sessions with a QoS above 0', async () => {
+  const site = await Site.start()
+  await site.write('mqtt', 'a')
+  await site.visitMqtt('away')
+  await (await site.mqtt.connect({ clientId: 'clean' })).subscribe('mqtt/#', { qos: 1 })
+  await (await site.mqtt.connect(persistent('lossy'))).subscribe('mqtt/#', { qos: 0 })
+  const { machine, reader } = site.sim.broker
+  const stored = await reader.read(machine.topic('mqtt').queues[0], 0)
+  expect(new OwedReaders(machine).subscribersOf(stored, true)).toEqual([
+    { clientId: 'away', filter: 'mqtt/#' },
+  ])
+})
+
+test('a delayed message is owed to a subscription that has no backlog', async () => {
+  const site = await Site.start()
+  await site.visitMqtt('away', 'delayed/#')
+  await site.send('delayed', 'a', 'client', { [NAME_PROPERTY]: 'delayed/1' })
+  expect(await owedTo(site)).toEqual([{ clientId: 'away', filter: 'delayed/#' }])
+})
