@@ -159,6 +159,10 @@ export const EMPTY_PEER_ENTRIES_MAX = 50_000
 // The machine
 export const TOPICS_MAX = 10_000
 export const GROUPS_MAX = 10_000
+/** Pairs of a consumer group and a topic in one broker group. */
+export const TOPIC_SUBSCRIPTIONS_MAX = 500_000
+/** The characters of a filter expression that a subscription records. */
+export const RECORDED_FILTER_LENGTH_MAX = 4_096
 /** Leaves room for the lite topics that one command opens, and for dead letter and retry topics, which are never refused. */
 export const QUEUE_NUMBERS_END = 2 ** 32 - 2 ** 24
 /** Of consumer groups and of ledgers. */

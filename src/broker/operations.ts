@@ -6,6 +6,7 @@ import { RENEW_MS } from '../base/limits.ts'
 import type { BrokerContext } from './context.ts'
 import { releaseClientInSteps } from './bulk-driver.ts'
 import { type ClientLiveness, clientHash } from './consume/client-liveness.ts'
+import type { SubscriptionUses } from './subscription/subscription-uses.ts'
 import type { MessageRecall } from './timer/recall.ts'
 import type { GroupDiskSpace } from './retention/group-disk-space.ts'
 import type {
@@ -46,6 +47,7 @@ import type { GroupProtocols } from './classic/group-protocols.ts'
 export interface OperationsOptions extends Pick<BrokerContext, 'view' | 'log' | 'clock' | 'reader'> {
   readonly directory: Pick<DirectoryWatch, 'sendRefusal'>
   readonly names: NameResolver
+  readonly uses: SubscriptionUses
   /** Whether the cluster was founded by a restore or a failover, and so reuses transaction numbers. */
   readonly hasPredecessor: () => boolean
   /** Moves a half message up when it is too far back for its commit. */
@@ -169,7 +171,10 @@ export class Operations implements LeaderOperations {
     const { protocols, receivers } = this.#options
     const isGrpc = request.isPop !== true
     if (isGrpc && protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
-    const group = await this.#names.contact(request.group, topic, false, request.clientId)
+    const { clientId, filter } = request
+    const group = await this.#names.contact(request.group, topic, { clientId, filter: filter.text })
+    const noted = this.#options.uses.note(group, topic, filter.text)
+    if (noted !== undefined) await noted
     if (isGrpc) protocols.receiveStarted(group.id)
     try {
       return await receivers.receive(group.id, topic.id, request)
@@ -223,7 +228,7 @@ export class Operations implements LeaderOperations {
     if (topics.length === 0) await this.#names.contact(group, null)
     for (const name of topics) {
       const topic = view.topic(name)
-      if (topic !== undefined) await this.#names.contact(group, topic, false, clientId)
+      if (topic !== undefined) await this.#names.contact(group, topic, { clientId })
     }
   }
 

@@ -12,6 +12,8 @@ export interface Creation extends CatalogName {
   readonly queueCount?: number
   /** The queues that a consumer group begins to read. */
   readonly positionCount?: number
+  /** With `positionCount`: the group also gets a subscription. */
+  readonly subscribes?: boolean
   /** The creations of this size that are decided together, including this one. The default is 1. */
   readonly count?: number
 }

@@ -6,9 +6,11 @@ import {
   QUEUES_PER_TOPIC_DEFAULT,
   QUEUES_PER_TOPIC_MAX,
   TOPICS_MAX,
+  TOPIC_SUBSCRIPTIONS_MAX,
 } from '../../base/limits.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { CURSOR_BYTES, NAMED_BYTES, QUEUE_BYTES } from '../machine/rows/table-memory.ts'
+import { SUBSCRIPTION_BYTES } from '../machine/subscription/subscriptions.ts'
 
 /**
  * The share of the budget that always counts as free for new consumer positions. A full catalog then stops only the consumers
@@ -25,10 +27,14 @@ export interface CatalogState {
 /** See `Catalog`. */
 export function catalogLimits(
   state: CatalogState,
-  { type, name, queueCount = 0, positionCount }: Creation,
+  { type, name, queueCount = 0, positionCount, subscribes = false }: Creation,
 ): CatalogLimit[] {
   const { view } = state
-  if (positionCount !== undefined) return positionLimits(state, positionCount)
+  if (positionCount !== undefined)
+    return [
+      ...positionLimits(state, positionCount * CURSOR_BYTES + (subscribes ? SUBSCRIPTION_BYTES : 0)),
+      ...(subscribes ? [subscriptionLimit(view)] : []),
+    ]
   if (type === 'Ledger') {
     const all = Array.from(state.ledgers.ledgers(), (ledger) => ({ type, name: ledger.name, amount: 1 }))
     return all.some((one) => one.name === name)
@@ -57,8 +63,20 @@ function countLimit(
   return { noun, capacity, total, growth: 1, items: () => items().map((item) => ({ ...item, amount: 1 })) }
 }
 
-function positionLimits(state: CatalogState, count: number): CatalogLimit[] {
-  return memoryLimits(state, count * CURSOR_BYTES).map((limit) => {
+function subscriptionLimit(view: MachineView): CatalogLimit {
+  const items = (): CatalogItem[] =>
+    groupsOf(view).map((item) => ({ ...item, amount: view.group(item.name)?.subscriptions.size ?? 0 }))
+  return {
+    noun: 'subscriptions',
+    capacity: TOPIC_SUBSCRIPTIONS_MAX,
+    total: view.subscriptions.count,
+    growth: 1,
+    items,
+  }
+}
+
+function positionLimits(state: CatalogState, bytes: number): CatalogLimit[] {
+  return memoryLimits(state, bytes).map((limit) => {
     const { capacity, total, growth } = limit
     return {
       ...limit,

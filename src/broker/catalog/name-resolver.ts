@@ -4,29 +4,41 @@
  */
 import { HTTP_CLIENT_ID, splitClientId } from '../../base/access/client-id.ts'
 import type { Creation } from '../../base/access/creation.ts'
+import { assert } from '../../base/assert.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
-import { DELIVERY_ATTEMPTS_DEFAULT } from '../../base/limits.ts'
+import {
+  DELIVERY_ATTEMPTS_DEFAULT,
+  DELETED_TOPICS_PER_GROUP_MAX,
+  TOPIC_SUBSCRIPTIONS_MAX,
+} from '../../base/limits.ts'
+import { TOPIC_NAME, isName } from '../../base/text/request-rules.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import type { BrokerContext } from '../context.ts'
 import {
   type ConsumerGroupPeers,
   type ClusterStart,
-  clusterStart,
   definitionIn,
   type PeerCopies,
 } from '../consume/cluster-start.ts'
 import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import { plainPolicy } from '../machine/catalog/group-policy.ts'
-import { MESSAGE_TYPE_FIFO } from '../machine/catalog/topics.ts'
+import { topicStart } from '../machine/catalog/topic-start.ts'
+import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { Command, CreateGroup, Reply } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { GROUP_START_TIMES_LEVEL } from '../machine/levels.ts'
+import { GROUP_START_TIMES_LEVEL, SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import { isOwnRetryTopic } from '../machine/retention/owner-group.ts'
+import {
+  type FilterText,
+  NO_FILTER,
+  type SubscribeGroup,
+} from '../machine/subscription/subscription-commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
-import { topicStart } from '../machine/catalog/start-reading.ts'
+import { recordedStartOf, subscriptionStart } from '../subscription/subscription-start.ts'
 
 export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
   /** Creates an unknown group at its first contact. */
@@ -34,6 +46,18 @@ export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' 
   readonly peers: () => ConsumerGroupPeers | undefined
   /** The error for a creation that exceeds a share of the user. */
   readonly creationRefusal?: (user: string, creation: Creation) => BrokerError | undefined
+}
+
+/** What a client or an operator says about a group's first use of a topic. */
+export interface FirstUse {
+  /** The client's wish, which only a group without a start policy follows. */
+  readonly startsAtOldest?: boolean | undefined
+  readonly clientId?: string | undefined
+  /** The user whose share pays. The default is the user in `clientId`. */
+  readonly user?: string | undefined
+  readonly filter?: FilterText
+  /** Replaces the start that the group's policy gives a new subscription. */
+  readonly start?: GroupStart | undefined
 }
 
 export class NameResolver {
@@ -76,77 +100,149 @@ export class NameResolver {
   }
 
   /**
-   * Ensures that the group exists and that its start in `topic`, if given, is fixed. `startsAtOldest` is the client's
-   * wish, which only a group without a start policy follows. Throws GROUP_NOT_FOUND, FORBIDDEN for a JMS group, or
-   * LIMIT_REACHED if the new positions exceed the share of `user`.
+   * Ensures that the group exists and that it has cursors in `topic`, if given. Throws GROUP_NOT_FOUND, FORBIDDEN for a JMS
+   * group, or LIMIT_REACHED.
    */
-  async contact(
-    name: string,
-    topic: TopicView | null,
-    startsAtOldest = false,
-    clientId = '',
-    user: string = splitClientId(clientId).user,
-  ): Promise<GroupView> {
-    const { view } = this.#options
-    // The filters of other protocols consume what they do not match, which the selectors of a JMS queue leave for others.
-    if (view.amqp.reserves(name))
-      throw new BrokerError(
-        'FORBIDDEN',
-        `consumer group "${name}" is reserved for AMQP consumers; use another group`,
-      )
-    const known = view.group(name)
+  async contact(name: string, topic: TopicView | null, first: FirstUse = {}): Promise<GroupView> {
+    this.#requireUnreserved(name)
+    const known = this.#options.view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
-    if (known === undefined && !this.#options.settings.isOn('groups.autoCreate')) await this.group(name)
-    if (topic !== null && user !== '') {
-      const refusal = this.#options.creationRefusal?.(user, {
-        type: 'Group',
-        name,
-        positionCount: topic.queueCount,
-      })
-      if (refusal !== undefined) throw refusal
+    return this.#record(name, topic?.name, 'receive', first)
+  }
+
+  /**
+   * Ensures that a group that pulls has a subscription with a fixed start. The topic may be in another broker group, or be
+   * created later. Throws as `contact`.
+   */
+  async subscribe(name: string, topicName: string, first: FirstUse): Promise<void> {
+    const { view } = this.#options
+    const [group, topic] = [view.group(name), view.topic(topicName)]
+    if (group === undefined || !this.#isRecorded(name, topicName) || topic?.messageType === MESSAGE_TYPE_LITE)
+      return
+    const known = view.subscriptions.find(group.id, topicName)
+    const isNeeded =
+      topic === undefined
+        ? known === undefined &&
+          isName(TOPIC_NAME, topicName) &&
+          group.subscriptions.dormant.size < DELETED_TOPICS_PER_GROUP_MAX
+        : known?.fields.offsets === undefined
+    if (isNeeded) await this.#record(name, topicName, 'pull', first)
+  }
+
+  /** Creates a subscription that no consumer has used yet. Throws as `contact`. */
+  async declare(name: string, topic: TopicView, first: FirstUse): Promise<void> {
+    assert(this.#isRecorded(name, topic.name), 'a declared subscription can be recorded')
+    this.#requireUnreserved(name)
+    await this.#record(name, topic.name, 'none', first)
+  }
+
+  /** Throws LIMIT_REACHED if a missing subscription, or `cursorCount` cursors, exceed the limit or the share of `user`. */
+  admitSubscription(name: string, topic: string, user: string, cursorCount = 0): void {
+    const { view, creationRefusal } = this.#options
+    const subscribes =
+      view.subscriptions.find(view.group(name)?.id ?? 0, topic) === undefined && this.#isRecorded(name, topic)
+    if (subscribes && view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX) {
+      const text = `a broker group can have at most ${TOPIC_SUBSCRIPTIONS_MAX} subscriptions; delete unused ones with "subscription delete"`
+      throw new BrokerError('LIMIT_REACHED', text)
     }
+    if (user === '' || (!subscribes && cursorCount === 0)) return
+    const refusal = creationRefusal?.(user, { type: 'Group', name, positionCount: cursorCount, subscribes })
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** The input of `startOffset` for the queues in which a group's start is not fixed, such as lite topics. */
+  async startOf(name: string, topic: TopicView): Promise<ClusterStart> {
     const askedAt = this.#options.now()
-    const found = await this.#copiesOf(name, topic)
+    return subscriptionStart(
+      this.#options.view,
+      name,
+      topic.name,
+      await this.#copiesOf(name, topic.name),
+      askedAt,
+    )
+  }
+
+  /** Creates what is missing of the group, its subscription and, for a receive, its cursors. */
+  async #record(
+    name: string,
+    topicName: string | undefined,
+    use: SubscribeGroup['use'],
+    first: FirstUse,
+  ): Promise<GroupView> {
+    const { view, settings, now } = this.#options
+    const { clientId = '', user = splitClientId(clientId).user, filter = NO_FILTER } = first
+    const topic =
+      topicName === undefined
+        ? null
+        : use === 'pull'
+          ? (view.topic(topicName) ?? null)
+          : requireTopic(view, topicName)
+    if (view.group(name) === undefined && !settings.isOn('groups.autoCreate')) await this.group(name)
+    if (topicName !== undefined)
+      this.admitSubscription(name, topicName, user, use === 'receive' ? topic?.queueCount : 0)
+    const askedAt = now()
+    const found = await this.#copiesOf(name, topicName)
     const definition =
       found.copies.length > 0 ? definitionIn(found.copies) : fifoDefinition(name, topic, clientId)
     if (definition !== undefined && view.group(name) === undefined) {
       const created = await this.#propose({ ...definition, name })
       if (view.group(name) === undefined) expectReply(created, 'group')
     }
-    const start = clusterStart(view.group(name), found, askedAt)
-    const isOldest = startsAtOldest && start.policy.from === 'default'
-    const reply = await this.#propose({
-      type: 'contact',
-      group: name,
-      topicId: topic?.id ?? null,
-      timeOffsets: await this.#startOffsets(
-        topic,
-        isOldest ? { ...start, policy: { from: 'earliest' } } : start,
-      ),
-      ...(topic !== null &&
-        view.level >= GROUP_START_TIMES_LEVEL && {
-          startedAt: this.peers?.isJoined ? start.startedAt : millis(0),
-        }),
-    })
-    expectReply(reply, 'group')
+    const start = { ...subscriptionStart(view, name, topicName ?? '', found, askedAt), ...first.start }
+    const isOldest = first.startsAtOldest === true && start.policy.from === 'default'
+    const fixed = view.group(name)?.subscriptions.byTopicId.get(topic?.id ?? 0)?.fields.offsets
+    const offsets = isOldest
+      ? await this.#startOffsets(topic, { ...start, policy: { from: 'earliest' } })
+      : (fixed ?? (await this.#startOffsets(topic, start)))
+    const command: Command =
+      topicName !== undefined && this.#isRecorded(name, topicName)
+        ? {
+            type: 'subscribe',
+            group: name,
+            topic: topicName,
+            topicId: topic?.id ?? 0,
+            start: recordedStartOf(start, askedAt),
+            offsets,
+            use,
+            filter,
+          }
+        : this.#contactCommand(name, topic, offsets, start)
+    expectReply(await this.#propose(command), 'group')
     const group = view.group(name)
     if (group === undefined) throw new BrokerError('GROUP_NOT_FOUND', groupMissing(name))
     return group
   }
 
-  /** The input of `startOffset` for the positions that no contact fixes: those of pulls, and those in lite topics. */
-  async startOf(name: string, topic: TopicView): Promise<ClusterStart> {
-    const askedAt = this.#options.now()
-    const found = await this.#copiesOf(name, topic)
-    return clusterStart(this.#options.view.group(name), found, askedAt)
+  #contactCommand(
+    group: string,
+    topic: TopicView | null,
+    timeOffsets: readonly QueueOffset[],
+    { startedAt }: ClusterStart,
+  ): Command {
+    const command = { type: 'contact', group, topicId: topic?.id ?? null, timeOffsets } as const
+    if (topic === null || this.#options.view.level < GROUP_START_TIMES_LEVEL) return command
+    return { ...command, startedAt: this.peers?.isJoined ? startedAt : millis(0) }
+  }
+
+  #isRecorded(group: string, topic: string): boolean {
+    return this.#options.view.level >= SUBSCRIPTIONS_LEVEL && !isOwnRetryTopic(group, topic)
+  }
+
+  /** The filters of other protocols consume what they do not match, which the selectors of a JMS queue leave for others. */
+  #requireUnreserved(name: string): void {
+    if (this.#options.view.amqp.reserves(name))
+      throw new BrokerError(
+        'FORBIDDEN',
+        `consumer group "${name}" is reserved for AMQP consumers; use another group`,
+      )
   }
 
   async #propose(command: Command): Promise<Reply> {
     return (await this.#options.log.propose(encodeCommand(command))).reply
   }
 
-  async #copiesOf(name: string, topic: TopicView | null): Promise<PeerCopies> {
-    return this.peers?.isJoined ? this.peers.copiesOf(name, topic?.name) : { copies: [], isComplete: true }
+  async #copiesOf(name: string, topic: string | undefined): Promise<PeerCopies> {
+    return this.peers?.isJoined ? this.peers.copiesOf(name, topic) : { copies: [], isComplete: true }
   }
 
   async #startOffsets(topic: TopicView | null, start: GroupStart): Promise<QueueOffset[]> {

@@ -176,7 +176,8 @@ export class ClassicBroker extends LeaderJob {
       throw new BrokerError('BAD_REQUEST', `an ordered pop needs a FIFO group, which "${group.name}" is not`)
     }
     await protocols.admitClassic(group)
-    await names.contact(group.name, topic, request.startsAtOldest, '', request.user)
+    const { startsAtOldest, user } = request
+    await names.contact(group.name, topic, { startsAtOldest, user, filter: request.filter.text })
     await this.#modes.admit(group, topic, 'POP', request.pollUntilMono)
     const received = await operations.receive({ ...request, clientId: '', autoRenew: false, isPop: true })
     return Promise.all(
@@ -277,9 +278,11 @@ export class ClassicBroker extends LeaderJob {
     group: string,
     member: ClassicMember,
     subscriptions: readonly ClassicSubscription[],
+    user?: string,
   ): Promise<void> {
     this.#requireReady()
     await this.#members.register(group, member, subscriptions)
+    await this.#members.subscribe(group, member, subscriptions, user)
   }
 
   /** Removes a member. Its locks stay until they are released or expire. */

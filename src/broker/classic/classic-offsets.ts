@@ -166,6 +166,7 @@ export class ClassicOffsets {
     offset,
     isOfPull = false,
     peer,
+    user = '',
     ...queueName
   }: CommitRequest): Promise<void> {
     if (!Number.isSafeInteger(offset) || offset < 0) {
@@ -179,6 +180,7 @@ export class ClassicOffsets {
       queueName.topic,
       offset,
     )
+    this.#context.names.admitSubscription(name, queueName.topic, user)
     const key = `${group.id}/${queue}`
     const running = this.#committing.get(key)
     if (running === undefined && this.#changesNothing(group, queue, offset)) return

@@ -86,6 +86,8 @@ export interface CommitRequest extends QueueName {
   readonly offset: number
   /** A pull carried the commit. No client waits for it, and it only moves the offset forward. */
   readonly isOfPull?: boolean
+  /** The user whose share pays for a new subscription. */
+  readonly user?: string | undefined
   /** As in `ClassicPullRequest`. */
   readonly peer?: string | undefined
 }

@@ -40,6 +40,20 @@ export class GroupMembers {
     await renew()
   }
 
+  /** Records the subscriptions of a registered member. Broadcasting consumers keep their own offsets, and are owed nothing. */
+  async subscribe(
+    name: string,
+    member: ClassicMember,
+    subscriptions: readonly ClassicSubscription[],
+    user: string | undefined,
+  ): Promise<void> {
+    if (member.isBroadcasting) return
+    const startsAtOldest = member.consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET'
+    await Promise.all(
+      subscriptions.map(({ topic }) => this.#context.names.subscribe(name, topic, { startsAtOldest, user })),
+    )
+  }
+
   async unregister(name: string, clientId: string): Promise<void> {
     checkClientId(clientId)
     const group = this.#context.view.group(name)

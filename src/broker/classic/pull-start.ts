@@ -1,16 +1,16 @@
 /** Combines the start of a consumer group (`group-start.ts`) with the `consumeFromWhere` of its pulling clients. */
-import type { QueueOffset } from '../../base/brand.ts'
+import { type QueueOffset, queueOffset } from '../../base/brand.ts'
 import { clientStartsOf } from '../consume/client-starts.ts'
 import { startOffset } from '../consume/group-start.ts'
+import { topicStart } from '../machine/catalog/topic-start.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
 import type { ClassicContext } from './classic-context.ts'
-import { topicStart } from '../machine/catalog/start-reading.ts'
 
 /** RocketMQ: heartbeatBrokerInterval. */
 const HEARTBEAT_MS = 30_000
 
-/** `undefined` leaves the choice to the client. A start policy that an operator gave the group takes precedence. */
+/** `undefined` leaves the choice to the client. A start that an operator gave the group or the subscription takes precedence. */
 export async function pullStart(
   { view, names, reader, now }: ClassicContext,
   name: string,
@@ -23,7 +23,12 @@ export async function pullStart(
   const hasClients = local.hasOwn || local.hasDefault
   const offered = topicStart(view, topic)
   const byDefault = offered.byDefault(queue)
-  if (hasClients && group?.start.from === 'default') {
+  const subscription = group?.subscriptions.byTopicId.get(topic.id)
+  const isByClients = (subscription?.fields.start ?? group?.start)?.from === 'default'
+  const recorded = subscription?.startIn(queue)
+  if (recorded !== undefined && (!isByClients || (local.hasDefault && !local.hasOwn)))
+    return queueOffset(Math.max(recorded, queue.minOffset))
+  if (hasClients && isByClients) {
     if (!local.hasDefault) return undefined
     // The other broker groups cannot change this answer, and one that is down would delay it.
     if (byDefault === queue.minOffset) return queue.minOffset

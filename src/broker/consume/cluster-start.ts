@@ -8,6 +8,7 @@ import { millis, type Millis } from '../../base/brand.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CreateGroup } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import type { SubscriptionStart } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { type ClientStarts, clientStartsOf } from './client-starts.ts'
 import type { GroupStart } from './group-start.ts'
@@ -23,6 +24,33 @@ export interface ConsumerGroupCopy {
   /** A contact creates an equal group, which can be reclaimed like this one. */
   readonly isAutomatic?: boolean
   readonly clientStarts: ClientStarts
+  /** The start of the copy's subscription to the topic in question. */
+  readonly subscription?: PeerStart | undefined
+  /** The time since the copy first used a subscription; 0 or absent if it has not. */
+  readonly readingMs?: number
+}
+
+/** A `SubscriptionStart` between broker groups. `ms` is a timestamp if a user chose the time, and otherwise an age. */
+export interface PeerStart {
+  readonly from: SubscriptionStart['from']
+  readonly ms: number
+}
+
+export function startForPeer({ from, time }: SubscriptionStart, now: Millis): PeerStart {
+  return { from, ms: from === 'time' ? time : Math.max(0, now - time) }
+}
+
+/** `askedAt` is the log time just before the peer was asked, so that a delay can only make the start earlier. */
+export function startFromPeer({ from, ms }: PeerStart, askedAt: Millis): SubscriptionStart {
+  return { from, time: millis(from === 'time' ? ms : Math.max(0, askedAt - ms)) }
+}
+
+/** See `ConsumerGroupCopy.readingMs`. */
+export function readingMsOf({ subscriptions }: GroupView, now: Millis): number {
+  return (
+    now -
+    subscriptions.all().reduce<number>((first, { fields }) => Math.min(first, fields.firstUsedAt || now), now)
+  )
 }
 
 /** What the other broker groups know of a consumer group. */
@@ -61,7 +89,10 @@ export function localCopy(
   if (group === undefined) return undefined
   const definition: CreateGroup = { type: 'createGroup', name, start: group.start, ...group.policy }
   const { id = 0, queues = [] } = view.topic(topic) ?? {}
+  const start = view.subscriptions.find(group.id, topic)?.fields.start
   return {
+    subscription: start && startForPeer(start, now),
+    readingMs: readingMsOf(group, now),
     definition,
     ageMs: Math.max(0, now - Math.min(group.createdAt, group.startTimes.get(id) ?? Infinity)),
     readsTopic:

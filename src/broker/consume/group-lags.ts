@@ -1,11 +1,13 @@
 /** How far a consumer group is behind in a queue, and which topics it reads. */
-import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
-import type { ClassicSubscription } from '../machine/classic/classic-commands.ts'
+import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import type { TopicId } from '../machine/primitives.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import { legacyIsSubscribed, legacyTopicsReadBy } from './legacy-lags.ts'
 
 /** Messages of a queue that a group has not consumed; `undefined` when it does not read the queue. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {
@@ -24,7 +26,7 @@ export interface QueueBacklog {
   readonly held: number
 }
 
-/** `undefined` when the group does not read the queue. Until a classic group commits, all retained messages count. */
+/** `undefined` when the group does not read the queue. Without a position, the backlog begins at the subscription's start. */
 export function queueBacklog(
   view: MachineView,
   group: GroupId,
@@ -34,47 +36,42 @@ export function queueBacklog(
   const consumer = view.consumer(group, number)
   const pulled = view.pullOffset(group, number)?.offset
   if (queue === undefined) return undefined
-  if (consumer === undefined && pulled === undefined && !isSubscribed(view, group, queue)) return undefined
-  const { cursor = 0, inFlight = 0, parked = 0 } = consumer ?? {}
+  const start = consumer === undefined && pulled === undefined ? startOf(view, group, queue) : 0
+  if (start === undefined) return undefined
+  const { cursor = start, inFlight = 0, parked = 0 } = consumer ?? {}
   const held = inFlight + parked
   // A pull consumer that announces its subscription also gets a cursor, which never moves.
   const next = queueOffset(Math.max(cursor, held === 0 ? (pulled ?? 0) : 0, queue.minOffset))
   return { ready: Math.max(0, queue.nextOffset - next) + parked, inFlight, next, held }
 }
 
-/** The topics that a group receives from, stores offsets in or subscribes to as a classic group or JMS queue, each once. */
+/** The topics that a group subscribes to, and its own retry topics. */
 export function* topicsReadBy(view: MachineView, group: GroupView): Generator<TopicView> {
-  const ids = new Set(group.topics)
-  for (const queue of view.pullQueues(group.id)) ids.add(view.queue(queue)?.topicId ?? 0)
-  for (const { topic } of sharedSubscriptions(group)) ids.add(view.topic(topic)?.id ?? 0)
-  ids.add(jmsQueueOf(view, group)?.id ?? 0)
-  for (const id of ids) {
+  for (const id of view.level < SUBSCRIPTIONS_LEVEL
+    ? legacyTopicsReadBy(view, group)
+    : subscribedTopics(view, group)) {
     const topic = view.topicById(id)
     if (topic !== undefined) yield topic
   }
 }
 
-function isSubscribed(view: MachineView, groupId: GroupId, { queue, queueId, topicId }: QueueView): boolean {
-  const topic = view.topicById(topicId)
-  // The queue of a lite topic is not among its parent's, and classic clients cannot read it.
-  if (topic?.queues[queueId] !== queue) return false
-  if (jmsQueueOf(view, view.groupById(groupId))?.id === topicId) return true
+/** The topics with cursors come first, in the order of their first use. They include the retry topics of receivers. */
+function subscribedTopics(view: MachineView, group: GroupView): Set<TopicId> {
+  const ids = new Set([...group.topics, ...group.subscriptions.byTopicId.keys()])
+  const retry = view.topic(RETRY_PREFIX + group.name)
+  return retry !== undefined && view.pullOffset(group.id, retry.queues[0] ?? 0) !== undefined
+    ? ids.add(retry.id)
+    : ids
+}
+
+/** `undefined` unless the group is owed the queue's messages. */
+function startOf(view: MachineView, groupId: GroupId, queue: QueueView): number | undefined {
+  const [group, topic] = [view.groupById(groupId), view.topicById(queue.topicId)]
+  // The queue of a lite topic is not among its parent's.
+  if (group === undefined || topic?.queues[queue.queueId] !== queue.queue) return undefined
   // Classic clients do not see the queues from the read count on.
-  if (queueId >= queueCountsOf(topic).readQueueNums) return false
-  return sharedSubscriptions(view.groupById(groupId)).some((one) => one.topic === topic.name)
-}
-
-/** The group of a JMS queue starts at the oldest message, so it has a backlog before its first consumer. */
-function jmsQueueOf(view: MachineView, group: GroupView | undefined): TopicView | undefined {
-  if (group?.name.startsWith(QUEUE_GROUP_PREFIX) !== true || !view.amqp.reserves(group.name)) return undefined
-  return view.topic(group.name.slice(QUEUE_GROUP_PREFIX.length))
-}
-
-/** Broadcasting consumers commit nothing, so their subscriptions are no lag. Those of a stopped group stay. */
-function sharedSubscriptions(group: GroupView | undefined): readonly ClassicSubscription[] {
-  const classic = group?.classic
-  if (classic === undefined) return []
-  return (classic.members.length === 0 ? classic.isClassic : classic.hasClusteringMembers)
-    ? classic.subscriptions
-    : []
+  if (group.classic !== undefined && queue.queueId >= queueCountsOf(topic).readQueueNums) return undefined
+  if (view.level < SUBSCRIPTIONS_LEVEL) return legacyIsSubscribed(view, group, topic) ? 0 : undefined
+  const subscription = group.subscriptions.byTopicId.get(topic.id)
+  return subscription && (subscription.startIn(queue) ?? 0)
 }

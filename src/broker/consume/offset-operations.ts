@@ -2,12 +2,14 @@
  * Offset-based consumption on the leader: pulls, and the offsets that groups commit themselves. A read writes no log
  * entry; it starts with a read barrier, so that it sees every write acknowledged before it.
  */
+import { splitClientId } from '../../base/access/client-id.ts'
 import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { BrokerContext } from '../context.ts'
+import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import type { Arrivals } from './arrivals.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { QueueNumber } from '../machine/commands.ts'
@@ -104,6 +106,7 @@ export interface OffsetOperationsOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now' | 'logger'> {
   readonly matcher: Matcher
   readonly names: NameResolver
+  readonly uses: SubscriptionUses
   readonly arrivals: Arrivals
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
   readonly traffic: Traffic
@@ -136,7 +139,7 @@ export class QueueReads implements OffsetOperations {
   }
 
   async pull(request: PullRequest, isInterrupted?: () => boolean): Promise<PullResult> {
-    const { log, names, clock, arrivals } = this.#options
+    const { log, uses, clock, arrivals } = this.#options
     const { scheduler } = this.#options.matcher
     const { filter, user = '' } = request
     if (!log.leading) throw notLeader()
@@ -151,7 +154,7 @@ export class QueueReads implements OffsetOperations {
     if (fence?.admits(request.offset) === false) return { messages: [], nextOffset: fence.safeOffset }
     // Checked before the contact, which may create the group, so that a refused request changes nothing.
     this.#checkEnd(found, queueOffset(request.offset))
-    if (request.isDetached !== true) await names.contact(request.group, null)
+    const subscriber = request.isDetached === true ? undefined : await this.#subscribe(request, found.topic)
     const isPollEnded = (): boolean =>
       request.signal.aborted || clock.mono() >= request.pollUntilMono || isInterrupted?.() === true
     const scan: Scan = { messages: [], next: queueOffset(request.offset) }
@@ -170,6 +173,13 @@ export class QueueReads implements OffsetOperations {
       }
       await this.#scan(found, request, scan, reservedBytes)
       const { nextOffset } = this.#queue(found)
+      if (subscriber !== undefined)
+        uses.pulled(
+          subscriber,
+          this.#queue(found),
+          { start: queueOffset(request.offset), end: scan.next },
+          filter.text,
+        )
       this.#options.traffic.delivered(group?.id, found.topic.id, scan.messages)
       if (scan.messages.length > 0 || isPollEnded()) {
         fence?.give(scan.next)
@@ -203,6 +213,7 @@ export class QueueReads implements OffsetOperations {
       offset,
     )
     await this.#options.protocols.admitGrpc(name)
+    names.admitSubscription(name, queue.topic, splitClientId(clientId ?? '').user)
     const group = await names.contact(name, null)
     const { reply } = await log.propose(
       encodeCommand({
@@ -236,6 +247,21 @@ export class QueueReads implements OffsetOperations {
     const offset = policy === 'end' ? queue.nextOffset : await offsetByTime(reader, queue, policy.time)
     if (peer !== undefined) fences.noteQuery(peer, queue.queue, offset)
     return offset
+  }
+
+  /** A classic pull that precedes its heartbeat may be a broadcasting consumer's, so only its commit subscribes. */
+  async #subscribe(
+    { group: name, clientId, user, filter }: PullRequest,
+    topic: TopicView,
+  ): Promise<GroupView> {
+    const { names, uses } = this.#options
+    const group = await names.contact(name, null)
+    const isSubscriber = clientId !== undefined || group.classic?.hasClusteringMembers === true
+    if (isSubscriber && !group.subscriptions.byTopicId.has(topic.id))
+      await names.subscribe(name, topic.name, { user, filter: filter.text })
+    const noted = uses.note(group, topic, filter.text)
+    if (noted !== undefined) await noted
+    return group
   }
 
   #fenceOf({ group, clientId }: PullRequest, { queue }: Found): Promise<OffsetFence | undefined> {

@@ -6,6 +6,7 @@ import type { BrokerContext } from '../context.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { RecentResets } from '../classic/recent-resets.ts'
+import { topicStart } from '../machine/catalog/topic-start.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
@@ -13,7 +14,6 @@ import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
 import { startOffset } from './group-start.ts'
-import { topicStart } from '../machine/catalog/start-reading.ts'
 import type { ResetEffect } from '../machine/consume/restart-positions.ts'
 import { RESET_KEEPS_HELD_LEVEL } from '../machine/levels.ts'
 import { binarySearch } from '../queue/binary-search.ts'
@@ -101,7 +101,7 @@ export class OffsetReset {
     return previews.map((one, at) => (at === 0 ? { ...one, skipped: one.skipped + skippedRetries } : one))
   }
 
-  /** Where a group that has yet to read the topic would start. The reset makes that contact, and skips from there. */
+  /** Where a group whose start is not fixed yet would start. The reset makes that contact, and skips from there. */
   async #firstStarts(group: GroupView, topic: TopicView): Promise<ReadonlyMap<QueueNumber, QueueOffset>> {
     const { names, view, reader } = this.#options
     const starts = new Map<QueueNumber, QueueOffset>()
@@ -110,7 +110,7 @@ export class OffsetReset {
     const offered = topicStart(view, topic)
     for (const number of topic.queues) {
       const queue = view.queue(number)
-      if (queue !== undefined)
+      if (queue !== undefined && group.subscriptions.byTopicId.get(topic.id)?.startIn(queue) === undefined)
         starts.set(number, await startOffset(reader, queue, start, offered.byDefault(queue)))
     }
     return starts

@@ -1,8 +1,11 @@
 /** The interface of a message filter, independent of the expression language. Types only. */
+import type { FilterText } from '../machine/subscription/subscription-commands.ts'
 import type { ParsedMessage } from './parsed-message.ts'
 
 /** Decides whether a message matches. The front end's `filterOf` builds it from an expression. */
 export interface MessageFilter {
+  /** The expression, as a subscription records it. */
+  readonly text: FilterText
   /**
    * Whether a message with this tag hash (as stored in a pointer; 0 without a tag) may match. False is definitive; true
    * is not.

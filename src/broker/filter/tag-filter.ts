@@ -4,12 +4,14 @@
  */
 import { utf8, utf8TextWithBom } from '../../base/bytes.ts'
 import { crc32Between } from '../../base/crc32.ts'
+import { type FilterText, NO_FILTER, filterText } from '../machine/subscription/subscription-commands.ts'
 import type { MessageFilter } from './message-filter.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 
 /** Matches every message. */
 export const ALL_MESSAGES: MessageFilter = {
+  text: NO_FILTER,
   readsMessage: false,
   mayMatch: () => true,
   matches: () => true,
@@ -23,11 +25,17 @@ export function tagHash(bytes: Uint8Array, start = 0, end = bytes.length): numbe
 /** Matches messages whose tag is in the set. */
 export class TagFilter implements MessageFilter {
   readonly readsMessage = false
+  readonly text: FilterText
   readonly tags: ReadonlySet<string>
   readonly #hashes: ReadonlySet<number>
 
   constructor(tags: Iterable<string>) {
     this.tags = new Set(tags)
+    // A single `*` would mean every message, and not the tag of that name.
+    this.text = filterText(
+      'tag',
+      this.tags.size === 1 && this.tags.has('*') ? '* || *' : [...this.tags].sort().join(' || '),
+    )
     this.#hashes = new Set([...this.tags].map((tag) => tagHash(utf8(tag))))
   }
 

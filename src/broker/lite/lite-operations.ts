@@ -7,6 +7,7 @@ import type { BrokerContext } from '../context.ts'
 import { clientHash } from '../consume/client-liveness.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import { type GroupStart, startOffset } from '../consume/group-start.ts'
+import { topicStart } from '../machine/catalog/topic-start.ts'
 import type {
   Command,
   QueueNumber,
@@ -19,10 +20,10 @@ import type {
 import { attributesOf, encodeCommand, MESSAGE_TYPE_LITE, overQuotaText } from '../machine/index.ts'
 import type { LiteAction, LiteStart, SyncLite } from '../machine/lite/lite-commands.ts'
 import { LITE_START_POSITIONS_LEVEL } from '../machine/levels.ts'
+import { firstKept } from '../machine/retention/keeping.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
-import { topicStart } from '../machine/catalog/start-reading.ts'
 import { requireLiteMemory } from '../memory-budgets.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
@@ -158,7 +159,7 @@ export class LiteOperations {
       let offset = queue.minOffset
       if (!isYounger && offset < queue.nextOffset) {
         start ??= { ...(await names.startOf(group.name, topic)), policy }
-        offset = await startOffset(reader, queue, start, queue.keptFrom)
+        offset = await startOffset(reader, queue, start, firstKept(queue))
       }
       newPositions.push({ queue: number, offset })
     }

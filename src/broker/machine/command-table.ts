@@ -21,6 +21,7 @@ import { QUEUE_COMMANDS } from './queue/queue-declarations.ts'
 import { RESEND_COMMANDS } from './resend/resend-declarations.ts'
 import { RETENTION_COMMANDS } from './retention/retention-declarations.ts'
 import type { MachineState } from './state.ts'
+import { SUBSCRIPTION_COMMANDS } from './subscription/subscription-declarations.ts'
 import { TIMER_COMMANDS } from './timer/timer-declarations.ts'
 import { TRANSACTION_COMMANDS } from './transaction/transaction-declarations.ts'
 
@@ -40,6 +41,7 @@ export const COMMANDS: CommandTable = {
   ...QUEUE_COMMANDS,
   ...RESEND_COMMANDS,
   ...RETENTION_COMMANDS,
+  ...SUBSCRIPTION_COMMANDS,
   ...TIMER_COMMANDS,
   ...TRANSACTION_COMMANDS,
   // The last step of a bulk operation applies another command, so this declaration needs the table.

@@ -38,7 +38,9 @@ import type { ChangeSettings } from './settings/settings-codec.ts'
 import type { SetGrace } from './retention/grace.ts'
 import type { MqttCommand, Result as MqttResult } from './mqtt/operations.ts'
 import type { LiteCommand } from './lite/lite-commands.ts'
+import type { NoteUse, SubscribeGroup } from './subscription/subscription-commands.ts'
 import type { EndReply, TransactionCommand, TransactionNumber } from './transaction/transaction-commands.ts'
+import type { ClassicCommand } from './classic/classic-commands.ts'
 
 export type {
   ClientHash,
@@ -51,7 +53,6 @@ export type {
   RequestKey,
   TopicId,
 } from './primitives.ts'
-import type { ClassicCommand } from './classic/classic-commands.ts'
 export type { QueuePlace, RedriveItem } from './consume/consume-commands.ts'
 
 /** Where a new group starts to read a topic. `latest`: at its creation. `default`: the same, or 0 if nothing was removed. */
@@ -382,6 +383,8 @@ export type Command =
   | SetLeases
   | SetNameValue
   | SetForks
+  | SubscribeGroup
+  | NoteUse
   | Resend
   | NoteRecalls
   | StageMessages

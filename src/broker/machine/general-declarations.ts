@@ -22,11 +22,13 @@ import {
   NEWEST_LEVEL,
   SETTINGS_LEVEL,
   TRACED_REPEATS_LEVEL,
+  SUBSCRIPTIONS_LEVEL,
 } from './levels.ts'
 import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 import { SETTING_CHANGE } from './settings/settings-codec.ts'
 import { releaseUnadmitted } from './retention/release-mark.ts'
+import { deriveSubscriptions } from './subscription/legacy-upgrade.ts'
 
 export const GENERAL_COMMANDS = {
   activate: {
@@ -38,7 +40,9 @@ export const GENERAL_COMMANDS = {
     versionOf: ({ level }) => level,
     apply: (state, command) => {
       releaseUnadmitted(state, command.level)
+      const lacksSubscriptions = state.level < SUBSCRIPTIONS_LEVEL
       state.raiseLevel(command.level)
+      if (lacksSubscriptions && state.level >= SUBSCRIPTIONS_LEVEL) deriveSubscriptions(state)
       state.mayDangle = true
       return { type: 'done' }
     },

@@ -14,6 +14,7 @@ import { keyText, type MachineState } from './state.ts'
 import type { Topic } from './catalog/topics.ts'
 import { settingFaults } from './settings/change-settings.ts'
 import { PINS } from './retention/pins.ts'
+import { subscriptionFaults } from './subscription/lifecycle.ts'
 
 /** Returns the violated invariants as sentences; empty if all hold. */
 export function stateFaults(state: MachineState): string[] {
@@ -108,7 +109,11 @@ function queueFaults(queue: Queue, faults: string[]): void {
     queue.released <= queue.keptFrom &&
     queue.keptFrom <= queue.nextOffset
   rule(faults, isMarkInside, 'the marks are in their queue, and in order')
-  const { page, minOffset, nextOffset } = queue
+  const { page, minOffset, nextOffset, unowned } = queue
+  const isUnownedInside =
+    unowned === undefined ||
+    (minOffset <= unowned.start && unowned.start < unowned.end && unowned.end <= nextOffset)
+  rule(faults, isUnownedInside, 'the unowned messages are in their queue')
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count
   rule(faults, end === nextOffset, 'the newest page reaches the end of its queue')
@@ -149,6 +154,7 @@ function groupFaults(state: MachineState, group: Group, faults: string[]): void 
       rule(faults, group.consumers.has(queue), 'a group has a place in every queue of its topics')
     }
   }
+  faults.push(...subscriptionFaults(state, group))
   retryFaults(state, group, faults)
   classicFaults(state, group, faults)
   rule(faults, places === group.consumers.size, 'a group has no other places')

@@ -249,3 +249,5 @@ export const WAITING_ATTEMPTS_LEVEL = 16
 export const CLAIM_RANGES_LEVEL = 16
 /** The group records the origins that were resent, and the sends that were recalled (`resend/origin-set.ts`). */
 export const ORIGINS_LEVEL = 17
+/** The readers of a topic are recorded as subscriptions (`subscription/subscriptions.ts`), which every rule reads. */
+export const SUBSCRIPTIONS_LEVEL = 17

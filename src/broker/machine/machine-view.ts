@@ -60,13 +60,14 @@ import {
 } from './rows/table-memory.ts'
 import { pageRowKey } from './rows/tables.ts'
 import type { Lane } from './fifo/lane.ts'
-import { MERGE_MOVED_LEVEL } from './levels.ts'
+import { MERGE_MOVED_LEVEL, BALANCE_LEVEL } from './levels.ts'
 import { isUnused } from './lite/lite-idle.ts'
 import { liteKeyOf } from './lite/lite-topics.ts'
 import { neededMessages, strandedGroups } from './retention/needed-messages.ts'
 import type { AppendListener } from './rows/rows.ts'
 import type { QueuePlace } from './fifo/parked.ts'
 import { isWithheld } from './fifo/waiting-attempts.ts'
+import type { SubscriptionsView } from './subscription/subscriptions.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import { isPostponedRetry, postponedUntil } from './timer/time-set-back.ts'
 import type {
@@ -94,7 +95,6 @@ import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
 import { heldOffsets } from './consume/held-messages.ts'
 import { type Balance, balanceOf } from './consume/balance.ts'
 import { previewRestart, type ResetEffect } from './consume/restart-positions.ts'
-import { BALANCE_LEVEL } from './levels.ts'
 import { claimsBefore } from './retention/floor.ts'
 import type { IsBarred } from './retention/keeping.ts'
 import { ReleaseCheck } from './retention/release-mark.ts'
@@ -180,6 +180,15 @@ export class MachineView {
       if (isAbandoned(this.state, group, usedBy) && found.push(group) === max) break
     }
     return found
+  }
+
+  get subscriptions(): SubscriptionsView {
+    return this.state.subscriptions
+  }
+
+  /** The messages that a keeping topic has released although they matched no subscription's filter. */
+  unmatched(topicId: TopicId): number {
+    return this.state.unmatched.of(topicId)
   }
 
   /** The users, with their secrets. */

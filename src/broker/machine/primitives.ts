@@ -57,3 +57,9 @@ export interface Delivery {
 export interface Receipt extends Delivery {
   readonly deadline: Millis
 }
+
+/** The offsets `[start, end)` of a queue. */
+export interface OffsetRange {
+  readonly start: QueueOffset
+  readonly end: QueueOffset
+}

@@ -27,6 +27,8 @@ import { Deadlines } from './consume/deadlines.ts'
 import { RedrivenOffsets } from './consume/redriven-offsets.ts'
 import { Dedupe } from './dedupe/dedupe.ts'
 import { DeletedTopics } from './catalog/deleted-topics.ts'
+import { UnmatchedCounts } from './retention/unmatched.ts'
+import { Subscriptions } from './subscription/subscriptions.ts'
 import { EndedTransactions } from './transaction/ended-transactions.ts'
 import { Forwards } from './forward/forwards.ts'
 import { LeaseTable } from './lease/leases.ts'
@@ -77,6 +79,8 @@ export class MachineState {
   readonly rows = new RowTracker()
   readonly topics = new Topics()
   readonly groups = new Groups()
+  readonly subscriptions = new Subscriptions(this.rows, this.groups.byId)
+  readonly unmatched = new UnmatchedCounts(this.rows)
   readonly dedupe: Dedupe
   readonly sends: SendWindow
   readonly requests: RequestWindow

@@ -16,6 +16,8 @@ import type { WindowExtent } from './dedupe/send-window.ts'
 import type { GroupPolicy } from './catalog/group-policy.ts'
 import type { RecentRate } from './catalog/recent-rate.ts'
 import type { QueuePlace } from './fifo/parked.ts'
+import type { UnownedView } from './retention/unowned.ts'
+import type { GroupSubscriptionsView } from './subscription/subscriptions.ts'
 import type { TransactionNumber } from './transaction/transaction-commands.ts'
 import type { QueueMapping } from './classic/classic-commands.ts'
 import type { ClassicGroupView } from './classic/classic-group.ts'
@@ -46,7 +48,8 @@ export interface GroupView {
   readonly attemptsMax: number
   readonly fifo: boolean
   readonly createdAt: Millis
-  /** Topics that the group has read or announced to read. */
+  readonly subscriptions: GroupSubscriptionsView
+  /** The topics in which the group has cursors. */
   readonly topics: readonly TopicId[]
   /** When the consumer group began to read a topic anywhere in the cluster. Only for topics first read here after the join. */
   readonly startTimes: ReadonlyMap<TopicId, Millis>
@@ -103,6 +106,8 @@ export interface QueueView {
   readonly released: QueueOffset
   /** A topic keeps no message before it, except for a group that holds the message. */
   readonly keptFrom: QueueOffset
+  /** The messages that wait for a first reader. The marks do not apply to them. */
+  readonly unowned?: UnownedView | undefined
   /** The number of the oldest page kept; `undefined` before the first message. */
   readonly firstPage: number | undefined
 }

@@ -16,9 +16,11 @@ export interface Keepers {
   /** `undefined` if only the time keeps messages. With neither groups nor forwards, the topic waits for a first reader. */
   readonly groups: readonly GroupView[] | undefined
   readonly forwards: readonly ForwardView[]
+  /** As in `KeepingReaders`. */
+  readonly isForAll: boolean
 }
 
-/** Only the topics that keep messages. Visits every topic, and every group if a topic may wait for one. */
+/** Only the topics that keep messages. Visits every topic. */
 export function keepersByTopic(
   view: MachineView,
   logRetentionMs: number,
@@ -28,10 +30,10 @@ export function keepersByTopic(
   if (view.level < KEPT_MESSAGES_LEVEL) return found
   const keeping = new Keeping(view, isBarred)
   for (const topic of view.topics()) {
-    const { payer = topic.id, groups, forwards = [] } = keeping.of(topic) ?? {}
+    const { payer = topic.id, groups, forwards = [], isForAll = false } = keeping.of(topic) ?? {}
     const longerMs = topic.retentionMs > logRetentionMs ? topic.retentionMs : 0
     if (groups !== undefined || longerMs > 0)
-      found.set(topic.id, { topic, payer, longerMs, groups, forwards })
+      found.set(topic.id, { topic, payer, longerMs, groups, forwards, isForAll })
   }
   return found
 }

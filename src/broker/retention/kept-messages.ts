@@ -1,9 +1,10 @@
 /**
  * The messages that retention must not delete, whatever the size and age of the log: those of a queue from `keptFrom` on,
- * and the earlier ones that a keeping group has in flight or parked. The latter are kept one by one, so that a message that
+ * its unowned ones, and the earlier ones that a keeping group has in flight or parked. The latter are kept one by one, so that a message that
  * no selector matches does not keep the consumed messages behind it.
  */
 import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { getOrAdd } from '../../base/collections.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { HOUR_MS } from '../../base/units.ts'
@@ -41,7 +42,7 @@ export class KeptMessages {
     QueueView,
     Range & { readonly nextAt: number; readonly reason: UnconsumedEnd }
   >()
-  readonly #sizes = new WeakMap<QueueView, Range & { readonly bytes: number }>()
+  readonly #sizes = new WeakMap<QueueView, (Range & { readonly bytes: number })[]>()
 
   constructor(options: KeptMessagesOptions) {
     this.#options = options
@@ -59,13 +60,32 @@ export class KeptMessages {
 
   /** The furthest trim of a queue, with the facts that `apply` needs to accept it. */
   async trimLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
-    const { view, reader, expiryTime } = this.#options
-    const from = queueOffset(unconsumedFrom(view, keepers, queue))
+    const unownedFrom = (keepers.isForAll ? queue.unowned?.start : undefined) ?? queue.nextOffset
+    const from = queueOffset(Math.min(unownedFrom, unconsumedFrom(this.#options.view, keepers, queue)))
     const { end, reason } = await this.#endedFrom(queue, from)
-    const since = millis(Math.max(0, expiryTime() - keepers.longerMs))
-    const byTime = keepers.longerMs === 0 ? end : await offsetByTime(reader, queue, since)
-    const minOffset = queueOffset(Math.max(queue.keptFrom, Math.min(end, byTime)))
+    const minOffset = queueOffset(
+      Math.min(end, Math.max(queue.keptFrom, await this.#youngFrom(keepers, queue))),
+    )
     return { queue: queue.queue, minOffset, ended: end > from ? { from, reason } : undefined }
+  }
+
+  /** The offset from which the topic keeps every message, for its present readers or by time. The marks may rise to it. */
+  async owedFrom(keepers: Keepers, queue: QueueView): Promise<QueueOffset> {
+    const unconsumed = unconsumedFrom(this.#options.view, keepers, queue)
+    return queueOffset(Math.max(queue.keptFrom, Math.min(unconsumed, await this.#youngFrom(keepers, queue))))
+  }
+
+  /** Whether a message's time to live has ended, or it was deleted. */
+  async hasExpired(queue: QueueNumber, offset: QueueOffset): Promise<boolean> {
+    return (await this.#expiryOf(queue, offset)) <= this.#options.expiryTime()
+  }
+
+  /** The first message that the topic keeps by time. */
+  async #youngFrom({ longerMs }: Keepers, queue: QueueView): Promise<number> {
+    const { reader, expiryTime } = this.#options
+    return longerMs === 0
+      ? Number.POSITIVE_INFINITY
+      : offsetByTime(reader, queue, millis(Math.max(0, expiryTime() - longerMs)))
   }
 
   releaseCheck(): ReleaseCheck {
@@ -115,7 +135,14 @@ export class KeptMessages {
       if (queue === undefined || queue.nextOffset === 0) continue
       await reader.pace(ITEM_UNITS)
       const from = await this.keptFrom(keepers, queue)
-      bytes += (await this.#bytesFrom(queue, from)) + (await this.#heldBytes(keepers, number, from))
+      const unownedEnd = queueOffset(Math.max(from, queue.unowned?.end ?? 0))
+      const owedFrom = unownedEnd > from ? await this.owedFrom(keepers, queue) : from
+      const hasReleased = unownedEnd < owedFrom
+      bytes +=
+        (await this.#bytesFrom(queue, from, 0)) +
+        (await this.#heldBytes(keepers, number, hasReleased ? owedFrom : from))
+      if (hasReleased)
+        bytes -= (await this.#bytesFrom(queue, unownedEnd, 1)) - (await this.#bytesFrom(queue, owedFrom, 2))
     }
     return bytes
   }
@@ -144,10 +171,12 @@ export class KeptMessages {
     return stored === undefined ? 0 : expiryIn(view, queue, stored)
   }
 
-  async #bytesFrom(queue: QueueView, start: QueueOffset): Promise<number> {
+  /** `slot` selects one of the queue's cached results. */
+  async #bytesFrom(queue: QueueView, start: QueueOffset, slot: number): Promise<number> {
     const { view, reader } = this.#options
     const { end, laterBytes } = view.blockAt(queue.queue, start)
-    const known = this.#sizes.get(queue)
+    const sizes = getOrAdd(this.#sizes, queue, () => [])
+    const known = sizes[slot]
     let { end: at, bytes } = known?.start === start ? known : { end: start, bytes: 0 }
     for (let row: Uint8Array | undefined; at < end; at++) {
       if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
@@ -156,7 +185,7 @@ export class KeptMessages {
       }
       bytes += (row && view.entryInPage(row, queueOffset(at)))?.size ?? 0
     }
-    this.#sizes.set(queue, { start, end: at, bytes })
+    sizes[slot] = { start, end: at, bytes }
     return bytes + laterBytes
   }
 

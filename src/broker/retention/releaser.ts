@@ -1,5 +1,5 @@
 /** Proposes the commands that end the keeping of messages (`release-mark.ts`), on the leader. */
-import { type LogPosition, type QueueOffset } from '../../base/brand.ts'
+import type { LogPosition, QueueOffset } from '../../base/brand.ts'
 import { appendTo, getOrAdd } from '../../base/collections.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -7,9 +7,13 @@ import type { BrokerContext } from '../context.ts'
 import type { Floor, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
-import type { ReleaseKept, UnconsumedEnd } from '../machine/retention/release-commands.ts'
+import type { UnconsumedEnd, ReleasedQueue } from '../machine/retention/release-commands.ts'
+import type { QueueView } from '../machine/view.ts'
+import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
+import type { Keepers } from './keepers.ts'
 import type { KeptMessages } from './kept-messages.ts'
 import { isAhead } from '../machine/retention/release-mark.ts'
+import { consumedUnowned, countUnmatched } from './unowned-search.ts'
 
 /** Applying a command visits every group once, and the held messages of each queue. */
 const QUEUES_PER_RELEASE = 256
@@ -19,18 +23,23 @@ export interface ReleaserOptions extends Pick<BrokerContext, 'view' | 'log' | 'r
   readonly kept: KeptMessages
 }
 
+interface RoundOptions extends ReleaserOptions {
+  readonly uses: Pick<SubscriptionUses, 'recordPulls'>
+}
+
 /** Moves the release marks past the messages that have been consumed. An idle queue costs no log entry. */
-export async function releaseConsumed({ view, log, reader, kept }: ReleaserOptions): Promise<void> {
+export async function releaseConsumed(options: RoundOptions): Promise<void> {
+  const { view, log, reader, kept } = options
   if (view.level < RELEASE_MARK_LEVEL) return
-  const queues: ReleaseKept['queues'][number][] = []
+  const queues: ReleasedQueue[] = []
   for (const keepers of kept.keepers().values()) {
-    const { retentionMs } = keepers.topic
     for (const number of keepers.groups === undefined ? [] : Array.from(allQueuesOf(view, keepers.topic))) {
       const queue = view.queue(number)
-      if (queue === undefined || queue.released === queue.nextOffset) continue
+      if (queue === undefined || (queue.released === queue.nextOffset && queue.unowned === undefined))
+        continue
       await reader.pace(ITEM_UNITS)
-      const end = await kept.keptFrom(keepers, queue)
-      if (end > queue.released) queues.push({ queue: number, end, retentionMs })
+      const item = await planRelease(options, keepers, queue)
+      if (item.end > queue.released || item.matches !== undefined) queues.push(item)
     }
   }
   for (let at = 0; at < queues.length; at += QUEUES_PER_RELEASE) {
@@ -40,7 +49,7 @@ export async function releaseConsumed({ view, log, reader, kept }: ReleaserOptio
       const queue = view.queue(item.queue)
       const topic = view.topicById(queue?.topicId ?? 0)
       if (queue === undefined || topic === undefined) return []
-      if (!isAhead(check.marksOf(topic, queue, item.end), queue)) return []
+      if (item.matches === undefined && !isAhead(check.marksOf(topic, queue, item.end), queue)) return []
       topicIds.add(topic.id)
       return [item]
     })
@@ -49,6 +58,22 @@ export async function releaseConsumed({ view, log, reader, kept }: ReleaserOptio
         encodeCommand({ type: 'releaseKept', queues: moving, barred: kept.barredFrom(topicIds) }),
       )
   }
+}
+
+async function planRelease(
+  options: RoundOptions,
+  keepers: Keepers,
+  queue: QueueView,
+): Promise<ReleasedQueue> {
+  const { topic, groups = [], forwards, isForAll } = keepers
+  const { retentionMs } = topic
+  const item = { queue: queue.queue, end: await options.kept.owedFrom(keepers, queue), retentionMs }
+  if (!isForAll) return item
+  const readers = { topic, groups, forwards }
+  await options.uses.recordPulls(queue, groups)
+  const consumed = await consumedUnowned(options, readers, queue)
+  const unmatched = await countUnmatched(options, readers, queue, item.end)
+  return consumed.length + unmatched === 0 ? item : { ...item, matches: { consumed, unmatched } }
 }
 
 /** Ends the messages that keeping groups hold below the minimum of a queue, if they have expired or cannot be read. */

@@ -16,6 +16,7 @@ import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/levels.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
+import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
 import type { DiskRoom } from './group-disk-space.ts'
@@ -57,6 +58,7 @@ export interface RetentionOptions
   /** False while sends are refused for lack of disk space. */
   readonly hasSpace: () => boolean
   readonly isBarred: IsBarred
+  readonly uses: SubscriptionUses
 }
 
 /** What retention deletes under some configuration, once no member lags. */
@@ -118,7 +120,7 @@ export class Retention extends LeaderJob {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
       await this.#findUnreadable()
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
-      const [released] = await Promise.allSettled([releaseConsumed({ view, log, reader, kept: this.kept })])
+      const [released] = await Promise.allSettled([releaseConsumed({ ...this.#options, kept: this.kept })])
       const [measured] = await Promise.allSettled([this.keptBytes.measure()])
       await this.#round()
       const { floor, dueFloor } = this.limit.progress
@@ -151,6 +153,7 @@ export class Retention extends LeaderJob {
   override stop(): void {
     this.#isHeldByLedgers = false
     this.keptBytes.clear()
+    this.#options.uses.clear()
     super.stop()
   }
 

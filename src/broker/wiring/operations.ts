@@ -39,7 +39,7 @@ export interface OperationParts {
 type Earlier = Foundation & Delivery & RetentionParts
 
 export function wireOperations(parts: Earlier): OperationParts {
-  const { options, context, settings, matcher, traffic, protocols, receivers, time } = parts
+  const { options, context, settings, matcher, traffic, protocols, receivers, time, uses } = parts
   const activation = addMaintenance(parts)
   const names = new NameResolver({
     ...context,
@@ -50,7 +50,16 @@ export function wireOperations(parts: Earlier): OperationParts {
   const arrivals = new Arrivals(context.clock)
   const resets = new RecentResets(context.clock)
   const fences = wireFences(parts)
-  const queueReads = new QueueReads({ ...context, matcher, names, arrivals, traffic, protocols, fences })
+  const queueReads = new QueueReads({
+    ...context,
+    matcher,
+    names,
+    uses,
+    arrivals,
+    traffic,
+    protocols,
+    fences,
+  })
   const deadLetters = new DeadLetters({ ...context, names })
   const offsetReset = new OffsetReset({ ...context, names, resets, arrivals })
   const lite = new LiteOperations({ ...context, names, receivers })
@@ -59,6 +68,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     ...context,
     directory: parts.brokerGroups,
     names,
+    uses,
     hasPredecessor: () => options.foundedAt !== undefined || context.view.forks.length > 0,
     mover: new TransactionMover(context.view, context.log, context.reader),
     lite,

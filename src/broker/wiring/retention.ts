@@ -6,10 +6,12 @@ import { RetainedBudget } from '../retention/retained-budget.ts'
 import { RetentionGrace } from '../retention/retention-grace.ts'
 import { Retention } from '../retention/retention.ts'
 import { SendPacer } from '../retention/send-pacer.ts'
+import { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import type { Delivery } from './delivery.ts'
 import type { Foundation } from './foundation.ts'
 
 export interface RetentionParts {
+  readonly uses: SubscriptionUses
   readonly grace: RetentionGrace
   readonly retention: Retention
   readonly directory: DirectoryUsage
@@ -36,6 +38,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
     'member',
     new DirectoryUsage({ ...context, disk: options.disk, retained: log.retained, isIndexRebuilding }),
   )
+  const uses = new SubscriptionUses(context)
   const retention = jobs.add(
     'leader',
     new Retention({
@@ -43,6 +46,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       config,
       retained: log.retained,
       directory,
+      uses,
       copies: new CopyAccount(),
       ledgers: new EntryMover({ view: options.ledgers, log, clock: context.clock }),
       expiryTime: () => grace.expiryTime(),
@@ -55,5 +59,5 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
   const pacer = jobs.add('leader', new SendPacer({ ...context, progress: () => retention.limit.progress }))
   const retentionBytes = (): number => settings.retention.bytes ?? parts.diskGuard.totalBytes
   const room = new RetainedBudget(context.view, () => retentionBytes() / 2, retention.keptBytes)
-  return { grace, retention, directory, pacer, room, retentionBytes }
+  return { uses, grace, retention, directory, pacer, room, retentionBytes }
 }

@@ -1,5 +1,6 @@
 /** Filters by an SQL92 expression over a message's properties (RocketMQ: FilterType SQL). */
 import { SQL_FILTERS_CACHED_MAX } from '../../../base/limits.ts'
+import { type FilterText, filterText } from '../../machine/subscription/subscription-commands.ts'
 import type { MessageFilter } from '../message-filter.ts'
 import { compileSql, type PropertyTexts, type SqlProgram } from './evaluate.ts'
 import { MessageProperties } from './message-properties.ts'
@@ -9,11 +10,13 @@ import { ParsedMessage } from '../parsed-message.ts'
 /** A message matches when the expression is true for it: not when it is unknown or cannot be evaluated. */
 export class SqlFilter implements MessageFilter {
   readonly readsMessage = true
+  readonly text: FilterText
   readonly #program: SqlProgram
   readonly #properties: MessageProperties
 
   /** Throws `SqlFault`. */
   constructor(expression: string) {
+    this.text = filterText('sql', expression)
     this.#program = compileSql(parseSql(expression))
     this.#properties = new MessageProperties(this.#program.names)
   }

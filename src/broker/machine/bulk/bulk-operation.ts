@@ -52,7 +52,7 @@ function fence(state: MachineState, operation: BulkOperation, command: Command):
   if (command.type === 'claimInOrder') {
     return covers(state, own, command.groupId, command.topicId) ? NOTHING_CLAIMED : undefined
   }
-  if (command.type === 'contact' && command.topicId !== null) {
+  if ((command.type === 'contact' || command.type === 'subscribe') && command.topicId !== null) {
     const groupId = state.groups.named(command.group)?.id ?? 0
     return covers(state, own, groupId, command.topicId) ? FENCED : undefined
   }

@@ -40,7 +40,7 @@ export function noteGroupUse(state: MachineState, command: Command, reply: Reply
     unmarkAutomatic(state, ownerOf(state, command.name))
   } else if (command.type === 'setConsumeMode') {
     unmarkAutomatic(state, groups.byId.get(command.groupId))
-  } else if (command.type === 'contact' || command.type === 'leaveTopic') {
+  } else if (command.type === 'contact' || command.type === 'subscribe' || command.type === 'leaveTopic') {
     restartIdleTime(state, groups.named(command.group))
   } else if (
     command.type === 'joinGroup' ||

@@ -24,6 +24,7 @@ import type {
   Reply,
   StartPolicy,
 } from '../commands.ts'
+import { removeSubscription } from '../subscription/lifecycle.ts'
 import { markAutomatic, unmarkAutomatic } from './automatic-groups.ts'
 import { backoffFault, type GroupPolicy, isSamePolicy, plainPolicy } from './group-policy.ts'
 import { Group } from './groups.ts'
@@ -171,6 +172,7 @@ function isSameStart(one: StartPolicy, other: StartPolicy): boolean {
 export function deleteGroup(state: MachineState, command: DeleteGroup): Reply {
   const group = state.groups.named(command.name)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.name} does not exist`)
+  for (const { topic } of group.subscriptions.all()) removeSubscription(state, group, topic)
   for (const id of group.topics) {
     const topic = state.topics.byId.get(id)
     if (topic?.messageType === MESSAGE_TYPE_LITE) endLitePositions(state, group, topic)
@@ -211,11 +213,19 @@ export function contact(state: MachineState, command: Contact): Reply {
   if (needsTimes && command.timeOffsets.length !== topic.queues.length) {
     return refused('BAD_REQUEST', 'a start by time needs an offset for each queue')
   }
-  const group = existing ?? addGroup(state, command.group, DEFAULT_START, DEFAULT_POLICY)
+  const group = contactedGroup(state, command.group, undefined)
   if (!(group instanceof Group)) return group
-  if (existing === undefined) markAutomatic(state, group)
   if (topic !== undefined && !group.topics.includes(topic.id)) startReading(state, group, topic, command)
   return { type: 'group', groupId: group.id }
+}
+
+/** Returns a group that may receive from `topic`, if one is given. A missing group is created as an automatic one. */
+export function contactedGroup(state: MachineState, name: string, topic: Topic | undefined): Group | Refused {
+  const existing = state.groups.named(name)
+  if (existing !== undefined) return (topic && bindingFault(state, existing, topic)) ?? existing
+  const group = addGroup(state, name, DEFAULT_START, DEFAULT_POLICY)
+  if (group instanceof Group) markAutomatic(state, group)
+  return group
 }
 
 /** Why a group may not read a topic, if so. A group that reads lite topics is bound to a single parent topic. */

@@ -150,7 +150,7 @@ export const CATALOG_COMMANDS = {
     kind: 22,
     versions: [{ level: FIRST_LEVEL, layout: struct({ group: TEXT, topic: TEXT }) }],
     apply: leaveTopic,
-    diskSpace: 'uses',
+    diskSpace: 'frees',
     isBulk: true,
     isLazy: false,
     trace: null,

@@ -5,6 +5,7 @@ import type { QueueMapping } from '../classic/classic-commands.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUES_PER_TOPIC_MAX } from '../../../base/limits.ts'
+import { removeSubscription } from '../subscription/lifecycle.ts'
 import { boundTopic, isRoomForQueues, policyFault, policyOf } from './catalog-commands.ts'
 import type { LeaveTopic, Refused, Reply, UpdateGroup, UpdateTopic } from '../commands.ts'
 import { Consumer } from '../consume/consumer.ts'
@@ -179,8 +180,13 @@ export function leaveTopic(state: MachineState, command: LeaveTopic): Reply {
   const group = state.groups.named(command.group)
   const topic = state.topics.named(command.topic)
   if (group === undefined) return refused('GROUP_NOT_FOUND', `group ${command.group} does not exist`)
-  if (topic === undefined) return refused('TOPIC_NOT_FOUND', `topic ${command.topic} does not exist`)
-  if (isRetryTopic(topic.name)) {
+  const isSubscribed = state.subscriptions.find(group.id, command.topic) !== undefined
+  if (topic === undefined) {
+    if (!isSubscribed) return refused('TOPIC_NOT_FOUND', `topic ${command.topic} does not exist`)
+    removeSubscription(state, group, command.topic)
+    return { type: 'done' }
+  }
+  if (isRetryTopic(topic.name) && !isSubscribed) {
     return refused('BAD_REQUEST', `${topic.name} is read with the topic that its messages were sent to`)
   }
   // Consumer and claim rows may be written again under keys that are deleted here.

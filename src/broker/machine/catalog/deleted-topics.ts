@@ -1,6 +1,6 @@
 /**
- * The names of topics that were deleted while a consumer group read them. When such a topic is created again, the group
- * starts at its first message: for the group, everything in it is newer than what it has consumed.
+ * Below `SUBSCRIPTIONS_LEVEL`: the names of topics that were deleted while a consumer group read them. When such a topic is
+ * created again, the group starts at its first message.
  *
  * Deleted topics row: u8 version, u32 count, a name each, oldest first.
  */
@@ -66,6 +66,10 @@ export class DeletedTopics {
     if (row?.names.delete(name) !== true) return
     if (row.names.size > 0) this.#rows.touch(row)
     else this.forgetGroup(groupId)
+  }
+
+  namesOf(groupId: GroupId): Iterable<string> {
+    return this.#byGroup.get(groupId)?.names ?? []
   }
 
   hasGroup(groupId: GroupId): boolean {

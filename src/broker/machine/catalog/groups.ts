@@ -7,6 +7,7 @@
  */
 import type { Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import { GroupSubscriptions } from '../subscription/subscriptions.ts'
 import type { AutomaticGroup } from './automatic-row.ts'
 import { START_KINDS } from './catalog-codec.ts'
 import type { GroupId, QueueNumber, StartPolicy, TopicId } from '../commands.ts'
@@ -40,6 +41,7 @@ export class Group extends Row implements GroupView {
   readonly start: StartPolicy
   policy: GroupPolicy
   createdAt: Millis
+  readonly subscriptions = new GroupSubscriptions()
   topics: TopicId[] = []
   /** Rule: every key is in `topics`, and every value is above 0. */
   readonly startTimes = new Map<TopicId, Millis>()

@@ -25,6 +25,10 @@ export function isAbandoned(state: MachineState, group: Group, usedBy: number): 
   // A remembered deletion is a position: the start of the topic that may be created again.
   if (state.deletedTopics.hasGroup(group.id)) return false
   const own = ownTopics(state, group)
+  for (const { fields } of group.subscriptions.all()) {
+    const neverHadTopic = fields.topicId === 0 && fields.offsets === undefined
+    if (!neverHadTopic && !own.some(({ id }) => id === fields.topicId)) return false
+  }
   const ownQueues = own.flatMap(({ queues }) => queues)
   for (const positions of [group.consumers, group.pullOffsets]) {
     for (const queue of positions.keys()) if (!ownQueues.includes(queue)) return false
@@ -52,7 +56,7 @@ function isUsedByOthers(state: MachineState, owner: Group, { id, queues, placeme
   for (const { from, to } of state.forwards.all) if (from === id || to === id) return true
   for (const group of state.groups.byId.values()) {
     if (group === owner) continue
-    if (group.retryTopics.has(id)) return true
+    if (group.retryTopics.has(id) || group.subscriptions.byTopicId.has(id)) return true
     for (const queue of queues) if (group.consumers.has(queue) || group.pullOffsets.has(queue)) return true
   }
   return false

@@ -4,13 +4,15 @@ import { removePlacement } from '../cluster/placements.ts'
 import type { TopicId } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
 import { endForwardsOf } from '../forward/forward.ts'
+import { removeSubscription, resumeSubscriptions, suspendSubscription } from '../subscription/lifecycle.ts'
 import type { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
-import { RECREATED_TOPICS_LEVEL } from '../levels.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import { endLitePositions, endLiteTopic } from '../lite/lite-cursors.ts'
 import { forgetAllMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import type { MachineState } from '../state.ts'
+import { legacyRememberTopic } from './legacy-starts.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic, MESSAGE_TYPE_LITE, MESSAGE_TYPE_NORMAL, Topic } from './topics.ts'
 import { forgetTransactions } from '../transaction/transactions.ts'
 
@@ -27,6 +29,7 @@ export function addTopic(state: MachineState, name: string, messageType: number,
   const topic = new Topic(id, name, messageType, state.now, queues)
   state.topics.add(topic)
   state.rows.touch(topic)
+  resumeSubscriptions(state, topic)
   // Every classic group subscribes to its retry topic before that exists, and retries arrive only after a delay.
   if (!isRetryTopic(name)) topicCreated(state, topic)
   state.markCatalogChanged()
@@ -59,6 +62,7 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   removePlacement(state.rows, topic)
   if (topic.mappingRow !== undefined) state.rows.remove(topic.mappingRow)
   state.amqp.removeDeadLetterOrigin(topic.id)
+  state.unmatched.forgetTopic(topic.id)
   state.settings.unsetAll('topic', topic.name)
   state.topics.remove(topic)
   state.rows.remove(topic)
@@ -66,16 +70,21 @@ export function removeTopic(state: MachineState, topic: Topic): void {
   state.markCatalogChanged()
 }
 
-/** Like `forgetTopic`, for a topic that is being deleted. A group that reads it remembers its name. */
+/** Like `forgetTopic`, for a topic that is being deleted. The subscription stays. */
 export function forgetDeletedTopic(state: MachineState, group: Group, topic: Topic): void {
-  const isReader = group.consumers.has(topic.queues[0] ?? 0) && !isRetryTopic(topic.name)
-  if (isReader && state.level >= RECREATED_TOPICS_LEVEL) state.deletedTopics.add(group.id, topic.name)
+  if (state.level >= SUBSCRIPTIONS_LEVEL) suspendSubscription(state, group, topic)
+  else legacyRememberTopic(state, group, topic)
   if (group.classic?.popModes.delete(topic.id) === true) state.rows.touch(group.classic)
-  forgetTopic(state, group, topic)
+  forgetPositions(state, group, topic)
 }
 
-/** Deletes a group's positions in a topic, including client-managed offsets. */
+/** Deletes a group's subscription to a topic and its positions there, including client-managed offsets. */
 export function forgetTopic(state: MachineState, group: Group, topic: Topic): void {
+  removeSubscription(state, group, topic.name)
+  forgetPositions(state, group, topic)
+}
+
+function forgetPositions(state: MachineState, group: Group, topic: Topic): void {
   for (const queue of topic.queues) {
     const consumer = group.consumers.get(queue)
     if (consumer !== undefined) endConsumer(state, group, consumer)

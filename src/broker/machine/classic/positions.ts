@@ -44,8 +44,9 @@ function toClassic(state: MachineState, group: Group): Reply {
 
 /** The cursors have followed the offsets, so claims continue where pulls stopped. */
 export function handToClaims(state: MachineState, group: Group, consumers: readonly Consumer[]): void {
-  for (const { queue } of consumers) {
+  for (const { queue, cursor } of consumers) {
     forgetPullOffset(state, group, queue.queue)
+    queue.unowned?.receiveFrom(state.rows, group.id, cursor)
     state.arrived.add(queue.topicId)
   }
 }

@@ -12,6 +12,7 @@ import type { Group } from '../catalog/groups.ts'
 import { BALANCE_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
+import { NO_FILTER, isSameFilterText } from '../subscription/subscription-commands.ts'
 import { Consumer } from './consumer.ts'
 import type { EndReason } from './ended-counts.ts'
 
@@ -32,11 +33,19 @@ export function endMessages(
     owner.settled += count
     if (state.changedPositions[state.changedPositions.length - 1] !== owner)
       state.changedPositions.push(owner)
+    if (outcome === 'filtered' && count > 0) checkRecordedFilter(state, owner)
   }
   if (count === 0 || outcome === 'requeued' || state.level < BALANCE_LEVEL) return
   const { ended } = owner instanceof Consumer ? owner.group : owner
   ended.counts[outcome] = saturated(ended.counts[outcome] + count)
   if (!ended.changed) state.rows.touch(ended)
+}
+
+/** A reader that filters although its subscription has no filter, as with `noLocal`, consumes no unowned messages for certain. */
+function checkRecordedFilter({ rows }: MachineState, { group, queue }: Consumer): void {
+  if (queue.unowned === undefined) return
+  const filter = group.subscriptions.byTopicId.get(queue.topicId)?.fields.filter ?? NO_FILTER
+  if (isSameFilterText(filter, NO_FILTER)) queue.unowned.forget(rows, group.id)
 }
 
 /** Advances a cursor for a receive. The caller claims or parks `taken` of the passed messages, or ends them itself. */
@@ -50,6 +59,7 @@ export function advanceCursor(
   const filtered = end - consumer.cursor - taken
   assert(filtered >= 0, 'a receive takes only messages that its cursor passes')
   endMessages(state, consumer, 'filtered', filtered)
+  state.subscriptions.markUsed(consumer.group.subscriptions.byTopicId.get(consumer.queue.topicId), state.now)
   consumer.cursor = end
   state.rows.touch(consumer)
 }
@@ -76,12 +86,17 @@ export function endUnread(
   if (start !== undefined && start < end) endMessages(state, group, outcome, end - start)
 }
 
-/** The group's position in a queue, if it has one. A pull consumer can have a cursor too, which does not follow its offset. */
-export function firstUnread(group: Group, { queue, minOffset }: Queue): QueueOffset | undefined {
-  const cursor = group.consumers.get(queue)?.cursor
-  const stored = group.pullOffsets.get(queue)?.offset
-  if (cursor === undefined && stored === undefined) return undefined
-  return Math.max(cursor ?? 0, stored ?? 0, minOffset) as QueueOffset
+/**
+ * The group's position in a queue, or else the start of its subscription. A pull consumer can have a cursor too, which does
+ * not follow its offset.
+ */
+export function firstUnread(group: Group, queue: Queue): QueueOffset | undefined {
+  const cursor = group.consumers.get(queue.queue)?.cursor
+  const stored = group.pullOffsets.get(queue.queue)?.offset
+  const position = cursor ?? stored ?? group.subscriptions.byTopicId.get(queue.topicId)?.startIn(queue)
+  return position === undefined
+    ? undefined
+    : (Math.max(position, stored ?? 0, queue.minOffset) as QueueOffset)
 }
 
 /** Asserts the balance of each position that has changed. It runs at the end of each entry. */
@@ -96,7 +111,10 @@ export function balanceOf({ topics }: MachineState, group: Group): Balance {
   const { counts } = group.ended
   let entered = Object.values(counts).reduce((sum, count) => sum + count, 0)
   let waiting = 0
-  for (const number of new Set([...group.consumers.keys(), ...group.pullOffsets.keys()])) {
+  const subscribed = [...group.subscriptions.byTopicId.keys()].flatMap(
+    (id) => topics.byId.get(id)?.queues ?? [],
+  )
+  for (const number of new Set([...group.consumers.keys(), ...group.pullOffsets.keys(), ...subscribed])) {
     const queue = topics.queues.get(number)
     if (queue === undefined) continue
     const unread = queue.nextOffset - (firstUnread(group, queue) ?? queue.nextOffset)

@@ -9,12 +9,13 @@
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
 import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../primitives.ts'
+import type { GroupSubscriptions } from '../subscription/subscriptions.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import type { GroupId, TopicId } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { deliveryNumber } from './delivery-number.ts'
 import { type EndedCounts, SETTLE_REASONS, type SettleReason } from './ended-counts.ts'
-import { type Lane, type Opened, type LaneSet } from '../fifo/lane.ts'
+import type { Lane, Opened, LaneSet } from '../fifo/lane.ts'
 import { InFlight, type RangeOf } from './in-flight.ts'
 import { Row } from '../rows/rows.ts'
 import {
@@ -56,6 +57,7 @@ export interface ConsumerGroup {
   /** Messages in flight in all queues. */
   inFlight: number
   readonly ended: EndedCounts
+  readonly subscriptions: GroupSubscriptions
   /** The ordering state for a topic; `undefined` unless the group is FIFO. */
   laneSet(topicId: TopicId): LaneSet<Claim> | undefined
 }

@@ -2,6 +2,7 @@
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
+import { ensureSubscription } from '../subscription/lifecycle.ts'
 import type { UpdateOffset } from './consume-commands.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -34,6 +35,9 @@ export function commitPullOffset(state: MachineState, group: Group, queue: Queue
   if (offset > before) group.consumed.add(state.now, offset - before, 0)
   endUnread(state, group, queue, offset, 'acknowledged')
   storePullOffset(state, group, queue.queue, offset)
+  state.subscriptions.markUsed(group.subscriptions.byTopicId.get(queue.topicId), state.now)
+  // A cursor follows a classic offset, and only the leader knows whether the client has pulled what it commits.
+  if (queue.unowned?.readings.get(group.id)?.end === undefined) queue.unowned?.forget(state.rows, group.id)
 }
 
 /** Stores an offset that is in range. */
@@ -46,6 +50,8 @@ export function storePullOffset(
 ): void {
   let stored = group.pullOffsets.get(queue)
   if (stored === undefined) {
+    const topic = state.topics.byId.get(state.topics.queues.get(queue)?.topicId ?? 0)
+    if (topic !== undefined) ensureSubscription(state, group, topic)
     stored = new PullOffset(group.id, queue, offset, state.now)
     group.pullOffsets.set(queue, stored)
   }

@@ -25,7 +25,10 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
   const isRepeat = state.requests.find(command.request, kind, state.timeWithLeader) >= 0
   if (!isRepeat) {
     restartPositions(state, group, targetsOf(state, group, command))
-    for (const { queue, offset } of places) resetPullOffset(state, group, queue, offset)
+    for (const { queue, offset } of places) {
+      resetPullOffset(state, group, queue, offset)
+      if (!group.consumers.has(queue.queue)) queue.unowned?.forget(state.rows, group.id)
+    }
     state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   }
   return { type: 'reset', queues: places.map(({ queue }) => placeNow(group, queue)) }

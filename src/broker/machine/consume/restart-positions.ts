@@ -33,6 +33,7 @@ export function restartPositions(state: MachineState, group: Group, targets: Tar
     for (const claim of consumer.inFlight.values()) restartClaim(state, claim, targets)
     endUnread(state, group, queue, cursor, 'skipped')
     setCursor(state, consumer, cursor)
+    queue.unowned?.receiveFrom(state.rows, group.id, cursor, true)
     consumer.resets++
     noteWork(consumer)
     state.arrived.add(queue.topicId)

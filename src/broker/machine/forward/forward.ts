@@ -2,6 +2,7 @@
 import { viewOf } from '../../../base/bytes.ts'
 import { FORWARDS_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
+import { beforeNewReader } from '../retention/first-reader.ts'
 import type { Forward, StartForward, StopForward } from './forward-commands.ts'
 import { forwardFault, TopicForward } from './forwards.ts'
 import { queueOf } from '../queue/queue-choice.ts'
@@ -28,8 +29,10 @@ export function startForward(state: MachineState, command: StartForward): Reply 
     return refused('LIMIT_REACHED', `${FORWARDS_MAX} topics are forwarded already: stop one first`)
   }
   const forward = new TopicForward(from.id, to.id, state.now)
-  for (const { queue, minOffset, nextOffset } of from.queueList) {
+  beforeNewReader(state, from)
+  for (const { queue, minOffset, nextOffset, unowned } of from.queueList) {
     forward.places.set(queue, command.start === 'earliest' ? minOffset : nextOffset)
+    unowned?.receiveFrom(rows, -to.id, forward.place(queue))
   }
   forwards.all.add(forward)
   rows.touch(forward)
@@ -91,6 +94,8 @@ export function endForwardsOf(state: MachineState, topic: Topic): void {
 
 function end(state: MachineState, known: TopicForward): void {
   state.forwards.all.delete(known)
+  for (const { unowned } of state.topics.byId.get(known.from)?.queueList ?? [])
+    unowned?.forget(state.rows, -known.to)
   // A forward between the same topics may start before the deletion is written.
   state.rows.expectKeysAgain()
   state.rows.remove(known)

@@ -6,6 +6,7 @@ import { Consumer } from '../consume/consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
+import { beforeNewLiteReader } from '../retention/first-reader.ts'
 import { changeQueues } from './lite-idle.ts'
 import { isLiteQueue, type LiteSubscription, type LiteTopic } from './lite-topics.ts'
 import { forgetAllMoved } from '../retention/move-up.ts'
@@ -20,6 +21,8 @@ export function addLitePosition(
   offset: QueueOffset,
 ): void {
   assert(!lite.positions.has(group.id), 'a group has one position in a lite topic')
+  beforeNewLiteReader(state, lite)
+  lite.source.unowned?.receiveFrom(state.rows, group.id, offset)
   const consumer = new Consumer(group, lite.source, offset)
   group.consumers.set(lite.queue, consumer)
   state.rows.touch(consumer)
@@ -44,6 +47,7 @@ export function endLitePosition(state: MachineState, group: Group, lite: LiteTop
   if (consumer !== undefined) endConsumer(state, group, consumer)
   forgetPullOffset(state, group, lite.queue)
   if (consumer === undefined) return
+  lite.source.unowned?.forget(state.rows, group.id)
   group.consumers.delete(lite.queue)
   consumer.laneSet?.work.delete(lite.queue)
   lite.positions.delete(group.id)

@@ -28,6 +28,7 @@ import { putUint32, putUint64, uint32At, uint64At, Writer } from '../../../base/
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
+import { type Unowned, narrowUnowned } from '../retention/unowned.ts'
 import { type LatePage, LatePages } from './late-pages.ts'
 import { isLightQueue } from './light-queues.ts'
 import { PageSums } from './page-sums.ts'
@@ -180,6 +181,7 @@ export class Queue extends Row {
   /** The marks of `retention/release-mark.ts`. */
   released = 0 as QueueOffset
   keptFrom = 0 as QueueOffset
+  unowned: Unowned | undefined = undefined
   /** The newest page; none before the first message. */
   page: Page | undefined
   /** Pages before the newest that have not been drained yet, by page number. */
@@ -313,6 +315,7 @@ export class Queue extends Row {
       this.#drop(rows, first + count, [])
       rows.deleteLater(pageRowKeys(this.queue, first, first + count))
     }
+    narrowUnowned(rows, this, 0, 0)
     rows.remove(this)
   }
 

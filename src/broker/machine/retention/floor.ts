@@ -5,17 +5,13 @@
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
+import { legacyOwedFrom } from '../catalog/legacy-starts.ts'
 import type { DropPages, Floor, Reply, Trim } from '../commands.ts'
 import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import {
-  BALANCE_LEVEL,
-  BULK_LEVEL,
-  RECREATED_TOPIC_LOSSES_LEVEL,
-  TRIM_KEEPS_PARKED_LEVEL,
-} from '../levels.ts'
+import { BULK_LEVEL, TRIM_KEEPS_PARKED_LEVEL, SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -25,12 +21,12 @@ import { consumersOf, forgetMoved } from './move-up.ts'
 import { DONE, type MachineState } from '../state.ts'
 import { dropStranded, loseStranded, strand } from '../fifo/stranded.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
-import type { Group } from '../catalog/groups.ts'
 import { pinnedFrom } from './pins.ts'
 import { endMessages, firstUnread, setCursor } from '../consume/balance.ts'
 import type { EndReason } from '../consume/ended-counts.ts'
 import type { EndStranded, UnconsumedEnd } from './release-commands.ts'
 import { barredBy, ReleaseCheck } from './release-mark.ts'
+import { narrowUnowned } from './unowned.ts'
 
 /** Stranding this many parked messages costs as much as deleting one row. A power of two, so that sums are exact. */
 const PARKED_PER_COST = 16
@@ -191,7 +187,8 @@ export function trimStep(
 function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
   let furthest: number = queue.minOffset
   for (const group of state.groups.byId.values()) {
-    const cursor = owedFrom(state, group, queue)
+    const cursor =
+      state.level < SUBSCRIPTIONS_LEVEL ? legacyOwedFrom(state, group, queue) : firstUnread(group, queue)
     if (cursor === undefined) continue
     countLoss(state, group.id, 'undelivered', min - Math.max(cursor, queue.minOffset))
     furthest = Math.max(furthest, cursor)
@@ -201,21 +198,6 @@ function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void
   const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
   const redriven = [...state.redriven.of(queue.queue)].filter((offset) => offset >= furthest && offset < min)
   countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest - redriven.length)
-}
-
-/** The first offset that a group has yet to receive, also in a recreated topic to which it has not returned. */
-function owedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
-  const cursor =
-    state.level >= BALANCE_LEVEL
-      ? firstUnread(group, queue)
-      : (group.consumers.get(queue.queue)?.cursor ?? group.pullOffsets.get(queue.queue)?.offset)
-  if (cursor !== undefined || state.level < RECREATED_TOPIC_LOSSES_LEVEL) return cursor
-  const topic = state.topics.byId.get(queue.topicId)
-  // Subscriptions to lite topics and light queues do not outlast their parent topic.
-  if (topic?.queues[queue.queueId] !== queue.queue) return undefined
-  // A JMS group joins a destination when that is recorded, and may be unable to read another topic of the same name.
-  const isOwed = state.deletedTopics.startsAtFirst(group, topic.name) && !state.amqp.reserves(group.name)
-  return isOwed ? queue.minOffset : undefined
 }
 
 /**
@@ -244,6 +226,7 @@ export function trimQueue(
   queue.minOffset = min
   if (queue.released < min) queue.released = min
   if (queue.keptFrom < min) queue.keptFrom = min
+  narrowUnowned(state.rows, queue, min, queue.nextOffset)
   state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)

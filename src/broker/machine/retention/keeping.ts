@@ -1,12 +1,21 @@
-/** The rule that says for whom a topic keeps its unconsumed messages. The leader plans with it, and `apply` enforces it. */
+/**
+ * The rule of keeping: a message stays until every subscription and forward that is owed it has ended it. The leader plans
+ * with this rule, and `apply` enforces it.
+ */
 import { queueGroupName } from '../../../base/amqp/names.ts'
 import { DESTINATION_KINDS } from '../../../base/attributes/topic.ts'
-import { appendTo } from '../../../base/collections.ts'
+import type { QueueOffset } from '../../../base/brand.ts'
 import { WILDCARD_FEED } from '../amqp/amqp-rows.ts'
-import { isDeadLetterTopic } from '../catalog/topics.ts'
-import { KEPT_MESSAGES_LEVEL } from '../levels.ts'
+import { isRetryTopic } from '../catalog/topics.ts'
+import { KEPT_MESSAGES_LEVEL, SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
+import {
+  InferredReaders,
+  type LegacyReadersView,
+  legacyNeedsOneReader,
+} from '../subscription/legacy-readers.ts'
+import type { SubscriptionsView } from '../subscription/subscriptions.ts'
 import type { ConsumerView, ForwardView, GroupView, PullOffsetView, QueueView, TopicView } from '../view.ts'
 import { ownerGroupOf } from './owner-group.ts'
 
@@ -24,22 +33,24 @@ export interface KeepingReaders {
   readonly isForAll: boolean
 }
 
+export type TopicReaders = Pick<KeepingReaders, 'topic' | 'groups' | 'forwards'>
+
 /** The part of `MachineView` that the rule reads. */
-export interface KeepingView {
+export interface KeepingView extends LegacyReadersView {
   readonly level: number
   readonly amqp: {
     readonly byGroup: ReadonlyMap<GroupId, KeepingSubscription>
     readonly byFeed: ReadonlyMap<number, Iterable<WildcardLink>>
   }
-  groups(): Iterable<GroupView>
+  readonly subscriptions: SubscriptionsView
+  groupById(id: GroupId): GroupView | undefined
   group(name: string): GroupView | undefined
   forwards(): Iterable<ForwardView>
   topicById(id: TopicId): TopicView | undefined
   queue(queue: QueueNumber): QueueView | undefined
   liteTopicOf(queue: QueueNumber): object | undefined
-  consumer(groupId: GroupId, queue: QueueNumber): Pick<ConsumerView, 'cursor'> | undefined
+  consumer(groupId: GroupId, queue: QueueNumber): ConsumerView | undefined
   pullOffset(groupId: GroupId, queue: QueueNumber): PullOffsetView | undefined
-  pullQueues(groupId: GroupId): Iterable<QueueNumber>
 }
 
 interface KeepingSubscription {
@@ -52,17 +63,23 @@ interface WildcardLink {
   readonly connection: { readonly fields: { readonly user: string } }
 }
 
-/** Valid until the state changes. The first question that needs the readers of a topic visits every group. */
+interface Readers {
+  groupsOf(topic: TopicView): readonly GroupView[]
+  topicsOf(group: GroupView): Iterable<TopicId>
+}
+
+/** Valid until the state changes. */
 export class Keeping {
   readonly #view: KeepingView
   readonly #isBarred: IsBarred
   readonly #found = new Map<TopicId, KeepingReaders | undefined>()
   readonly #hasDurable: boolean
-  #readers: Map<TopicId, GroupView[]> | undefined
+  readonly #readers: Readers
 
   constructor(view: KeepingView, isBarred: IsBarred) {
     this.#view = view
     this.#isBarred = isBarred
+    this.#readers = view.level < SUBSCRIPTIONS_LEVEL ? new InferredReaders(view) : subscribers(view)
     this.#hasDurable = view.amqp.byGroup.size > 0
   }
 
@@ -73,13 +90,8 @@ export class Keeping {
   }
 
   /** All groups that read a topic and may do so. */
-  groupsOf({ id }: TopicView): readonly GroupView[] {
-    if (this.#readers === undefined) {
-      this.#readers = new Map()
-      for (const group of this.#view.groups())
-        for (const read of topicsReadBy(this.#view, group)) appendTo(this.#readers, read, group)
-    }
-    return (this.#readers.get(id) ?? []).filter((group) => !this.#isBarredWildcard(group, id))
+  groupsOf(topic: TopicView): readonly GroupView[] {
+    return this.#readers.groupsOf(topic).filter((group) => !this.#isBarredWildcard(group, topic.id))
   }
 
   /** A retention time that the operator has set ends the keeping that only clients have asked for. */
@@ -103,7 +115,7 @@ export class Keeping {
     const owner = ownerGroupOf(name)
     const group = owner === undefined ? undefined : this.#view.group(owner)
     if (group === undefined) return undefined
-    for (const id of topicsReadBy(this.#view, group)) {
+    for (const id of this.#readers.topicsOf(group)) {
       const isKept = this.#isDurable(group) || this.#view.topicById(id)?.keepUnconsumed === true
       if (isKept && !this.#isBarredWildcard(group, id)) return id
     }
@@ -132,54 +144,94 @@ export class Keeping {
   }
 }
 
-/** The first offset from `keptFrom` on that a reader has yet to receive. A dead letter needs only one reader. */
-export function undeliveredFrom(
+function subscribers(view: KeepingView): Readers {
+  return {
+    groupsOf: ({ name }) => {
+      const owner = isRetryTopic(name) ? view.group(ownerGroupOf(name) ?? '') : undefined
+      const subscribed = Array.from(view.subscriptions.ofTopic(name), ({ groupId }) =>
+        view.groupById(groupId),
+      )
+      return [owner, ...subscribed].filter((group) => group !== undefined)
+    },
+    topicsOf: ({ subscriptions }) => subscriptions.byTopicId.keys(),
+  }
+}
+
+/** The first offset that a topic may still keep for every reader. */
+export function firstKept({ keptFrom, unowned }: QueueView): QueueOffset {
+  return unowned !== undefined && unowned.start < keptFrom ? unowned.start : keptFrom
+}
+
+/** The first offset that a topic keeps, for its present readers or for a first one. */
+export function neededFrom(
   view: KeepingView,
-  readers: Pick<KeepingReaders, 'topic' | 'groups' | 'forwards'>,
+  readers: Omit<KeepingReaders, 'payer'>,
   queue: QueueView,
 ): number {
-  const { name, keepUnconsumed } = readers.topic
-  const pick = isDeadLetterTopic(name) && !keepUnconsumed ? Math.max : Math.min
+  const undelivered = undeliveredFrom(view, readers, queue)
+  return readers.isForAll ? Math.min(undelivered, queue.unowned?.start ?? undelivered) : undelivered
+}
+
+/** The first offset from `keptFrom` on that a reader has yet to receive. */
+export function undeliveredFrom(view: KeepingView, readers: TopicReaders, queue: QueueView): number {
+  const pick = legacyNeedsOneReader(view.level, readers.topic) ? Math.max : Math.min
   let from: number | undefined
   for (const offset of positionsOf(view, readers, queue)) from = pick(from ?? offset, offset)
   return Math.min(queue.nextOffset, Math.max(queue.keptFrom, from ?? 0))
 }
 
-/** A group reads all queues of a topic, but only the lite topics in which it has a position. */
+/** The offset before which no reader has a message to receive or to acknowledge. Visits the lanes of FIFO groups. */
+export function finishedByAll(view: KeepingView, readers: TopicReaders, queue: QueueView): number {
+  let end: number = queue.nextOffset
+  for (const offset of positionsOf(view, readers, queue)) end = Math.min(end, offset)
+  for (const { id } of readers.groups) {
+    const consumer = view.consumer(id, queue.queue)
+    if (consumer !== undefined && consumer.inFlight + consumer.parked > 0)
+      end = Math.min(end, consumer.committed)
+  }
+  return end
+}
+
+/** A subscription covers all queues of its topic, but only the lite topics in which its group has a position. */
 export function* positionsOf(
   view: KeepingView,
-  { topic, groups, forwards }: Pick<KeepingReaders, 'topic' | 'groups' | 'forwards'>,
-  { queue }: QueueView,
+  { topic, groups, forwards }: TopicReaders,
+  source: QueueView,
 ): Generator<number> {
+  const { queue } = source
   const isLite = view.liteTopicOf(queue) !== undefined
   for (const group of groups) {
     const cursor = group.isPulled(topic.id) ? undefined : view.consumer(group.id, queue)?.cursor
     const stored = view.pullOffset(group.id, queue)?.offset
-    if (cursor !== undefined || stored !== undefined || !isLite) yield Math.max(cursor ?? 0, stored ?? 0)
+    if (cursor !== undefined || stored !== undefined) yield Math.max(cursor ?? 0, stored ?? 0)
+    else if (!isLite) yield group.subscriptions.byTopicId.get(topic.id)?.startIn(source) ?? 0
   }
   if (!isLite) for (const forward of forwards) yield forward.place(queue)
 }
 
 /** The state as `Keeping` reads it. */
-export function keepingViewOf({ level, amqp, groups, topics, lite, forwards }: MachineState): KeepingView {
+export function keepingViewOf({
+  level,
+  amqp,
+  groups,
+  topics,
+  lite,
+  forwards,
+  subscriptions,
+}: MachineState): KeepingView {
   return {
     level,
     amqp,
+    subscriptions,
+    groupById: (id) => groups.byId.get(id),
     groups: () => groups.byId.values(),
     group: (name) => groups.named(name),
     forwards: () => forwards.all,
     topicById: (id) => topics.byId.get(id),
     queue: (queue) => topics.queues.get(queue),
     liteTopicOf: (queue) => lite.byQueue.get(queue),
-    consumer: (groupId, queue) => groups.consumer(groupId, queue),
+    consumer: (groupId, queue) => groups.consumer(groupId, queue)?.view(),
     pullOffset: (groupId, queue) => groups.byId.get(groupId)?.pullOffsets.get(queue),
     pullQueues: (groupId) => groups.byId.get(groupId)?.pullOffsets.keys() ?? [],
   }
-}
-
-/** A classic group counts from its first stored offset, because a broadcasting one never stores any. */
-function topicsReadBy(view: KeepingView, group: GroupView): ReadonlySet<TopicId> {
-  const ids = new Set(group.topics.filter((id) => !group.isPulled(id)))
-  for (const queue of view.pullQueues(group.id)) ids.add(view.queue(queue)?.topicId ?? 0)
-  return ids
 }

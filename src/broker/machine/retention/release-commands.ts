@@ -1,6 +1,6 @@
 /** The commands that end the keeping of messages (`release-mark.ts`). */
 import type { QueueOffset } from '../../../base/brand.ts'
-import type { QueueNumber } from '../primitives.ts'
+import type { QueueNumber, OffsetRange } from '../primitives.ts'
 
 /** A user whom the leader's access policy bars from a topic, so that the topic keeps nothing for the user's wildcards. */
 export interface BarredReader {
@@ -21,14 +21,25 @@ export interface TrimmedQueue {
   readonly ended?: { readonly from: QueueOffset; readonly reason: UnconsumedEnd } | undefined
 }
 
+export interface ReleasedQueue {
+  readonly queue: QueueNumber
+  readonly end: QueueOffset
+  readonly retentionMs: number
+  /** What the leader has found with the readers' filters. */
+  readonly matches?: FilterMatches | undefined
+}
+
+export interface FilterMatches {
+  /** Unowned messages that a reader has consumed, or that have expired. */
+  readonly consumed: readonly OffsetRange[]
+  /** The messages from `keptFrom` to `end` that match no filter. */
+  readonly unmatched: number
+}
+
 /** Raises the release marks of queues past consumed messages, without deleting any. */
 export interface ReleaseKept {
   readonly type: 'releaseKept'
-  readonly queues: readonly {
-    readonly queue: QueueNumber
-    readonly end: QueueOffset
-    readonly retentionMs: number
-  }[]
+  readonly queues: readonly ReleasedQueue[]
   readonly barred: readonly BarredReader[]
 }
 

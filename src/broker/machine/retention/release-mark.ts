@@ -2,7 +2,7 @@
  * The marks of a queue. Every reader has finished the messages before `released`, which only moves forward, and has received
  * those before `keptFrom`. A topic that keeps messages keeps those from `keptFrom` on, and those that its keeping groups hold.
  * A late reader moves neither mark back, so it cannot turn consumed history into kept data again. `keptFrom` goes back only
- * to a held message that returns to the queue (`Queue.keepAgain`).
+ * to a held message that returns to the queue (`Queue.keepAgain`). Unowned messages (`unowned.ts`) stay whatever the marks say.
  *
  * `apply` cannot read messages or the access policy. The leader therefore states their part of a decision in the command,
  * and `apply` checks the rest against the state at that moment.
@@ -15,6 +15,7 @@ import type { QueueNumber, Reply } from '../commands.ts'
 import type { Consumer } from '../consume/consumer.ts'
 import { KEPT_MESSAGES_LEVEL, RELEASE_MARK_LEVEL } from '../levels.ts'
 import { isLiteQueue } from '../lite/lite-topics.ts'
+import type { OffsetRange } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { DONE, type MachineState } from '../state.ts'
 import type { QueueView, TopicView } from '../view.ts'
@@ -25,9 +26,13 @@ import {
   keepingViewOf,
   positionsOf,
   undeliveredFrom,
+  finishedByAll,
+  firstKept,
+  neededFrom,
 } from './keeping.ts'
 import type { BarredReader, ReleaseKept, TrimmedQueue } from './release-commands.ts'
 import { firstParkedFromMarks } from '../consume/held-messages.ts'
+import { narrowUnowned } from './unowned.ts'
 
 type Marks = Pick<QueueView, 'released' | 'keptFrom'>
 
@@ -49,11 +54,11 @@ export class ReleaseCheck {
   trimEnd(queue: Queue, { retentionMs = 0, ended }: TrimmedQueue): QueueOffset {
     const topic = this.#topicOf(queue)
     if (topic === undefined) return queue.nextOffset
-    if (topic.retentionMs > 0 && topic.retentionMs !== retentionMs) return queue.keptFrom
+    if (topic.retentionMs > 0 && topic.retentionMs !== retentionMs) return firstKept(queue)
     const readers = this.keeping.of(topic)
     if (readers === undefined) return queue.nextOffset
-    if (this.#isResetting) return queue.keptFrom
-    const end = undeliveredFrom(this.#view, readers, queue)
+    if (this.#isResetting) return firstKept(queue)
+    const end = neededFrom(this.#view, readers, queue)
     return (ended !== undefined && ended.from <= end ? queue.nextOffset : end) as QueueOffset
   }
 
@@ -80,6 +85,15 @@ export class ReleaseCheck {
       if (consumer !== undefined) released = Math.min(released, this.#firstHeld(consumer))
     }
     return { released: released as QueueOffset, keptFrom: keptFrom as QueueOffset }
+  }
+
+  /** Removes consumed messages from an end of the unowned range, as far as no other reader is owed them. */
+  releaseUnowned(topic: TopicView, queue: Queue, consumed: OffsetRange): void {
+    const [readers, { unowned }] = [this.keeping.of(topic), queue]
+    if (readers === undefined || unowned === undefined || this.#isResetting) return
+    const end = Math.min(consumed.end, finishedByAll(this.#view, readers, queue))
+    if (consumed.start <= unowned.start) narrowUnowned(this.#state.rows, queue, end, unowned.end)
+    else if (end >= unowned.end) narrowUnowned(this.#state.rows, queue, unowned.start, consumed.start)
   }
 
   /** The first unconsumed offset from the mark on that is in flight or parked; `Infinity` if there is none. */
@@ -116,11 +130,15 @@ export function barredBy({ barred = [] }: { readonly barred?: readonly BarredRea
 /** Moves the marks of each queue towards the named offset, as far as its readers allow. */
 export function releaseKept(state: MachineState, command: ReleaseKept): Reply {
   const check = new ReleaseCheck(state, barredBy(command))
-  for (const { queue: number, end, retentionMs } of command.queues) {
+  for (const { queue: number, end, retentionMs, matches } of command.queues) {
     const queue = state.topics.queueOfTopic(number)
     const topic = state.topics.byId.get(queue?.topicId ?? 0)
     if (queue === undefined || topic?.retentionMs !== retentionMs) continue
+    const before = queue.keptFrom
     raiseMarks(state, queue, check.marksOf(topic, queue, end))
+    if (matches === undefined) continue
+    if (queue.keptFrom === end) state.unmatched.add(topic.id, Math.min(matches.unmatched, end - before))
+    for (const range of matches.consumed) check.releaseUnowned(topic, queue, range)
   }
   return DONE
 }

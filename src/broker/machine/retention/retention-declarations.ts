@@ -10,12 +10,13 @@ import {
   PASS_FLOOR_LEVEL,
   RELEASE_MARK_LEVEL,
   RETENTION_GRACE_LEVEL,
+  SUBSCRIPTIONS_LEVEL,
 } from '../levels.ts'
 import { compact, dropPages, endStranded, floor, passFloor, trim } from './floor.ts'
 import { mergeMoved } from './merge-moved.ts'
 import { moveUp } from './move-up.ts'
 import { purge } from './purge.ts'
-import { type TrimmedQueue, UNCONSUMED_ENDS } from './release-commands.ts'
+import { type TrimmedQueue, UNCONSUMED_ENDS, type ReleasedQueue } from './release-commands.ts'
 import { releaseKept } from './release-mark.ts'
 
 const MIN_OFFSETS = struct({ queues: list32(struct({ queue: U32, minOffset: OFFSET })) })
@@ -31,6 +32,14 @@ const TRIMMED_QUEUES = list32(
   }),
 )
 const RELEASED_QUEUES = list32(struct({ queue: U32, end: OFFSET, retentionMs: U64 }))
+const MATCHED_QUEUES = list32(
+  struct<ReleasedQueue>({
+    queue: U32,
+    end: OFFSET,
+    retentionMs: U64,
+    matches: optional(struct({ consumed: list32(struct({ start: OFFSET, end: OFFSET })), unmatched: U64 })),
+  }),
+)
 const PAGES = list32(struct({ queue: U32, page: U64, row: BYTES32 }))
 const MOVE_UP = movedMessages(
   list32(struct({ queue: U32, offset: OFFSET, position: POSITION, size: U32 })),
@@ -85,7 +94,11 @@ export const RETENTION_COMMANDS = {
   },
   releaseKept: {
     kind: 144,
-    versions: [{ level: RELEASE_MARK_LEVEL, layout: struct({ queues: RELEASED_QUEUES, barred: BARRED }) }],
+    versions: [
+      { level: RELEASE_MARK_LEVEL, layout: struct({ queues: RELEASED_QUEUES, barred: BARRED }) },
+      { level: SUBSCRIPTIONS_LEVEL, layout: struct({ queues: MATCHED_QUEUES, barred: BARRED }) },
+    ],
+    versionOf: ({ queues }) => (queues.some(({ matches }) => matches !== undefined) ? 2 : 1),
     apply: releaseKept,
     diskSpace: 'frees',
     isBulk: false,

@@ -10,6 +10,7 @@ import { readBulkOperation } from '../bulk/bulk-operation.ts'
 import { readAutomaticGroup } from '../catalog/automatic-groups.ts'
 import { restoreQueueMapping } from '../classic/queue-mapping.ts'
 import { restorePlacement } from '../cluster/placements.ts'
+import { restoreUnowned } from '../retention/unowned.ts'
 import {
   finishLanes,
   type FoundRow,
@@ -84,6 +85,9 @@ import {
   TABLE_TOPIC,
   TABLE_TRANSACTION,
   TABLE_USER,
+  TABLE_SUBSCRIPTION,
+  TABLE_UNMATCHED,
+  TABLE_UNOWNED,
 } from './tables.ts'
 
 const TABLES: ReadonlySet<number> = new Set([
@@ -95,6 +99,9 @@ const TABLES: ReadonlySet<number> = new Set([
   TABLE_NAME_VALUE,
   TABLE_FORKS,
   TABLE_RESENT,
+  TABLE_SUBSCRIPTION,
+  TABLE_UNOWNED,
+  TABLE_UNMATCHED,
   TABLE_RECALLED,
   TABLE_LOSS,
   TABLE_ENDED_COUNTS,
@@ -257,6 +264,9 @@ export class StateLoader {
     yield* this.#each(TABLE_TRANSACTION, (row) => readTransaction(state, row))
     yield* this.#each(TABLE_FORWARD, (row) => readForwardRow(state, row))
     yield* this.#each(TABLE_DELETED_TOPICS, ({ key, value }) => state.deletedTopics.restore(key, value))
+    yield* this.#each(TABLE_SUBSCRIPTION, ({ key, value }) => state.subscriptions.restore(key, value))
+    yield* this.#each(TABLE_UNOWNED, (row) => restoreUnowned(state.rows, sink.queues, row))
+    yield* this.#each(TABLE_UNMATCHED, ({ key, value }) => state.unmatched.restore(key, value))
     yield* this.#each(TABLE_REDRIVEN, ({ key, value }) => state.redriven.restore(key, value))
     yield* this.#each(TABLE_BULK_OPERATION, ({ key, value }) => {
       state.bulk = readBulkOperation(value)

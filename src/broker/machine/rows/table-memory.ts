@@ -4,9 +4,10 @@
  */
 import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
 import type { GroupId, TopicId } from '../commands.ts'
-import type * as ledgerTables from '../ledger/tables.ts'
 import type { MachineState } from '../state.ts'
 import type { EstimatedBudget, PendingOwner } from '../view.ts'
+import { TABLE_SUBSCRIPTION, TABLE_UNMATCHED, TABLE_UNOWNED } from './tables.ts'
+import type * as ledgerTables from '../ledger/tables.ts'
 import type * as tables from './tables.ts'
 
 type TableName = Extract<keyof typeof tables | keyof typeof ledgerTables, `TABLE_${string}`>
@@ -36,6 +37,9 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_AUTOMATIC_GROUP: 'catalogBytes',
   TABLE_CLASSIC_GROUP: 'catalogBytes',
   TABLE_DELETED_TOPICS: 'catalogBytes',
+  TABLE_SUBSCRIPTION: 'catalogBytes',
+  TABLE_UNOWNED: 'catalogBytes',
+  TABLE_UNMATCHED: 'catalogBytes',
   TABLE_LOSS: 'catalogBytes',
   TABLE_ENDED_COUNTS: 'catalogBytes',
   TABLE_REDRIVEN: 'catalogBytes',
@@ -108,8 +112,8 @@ export function estimateUse(state: MachineState, budget: EstimatedBudget): numbe
     lite.byQueue.size * LITE_TOPIC_BYTES +
     (users.count + leases.byName.size) * CLIENT_ROW_BYTES +
     (users.entryCount + lite.subscribed) * SMALL_ROW_BYTES
-  for (const { consumers, pullOffsets } of groups.byId.values()) {
-    bytes += consumers.size * CURSOR_BYTES + pullOffsets.size * SMALL_ROW_BYTES
+  for (const { consumers, pullOffsets, subscriptions } of groups.byId.values()) {
+    bytes += consumers.size * CURSOR_BYTES + pullOffsets.size * SMALL_ROW_BYTES + subscriptions.memoryBytes
   }
   for (const queue of redriven.queues()) bytes += redriven.of(queue).size * REDRIVEN_BYTES
   return bytes
@@ -125,7 +129,12 @@ export function estimateCatalogUseBy({ groups, lite, topics }: MachineState, own
   }
   const group = groups.byId.get(owner.groupId)
   const smallRows = (group?.pullOffsets.size ?? 0) + lite.subscribedBy(owner.groupId)
-  return NAMED_BYTES + (group?.consumers.size ?? 0) * CURSOR_BYTES + smallRows * SMALL_ROW_BYTES
+  return (
+    NAMED_BYTES +
+    (group?.consumers.size ?? 0) * CURSOR_BYTES +
+    smallRows * SMALL_ROW_BYTES +
+    (group?.subscriptions.memoryBytes ?? 0)
+  )
 }
 
 /** One owner's part of the use of `pendingBytes`. */

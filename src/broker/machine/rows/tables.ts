@@ -118,6 +118,9 @@ export const TABLE_AMQP_LINK = 115
 export const TABLE_AMQP_LOST = 116
 export const TABLE_AMQP_REASON = 119
 export const TABLE_DEAD_LETTER_ORIGIN = 126
+export const TABLE_SUBSCRIPTION = 130
+export const TABLE_UNOWNED = 131
+export const TABLE_UNMATCHED = 132
 
 /** The first version of every row's value. */
 export const ROW_VERSION = 1

@@ -139,6 +139,7 @@ export class Membership {
       data.subscriptionDataSet.map(({ topic, expressionType, subString, subVersion }) => {
         return { topic, expressionType, expression: subString, version: subVersion }
       }),
+      call.principal?.name,
     )
   }
 

@@ -58,7 +58,7 @@ async function commit(broker: Broker, call: Call, command: Command): Promise<Rep
   const group = textField(command, 'consumerGroup')
   const offset = integerField(command, 'commitOffset')
   await requireMayUseGroup(broker, call, group)
-  const caller = { requestKey: call.requestKey, peer: addressText(call.peer) }
+  const caller = { requestKey: call.requestKey, peer: addressText(call.peer), user: call.principal?.name }
   await broker.classic.commitOffset({ ...queueNameOf(command), ...caller, group, offset })
   return { code: ResponseCode.SUCCESS }
 }

@@ -184,13 +184,21 @@ class Pulls {
    * The pull does not wait for its commit, which the client repeats every 5 s. It only moves forward, because a pull that
    * was held through an election carries an old offset.
    */
-  #commit({ requestKey, peer }: Call, group: string, name: QueueName, offset: number): void {
+  #commit({ requestKey, peer, principal }: Call, group: string, name: QueueName, offset: number): void {
     const { broker } = this.#context
     const id = broker.machine.group(group)?.id
     const queue = queueViewOf(broker, name)?.queue
     if (id === undefined || queue === undefined) return
     if (offset <= (broker.machine.pullOffset(id, queue)?.offset ?? -1)) return
-    const commit = { ...name, requestKey, group, offset, isOfPull: true, peer: addressText(peer) }
+    const commit = {
+      ...name,
+      requestKey,
+      group,
+      offset,
+      isOfPull: true,
+      peer: addressText(peer),
+      user: principal?.name,
+    }
     broker.classic.commitOffset(commit).catch(asBrokerError)
   }
 }

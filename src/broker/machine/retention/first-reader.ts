@@ -1,0 +1,46 @@
+/** Marks what a topic keeps as unowned (`unowned.ts`) when its first reader appears. */
+import type { QueueOffset } from '../../../base/brand.ts'
+import { type Topic, isDeadLetterTopic, isRetryTopic } from '../catalog/topics.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
+import type { LiteTopic } from '../lite/lite-topics.ts'
+import type { Queue } from '../queue/consume-queue.ts'
+import type { MachineState } from '../state.ts'
+import { Keeping, keepingViewOf } from './keeping.ts'
+import { Unowned } from './unowned.ts'
+
+/**
+ * Call it before a subscription or a forward is added. JMS wildcards do not count as earlier readers, because only the leader
+ * knows whether their users may read the topic.
+ */
+export function beforeNewReader(state: MachineState, topic: Topic): void {
+  for (const { groupId } of state.subscriptions.ofTopic(topic.name))
+    if (state.amqp.byGroup.get(groupId)?.wildcard === undefined) return
+  for (const { from } of state.forwards.all) if (from === topic.id) return
+  if (keepsForFirstReader(state, topic)) for (const queue of topic.queueList) markUnowned(state, queue)
+}
+
+/** Call it before a group gets a position in a lite topic. */
+export function beforeNewLiteReader(state: MachineState, { positions, topicId, source }: LiteTopic): void {
+  const topic = state.topics.byId.get(topicId)
+  if (positions.size === 0 && topic !== undefined && keepsForFirstReader(state, topic))
+    markUnowned(state, source)
+}
+
+function keepsForFirstReader(state: MachineState, topic: Topic): boolean {
+  if (state.level < SUBSCRIPTIONS_LEVEL || isRetryTopic(topic.name)) return false
+  return (
+    topic.keepUnconsumed ||
+    (isDeadLetterTopic(topic.name) &&
+      new Keeping(keepingViewOf(state), () => false).of(topic)?.isForAll === true)
+  )
+}
+
+/** An earlier range that nobody has consumed grows to the end of the queue. */
+function markUnowned({ rows }: MachineState, queue: Queue): void {
+  const { keptFrom: start, nextOffset: end } = queue
+  if (start === end) return
+  queue.unowned ??= new Unowned(queue.queue, { start, end })
+  queue.unowned.start = Math.min(queue.unowned.start, start) as QueueOffset
+  queue.unowned.end = end
+  rows.touch(queue.unowned)
+}

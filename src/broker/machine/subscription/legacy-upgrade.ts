@@ -1,0 +1,49 @@
+/** Derives the subscriptions of a state from below `SUBSCRIPTIONS_LEVEL`. Every message that was kept stays kept. */
+import type { Millis } from '../../../base/brand.ts'
+import type { Group } from '../catalog/groups.ts'
+import { beforeNewReader } from '../retention/first-reader.ts'
+import { keepingViewOf } from '../retention/keeping.ts'
+import { isOwnRetryTopic } from '../retention/owner-group.ts'
+import type { MachineState } from '../state.ts'
+import { InferredReaders, announcedTopics } from './legacy-readers.ts'
+import { startOfGroup } from './lifecycle.ts'
+
+/** Call it when the level has just been reached. */
+export function deriveSubscriptions(state: MachineState): void {
+  const { topics, subscriptions, deletedTopics } = state
+  const groups = [...state.groups.byId.values()].sort((one, other) => one.id - other.id)
+  const inferred = new InferredReaders(keepingViewOf(state))
+  for (const group of groups) {
+    for (const id of inferred.topicsOf(group)) derive(state, group, topics.byId.get(id)?.name ?? '', false)
+  }
+  // No topic kept messages for the remaining readers, so each of them may be its topic's first.
+  for (const group of groups) {
+    const names = [...group.topics.map((id) => topics.byId.get(id)?.name ?? ''), ...announcedTopics(group)]
+    for (const name of names) derive(state, group, name, true)
+    for (const name of state.amqp.reserves(group.name) ? [] : deletedTopics.namesOf(group.id)) {
+      derive(state, group, name, true)
+      const subscription =
+        subscriptions.find(group.id, name) ??
+        subscriptions.create(group.id, name, startOfGroup(group, 0), state.now)
+      if (deletedTopics.startsAtFirst(group, name)) subscriptions.update(subscription, { offsets: [] })
+    }
+    deletedTopics.forgetGroup(group.id)
+  }
+  state.rows.requestDrain()
+}
+
+/** The real times are unknown. The subscription counts as old, and as used just now. */
+function derive(state: MachineState, group: Group, name: string, isNewReader: boolean): void {
+  const { subscriptions, topics, now } = state
+  const topic = topics.named(name)
+  if (
+    topic === undefined ||
+    isOwnRetryTopic(group.name, name) ||
+    subscriptions.find(group.id, name) !== undefined
+  )
+    return
+  if (isNewReader) beforeNewReader(state, topic)
+  const createdAt = Math.max(group.createdAt, topic.createdAt) as Millis
+  const subscription = subscriptions.create(group.id, name, startOfGroup(group, topic.id), createdAt)
+  subscriptions.update(subscription, { topicId: topic.id, firstUsedAt: createdAt, usedAt: now })
+}

@@ -1,0 +1,268 @@
+/**
+ * The record of who reads a topic. Start positions, keeping, lag and loss all read it.
+ *
+ * A subscription belongs to a consumer group and a topic's name. While this broker group has no topic of that name, the
+ * subscription is *dormant*. Rule: a group has a subscription to every topic in which it has a position, except its own
+ * retry topics.
+ *
+ * Subscription row, keyed by u32 group id and text16 topic name: u8 version, then `FIELDS`.
+ */
+import { assert, broken } from '../../../base/assert.ts'
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
+import { getOrAdd } from '../../../base/collections.ts'
+import {
+  type Layout,
+  TEXT,
+  U32,
+  choice,
+  decoded,
+  list32,
+  optional,
+  struct,
+} from '../../../base/encoding/layout.ts'
+import { START_KINDS } from '../catalog/catalog-codec.ts'
+import { MILLIS, OFFSET } from '../codec/fields.ts'
+import { isLiteQueue } from '../lite/lite-topics.ts'
+import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
+import { Row, type RowTracker } from '../rows/rows.ts'
+import { ROW_VERSION, TABLE_SUBSCRIPTION, startKey } from '../rows/tables.ts'
+import {
+  FILTER_LANGUAGES,
+  type FilterText,
+  NO_FILTER,
+  type SubscriptionStart,
+} from './subscription-commands.ts'
+
+export interface SubscriptionFields {
+  /** 0 while the subscription is dormant. */
+  topicId: TopicId
+  start: SubscriptionStart
+  /**
+   * The start in each queue, by queue id. A queue beyond the list starts at 0. `undefined` until the leader has searched
+   * the queues, and the topic keeps all its messages for the subscription meanwhile.
+   */
+  offsets: readonly QueueOffset[] | undefined
+  filter: FilterText
+  createdAt: Millis
+  /** The first and the latest use in this broker group; 0 without one. */
+  firstUsedAt: Millis
+  usedAt: Millis
+}
+
+export const SUBSCRIPTION_START: Layout<SubscriptionStart> = struct({
+  from: choice(START_KINDS),
+  time: MILLIS,
+})
+export const FILTER_TEXT: Layout<FilterText> = struct({
+  language: choice(FILTER_LANGUAGES),
+  expression: TEXT,
+})
+
+const FIELDS = struct<SubscriptionFields>({
+  topicId: U32,
+  start: SUBSCRIPTION_START,
+  offsets: optional(list32(OFFSET)),
+  filter: FILTER_TEXT,
+  createdAt: MILLIS,
+  firstUsedAt: MILLIS,
+  usedAt: MILLIS,
+})
+
+/** `usedAt` advances in steps of at least this, so that a busy subscription's row is rarely written. */
+const USE_RESOLUTION_MS = 60_000
+/** The estimated memory of a subscription without its name, offsets and filter. */
+export const SUBSCRIPTION_BYTES = 600
+
+export interface SubscriptionView {
+  readonly groupId: GroupId
+  readonly topic: string
+  readonly fields: Readonly<SubscriptionFields>
+  /** `undefined` while the start is not fixed, and in a lite topic, where each client chooses its start. */
+  startIn(queue: { readonly queue: QueueNumber; readonly queueId: number }): QueueOffset | undefined
+}
+
+export class TopicSubscription extends Row implements SubscriptionView {
+  readonly groupId: GroupId
+  readonly topic: string
+  /** Changed only by `Subscriptions`. */
+  readonly fields: Readonly<SubscriptionFields>
+
+  constructor(groupId: GroupId, topic: string, fields: SubscriptionFields) {
+    super()
+    this.groupId = groupId
+    this.topic = topic
+    this.fields = fields
+  }
+
+  startIn(queue: { readonly queue: QueueNumber; readonly queueId: number }): QueueOffset | undefined {
+    const { offsets } = this.fields
+    if (offsets === undefined || isLiteQueue(queue)) return undefined
+    return offsets[queue.queueId] ?? (0 as QueueOffset)
+  }
+
+  get memoryBytes(): number {
+    const { offsets = [], filter } = this.fields
+    return SUBSCRIPTION_BYTES + this.topic.length + 8 * offsets.length + 2 * filter.expression.length
+  }
+
+  override sizeHint(): number {
+    const { offsets = [], filter } = this.fields
+    return 54 + this.topic.length + 8 * offsets.length + filter.expression.length
+  }
+
+  override writeKey(into: Writer): void {
+    startKey(into, TABLE_SUBSCRIPTION).uint32(this.groupId).text16(this.topic)
+  }
+
+  override writeValue(into: Writer): void {
+    FIELDS.write(into.uint8(ROW_VERSION), this.fields)
+  }
+}
+
+/** One group's subscriptions. Derived. */
+export class GroupSubscriptions {
+  readonly byTopicId = new Map<TopicId, TopicSubscription>()
+  readonly dormant = new Set<TopicSubscription>()
+  memoryBytes = 0
+
+  get size(): number {
+    return this.byTopicId.size + this.dormant.size
+  }
+
+  all(): TopicSubscription[] {
+    return [...this.byTopicId.values(), ...this.dormant]
+  }
+}
+
+export interface GroupSubscriptionsView {
+  readonly byTopicId: ReadonlyMap<TopicId, SubscriptionView>
+  readonly dormant: ReadonlySet<SubscriptionView>
+  readonly size: number
+  all(): readonly SubscriptionView[]
+}
+
+/** The order of every iteration differs between members. */
+export interface SubscriptionsView {
+  readonly count: number
+  find(groupId: GroupId, topic: string): SubscriptionView | undefined
+  ofTopic(topic: string): Iterable<SubscriptionView>
+}
+
+type Subscribers = ReadonlyMap<GroupId, { readonly subscriptions: GroupSubscriptions }>
+
+/** All subscriptions. It maintains their rows, and the index that each group has of its own. */
+export class Subscriptions implements SubscriptionsView {
+  readonly #rows: RowTracker
+  readonly #groups: Subscribers
+  readonly #byTopic = new Map<string, Map<GroupId, TopicSubscription>>()
+  #count = 0
+
+  constructor(rows: RowTracker, groups: Subscribers) {
+    this.#rows = rows
+    this.#groups = groups
+  }
+
+  get count(): number {
+    return this.#count
+  }
+
+  find(groupId: GroupId, topic: string): TopicSubscription | undefined {
+    return this.#byTopic.get(topic)?.get(groupId)
+  }
+
+  ofTopic(topic: string): Iterable<TopicSubscription> {
+    return this.#byTopic.get(topic)?.values() ?? []
+  }
+
+  /** Adds a dormant subscription. */
+  create(groupId: GroupId, topic: string, start: SubscriptionStart, createdAt: Millis): TopicSubscription {
+    const never = 0 as Millis
+    const fields = {
+      topicId: 0,
+      start,
+      offsets: undefined,
+      filter: NO_FILTER,
+      createdAt,
+      firstUsedAt: never,
+      usedAt: never,
+    }
+    const subscription = new TopicSubscription(groupId, topic, fields)
+    this.#add(subscription)
+    this.#rows.touch(subscription)
+    return subscription
+  }
+
+  update(subscription: TopicSubscription, changes: Partial<SubscriptionFields>): void {
+    assert(!subscription.gone, 'a changed subscription exists')
+    const own = this.#ofGroup(subscription)
+    const moves = changes.topicId !== undefined
+    own.memoryBytes -= subscription.memoryBytes
+    if (moves) unlist(own, subscription)
+    Object.assign(subscription.fields, changes)
+    if (moves) enlist(own, subscription)
+    own.memoryBytes += subscription.memoryBytes
+    this.#rows.touch(subscription)
+  }
+
+  markUsed(subscription: TopicSubscription | undefined, now: Millis): void {
+    if (subscription === undefined) return
+    const { firstUsedAt, usedAt } = subscription.fields
+    if (usedAt === 0 || Math.abs(now - usedAt) >= USE_RESOLUTION_MS)
+      this.update(subscription, { firstUsedAt: firstUsedAt === 0 ? now : firstUsedAt, usedAt: now })
+  }
+
+  remove(subscription: TopicSubscription): void {
+    assert(
+      this.find(subscription.groupId, subscription.topic) === subscription,
+      'a removed subscription exists',
+    )
+    const own = this.#ofGroup(subscription)
+    unlist(own, subscription)
+    own.memoryBytes -= subscription.memoryBytes
+    const ofTopic = this.#byTopic.get(subscription.topic)
+    ofTopic?.delete(subscription.groupId)
+    if (ofTopic?.size === 0) this.#byTopic.delete(subscription.topic)
+    this.#count--
+    // The group may subscribe again before the deletion is written.
+    this.#rows.expectKeysAgain()
+    this.#rows.remove(subscription)
+  }
+
+  /** Loads a row. All groups must be loaded. Throws `BytesError`. */
+  restore(key: Uint8Array, value: Uint8Array): void {
+    const reader = new Reader(key, 2)
+    const subscription = new TopicSubscription(reader.uint32(), reader.text16(), decoded(FIELDS, value, 1))
+    reader.end()
+    if (!this.#groups.has(subscription.groupId))
+      throw new BytesError('a subscription refers to a missing consumer group')
+    if (this.find(subscription.groupId, subscription.topic) !== undefined)
+      throw new BytesError('a subscription is stored twice')
+    this.#add(subscription)
+    this.#rows.restore(subscription, key, value)
+  }
+
+  #add(subscription: TopicSubscription): void {
+    const { groupId, topic } = subscription
+    assert(this.find(groupId, topic) === undefined, 'a group subscribes to a topic once')
+    const own = this.#ofGroup(subscription)
+    getOrAdd(this.#byTopic, topic, () => new Map()).set(groupId, subscription)
+    enlist(own, subscription)
+    own.memoryBytes += subscription.memoryBytes
+    this.#count++
+  }
+
+  #ofGroup({ groupId }: TopicSubscription): GroupSubscriptions {
+    return this.#groups.get(groupId)?.subscriptions ?? broken('a subscription has a group', { groupId })
+  }
+}
+
+function enlist(own: GroupSubscriptions, subscription: TopicSubscription): void {
+  if (subscription.fields.topicId === 0) own.dormant.add(subscription)
+  else own.byTopicId.set(subscription.fields.topicId, subscription)
+}
+
+function unlist(own: GroupSubscriptions, subscription: TopicSubscription): void {
+  if (subscription.fields.topicId === 0) own.dormant.delete(subscription)
+  else own.byTopicId.delete(subscription.fields.topicId)
+}

@@ -1,0 +1,141 @@
+/** Evaluates the recorded filters of a keeping topic's readers, to find which messages they have really consumed. */
+import { queueOffset } from '../../base/brand.ts'
+import { getOrAdd } from '../../base/collections.ts'
+import { ITEM_UNITS } from '../../base/scheduler.ts'
+import type { BrokerContext } from '../context.ts'
+import type { MessageFilter } from '../filter/message-filter.ts'
+import { parseFilter } from '../filter/parse-filter.ts'
+import { ParsedMessage } from '../filter/parsed-message.ts'
+import { ALL_MESSAGES } from '../filter/tag-filter.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+import type { OffsetRange } from '../machine/primitives.ts'
+import { type TopicReaders, finishedByAll } from '../machine/retention/keeping.ts'
+import { type FilterText, NO_FILTER } from '../machine/subscription/subscription-commands.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import type { KeptMessages } from './kept-messages.ts'
+
+export type SearchOptions = Pick<BrokerContext, 'view' | 'reader'> & {
+  readonly kept: Pick<KeptMessages, 'hasExpired'>
+}
+
+/** A reader has consumed the messages of the range that match the filter. */
+interface Consumed extends OffsetRange {
+  readonly filter: MessageFilter
+}
+
+/** The consumed or expired messages at both ends of a queue's unowned range that no reader is still owed. */
+export async function consumedUnowned(
+  options: SearchOptions,
+  readers: TopicReaders,
+  queue: QueueView,
+): Promise<OffsetRange[]> {
+  const { view } = options
+  // The steps of a deletion or a reset drop claims, which would then look acknowledged.
+  if (queue.unowned === undefined || view.bulkOperation !== undefined) return []
+  const { start, end } = queue.unowned
+  const passed = Math.min(end, finishedByAll(view, readers, queue))
+  const consumed = consumedRanges(view, readers, queue)
+  const unfiltered = consumed.filter(({ filter }) => filter === ALL_MESSAGES)
+  const isEnded = async (offset: number): Promise<boolean> => {
+    const filters = consumed.filter((range) => contains(range, offset)).map(({ filter }) => filter)
+    return (
+      (await matchesAny(options, queue, offset, filters)) ||
+      options.kept.hasExpired(queue.queue, queueOffset(offset))
+    )
+  }
+  let front: number = start
+  while (front < passed) {
+    const range = unfiltered.find((one) => contains(one, front))
+    if (range === undefined && !(await isEnded(front))) break
+    front = Math.min(passed, range?.end ?? front + 1)
+  }
+  let back: number = end
+  while (passed === end && back > front) {
+    const range = unfiltered.find((one) => contains(one, back - 1))
+    if (range === undefined && !(await isEnded(back - 1))) break
+    back = Math.max(front, range?.start ?? back - 1)
+  }
+  const ends = [
+    { start, end: queueOffset(front) },
+    { start: queueOffset(back), end },
+  ]
+  return ends.filter((range) => range.start < range.end)
+}
+
+/** The messages from a queue's `keptFrom` to `end` that are not unowned and match no reader's filter. */
+export async function countUnmatched(
+  options: SearchOptions,
+  { topic, groups, forwards }: TopicReaders,
+  queue: QueueView,
+  end: number,
+): Promise<number> {
+  if (forwards.length > 0 || groups.length === 0) return 0
+  const filters: MessageFilter[] = []
+  for (const group of groups) {
+    const filter = recordedFilter(group, topic)
+    if (filter === undefined || filter === ALL_MESSAGES) return 0
+    filters.push(filter)
+  }
+  let count = 0
+  for (let offset = Math.max(queue.keptFrom, queue.unowned?.end ?? 0); offset < end; offset++)
+    if (!(await matchesAny(options, queue, offset, filters))) count++
+  return count
+}
+
+/** It reads the state at one moment, because a position counts only together with its reading and its filter. */
+function consumedRanges(
+  view: MachineView,
+  { topic, groups, forwards }: TopicReaders,
+  queue: QueueView,
+): Consumed[] {
+  const ranges: Consumed[] = []
+  for (const group of groups) {
+    const reading = queue.unowned?.readings.get(group.id)
+    const filter = reading && recordedFilter(group, topic)
+    const end = reading && (reading.end ?? view.consumer(group.id, queue.queue)?.committed)
+    if (reading !== undefined && filter !== undefined && end !== undefined)
+      ranges.push({ start: reading.start, end, filter })
+  }
+  for (const forward of forwards) {
+    const start = queue.unowned?.readings.get(-forward.to)?.start
+    if (start !== undefined) ranges.push({ start, end: forward.place(queue.queue), filter: ALL_MESSAGES })
+  }
+  return ranges
+}
+
+const parsedFilters = new WeakMap<FilterText, MessageFilter>()
+
+/** `undefined` if the filter cannot be evaluated. */
+function recordedFilter({ subscriptions }: GroupView, topic: TopicView): MessageFilter | undefined {
+  const text = subscriptions.byTopicId.get(topic.id)?.fields.filter ?? NO_FILTER
+  const { language, expression } = text
+  return language === 'opaque'
+    ? undefined
+    : getOrAdd(parsedFilters, text, () => parseFilter(language, expression))
+}
+
+async function matchesAny(
+  { reader }: SearchOptions,
+  { queue }: QueueView,
+  at: number,
+  filters: readonly MessageFilter[],
+): Promise<boolean> {
+  const offset = queueOffset(at)
+  await reader.pace(filters.length)
+  const pointer = await reader.pointer(queue, offset)
+  const candidates = pointer === undefined ? [] : filters.filter((filter) => filter.mayMatch(pointer.tagHash))
+  const stored = candidates.length === 0 ? undefined : await reader.read(queue, offset, pointer)
+  if (stored === undefined) return false
+  const parsed = new ParsedMessage()
+  for (const filter of candidates) {
+    parsed.units = ITEM_UNITS
+    const matches = filter.matches(stored, parsed)
+    await reader.pace(parsed.units)
+    if (matches) return true
+  }
+  return false
+}
+
+function contains({ start, end }: OffsetRange, offset: number): boolean {
+  return start <= offset && offset < end
+}

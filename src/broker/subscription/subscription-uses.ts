@@ -1,0 +1,113 @@
+/** Records on the leader what `apply` cannot see of a subscription's use: its filter, its empty polls and its pulls. */
+import { rethrowInvariant } from '../../base/assert.ts'
+import { type Millis, type QueueOffset, queueOffset } from '../../base/brand.ts'
+import { getOrAdd } from '../../base/collections.ts'
+import { allQueuesOf } from '../catalog/topic-queues.ts'
+import type { BrokerContext } from '../context.ts'
+import { encodeCommand } from '../machine/codec/command-encode.ts'
+import type { OffsetRange, TopicId } from '../machine/primitives.ts'
+import {
+  type FilterText,
+  type NoteUse,
+  isSameFilterText,
+} from '../machine/subscription/subscription-commands.ts'
+import type { SubscriptionView } from '../machine/subscription/subscriptions.ts'
+import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+
+/** An empty poll is recorded this often. `apply` records the uses that move a position. */
+const IDLE_USE_MS = 3_600_000
+/** Consumers of one group that disagree on the filter cause at most one log entry in this time. */
+const NOTE_INTERVAL_MS = 60_000
+
+/** The offsets that a group has pulled in sequence with one filter. */
+interface PullRun {
+  readonly start: QueueOffset
+  end: QueueOffset
+  readonly filter: FilterText
+  /** The group's stored offset when the run began, which proves nothing about the run. */
+  readonly storedBefore: QueueOffset | undefined
+}
+
+export class SubscriptionUses {
+  readonly #options: Pick<BrokerContext, 'view' | 'log' | 'now'>
+  readonly #notedAt = new WeakMap<SubscriptionView, Millis>()
+  #runs = new WeakMap<QueueView, WeakMap<GroupView, PullRun>>()
+
+  constructor(options: Pick<BrokerContext, 'view' | 'log' | 'now'>) {
+    this.#options = options
+  }
+
+  /**
+   * Call it before a read, and wait for the result if there is one. A read with another filter than the recorded one must
+   * not count as consuming unowned messages.
+   */
+  note(group: GroupView, topic: TopicView, filter: FilterText): Promise<void> | undefined {
+    const subscription = group.subscriptions.byTopicId.get(topic.id)
+    if (subscription === undefined) return undefined
+    const { fields } = subscription
+    const now = this.#options.now()
+    if (isSameFilterText(fields.filter, filter)) {
+      if (fields.usedAt > 0 && now - fields.usedAt < IDLE_USE_MS) return undefined
+    } else if (this.#readsUnowned(group, topic)) return this.#propose(group, topic.id, filter, [])
+    if (Math.abs(now - (this.#notedAt.get(subscription) ?? -Infinity)) < NOTE_INTERVAL_MS) return undefined
+    this.#notedAt.set(subscription, now)
+    // A later read repeats a note that fails.
+    this.#propose(group, topic.id, filter, []).catch(rethrowInvariant)
+    return undefined
+  }
+
+  /** A pull has passed these offsets. A group without a subscription may yet become the queue's first reader. */
+  pulled(group: GroupView, queue: QueueView, { start, end }: OffsetRange, filter: FilterText): void {
+    if (queue.unowned === undefined && group.subscriptions.byTopicId.has(queue.topicId)) return
+    const runs = getOrAdd(this.#runs, queue, () => new WeakMap())
+    const run = runs.get(group)
+    if (run !== undefined && run.start <= start && start <= run.end && isSameFilterText(run.filter, filter)) {
+      run.end = queueOffset(Math.max(run.end, end))
+      return
+    }
+    // The first pull that this leader sees continues the pulls that its predecessor served.
+    const recordedEnd = run === undefined ? queue.unowned?.readings.get(group.id)?.end : undefined
+    const continues = recordedEnd !== undefined && recordedEnd < start
+    const storedBefore = continues ? undefined : this.#options.view.pullOffset(group.id, queue.queue)?.offset
+    runs.set(group, { start: continues ? recordedEnd : start, end, filter, storedBefore })
+  }
+
+  /** Records the unowned messages of a queue that these groups have pulled and committed. */
+  async recordPulls(queue: QueueView, groups: readonly GroupView[]): Promise<void> {
+    const { unowned } = queue
+    const runs = this.#runs.get(queue)
+    if (unowned === undefined || runs === undefined) return
+    const notes = groups.flatMap((group) => {
+      const run = runs.get(group)
+      const stored = this.#options.view.pullOffset(group.id, queue.queue)?.offset
+      if (run === undefined || stored === undefined || stored === run.storedBefore || stored > run.end)
+        return []
+      const [start, end] = [run.start, queueOffset(Math.min(stored, unowned.end))]
+      const known = unowned.readings.get(group.id)
+      if (end <= start || (known !== undefined && known.start <= start && end <= (known.end ?? 0))) return []
+      return [this.#propose(group, queue.topicId, run.filter, [{ queue: queue.queue, start, end }])]
+    })
+    await Promise.all(notes)
+  }
+
+  /** Called when the leadership ends. */
+  clear(): void {
+    this.#runs = new WeakMap()
+  }
+
+  #readsUnowned({ id }: GroupView, topic: TopicView): boolean {
+    const { view } = this.#options
+    for (const queue of allQueuesOf(view, topic))
+      if (view.queue(queue)?.unowned?.readings.has(id) === true) return true
+    return false
+  }
+
+  async #propose(
+    { id: groupId }: GroupView,
+    topicId: TopicId,
+    filter: FilterText,
+    pulled: NoteUse['pulled'],
+  ): Promise<void> {
+    await this.#options.log.propose(encodeCommand({ type: 'noteUse', groupId, topicId, filter, pulled }))
+  }
+}
