@@ -6,6 +6,7 @@ export {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
   localCopy,
+  PEER_START,
   type PeerCopies,
   type Withdrawal,
 } from '../consume/cluster-start.ts'

@@ -5,7 +5,9 @@
  * Pure.
  */
 import { millis, type Millis } from '../../base/brand.ts'
+import { choice, type Layout, struct, U64 } from '../../base/encoding/layout.ts'
 import type { Signal } from '../../base/signal.ts'
+import { START_KINDS } from '../machine/catalog/catalog-codec.ts'
 import type { CreateGroup } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { SubscriptionStart } from '../machine/subscription/subscription-commands.ts'
@@ -27,7 +29,7 @@ export interface ConsumerGroupCopy {
   /** The start of the copy's subscription to the topic in question. */
   readonly subscription?: PeerStart | undefined
   /** The time since the copy first used a subscription; 0 or absent if it has not. */
-  readonly readingMs?: number
+  readonly readingMs?: number | undefined
 }
 
 /** A `SubscriptionStart` between broker groups. `ms` is a timestamp if a user chose the time, and otherwise an age. */
@@ -36,8 +38,10 @@ export interface PeerStart {
   readonly ms: number
 }
 
+export const PEER_START: Layout<PeerStart> = struct({ from: choice(START_KINDS), ms: U64 })
+
 export function startForPeer({ from, time }: SubscriptionStart, now: Millis): PeerStart {
-  return { from, ms: from === 'time' ? time : Math.max(0, now - time) }
+  return { from, ms: from === 'time' ? time : Math.max(0, Math.ceil(now - time)) }
 }
 
 /** `askedAt` is the log time just before the peer was asked, so that a delay can only make the start earlier. */

@@ -5,13 +5,13 @@
  *            4: it can store tagged attributes, which are otherwise left out)
  *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic, 8 and 16 the
  *            fields of `ClientStarts`), u64 age in ms, u8 version and body of the `createGroup` command that
- *            creates an equal copy
+ *            creates an equal copy. With flag 32: u64 `readingMs`, and optionally the subscription's start
  */
 import { withDefaults } from '../../base/attributes/attribute.ts'
 import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import type { Millis } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
-import { FLAG, struct, TEXT } from '../../base/encoding/layout.ts'
+import { FLAG, optional, struct, TEXT, U64 } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
 import { VERSIONED_GROUP } from '../../broker/api/catalog.ts'
@@ -20,6 +20,7 @@ import {
   type ConsumerGroupCopy,
   type ConsumerGroupPeers,
   localCopy,
+  PEER_START,
   type PeerCopies,
   type Withdrawal,
 } from '../../broker/api/delivery.ts'
@@ -34,6 +35,9 @@ const AUTOMATIC = 2
 const TAGGED_ATTRIBUTES = 4
 const OWN_START = 8
 const DEFAULT_START = 16
+const SUBSCRIPTION = 32
+
+const SUBSCRIPTION_FIELDS = struct({ readingMs: U64, subscription: optional(PEER_START) })
 
 interface CopyRequest {
   readonly group: string
@@ -94,7 +98,10 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
       const untagged = (knownFlags & TAGGED_ATTRIBUTES) === 0 && withDefaults(GROUP_TAGGED_OPTIONS)
       const isAutomatic = copy.isAutomatic === true && (knownFlags & AUTOMATIC) !== 0
       const clientStarts = clientStartsIn(clientStartFlags(copy.clientStarts) & knownFlags)
-      return [{ ...copy, definition: { ...copy.definition, ...untagged }, isAutomatic, clientStarts }]
+      const readingMs = (knownFlags & SUBSCRIPTION) === 0 ? undefined : copy.readingMs
+      return [
+        { ...copy, definition: { ...copy.definition, ...untagged }, isAutomatic, clientStarts, readingMs },
+      ]
     })
   }
 
@@ -105,7 +112,7 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
   async copiesOf(group: string, topic: string | undefined): Promise<PeerCopies> {
     const { directory, ownGroup } = this.#links
     const tagged = this.#view.level >= TAGGED_ATTRIBUTES_LEVEL ? TAGGED_ATTRIBUTES : 0
-    const knownFlags = READS_TOPIC | AUTOMATIC | OWN_START | DEFAULT_START | tagged
+    const knownFlags = READS_TOPIC | AUTOMATIC | OWN_START | DEFAULT_START | SUBSCRIPTION | tagged
     const request = { group, topic: topic ?? '', knownFlags }
     const others = [...directory.groups.keys()].filter((name) => name !== ownGroup).sort()
     const answers = await Promise.all(others.map((name) => this.#ask(name, request)))
@@ -145,11 +152,16 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
 }
 
 function encodeCopy(copy: ConsumerGroupCopy): Uint8Array {
-  const { definition, ageMs, readsTopic, isAutomatic = false, clientStarts } = copy
+  const { definition, ageMs, readsTopic, isAutomatic = false, clientStarts, readingMs, subscription } = copy
   const flags =
-    (readsTopic ? READS_TOPIC : 0) | (isAutomatic ? AUTOMATIC : 0) | clientStartFlags(clientStarts)
+    (readsTopic ? READS_TOPIC : 0) |
+    (isAutomatic ? AUTOMATIC : 0) |
+    clientStartFlags(clientStarts) |
+    (readingMs === undefined ? 0 : SUBSCRIPTION)
   const writer = new Writer(128).uint8(flags).uint64(Math.ceil(ageMs))
   VERSIONED_GROUP.write(writer, definition)
+  if (readingMs !== undefined)
+    SUBSCRIPTION_FIELDS.write(writer, { readingMs: Math.ceil(readingMs), subscription })
   return writer.done()
 }
 
@@ -158,8 +170,10 @@ function decodeCopy(bytes: Uint8Array): ConsumerGroupCopy {
   const flags = reader.uint8()
   const ageMs = reader.uint64()
   const definition = VERSIONED_GROUP.read(reader)
+  const recorded = (flags & SUBSCRIPTION) !== 0 && SUBSCRIPTION_FIELDS.read(reader)
   reader.end()
   return {
+    ...recorded,
     definition,
     ageMs,
     readsTopic: (flags & READS_TOPIC) !== 0,

@@ -115,6 +115,16 @@ test.each([false, true])(
   },
 )
 
+test('a copy reports the start of its subscription, and for how long it has been reading', async () => {
+  const { a, b } = await linked()
+  await a.finish(a.admin.createGroup(groupRequest('g', 'time', 1_234, 3)))
+  await a.finish(a.broker.operations.contact('g', ['t'], 'client'))
+  await a.run(2_000)
+  const [copy] = (await b.finish(b.host.groupPeers().copiesOf('g', 't'))).copies
+  expect(copy?.subscription).toEqual({ from: 'time', ms: 1_234 })
+  expect(copy?.readingMs).toBeGreaterThanOrEqual(2_000)
+})
+
 function send(sim: SimBroker, body: string): Promise<unknown> {
   return sim.finish(sim.broker.operations.send(message('t', body, '', sim.broker.storeTime())))
 }
