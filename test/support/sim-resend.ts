@@ -6,6 +6,7 @@ import { bindHandlers } from '../../src/core/admin-binding.ts'
 import { storageService } from '../../src/frontends/admin/storage-service.ts'
 import { LedgerLeader } from '../../src/frontends/ledger/ledger-leader.ts'
 import { LedgerService } from '../../src/frontends/ledger/service.ts'
+import { MqttAdmin } from '../../src/frontends/mqtt/admin/mqtt-admin.ts'
 import { LOG_LIMITS } from '../../src/ops/member/offline-member.ts'
 import { openCluster } from '../../src/ops/resend/open-cluster.ts'
 import { resendFile, type ResendOptions, type ResendResult } from '../../src/ops/resend/resend.ts'
@@ -70,6 +71,7 @@ export class SimCluster {
       admin: { call: (name, request) => answerAdmin(this.#simOf(request), name, request) },
       storage: { call: (name, request) => this.intercept(name, () => this.call('Storage', name, request)) },
       ledgers: { call: (name, request) => this.call('Ledger', name, request) },
+      mqtt: { call: (name, request) => answerMqtt(this.#simOf({}), name, request) },
       scratch: new SimKv(),
       retry: this.retry,
       onProgress: (text) => this.progress.push(text),
@@ -118,11 +120,18 @@ async function answerAdmin(
   const { machine } = sim.broker
   if (call === 'CreateTopic') return sim.finish(sim.admin.createTopic(name, messageType, queueCount))
   if (call === 'DescribeGroup')
-    return machine.group(name) ?? Promise.reject(new BrokerError('GROUP_NOT_FOUND', name))
+    return machine.group(name)
+      ? { summary: { start: machine.group(name).start.from, createdMs: machine.group(name).createdAt } }
+      : Promise.reject(new BrokerError('GROUP_NOT_FOUND', name))
   const summary = machine.topic(name)
   if (summary === undefined) throw new BrokerError('TOPIC_NOT_FOUND', name)
   const { epoch, groups, next = [] } = summary.placement ?? {}
   return { summary, placement: groups && { epoch, brokerGroups: groups, nextBrokerGroups: next } }
+}
+
+function answerMqtt(sim: SimBroker, name: string, request: object): Promise<unknown> {
+  const codec = callsOf('dledger.v1.Mqtt')[name].request
+  return sim.finish(new MqttAdmin(sim.broker, 'a').run(name, codec.decode(codec.encode(request))))
 }
 
 function methodsOf({ broker, ledgers, clock }: SimBroker): Method[] {

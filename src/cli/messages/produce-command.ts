@@ -67,6 +67,7 @@ interface ProduceOptions extends CommonOptions {
   readonly resend?: string
   readonly skipConsumed?: true
   readonly skipAbsentReaders?: true
+  readonly allowDuplicates?: true
   readonly create?: true
   readonly count: number
   readonly size?: number
@@ -135,6 +136,10 @@ export function addProduceCommand(program: Command): void {
       '--skip-absent-readers',
       'with --resend: send messages even if a reader that was owed them cannot get them',
     )
+    .option(
+      '--allow-duplicates',
+      'with --resend below format level 17: also send lines that may have been resent before',
+    )
     .addHelpText('before', EXAMPLES)
     .action(produce)
 }
@@ -172,6 +177,8 @@ async function produce(
     throw new UsageError('--skip-consumed needs --resend')
   if (options.skipAbsentReaders === true && options.resend === undefined)
     throw new UsageError('--skip-absent-readers needs --resend')
+  if (options.allowDuplicates === true && options.resend === undefined)
+    throw new UsageError('--allow-duplicates needs --resend')
   if (options.resend !== undefined) {
     if (text !== undefined) throw new UsageError('give either BODY or --resend')
     const { runResend } = await import('../topic-restore/run-resend.ts')

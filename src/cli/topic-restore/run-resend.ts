@@ -18,7 +18,8 @@ const OTHER_GROUPS_ADVICE =
 export async function runResend(
   path: string,
   topic: string | undefined,
-  options: CommonOptions & Readonly<Partial<Record<'create' | 'skipConsumed' | 'skipAbsentReaders', true>>>,
+  options: CommonOptions &
+    Readonly<Partial<Record<'create' | 'skipConsumed' | 'skipAbsentReaders' | 'allowDuplicates', true>>>,
 ): Promise<void> {
   const skipsConsumed = options.skipConsumed === true
   const result = await resend(
@@ -29,6 +30,7 @@ export async function runResend(
       createsTopics: options.create === true,
       skipsConsumed,
       skipsAbsentReaders: options.skipAbsentReaders === true,
+      allowsDuplicates: options.allowDuplicates === true,
     },
     { note, startProgress: () => progressFor(options), openInput, onCoverage: noteCoverage },
   )

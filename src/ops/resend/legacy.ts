@@ -11,6 +11,7 @@ import { fingerprintOf, headerOf } from '../../broker/api/queries.ts'
 import {
   checkOf,
   entryOrigin,
+  isServedBy,
   type Origin,
   originText,
   type OwedReader,
@@ -35,8 +36,7 @@ export async function legacyOriginOf(line: ExportedMessage | ExportedEntry, scra
 /** A cluster that can neither compare logs nor remember resends. */
 export class LegacyCluster extends RunningCluster {
   override readonly warning =
-    `the cluster is below format level ${ORIGINS_LEVEL}, so a repeated resend stores ledger entries and classic and AMQP messages again, and every MQTT subscription counts as absent. To avoid both, upgrade every member first`
-  override readonly recordsResends = false
+    `the cluster is below format level ${ORIGINS_LEVEL}, so a resend of ledger entries or of classic or AMQP messages cannot be repeated or continued. To avoid that, upgrade every member first`
   readonly #isExport: boolean
 
   constructor(link: ClusterLink, isExport: boolean) {
@@ -64,16 +64,45 @@ export class LegacyCluster extends RunningCluster {
     return origins.map(() => false)
   }
 
-  /** Only an existing consumer group is known to be ready. */
+  /** Whether the topic holds an equal message that may or may not be a copy of this one. */
+  async holdsUnproven(topic: string, stored: Uint8Array): Promise<boolean> {
+    const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
+    return (await this.link.scratch.get(key)) !== undefined && !(await this.holdsSend(topic, stored))
+  }
+
+  /** Only an existing reader is ready. */
   override async prepare(readers: readonly OwedReader[]): Promise<PreparedReaders> {
-    const { admin, retry } = this.link
     const isReady: boolean[] = []
-    for (const { group: name } of readers) {
-      const group =
-        name && (await retry(() => unless(['GROUP_NOT_FOUND'], admin.call('DescribeGroup', { name }))))
-      isReady.push(Boolean(group))
-    }
+    for (const reader of readers)
+      isReady.push(
+        await this.link.retry(() => (reader.group ? this.#hasGroup(reader) : this.#isSubscribed(reader))),
+      )
     return { isReady, createdGroups: [] }
+  }
+
+  async #hasGroup({ group: name = '', dueMs = Number.POSITIVE_INFINITY }: OwedReader): Promise<boolean> {
+    const { summary } =
+      (await unless(['GROUP_NOT_FOUND'], this.link.admin.call('DescribeGroup', { name }))) ?? {}
+    return summary != null && (summary.start === 'earliest' || summary.createdMs < dueMs)
+  }
+
+  async #isSubscribed(reader: OwedReader): Promise<boolean> {
+    const { mqtt } = this.link
+    const { clientId: own = '', filter = '' } = reader
+    if (filter === '') return false
+    const absences = ['CLIENT_NOT_FOUND', 'NOT_IMPLEMENTED'] as const
+    const members =
+      own === ''
+        ? (await unless(absences, mqtt.call('ListSessions', { subscription: filter }, STORAGE_CALL)))
+            ?.sessions
+        : [{ clientId: own }]
+    for (const { clientId } of members ?? []) {
+      const detail = await unless(absences, mqtt.call('GetSession', { clientId }, STORAGE_CALL))
+      const qos = detail?.subscriptions.find((one) => one.filter === filter)?.qos
+      if (detail?.session && qos !== undefined && isServedBy({ ...detail.session, qos }, reader, Date.now()))
+        return true
+    }
+    return false
   }
 
   override recall(): Promise<number> {
@@ -100,8 +129,9 @@ export class LegacyCluster extends RunningCluster {
     let attempts = 0
     return retry(() => {
       // The failed attempt may have stored some of the items.
-      if (attempts++ > 0) this.forgetScans()
-      return isLedger ? this.#append(name, items) : this.#restore(group, name, items)
+      const isRetry = attempts++ > 0
+      if (isRetry) this.forgetScans()
+      return isLedger ? this.#append(name, items) : this.#restore(group, name, items, isRetry)
     })
   }
 
@@ -111,7 +141,12 @@ export class LegacyCluster extends RunningCluster {
     return (await this.link.ledgers.call('Append', request, LEDGER_CALL)).repeated ? 0 : items.length
   }
 
-  async #restore(group: string, name: string, items: readonly ResendItem[]): Promise<number> {
+  async #restore(
+    group: string,
+    name: string,
+    items: readonly ResendItem[],
+    isRetry: boolean,
+  ): Promise<number> {
     const { storage } = this.link
     const session = { name, session: randomUUID(), brokerGroups: this.scopeOf(group) }
     // The first page of a scan opens the session, and waits for the last batch of an earlier one.
@@ -119,6 +154,12 @@ export class LegacyCluster extends RunningCluster {
     const batches = new Map<string, { queueId: number; liteTopic: string; messages: Uint8Array[] }>()
     for (const { queueId, bytes } of items) {
       if (await this.holdsSend(name, bytes)) continue
+      if (isRetry && (await this.holdsUnproven(name, bytes)))
+        throw new BrokerError(
+          'ILLEGAL_OPERATION',
+          `an interrupted batch may be stored in topic "${name}": export again, and resend the new file`,
+          { outcome: 'unknown' },
+        )
       const liteTopic = liteTopicOf(bytes)
       const key = liteTopic === '' ? String(queueId) : `/${liteTopic}`
       const batch = batches.get(key) ?? { queueId, liteTopic, messages: [] }

@@ -4,6 +4,7 @@ import { unless } from '../../base/tasks/unless.ts'
 import type { History } from '../../broker/api/resend.ts'
 import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
+import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import { AdminClient, type CoverageListener } from '../clients/admin-client.ts'
 import { callCluster } from '../clients/cluster-client.ts'
@@ -32,6 +33,7 @@ export async function withClients<Result>(
   using admin = new AdminClient(addresses, io.onCoverage)
   using storage = openFailoverClient<StorageCalls>(addresses, 'dledger.v1.Storage')
   using ledgers = openFailoverClient<LedgerCalls>(addresses, 'dledger.v1.Ledger')
+  using mqtt = openFailoverClient<MqttCalls>(addresses, 'dledger.v1.Mqtt')
   let needsAdvice = groups.length > 1
   const advise = (error: unknown): never => {
     if (needsAdvice && error instanceof BrokerError && TRANSIENT.includes(error.code)) {
@@ -45,6 +47,7 @@ export async function withClients<Result>(
     admin,
     storage,
     ledgers,
+    mqtt,
     retry: (step) =>
       resuming(() => step().catch(advise), io, undefined, 'Once the error is resolved, repeat it.'),
   })

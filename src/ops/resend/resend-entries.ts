@@ -36,7 +36,7 @@ export async function resendEntries(
 }
 
 /** A file can reach back into the shared history, or be sent to a cluster that continues its own history. */
-async function withoutOriginals(running: ClusterLedger, entries: readonly Entry[]): Promise<Entry[]> {
+export async function withoutOriginals(running: ClusterLedger, entries: readonly Entry[]): Promise<Entry[]> {
   const rest: Entry[] = []
   for (const entry of entries) {
     const held = await running.entryAt(entry.origin.position)

@@ -17,7 +17,9 @@ import { withScratch } from '../backup/verify-backup.ts'
 import type { OpenInput } from '../byte-input.ts'
 import type { CoverageListener } from '../clients/admin-client.ts'
 import type { Operator } from '../operator.ts'
+import { LegacyCluster } from './legacy.ts'
 import { openCluster, withClients } from './open-cluster.ts'
+import { refusePossibleRepeat } from './possible-repeat.ts'
 import type { UnservedReader } from './reader-check.ts'
 import { type AppendCounts, requireLedger, resendEntries } from './resend-entries.ts'
 import { createMissing, MessageResend } from './resend-messages.ts'
@@ -28,6 +30,8 @@ export interface ResendOptions {
   readonly createsTopics: boolean
   /** Sends a message even if a reader that was owed it cannot get it. */
   readonly skipsAbsentReaders?: boolean
+  /** In a cluster that records no resends, also sends the lines that an earlier resend may have stored. */
+  readonly allowsDuplicates?: boolean
 }
 
 export interface ResendRequest extends ResendOptions, Selection {
@@ -79,7 +83,7 @@ export function resend(request: ResendRequest, io: ResendIo): Promise<ResendResu
 export async function resendFile(
   file: SortedFile,
   cluster: RunningCluster,
-  { createsTopics, skipsAbsentReaders = false }: ResendOptions,
+  { createsTopics, skipsAbsentReaders = false, allowsDuplicates = false }: ResendOptions,
   nowMs: number,
 ): Promise<ResendResult> {
   const messages = new MessageResend(cluster, nowMs, skipsAbsentReaders)
@@ -91,7 +95,8 @@ export async function resendFile(
   await messages.prepareShared(file.sharedMessages())
   const ledgerEntries = { appended: 0, present: 0 }
   // Without a record a repeat can store duplicates, so the usual causes of a repeat are found before anything is stored.
-  if (!cluster.recordsResends) {
+  if (cluster instanceof LegacyCluster) {
+    if (!allowsDuplicates) await refusePossibleRepeat(cluster, file)
     for (const part of file.ledgers.values()) await requireLedger(cluster, part, createsTopics)
     const trial = new MessageResend(cluster, nowMs, skipsAbsentReaders)
     await trial.send(file, true)

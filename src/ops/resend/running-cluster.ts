@@ -18,6 +18,7 @@ import {
   type ResendBatch,
 } from '../../broker/api/resend.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
+import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
@@ -37,6 +38,7 @@ export interface ClusterLink {
   readonly admin: Pick<AdminClient, 'call'>
   readonly storage: Pick<FailoverClient<StorageCalls>, 'call'>
   readonly ledgers: LedgerClient
+  readonly mqtt: Pick<FailoverClient<MqttCalls>, 'call'>
   readonly scratch: Kv
   /** Repeats a step after a transient error. */
   readonly retry: <Result>(step: () => Promise<Result>) => Promise<Result>
@@ -48,7 +50,6 @@ export class RunningCluster implements ComparedCluster {
   readonly forwards: History['forwards']
   /** What this cluster cannot promise. */
   readonly warning: string | undefined = undefined
-  readonly recordsResends: boolean = true
   /** For each scan of a topic, the prefix of its origins or fingerprints in the scratch store. */
   readonly #prefixes = new Map<string, string>()
 

@@ -384,7 +384,13 @@ test('a cluster below level 17 gets every lost message and entry, also beside eq
   for (const name of names) await old.write(name, 'a')
   const active = await old.branch()
   for (const site of [old, old, active]) for (const name of names) await site.write(name, 'a')
-  await active.cluster.resend(await exported(old, active))
+  const lines = await exported(old, active)
+  await active.cluster.resend(lines.filter((line) => nameOf(line) === 'ledger'))
+  // These messages have one id and no born time, so an earlier resend would have left the same topics.
+  await active.cluster.resend(
+    lines.filter((line) => nameOf(line) !== 'ledger'),
+    { allowsDuplicates: true },
+  )
   expect(active.sim.broker.machine.level).toBe(16)
   for (const name of names) expect(await active.held(name)).toHaveLength(4)
 })

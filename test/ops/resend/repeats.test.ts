@@ -79,7 +79,9 @@ test('below level 17, an equal JMS message does not stand for a lost one', async
   await old.write('jms', 'a')
   const [line] = await exported(old, active)
   const twin = JSON.stringify({ ...JSON.parse(line), origin: { position: 1, check: 1 } })
-  for (const one of [line, twin]) await active.cluster.resend([one])
+  await active.cluster.resend([line])
+  await expect(active.cluster.resend([twin])).rejects.toThrow('--allow-duplicates')
+  await active.cluster.resend([twin], { allowsDuplicates: true })
   expect(await active.held('jms')).toEqual(['a', 'a'])
 })
 
@@ -118,4 +120,62 @@ test('below level 17, a resend that asks for a repeat has stored nothing', async
   }
   await active.cluster.resend(lines, options)
   for (const name of ['plain', 'mqtt', 'jms', 'ledger']) expect(await active.held(name)).toEqual(['a'])
+})
+
+test.each(['jms', 'ledger'])(
+  'below level 17, a repeat for %s is refused before anything is stored',
+  async (name) => {
+    const old = await Site.start(atLevel(16))
+    await old.write(name, 'b')
+    const active = await old.branch()
+    await send(old, 'plain', { messageId: 'A' })
+    for (const body of ['a', 'a', 'b']) await old.write(name, body)
+    const lines = await exported(old, active)
+    await active.cluster.resend(lines.slice(1, 3))
+    await expect(active.cluster.resend(lines)).rejects.toThrow(`"${name}" holds the content of line 2`)
+    expect(await active.held('plain')).toEqual([])
+    await active.cluster.resend(lines.toSpliced(1, 2))
+    expect(await active.held(name)).toEqual(['b', 'a', 'a', 'b'])
+  },
+)
+
+test('below level 17, a JMS batch whose reply is lost is not stored again', async () => {
+  const [old, active] = await forked(16)
+  await old.write('jms', 'a')
+  active.cluster.retry = (step) => step().catch(step)
+  active.cluster.intercept = async (name, call) => {
+    const reply = await call()
+    if (name === 'RestoreMessages') throw new BrokerError('TIMEOUT', 'no reply')
+    return reply
+  }
+  await expect(active.cluster.resend(await exported(old, active))).rejects.toThrow('export again')
+  expect([await active.held('jms'), await exported(old, active)]).toEqual([['a'], []])
+})
+
+test.each(['mqtt/#', '$share/workers/mqtt/#'])(
+  'below level 17, a subscriber of %s is served once it is present',
+  async (filter) => {
+    const [old, active] = await forked(16)
+    await old.visitMqtt('device', filter)
+    await old.write('mqtt', 'a')
+    const lines = await exported(old, active)
+    await active.visitMqtt('device', 'other/#')
+    expect(await active.cluster.resend(lines)).toMatchObject({ heldBack: 1 })
+    await active.visitMqtt('device', filter)
+    expect(await active.cluster.resend(lines)).toMatchObject({ sent: 1, unserved: [] })
+    expect(await active.visitMqtt('device', filter)).toEqual(['a'])
+  },
+)
+
+test('below level 17, a group that is created after a shared message was due stays listed', async () => {
+  const old = await Site.start(atLevel(16))
+  await old.addGroup('older', 'delayed')
+  await old.send('delayed', 'a')
+  const active = await old.branch()
+  await old.addGroup('newer', 'delayed')
+  await active.fire()
+  await active.addGroup('newer', 'delayed')
+  expect(await active.cluster.resend(await exported(old, active))).toMatchObject({
+    unserved: [{ group: 'newer' }],
+  })
 })

@@ -174,6 +174,7 @@ export class LostMessages {
       admin: clientOf('Admin'),
       storage: clientOf('Storage'),
       ledgers: clientOf('Ledger'),
+      mqtt: clientOf('Mqtt'),
       retry: (step: () => Promise<unknown>) => step(),
       onProgress: () => undefined,
     }
