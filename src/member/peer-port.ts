@@ -1,7 +1,7 @@
 /** Opens the peer port, and connects its traffic and its TLS settings to the parts of a member. */
 import { nodeId } from '../base/brand.ts'
 import { OwnRefusals } from '../dledger/peers/own-refusals.ts'
-import { keepReplacedLog } from '../dledger/snapshot/replaced-log.ts'
+import { isTooOldToCompare, keepReplacedLog } from '../dledger/snapshot/replaced-log.ts'
 import { ECHO_CALL, SPACE_CALL, SNAPSHOT_CALL } from '../routing/replication-calls.ts'
 import type { MemberParts } from './assemble.ts'
 import { confMismatch } from './group-name.ts'
@@ -25,6 +25,10 @@ export async function openPeerPort(parts: MemberParts, stop: AbortSignal): Promi
     await keepReplacedLog({ disk, logger: parts.logger, foundedAt, ...rollbacks.histories() }, head)
   }
   await rollbacks.start()
+  broker.log.retained.mayHaveForked = () => {
+    const { foundedAt } = parts.storage.identity.identity
+    return rollbacks.hasDiverged || isTooOldToCompare({ foundedAt, ...rollbacks.histories() })
+  }
   await link.guardWith(rollbacks)
   const refusals = new OwnRefusals()
   link.calls.serve(ECHO_CALL, (bytes) => bytes)

@@ -16,6 +16,8 @@ export interface RetainedLogOptions extends FloorKeeperOptions {
 }
 
 export class RetainedLog {
+  /** Whether the group may lack committed entries of this log, to which its floor then does not apply. */
+  mayHaveForked: () => boolean = () => false
   readonly #log: LogStore
   readonly #options: RetainedLogOptions
   readonly #floor: FloorKeeper
@@ -94,7 +96,7 @@ export class RetainedLog {
 
   /** See `FloorKeeper.releaseBelow`. */
   releaseBelow(floor: LogPosition): void {
-    this.#floor.releaseBelow(floor)
+    if (!this.mayHaveForked()) this.#floor.releaseBelow(floor)
   }
 
   /** Indexes the segments that have become complete, and retries postponed deletions. */

@@ -17,10 +17,9 @@ import { z } from 'zod'
 import { type LogIndex, logPosition } from '../../base/brand.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { fileSystemsOf, spaceOf } from '../../base/file-systems.ts'
+import { spaceOf } from '../../base/file-systems.ts'
 import { IDENTITY_PATH } from '../../base/identity-path.ts'
 import type { Clock, Disk, FolderDisk, Logger } from '../../base/ports.ts'
-import { ignoreMissing } from '../../store/has-code.ts'
 import { readFully } from '../../store/read-fully.ts'
 import { FailStop } from '../log/fail-stop.ts'
 import {
@@ -40,11 +39,10 @@ import { WITNESS_PATH } from '../rollback/witness-file.ts'
 import { isSnapshotReceived } from '../snapshot/snapshot-install.ts'
 import { CHECKPOINT_PATH } from '../tables/checkpoint-file.ts'
 import { usableCheckpoint } from '../tables/table-recovery.ts'
-import { CUT_SUFFIX, copyNames, finalName, STORE_FOLDERS } from './layout.ts'
+import { CUT_SUFFIX, copyNames, finalName } from './layout.ts'
 import { makeFolder, moveFiles, moveFolder, syncFolders } from './move-files.ts'
 
 const CUT_PATH = 'cut.json'
-const DATA_FILE = /\.(?:segment|ldb)$|^checkpoint$/
 const CHUNK_BYTES = 1024 * 1024
 /** Files are copied only if this multiple of their size is free, because the member needs room to catch up. */
 const ROOM_FACTOR = 4
@@ -91,16 +89,6 @@ export async function prepareSnapshotCut(disk: FolderDisk, name: string): Promis
   const cut = { version: 2, keptPosition: 0, movedPosition: 0, movesCheckpoint: true } as const
   const shared = (await isPartial(disk)) ? [PARTIAL_PATH] : []
   await prepareCut(disk, name, { cut, base: await readLogBase(disk), shared })
-}
-
-/** Whether the member can spare the space that its log and its tables occupy. */
-export async function hasRoomToKeepLog(disk: Disk): Promise<boolean> {
-  let bytes = 0
-  for (const folder of STORE_FOLDERS) {
-    for (const name of (await disk.list(folder)).filter((one) => DATA_FILE.test(one)))
-      bytes += (await sizeOf(disk, `${folder}/${name}`).catch(ignoreMissing)) ?? 0
-  }
-  return fileSystemsOf(await disk.space()).every(({ freeBytes }) => freeBytes >= ROOM_FACTOR * bytes)
 }
 
 async function prepareCut(disk: FolderDisk, name: string, { cut, base, shared }: CutPlan): Promise<void> {

@@ -9,7 +9,7 @@ import {
   marksConflict,
   mostConflict,
 } from '../rollback/history.ts'
-import { hasRoomToKeepLog, prepareSnapshotCut } from '../set-aside/log-cut.ts'
+import { prepareSnapshotCut } from '../set-aside/log-cut.ts'
 import type { SnapshotHead } from './snapshot-head.ts'
 
 const COPY_PREFIX = 'before-snapshot-'
@@ -29,13 +29,22 @@ export async function keepReplacedLog(replaced: ReplacedLog, head: SnapshotHead)
   const { disk, logger } = replaced
   const relation = relationOf(replaced, head)
   if (relation === 'shared') return
-  // Most such logs only lag, so their copies must not fill the disk.
-  if (relation === 'unknown' && !(await hasRoomToKeepLog(disk)))
-    return logger.warn({}, 'a log that is too old to compare is replaced without a copy')
   const copy = `${COPY_PREFIX}${head.index}-${head.chain.toString(16).padStart(8, '0')}`
   await prepareSnapshotCut(disk, copy)
   if (relation === 'unknown') logger.warn({ copy }, 'a log that is too old to compare is set aside')
   else logger.error({ copy }, 'DATA LOSS: the group lacks committed entries of this log, which is set aside')
+}
+
+/** Whether the peers are in later terms, and none of their outlines reaches back to this member's last committed entry. */
+export function isTooOldToCompare({
+  own,
+  peers,
+  foundedAt = 0,
+}: Omit<ReplacedLog, 'disk' | 'logger'>): boolean {
+  const last = committedMarks(own).at(-1)
+  if (last === undefined || last.index <= foundedAt) return false
+  const marks = peers.flatMap(committedMarks)
+  return marks.some(({ term }) => term > last.term) && !isCovered(last, marks, peers)
 }
 
 /** The peers whose snapshot a starting member may take. It changes to another history only if most voters have that one. */
@@ -61,9 +70,13 @@ function relationOf(
   const ends = [head.base, head].map(({ index, term, chain }) => ({ index, term, crc: chain }))
   const marks = [...ends, ...peers.flatMap(committedMarks)]
   if (marksConflict(ownMarks, marks)) return 'conflicting'
-  const isContinued = marks.some(({ index, term }) => term === last.term && index >= last.index)
-  const isCompared = isContinued || last.index > head.index || peers.some((peer) => spans(peer, last))
+  const isCompared = last.index > head.index || isCovered(last, marks, peers)
   return isCompared || peers.length === 0 ? 'shared' : 'unknown'
+}
+
+function isCovered(last: HistoryMark, marks: readonly HistoryMark[], peers: readonly History[]): boolean {
+  const isContinued = marks.some(({ index, term }) => term === last.term && index >= last.index)
+  return isContinued || peers.some((peer) => spans(peer, last))
 }
 
 /** Whether the term starts surround the entry. Version 1.0.0 does not record where a term ends. */

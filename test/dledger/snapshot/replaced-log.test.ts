@@ -10,7 +10,11 @@ import type { History } from '../../../src/dledger/rollback/history.ts'
 import { listCopies } from '../../../src/dledger/set-aside/copy-list.ts'
 import { copyNames } from '../../../src/dledger/set-aside/layout.ts'
 import { finishCut, readCut } from '../../../src/dledger/set-aside/log-cut.ts'
-import { keepReplacedLog, snapshotPeers } from '../../../src/dledger/snapshot/replaced-log.ts'
+import {
+  isTooOldToCompare,
+  keepReplacedLog,
+  snapshotPeers,
+} from '../../../src/dledger/snapshot/replaced-log.ts'
 import { withStoppedMember, withTables } from '../../../src/ops/member/offline-member.ts'
 import { contentOf, openLog, segmentsOf } from '../../support/log-harness.ts'
 import { ManualClock, QuietLogger } from '../../support/manual-clock.ts'
@@ -124,14 +128,16 @@ test('a disk without room for the copy keeps the old log until it has room', asy
 
 test.each([
   ['is too old to compare', {}, 1],
-  ['is too old to compare, on a tight disk', { freeBytes: 1_000 }, 0],
+  ['is too old to compare, on a tight disk', { freeBytes: 10_000 }, 1],
   ['is too old to compare, beside an earlier copy', { folder: 'before-snapshot-9-00000000' }, 1],
   ['precedes the founding of the cluster', { foundedAt: OLD_INDEX }, 0],
   ['lags behind a member of 1.0.0', { peer: history([1, 1], [9, 2]) }, 0],
 ])('a log that %s', async (_, changes, copies) => {
   const usual = { freeBytes: 1 << 20, folder: 'tls', foundedAt: 0, peer: history([50, 2]) }
   const { freeBytes, folder, foundedAt, peer } = { ...usual, ...changes }
-  const disk = Object.assign(received.disk.copy(), { capacityBytes: received.disk.usedBytes + freeBytes })
+  const disk = received.disk.copy()
+  await (await disk.open('tables/1.ldb', { create: true })).write([new Uint8Array(20_000)], 0)
+  disk.capacityBytes = disk.usedBytes + freeBytes
   await disk.makeFolder(folder)
   const head = { ...from.offer.head, base: { ...from.offer.head.base, term: term(2) } }
   await keepReplacedLog({ disk, logger, foundedAt, own: history([OLD_INDEX, 1]), peers: [peer] }, head)
@@ -149,4 +155,13 @@ test.each([
   const source = { peers: [2, 3, 4].map(nodeId), isStandby: (peer: number) => peer === 4 }
   const own = history([1, 1], [OLD_INDEX, 2])
   expect(snapshotPeers(source, own, (peer) => (forked.includes(peer) ? FORKED : undefined))).toEqual(expected)
+})
+
+test.each([
+  ['begin after its last term', [history([50, 4])], true],
+  ['include one that surrounds its last entry', [history([50, 4]), history([5, 2], [9, 3])], false],
+  ['are older than its own', [history([1, 1])], false],
+  ['are unknown', [], false],
+])('whether a log is too old to compare with outlines that %s', (_, peers, expected) => {
+  expect(isTooOldToCompare({ own: history([1, 1], [7, 2]), peers, foundedAt: 0 })).toBe(expected)
 })

@@ -175,3 +175,15 @@ test('a member that deletes segments ahead of its floor is no source until it ha
   await group.run(2_000)
   await expect(refusePartial(slow.disk)).resolves.toBeUndefined()
 })
+
+test('a member whose entries the group may lack deletes no segment ahead of its floor', async () => {
+  const group = await SimGroup.start(1, 1, TINY)
+  await fill(group, 40)
+  const { retained } = (await group.leader()).server
+  for (const mayHaveForked of [true, false]) {
+    retained.mayHaveForked = () => mayHaveForked
+    retained.releaseBelow(logPosition(2 * SEGMENT))
+    await group.run(200)
+    expect(retained.span.start).toBe(mayHaveForked ? 0 : 2 * SEGMENT)
+  }
+})
