@@ -12,7 +12,7 @@ import { SimCluster } from '../../support/sim-resend.ts'
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../formats/${name}`, import.meta.url), 'utf8')
-const linesOf = (version: number): string[] =>
+const linesOf = (version: number | string): string[] =>
   fixture(`exported-messages-${version}.jsonl`).trimEnd().split('\n')
 const changed = (...fields: object[]): string[] =>
   fields.map((own, at) => JSON.stringify({ ...JSON.parse(linesOf(1)[at]), ...own }))
@@ -77,6 +77,21 @@ test('a file of version 3 brings its messages, entries, readers and recalls', as
     createdGroups: ['readers'],
     unserved: [{ clientId: 'device' }],
   })
+})
+
+test('a shared line of version 3 prepares its readers, and is not stored', async () => {
+  expect(await (await empty()).resend(linesOf('3-shared'), CREATE)).toMatchObject({
+    sent: 0,
+    present: 1,
+    createdGroups: ['newer'],
+    unserved: [{ clientId: 'device', isShared: true }],
+  })
+})
+
+test('a relayed line of version 3 and its original wait for their readers, and are stored once', async () => {
+  const [cluster, lines] = [await empty(), linesOf('3-relayed')]
+  expect(await cluster.resend(lines, CREATE)).toMatchObject({ heldBack: 2 })
+  expect(await cluster.resend(lines, { skipsAbsentReaders: true })).toMatchObject({ sent: 1, present: 1 })
 })
 
 test('the rows of level 17 hold the origins and the recall of that file', async () => {
