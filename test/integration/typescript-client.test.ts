@@ -53,6 +53,19 @@ async function consumeUntil(consumer: Consumer, last: string): Promise<ReceivedM
   return received
 }
 
+/**
+ * The next `count` messages of a topic with one queue, in their stored order. They can arrive in another, because later messages overtake
+ * those whose claim commits after its receive has timed out.
+ */
+async function consumeQueue(consumer: Consumer, count: number): Promise<ReceivedMessage[]> {
+  const byOffset = new Map<number, ReceivedMessage>()
+  for await (const message of consumer.messages({ batchSize: 32 })) {
+    await message.ack()
+    if (byOffset.set(message.offset, message).size === count) break
+  }
+  return [...byOffset.values()].sort((a, b) => a.offset - b.offset)
+}
+
 function texts(items: readonly { text(): string }[]): string[] {
   return items.map((item) => item.text())
 }
@@ -191,7 +204,7 @@ test('spooled sends survive the death of all members and of their producer', asy
 
   const second = await open({ spool })
   expect(second.spool?.status()).toMatchObject({ pending: 103, rejected: 0 })
-  const afterOutage = consumeUntil(direct.consumer({ topic: 'outage', group: 'all' }), '99')
+  const afterOutage = consumeQueue(direct.consumer({ topic: 'outage', group: 'all' }), bodies.length)
   for (const member of group.members) member.start()
   await second.spool?.flush()
   expect(texts(await afterOutage)).toEqual(bodies)
