@@ -95,6 +95,10 @@ test('a restored and a recovered group rejoin with one command, and a deleted us
       text: expect.stringMatching(/cluster\s+join/),
     })
   }
+  for (const member of [a, c])
+    expect(await run([member], 'produce --resend test/formats/exported-messages-1.jsonl')).toEqual(
+      ended(1, 'c was restored or recovered and has not rejoined'),
+    )
   expect(await run([b, c, a], 'cluster join')).toEqual(ended(0, 'delete user bob in c'))
   await succeeds(run([b], 'status --wait healthy'))
   expect((await run([c], 'user list')).text).not.toContain('bob')

@@ -1,8 +1,12 @@
 /** Connects `data export` and `produce --resend` to a cluster. */
+import { randomUUID } from 'node:crypto'
+import { rethrowInvariant } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import type { History } from '../../broker/api/resend.ts'
 import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
+import { requireCurrent } from '../../cluster/growth/survey.ts'
+import type { BrokerGroupList, ClusterCalls } from '../../rpc/generated/cluster-types.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
 import type { MqttCalls } from '../../rpc/generated/mqtt-types.ts'
 import type { StorageCalls } from '../../rpc/generated/storage-types.ts'
@@ -14,6 +18,7 @@ import { resuming, TRANSIENT } from '../topic-restore/resuming.ts'
 import { LegacyCluster } from './legacy.ts'
 import { type ClusterLink, RunningCluster, STORAGE_CALL } from './running-cluster.ts'
 
+const INVENTORY_CALL = { timeoutMs: 3_000 }
 const JOIN_ADVICE =
   'Every broker group must answer. If one was restored from a backup, first run "cluster join -e" with one member of each group.'
 
@@ -25,6 +30,7 @@ export async function withClients<Result>(
   use: (clients: ClusterClients) => Promise<Result>,
 ): Promise<Result> {
   const listed = await callCluster({ addresses }, 'List', {})
+  await requireRejoined(addresses, listed)
   const groups = listed.groups.flatMap(({ group }) =>
     group === null
       ? []
@@ -66,4 +72,17 @@ export async function openCluster(link: ClusterLink, purpose: 'export' | 'resend
     forwards.push(...history.forwards)
   }
   return new RunningCluster(link, forwards)
+}
+
+/** A restored group and its cluster refuse each other until the rejoin, which looks like an election. So each side is asked directly. */
+async function requireRejoined(own: readonly string[], { groups }: BrokerGroupList): Promise<void> {
+  const unreached = groups.flatMap(({ group, error }) => (group && error !== '' ? group : []))
+  if (unreached.length === 0) return
+  for (const addresses of [own, ...unreached.map(({ members }) => members.map(({ client }) => client))]) {
+    using cluster = openFailoverClient<ClusterCalls>(addresses, 'dledger.v1.Cluster')
+    const inventory = await cluster
+      .call('Inventory', { salt: randomUUID() }, INVENTORY_CALL)
+      .catch(rethrowInvariant)
+    if (inventory) requireCurrent(inventory, 'reach every broker group')
+  }
 }
