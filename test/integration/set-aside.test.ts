@@ -63,6 +63,13 @@ test('the messages that a restore lost are exported from the set-aside data and 
     'waiting',
   ])
 
+  await online('topic purge orders --yes')
+  await online(`data export ${path} --output ${file}`)
+  expect(readFileSync(file, 'utf8')).toBe('')
+  await online(`data export ${path} --output ${file} --include-deleted`)
+  expect(JSON.parse(readFileSync(file, 'utf8')).preview).toBe('saved')
+  expect(await online(`produce --resend ${file}`)).toContain('Sent 1 message')
+
   expect((await tryCli(['data', 'delete', path])).stderr).toContain('--yes')
   await runCli(['data', 'delete', path, '--yes'])
   expect(JSON.parse((await offline('data list --json')).stdout)).toEqual({ setAside: [] })

@@ -37,6 +37,8 @@ export interface ExportRequest {
   readonly directory: string
   readonly output: string
   readonly overwrite?: boolean | undefined
+  /** Also lists what the cluster has deleted from the shared history. */
+  readonly includeDeleted?: boolean | undefined
   /** The broker group that is to get the messages. Default: the one with the directory's name, or else the first. */
   readonly into?: string | undefined
   /** The parent of the temporary directory. */
@@ -103,7 +105,7 @@ export async function exportDirectory(
     )
     if (cluster.warning !== undefined) io.note(`warning: ${cluster.warning}`)
     return await withDirectoryState(source, async (state) => {
-      const shared = await sharedHistory(state, cluster.histories())
+      const shared = await sharedHistory(state, request.includeDeleted === true ? [] : cluster.histories())
       const {
         topics: counts,
         ledgers,

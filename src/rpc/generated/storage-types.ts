@@ -238,7 +238,7 @@ export interface ResendItem {
   /** As in StoredOrigin. */
   readonly position: number
   readonly check: number
-  /** A message as the log stores it, or the body of a ledger entry. */
+  /** A message as the log stores it, or the body of a ledger entry. If all messages of a request are empty, only their origins are recorded. */
   readonly bytes: Uint8Array
   readonly queueId: number
   /** The number of the message's transaction, or 0. If it is still open here, it is committed instead. */
