@@ -1,7 +1,7 @@
 /** Checks against the committed log that each lite topic is delivered in order, independently of the broker's code. */
 import { assert } from '../../src/base/assert.ts'
 import type { Command, Reply } from '../../src/broker/machine/commands.ts'
-import { liteQueueNumber } from '../../src/broker/machine/lite/lite-topics.ts'
+import { liteQueueNumber } from '../../src/broker/machine/lite/lite-queue-id.ts'
 import { OrderModel } from './order-model.ts'
 import { LITE_ATTEMPTS_MAX } from './lite-client.ts'
 

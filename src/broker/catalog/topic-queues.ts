@@ -1,6 +1,6 @@
 /** Looks up the queues of a topic, including the hidden queues of its lite topics. */
 import type { QueueNumber } from '../machine/commands.ts'
-import { liteQueueNumber } from '../machine/lite/lite-topics.ts'
+import { liteQueueNumber } from '../machine/lite/lite-queue-id.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 

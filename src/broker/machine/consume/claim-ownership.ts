@@ -5,6 +5,7 @@
 import { assert } from '../../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { LANES_PER_GROUP_TOPIC_MAX } from '../../../base/limits.ts'
+import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import { ClaimHeap } from './claim-heap.ts'
 import {
   Claim,
@@ -17,7 +18,6 @@ import {
 import type { Lane } from '../fifo/lane.ts'
 import { endLaneSet, endLane, listInLane, noteWork } from '../fifo/lane-updates.ts'
 import { excuseBehindEnded } from '../fifo/waiting-attempts.ts'
-import { isLiteQueue } from '../lite/lite-topics.ts'
 import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'

@@ -1,7 +1,7 @@
 /** Lists what a group has in flight or parked. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { type Lane, laneKeyOf } from '../fifo/lane.ts'
-import { isLiteQueue } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import type { QueueNumber } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 import type { Claim, Consumer } from './consumer.ts'

@@ -1,9 +1,9 @@
 /** Lane updates that do not change claims: parking, unparking and scheduling. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
+import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { COUNTER_LIMITS_LEVEL } from '../levels.ts'
-import { isLiteQueue } from '../lite/lite-topics.ts'
 import type { QueuePlace } from './parked.ts'
 import type { MachineState } from '../state.ts'
 

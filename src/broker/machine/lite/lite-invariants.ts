@@ -1,5 +1,6 @@
 /** The lite topic invariants that hold between any two entries. Scans the whole state; see `invariants.ts`. */
-import { isLiteQueue, liteKeyOf, liteQueueId } from './lite-topics.ts'
+import { isLiteQueue, liteQueueId } from './lite-queue-id.ts'
+import { liteKeyOf } from './lite-topics.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 

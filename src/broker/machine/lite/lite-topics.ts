@@ -9,7 +9,6 @@
 import type { Millis } from '../../../base/brand.ts'
 import { utf8, type Writer } from '../../../base/bytes.ts'
 import { hash64 } from '../../../base/encoding/hash64.ts'
-import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../../base/limits.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { Consumer } from '../consume/consumer.ts'
@@ -22,21 +21,6 @@ import {
   TABLE_LITE_TOPIC,
 } from '../rows/tables.ts'
 import type { LiteSubscriptionView, LiteTopicView } from '../view.ts'
-
-/** The queue id of a lite topic in its parent. It is above the parent's ordinary queue ids and is never reused. */
-export function liteQueueId(queue: QueueNumber): number {
-  return QUEUES_PER_SMALL_TOPIC_MAX + queue
-}
-
-/** The number of the queue of a lite topic, by its queue id. */
-export function liteQueueNumber(queueId: number): QueueNumber {
-  return queueId - QUEUES_PER_SMALL_TOPIC_MAX
-}
-
-/** Whether a queue is a lite topic. The id of any other queue is below its number. */
-export function isLiteQueue({ queue, queueId }: Pick<Queue, 'queue' | 'queueId'>): boolean {
-  return queueId === liteQueueId(queue)
-}
 
 /** The lookup key of a lite topic in its parent: 53 bits of the hash that its messages carry. */
 export function liteKey(hashHigh: number, hashLow: number): number {

@@ -11,7 +11,7 @@ import {
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { OWNER_SHARES_LEVEL } from '../levels.ts'
+import { OWNER_SHARES_LEVEL, RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
 import type { QueueNumber } from '../primitives.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
@@ -21,12 +21,12 @@ import type { Group } from '../catalog/groups.ts'
 import type { DropLite, LiteStart, OpenLite, SyncLite } from './lite-commands.ts'
 import { changeQueues, isUnused } from './lite-idle.ts'
 import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.ts'
-import { liteKeyOf, liteQueueId, LiteSubscription, LiteTopic } from './lite-topics.ts'
+import { liteQueueId } from './lite-queue-id.ts'
+import { liteKeyOf, LiteSubscription, LiteTopic } from './lite-topics.ts'
 import { resetPullOffset } from '../consume/reset-offsets.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { restartPositions } from '../consume/restart-positions.ts'
-import { RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
 
 const CHANGED: Reply = { type: 'changedMeanwhile' }
 

@@ -47,6 +47,9 @@
  *   110 to 115 AMQP       u64 id                               see `amqp-rows.ts`
  *   116 lost connection   u64 id                               see `lost-connections.ts`
  *   126 dead letter origin u64 topic id                        see `dead-letter-origins.ts`
+ *   130 subscription       u32 group id, text16 topic name
+ *   131 unowned            u32 queue number                     the messages that wait for a first reader
+ *   132 unmatched          u64 topic id
  *
  * Every value starts with a u8 version.
  */

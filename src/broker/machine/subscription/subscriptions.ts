@@ -23,7 +23,7 @@ import {
 } from '../../../base/encoding/layout.ts'
 import { START_KINDS } from '../catalog/catalog-codec.ts'
 import { MILLIS, OFFSET } from '../codec/fields.ts'
-import { isLiteQueue } from '../lite/lite-topics.ts'
+import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, TABLE_SUBSCRIPTION, startKey } from '../rows/tables.ts'
@@ -208,8 +208,16 @@ export class Subscriptions implements SubscriptionsView {
   markUsed(subscription: TopicSubscription | undefined, now: Millis): void {
     if (subscription === undefined) return
     const { firstUsedAt, usedAt } = subscription.fields
-    if (usedAt === 0 || Math.abs(now - usedAt) >= USE_RESOLUTION_MS)
+    if (usedAt === 0 || now - usedAt >= USE_RESOLUTION_MS)
       this.update(subscription, { firstUsedAt: firstUsedAt === 0 ? now : firstUsedAt, usedAt: now })
+  }
+
+  /** Log time was set back to `now`. A start time that a user chose stays. */
+  limitTimes(subscription: TopicSubscription, now: Millis): void {
+    for (const key of ['createdAt', 'firstUsedAt', 'usedAt'] as const)
+      if (subscription.fields[key] > now) this.update(subscription, { [key]: now })
+    const { from, time } = subscription.fields.start
+    if (from !== 'time' && time > now) this.update(subscription, { start: { from, time: now } })
   }
 
   remove(subscription: TopicSubscription): void {

@@ -61,8 +61,9 @@ function limitLeases({ lite, rows, now }: MachineState): void {
 }
 
 /** A group starts at its creation, so one created in what is now the future would skip the next messages. */
-function limitCreationTimes({ groups, rows, now }: MachineState): void {
+function limitCreationTimes({ groups, subscriptions, rows, now }: MachineState): void {
   for (const group of groups.byId.values()) {
+    for (const subscription of group.subscriptions.all()) subscriptions.limitTimes(subscription, now)
     if (group.createdAt <= now) continue
     group.createdAt = now
     rows.touch(group)

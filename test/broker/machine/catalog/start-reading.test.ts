@@ -21,8 +21,15 @@ test.each([
   expect(cursorsOf(scene, scene.join('new', 'default'))).toEqual(cursors)
 })
 
-test('only the first reader of a keeping topic skips what it starts after', () => {
+test('a default group starts at the messages that the first reader has started after', () => {
   const scene = purged({})
+  expect(scene.balance(scene.join('first', 'latest'))).toEqual({})
+  expect([scene.release(4), scene.trim(4)]).toEqual([4, 2])
+  expect(cursorsOf(scene, scene.join('second', 'default'))).toEqual([2, 0])
+})
+
+test('at level 16, only the first reader of a keeping topic skips what it starts after', () => {
+  const scene = purged({ level: 16 })
   expect(scene.balance(scene.join('first', 'latest'))).toEqual({ entered: 8, skipped: 8 })
   expect(scene.balance(scene.join('second', 'latest'))).toEqual({})
   expect(scene.release(4)).toBe(4)

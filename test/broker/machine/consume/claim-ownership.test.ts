@@ -64,7 +64,11 @@ test('a request that claims again joins what it still holds, another client with
 
 test('the end of a consumer ends its claims', () => {
   const { state, consumer, claims } = setUp()
-  endConsumer(state, { consumers: new Map(), pullOffsets: new Map() }, consumer)
+  endConsumer(
+    state,
+    { consumers: new Map(), pullOffsets: new Map(), subscriptions: { byTopicId: new Map() } },
+    consumer,
+  )
   expect(claims.every(({ gone, batch }) => gone && batch === undefined)).toBe(true)
   expect(consumer.gone).toBe(true)
   expect(state.clients.size).toBe(0)

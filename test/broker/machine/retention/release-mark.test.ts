@@ -161,20 +161,26 @@ test('a forward is a reader, with or without groups', () => {
   expect(scene.trim(10)).toBe(7)
 })
 
-test('the mark waits for every reader of dead letters, although one is enough for a trim', () => {
-  const scene = new KeepingScene()
-  scene.send(2)
-  for (const [n, receipt] of receiptsOf(scene.claim()).entries()) {
-    const pointer = scene.pointer(1, receipt.offset)
-    scene.one({ type: 'forwardDead', request: new Uint8Array(16).fill(n + 1), receipt, pointer })
-  }
-  for (const group of ['fast', 'slow']) scene.one({ type: 'contact', group, topicId: 2, timeOffsets: [] })
-  scene.ack(receiptsOf(scene.claim({ groupId: 2, parts: [{ queue: 2, end: 1 }] }), 2))
-  scene.one({ type: 'releaseKept', queues: [{ queue: 2, end: 2, retentionMs: 0 }], barred: [] })
-  expect(scene.machine.queue(2).released).toBe(0)
-  scene.one({ type: 'trim', queues: [{ queue: 2, minOffset: 2 }] })
-  expect(scene.machine.queue(2).minOffset).toBe(1)
-})
+test.each([
+  [16, 1],
+  [17, 0],
+])(
+  'at level %i, a trim passes %i dead letters that only one of two readers has consumed',
+  (level, trimmed) => {
+    const scene = new KeepingScene({ level })
+    scene.send(2)
+    for (const [n, receipt] of receiptsOf(scene.claim()).entries()) {
+      const pointer = scene.pointer(1, receipt.offset)
+      scene.one({ type: 'forwardDead', request: new Uint8Array(16).fill(n + 1), receipt, pointer })
+    }
+    for (const group of ['fast', 'slow']) scene.one({ type: 'contact', group, topicId: 2, timeOffsets: [] })
+    scene.ack(receiptsOf(scene.claim({ groupId: 2, parts: [{ queue: 2, end: 1 }] }), 2))
+    scene.one({ type: 'releaseKept', queues: [{ queue: 2, end: 2, retentionMs: 0 }], barred: [] })
+    expect(scene.machine.queue(2).released).toBe(0)
+    scene.one({ type: 'trim', queues: [{ queue: 2, minOffset: 2 }] })
+    expect(scene.machine.queue(2).minOffset).toBe(trimmed)
+  },
+)
 
 test.each([
   [14, 16, 90_000, 10],

@@ -288,6 +288,26 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
     },
     { type: 'releaseKept', queues: [{ queue, end: offset, retentionMs: 0 }], barred: [] },
   ],
+  ({ random, group, topic, topicId, offset, text }) => [
+    {
+      type: 'subscribe',
+      group,
+      ...(random.chance(0.2) ? { topic: random.pick(TOPICS), topicId: 0 } : { topic, topicId }),
+      start: { from: 'latest', time: 0 },
+      offsets: [offset],
+      use: random.pick(['none', 'pull', 'receive']),
+      filter: { language: 'tag', expression: random.pick(['*', text]) },
+    },
+  ],
+  ({ random, groupId, topicId, queue, offset }) => {
+    const range = { start: random.below(offset + 1), end: offset }
+    const filter = { language: 'tag', expression: random.pick(['*', 'a']) }
+    const matches = { consumed: [range], unmatched: 1 }
+    return [
+      { type: 'noteUse', groupId, topicId, filter, pulled: [{ queue, ...range }] },
+      { type: 'releaseKept', queues: [{ queue, end: offset, retentionMs: 0, matches }], barred: [] },
+    ]
+  },
   ({ queue, offset }) => [{ type: 'purge', queues: [{ queue, minOffset: offset }] }],
   ({ topic, random }) => (random.chance(0.4) ? [{ type: 'deleteTopic', name: topic }] : []),
 ]

@@ -94,6 +94,8 @@ export class Model extends ModelCatalog implements ConsumeModel {
       case 'passFloor':
       case 'compact':
       case 'releaseKept':
+      case 'subscribe':
+      case 'noteUse':
       case 'endStranded':
       case 'purge':
       case 'purgeTimers':

@@ -1,0 +1,107 @@
+import { expect, test } from 'vitest'
+import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
+import { Prng } from '../../../../src/base/prng.ts'
+import { encodeCommand } from '../../../../src/broker/machine/index.ts'
+import { levelOf } from '../../../../src/broker/machine/codec/command-traits.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { filterText, NO_FILTER } from '../../../../src/broker/machine/subscription/subscription-commands.ts'
+import { AnyCommands } from '../support/any-command.ts'
+import { Harness } from '../support/harness.ts'
+import { KeepingScene } from '../support/keeping-scene.ts'
+
+const subscribe = (fields) => ({
+  type: 'subscribe',
+  group: 'new',
+  topic: 'orders',
+  topicId: 1,
+  start: { from: 'latest', time: 5 },
+  offsets: [],
+  use: 'none',
+  filter: NO_FILTER,
+  ...fields,
+})
+const createTopic = (name) => ({ type: 'createTopic', name, messageType: 1, queueCount: 1 })
+
+test('of several first uses the earliest start prevails, and the cursors begin there', () => {
+  const scene = new KeepingScene()
+  scene.send(9)
+  for (const offset of [20, 4]) scene.one(subscribe({ offsets: [offset] }))
+  expect([scene.machine.consumer(2, 1), scene.machine.subscriptions.find(2, 'orders').fields.usedAt]).toEqual(
+    [undefined, 0],
+  )
+  scene.restart()
+  scene.one(subscribe({ offsets: [7], use: 'receive' }))
+  expect(scene.machine.consumer(2, 1).cursor).toBe(4)
+})
+
+test('offsets that were found in a former topic of the same name are refused', () => {
+  const scene = new KeepingScene()
+  scene.one({ type: 'deleteTopic', name: 'orders' })
+  scene.one(createTopic('orders'))
+  expect(scene.one(subscribe({ offsets: [3] }))).toMatchObject({ code: 'TOPIC_NOT_FOUND' })
+  expect(scene.machine.group('new')).toBeUndefined()
+})
+
+test('dormant subscriptions are limited, and can be deleted', () => {
+  const scene = new KeepingScene()
+  for (let at = 0; at <= DELETED_TOPICS_PER_GROUP_MAX; at++)
+    scene.one(subscribe({ group: 'shop', topic: `t${at}`, topicId: 0 }))
+  scene.one({ type: 'deleteTopic', name: 'orders' })
+  scene.restart()
+  const has = (topic) => scene.machine.subscriptions.find(1, topic) !== undefined
+  expect(['t0', 't1', `t${DELETED_TOPICS_PER_GROUP_MAX}`, 'orders'].map(has)).toEqual([
+    false,
+    true,
+    false,
+    true,
+  ])
+  scene.one({ type: 'leaveTopic', group: 'shop', topic: 'orders' })
+  expect(scene.machine.subscriptions.count).toBe(DELETED_TOPICS_PER_GROUP_MAX - 1)
+})
+
+test('a long filter is cut between characters', () => {
+  expect(filterText('sql', 'x'.repeat(4_096)).language).toBe('sql')
+  expect(filterText('sql', `${'x'.repeat(4_095)}😀`)).toEqual({
+    language: 'opaque',
+    expression: 'x'.repeat(4_095),
+  })
+})
+
+test('the upgrade keeps the start of a group whose topic was deleted', () => {
+  const scene = new KeepingScene({ level: SUBSCRIPTIONS_LEVEL - 1 })
+  const id = scene.join('late', 'latest')
+  scene.one({ type: 'deleteTopic', name: 'orders' })
+  scene.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL })
+  scene.restart()
+  scene.one(createTopic('orders'))
+  expect(scene.machine.subscriptions.find(id, 'orders').fields).toMatchObject({ topicId: 2, offsets: [] })
+})
+
+test.each([1, 2, 3, 4, 5, 6, 7, 8])('the upgrade of random state %i releases nothing', (seed) => {
+  const [harness, source] = [new Harness(), new AnyCommands(new Prng(seed))]
+  harness.skipTo(4_096)
+  harness.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL - 1 })
+  for (let draw = 0; draw < 600; draw++) {
+    const commands = source
+      .next(harness.machine)
+      .filter((one) => one.type !== 'activate' && levelOf(encodeCommand(one)) < SUBSCRIPTIONS_LEVEL)
+    if (commands.length > 0) source.learn(commands, harness.apply(commands, 0))
+  }
+  const { machine } = harness
+  for (const { name } of machine.topics())
+    if (!name.startsWith('%'))
+      harness.one({
+        type: 'updateTopic',
+        name,
+        queueCount: null,
+        permission: null,
+        retentionMs: 0,
+        keepUnconsumed: true,
+      })
+  const trimEnds = () =>
+    Array.from(machine.queues(), (queue) => machine.releaseCheck(() => false).trimEnd(queue, {}))
+  const before = trimEnds()
+  harness.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL })
+  expect(trimEnds().filter((end, at) => end > before[at])).toEqual([])
+  expect(machine.faults()).toEqual([])
+})
