@@ -13,6 +13,7 @@ import type { MemberChanges } from './member-changes.ts'
 import { SettingsAdmin } from './settings/settings-admin.ts'
 import type { MembershipFacts } from './peer-states.ts'
 import { StorageOperations } from './storage-operations.ts'
+import { SubscriptionAdmin } from './subscription-admin.ts'
 import { TransactionOperations } from './transaction-operations.ts'
 
 export interface AdministrationOptions {
@@ -37,6 +38,7 @@ export interface AdministrationOptions {
 /** Shared by all front ends. The owner starts and stops `clients`. */
 export class Administration {
   readonly broker: BrokerAdmin
+  readonly subscriptions: SubscriptionAdmin
   readonly members: MemberAdmin
   readonly clients: ClientAdmin
   readonly storage: StorageOperations
@@ -56,6 +58,9 @@ export class Administration {
       deleteGroup: (name, remove) =>
         this.clients.deleteGroup(name, broker.settings.isOn('groups.autoCreate'), remove),
     })
+    this.subscriptions = new SubscriptionAdmin(broker, calls, () =>
+      this.broker.caughtUp(AbortSignal.timeout(READ_MS_MAX)),
+    )
     this.members = new MemberAdmin({ changes, calls, facts })
     this.clients = new ClientAdmin({
       ownId,

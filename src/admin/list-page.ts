@@ -25,7 +25,7 @@ export async function selectPage<Row>(
   { limit, cursor }: { readonly limit: number; readonly cursor: string },
   scheduler: Scheduler,
 ): Promise<Page<Row>> {
-  const size = Math.min(limit || HOME_LIST_DEFAULT, HOME_LIST_MAX)
+  const size = pageSize(limit)
   const after = cursor === '' ? undefined : parseCursor(cursor)
   const best: (Place & { readonly row: Row })[] = []
   /** The last row of the page so far, once a row has been dropped. */
@@ -46,12 +46,17 @@ export async function selectPage<Row>(
   return { rows: best.map(({ row }) => row), total, next: last === undefined ? '' : cursorOf(last) }
 }
 
+/** The number of rows that a request's `limit` stands for. */
+export function pageSize(limit: number): number {
+  return Math.min(limit || HOME_LIST_DEFAULT, HOME_LIST_MAX)
+}
+
 function compare(one: Place, other: Place): number {
   return other.weight - one.weight || (one.key < other.key ? -1 : Number(one.key > other.key))
 }
 
 /** Encodes a place as a cursor. The key is arbitrary text, so base64url keeps the cursor safe to paste into a shell. */
-function cursorOf({ weight, key }: Place): string {
+export function cursorOf({ weight, key }: Place): string {
   return `${weight}.${Buffer.from(key).toString('base64url')}`
 }
 

@@ -41,7 +41,11 @@ export interface SimAdmin {
   close(): Promise<void>
 }
 
-export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAdmin> {
+export async function simAdmin(
+  sim: SimBroker,
+  facade: SimFacade,
+  access = new World({ mode: 'off' }).control,
+): Promise<SimAdmin> {
   const { broker, clock, admin } = sim
   const logger = new QuietLogger()
   const calls = testCalls({ clock, leader: () => (broker.log.leading ? OWN : 0) })
@@ -63,7 +67,6 @@ export async function simAdmin(sim: SimBroker, facade: SimFacade): Promise<SimAd
     clock,
     logger,
   })
-  const access = new World({ mode: 'off' }).control
   const ledgers = ledgerFrontEnd({
     ledgers: sim.ledgers,
     broker,

@@ -66,3 +66,12 @@ export { retryTopicName } from '../machine/consume/retry-topics.ts'
 export { missingOwner, settingChangesFault } from '../machine/settings/change-settings.ts'
 export type { GroupSettings } from '../settings/group-settings.ts'
 export { SettingsOperations, unconfirmed } from '../settings/settings-operations.ts'
+export { awaitingFirstReader, backlogAfterDeletion } from '../subscription/backlog-owners.ts'
+export { type Declaration, declareSubscription } from '../subscription/declare-subscription.ts'
+export {
+  requireNoJmsGroup,
+  requireSubscription,
+  requireSubscriptionsLevel,
+} from '../subscription/subscription-checks.ts'
+export { subscriptionSummary } from '../subscription/subscription-summary.ts'
+export type { SubscriptionView } from '../machine/subscription/subscriptions.ts'

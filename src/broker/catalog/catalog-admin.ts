@@ -355,7 +355,8 @@ function expirationOf(ms: number): { readonly liteExpirationMs: Millis } {
   return { liteExpirationMs: millis(Math.min(ms, Number.MAX_SAFE_INTEGER)) }
 }
 
-function startPolicy(start: string, timeMs: number): StartPolicy {
+/** Reads the start of a request. Throws BAD_REQUEST. */
+export function startPolicy(start: string, timeMs: number): StartPolicy {
   switch (start) {
     case '':
     case 'default':

@@ -111,6 +111,13 @@ export class Receivers {
     )
   }
 
+  /** Whether a receive of a consumer group waits for messages of a topic. */
+  isWaiting(groupId: GroupId, topicId: TopicId): boolean {
+    for (const list of this.#waitLists.all())
+      if (list.groupId === groupId && list.topicId === topicId && list.waiting.size > 0) return true
+    return this.watchers.isWaiting(groupId, topicId)
+  }
+
   /** Delivers messages of the topic to a group. Empty if none arrived before the polling deadline. */
   async receive(
     groupId: GroupId,

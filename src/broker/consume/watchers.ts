@@ -80,6 +80,10 @@ export class Watchers {
     return lists.flatMap(({ watchers }) => Array.from(watchers, ({ clientId }) => clientId))
   }
 
+  isWaiting(groupId: GroupId, topicId: TopicId): boolean {
+    return (this.#lists.get(topicId)?.get(groupId)?.watchers.size ?? 0) > 0
+  }
+
   /** Writes nothing to the log. Throws BUSY and NOT_LEADER, both with outcome `none`. */
   async watch(request: ReceiveRequest): Promise<Readiness> {
     const { view, log, clock, protocols, matcher } = this.#options

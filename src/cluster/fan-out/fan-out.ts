@@ -169,7 +169,7 @@ export function reasonsOf(failed: readonly Failure[]): string {
   return failed.map(({ group, error }) => `broker group ${group} (${error.message})`).join(' or ')
 }
 
-function isUnavailable({ error }: Failure): boolean {
+export function isUnavailable({ error }: Failure): boolean {
   return UNAVAILABLE.includes(error.code)
 }
 

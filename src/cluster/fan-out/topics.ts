@@ -162,12 +162,16 @@ function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription
   const liteTopics = tagged(parts, (value) => value.liteTopics)
     .sort((one, other) => other.nextOffset - other.minOffset - (one.nextOffset - one.minOffset))
     .slice(0, LITE_TOPICS_LISTED_MAX)
+  const awaitingFirstReader = sumOf(parts, (value) => value.awaitingFirstReader ?? 0)
+  const unmatchedMessages = sumOf(parts, (value) => value.unmatchedMessages ?? 0)
   return {
     summary: copies === undefined ? null : mergeSummaries(copies),
     queues: tagged(parts, (value) => value.queues),
     groups: [...new Set(parts.flatMap(({ value }) => value.groups))],
     liteTopics,
     liteTopicCount: sumOf(parts, (value) => value.liteTopicCount),
+    ...(awaitingFirstReader > 0 && { awaitingFirstReader }),
+    ...(unmatchedMessages > 0 && { unmatchedMessages }),
     coverage: coverageOf(answers, copies && topicDifferences(copies)),
     ...(placement !== undefined && { placement }),
   }

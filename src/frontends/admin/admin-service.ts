@@ -15,13 +15,14 @@ import type { CallContext } from '../../rpc/service.ts'
 import * as consumers from '../../cluster/fan-out/consumer-groups.ts'
 import * as forwards from '../../cluster/fan-out/forwards.ts'
 import { visibleCoverage } from '../../cluster/fan-out/merge.ts'
+import * as subscriptions from '../../cluster/fan-out/subscriptions.ts'
 import { createTopic } from '../../cluster/fan-out/topic-creation.ts'
 import * as topics from '../../cluster/fan-out/topics.ts'
 import { inspectGroup } from '../../health/diagnosis/inspect-group.ts'
 import { describeMember } from '../../health/status/describe-member.ts'
 import { statusFor } from './monitor-service.ts'
 import { withSettings } from './settings-service.ts'
-import { readsTopic, seesGroup, seesTopic } from './visibility.ts'
+import { readsTopic, seesGroup, seesSubscription, seesTopic } from './visibility.ts'
 
 const STATUS = {
   audit: null,
@@ -145,7 +146,7 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         limits: { name: TOPIC },
         merge: topics.describeTopic,
         run: async ({ name, withUsage }) => {
-          const topic = await admin.broker.describeTopic(name)
+          const topic = { ...(await admin.broker.describeTopic(name)), ...admin.subscriptions.countsOf(name) }
           return withUsage ? { ...topic, summary: admin.broker.withTopicUsage(topic.summary) } : topic
         },
       },
@@ -219,6 +220,51 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         target: 'leader',
         call: 'inspectGroup',
         runOnLeader: ({ group }) => inspectGroup(broker, admin.broker.catalog, group),
+      },
+      CreateSubscription: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Sub'), onTopic(topic, 'Sub')],
+        note: 'A missing group also needs Create. The subscription outlives these permissions.',
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: subscriptions.createSubscription,
+        run: ({ group, topic, start, startTimeMs }, context) => {
+          const caller = enforcedCaller(core.access, context)
+          const user = core.access.chargedUser(caller)
+          const mayCreateGroup = core.access.may(caller, onGroup(group, 'Create'))
+          const declaration = { group, topic, start, startTimeMs, user, mayCreateGroup }
+          return withinShare(context, 'Group', { name: group }, () => admin.subscriptions.create(declaration))
+        },
+      },
+      ListSubscriptions: {
+        ...READ,
+        requires: () => [onSome('Group', 'List', 'Get')],
+        filter: (list, caller) => ({
+          ...list,
+          subscriptions: list.subscriptions.filter((one) => seesSubscription(caller, one)),
+        }),
+        note: 'A subscription is listed if both its group and its topic are.',
+        merge: subscriptions.listSubscriptions,
+        // The page is selected among the visible subscriptions, because its cursor names one.
+        run: (request, context) => {
+          const caller = enforcedCaller(core.access, context)
+          return admin.subscriptions.list(
+            request,
+            (one) => caller === undefined || seesSubscription(caller, one),
+          )
+        },
+      },
+      DescribeSubscription: {
+        ...READ,
+        requires: ({ group, topic }) => [onGroup(group, 'Get'), readsTopic(topic)],
+        merge: subscriptions.describeSubscription,
+        run: (request) => admin.subscriptions.describe(request),
+      },
+      DeleteSubscription: {
+        ...CATALOG,
+        requires: ({ group, topic }) => [onGroup(group, 'Update'), readsTopic(topic)],
+        audit: ({ group, topic }) => `Group:${group} on Topic:${topic}`,
+        merge: subscriptions.deleteSubscription,
+        run: (request) => admin.subscriptions.delete(request),
       },
       SkipMessage: {
         ...CATALOG,

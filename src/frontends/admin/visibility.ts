@@ -14,3 +14,10 @@ export function seesTopic(caller: Principal, name: string): boolean {
 export function seesGroup(caller: Principal, name: string): boolean {
   return caller.may(onGroup(name, 'List', 'Get'))
 }
+
+export function seesSubscription(
+  caller: Principal,
+  { group, topic }: Record<'group' | 'topic', string>,
+): boolean {
+  return seesGroup(caller, group) && seesTopic(caller, topic)
+}

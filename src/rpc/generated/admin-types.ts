@@ -36,6 +36,17 @@ export type AdminCalls = {
   readonly DescribeGroup: { readonly request: DescribeGroupRequest; readonly response: GroupDescription }
   /** The leader's facts about a group's backlog, from which `group why` derives its cause. */
   readonly InspectGroup: { readonly request: InspectGroupRequest; readonly response: GroupInspection }
+  /**
+   * Declares that a group reads a topic, and creates a missing group. A repeat changes nothing, and another start for an
+   * existing subscription fails with ILLEGAL_OPERATION. It succeeds if one broker group of the topic is available, because the
+   * others copy the subscription. This and the next three need format level 17.
+   */
+  readonly CreateSubscription: { readonly request: CreateSubscriptionRequest; readonly response: CreateSubscriptionResponse }
+  readonly ListSubscriptions: { readonly request: ListSubscriptionsRequest; readonly response: ListSubscriptionsResponse }
+  /** Also reports what a deletion would release. This and the next fail with GROUP_NOT_FOUND without such a subscription. */
+  readonly DescribeSubscription: { readonly request: SubscriptionRequest; readonly response: SubscriptionDescription }
+  /** Deletes the subscription with the group's positions in the topic. The group stays. */
+  readonly DeleteSubscription: { readonly request: SubscriptionRequest; readonly response: DeleteSubscriptionResponse }
   /** Sets where a group goes on in a topic. What it has in flight there ends. */
   readonly ResetOffsets: { readonly request: ResetOffsetsRequest; readonly response: ResetOffsetsResponse }
   /** What ResetOffsets would do now. Changes nothing. Fails with NOT_IMPLEMENTED if a leader is of an older version. */
@@ -611,6 +622,10 @@ export interface TopicDescription {
   /** Those with the most messages, at most 1,000, and how many there are. */
   readonly liteTopics: readonly LiteTopicStatus[]
   readonly liteTopicCount: number
+  /** The kept messages that wait for a first reader. Absent without any. */
+  readonly awaitingFirstReader?: number
+  /** The kept messages that were released because they matched the filter of no subscription. Absent without any. */
+  readonly unmatchedMessages?: number
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
   /** In a cluster: the broker groups that take the ordered messages. */
@@ -658,6 +673,97 @@ export interface ListForwardsResponse {
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }
+
+export interface CreateSubscriptionRequest {
+  readonly group: string
+  readonly topic: string
+  /** earliest, latest (now) or time. Empty or `default`: where the group's first receive would start. */
+  readonly start: string
+  /** For `time`. It must not be in the future. */
+  readonly startTimeMs: number
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface CreateSubscriptionResponse {
+  readonly subscription: SubscriptionSummary | null
+  /** False if the subscription existed. */
+  readonly created: boolean
+  /** The call also created the consumer group, which is a FIFO group if the topic is a FIFO topic. */
+  readonly createdGroup: boolean
+  /** Whether the consumer group is a FIFO group. */
+  readonly fifo: boolean
+  /** Only from a group that has joined a cluster. Its warnings name the broker groups that have yet to copy the subscription. */
+  readonly coverage?: Coverage
+}
+
+export interface SubscriptionSummary {
+  readonly group: string
+  readonly topic: string
+  /** default, earliest, latest or time. The subscription is owed at least the messages from `start_time_ms` on. */
+  readonly start: string
+  readonly startTimeMs: number
+  /** Of the last read: tag, sql, selector (JMS), or opaque for the beginning of a long expression. Both are empty without a filter. */
+  readonly filterType: string
+  readonly filter: string
+  readonly createdMs: number
+  /** 0 if it was never used. It is exact to a minute, and to an hour for polls that find nothing. */
+  readonly usedMs: number
+  /**
+   * A classic or JMS consumer is connected, or the group has made a read in the last two minutes. DescribeSubscription also
+   * counts a waiting receive.
+   */
+  readonly inUse: boolean
+  /** The unconsumed messages, including those in flight and those that the filter will skip. */
+  readonly backlog: number
+  readonly inFlight: number
+  /** Retention keeps the backlog for this subscription. */
+  readonly kept: boolean
+  /** The topic does not exist. The subscription resumes when a topic of that name is created. */
+  readonly dormant: boolean
+}
+
+export interface ListSubscriptionsRequest {
+  /** Empty for every group, or every topic. */
+  readonly group: string
+  readonly topic: string
+  /** 0 is the default, 100. At most 1,000 are returned. */
+  readonly limit: number
+  /** `next` of the previous page. */
+  readonly cursor: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface ListSubscriptionsResponse {
+  /** Ordered by group, and then by topic. */
+  readonly subscriptions: readonly SubscriptionSummary[]
+  /** Empty on the last page. */
+  readonly next: string
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export interface SubscriptionRequest {
+  readonly group: string
+  readonly topic: string
+  /** The broker groups to act on; empty for all. */
+  readonly brokerGroups: readonly string[]
+}
+
+export interface SubscriptionDescription {
+  readonly subscription: SubscriptionSummary | null
+  /** What a deletion would do with the backlog, which is the sum of the three. Released messages are left to retention. */
+  readonly released: number
+  /** Another subscription or a forward is owed these messages. */
+  readonly keptForOthers: number
+  /** These messages would wait for a first reader. */
+  readonly keptForNext: number
+  /** Only from a group that has joined a cluster. */
+  readonly coverage?: Coverage
+}
+
+export type DeleteSubscriptionResponse = Readonly<Record<string, never>>
 
 export interface CreateGroupRequest {
   readonly name: string

@@ -69,6 +69,10 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['UpdateGroup', ['Update Group:g'], { name: 'g', attemptsMax: 5 }],
       ['ListGroups', ['List Group:g'], {}],
       ['DescribeGroup', ['Get Group:g'], group],
+      ['CreateSubscription', sub, { group: 'g', topic: 't' }],
+      ['ListSubscriptions', ['List Group:g'], {}],
+      ['DescribeSubscription', ['Get Group:g', 'Get Topic:t'], { group: 'g', topic: 't' }],
+      ['DeleteSubscription', ['Update Group:g', 'Get Topic:t'], { group: 'g', topic: 't' }],
     ),
     ...service(
       'apache.rocketmq.v2.MessagingService',

@@ -18,6 +18,11 @@ import { visibleCoverage } from '../../../src/cluster/fan-out/merge.ts'
 import { browseMessages, queryMessages } from '../../../src/cluster/fan-out/messages.ts'
 import { changeSettings, listSettings, previewSettings } from '../../../src/cluster/fan-out/settings.ts'
 import { compact, planCompaction, purgeTopic } from '../../../src/cluster/fan-out/storage.ts'
+import {
+  createSubscription,
+  deleteSubscription,
+  listSubscriptions,
+} from '../../../src/cluster/fan-out/subscriptions.ts'
 import { createTopic } from '../../../src/cluster/fan-out/topic-creation.ts'
 import { deleteTopic, listTopics } from '../../../src/cluster/fan-out/topics.ts'
 import { endTransaction, listTransactions } from '../../../src/cluster/fan-out/transactions.ts'
@@ -478,4 +483,44 @@ test('the dry run of a purge that misses a group does not report a change', asyn
       message: expect.stringMatching(/^the messages cannot be counted in broker group b/),
     },
   )
+})
+
+test('a subscription is created without a broker group that is down, but not deleted without it', async () => {
+  const names = { group: 'g', topic: 't' }
+  const up = { CreateSubscription: { subscription: names, created: true }, DeleteSubscription: {} }
+  const create = (a: Script, b: Script) =>
+    createSubscription(world(a, b).cluster, asked('CreateSubscription', names))
+  expect(await create(up, {})).toMatchObject({
+    created: true,
+    coverage: { missing: [], warnings: [expect.stringMatching(/broker group b .* copies the subscription/)] },
+  })
+  const incomplete = { code: 'INCOMPLETE' }
+  await expect(create(up, { CreateSubscription: 'LIMIT_REACHED' })).rejects.toMatchObject(incomplete)
+  await expect(create({ CreateSubscription: 'TOPIC_NOT_FOUND' }, {})).rejects.toMatchObject(incomplete)
+  await expect(deleteSubscription(world(up, {}).cluster, asked('Subscription', names))).rejects.toMatchObject(
+    incomplete,
+  )
+})
+
+test('the consumer group of a new subscription also reaches a broker group without the topic', async () => {
+  const { cluster, calls } = world(
+    { CreateSubscription: { createdGroup: true, fifo: true } },
+    { CreateSubscription: 'TOPIC_NOT_FOUND', CreateGroup: {} },
+  )
+  await createSubscription(cluster, asked('CreateSubscription', { group: 'g', topic: 't' }))
+  expect(calls.at(-1)).toMatchObject({ to: 'b CreateGroup', request: { name: 'g', fifo: true } })
+})
+
+test('a page of subscriptions merges the copies, and continues after its last row', async () => {
+  const page = (...groups: string[]): Script => ({
+    ListSubscriptions: { subscriptions: groups.map((group) => ({ group, topic: 't', backlog: 2 })) },
+  })
+  const { cluster } = world(page('x', 'z'), page('x', 'y'))
+  expect(await listSubscriptions(cluster, asked('ListSubscriptions', { limit: 2 }))).toMatchObject({
+    subscriptions: [
+      { group: 'x', backlog: 4 },
+      { group: 'y', backlog: 2 },
+    ],
+    next: `0.${Buffer.from('y t').toString('base64url')}`,
+  })
 })

@@ -183,6 +183,30 @@ const left: Story = {
   },
 }
 
+const declaredSubscriptions: Story = {
+  claim: 'a declared subscription is owed its messages at the next leader, and a deleted one stays deleted',
+  covers: ['CreateSubscription', 'ListSubscriptions', 'DescribeSubscription', 'DeleteSubscription'].map(
+    (name) => `${ADMIN}/${name}`,
+  ),
+  act: async (calls) => {
+    const topic = 'declared'
+    await newTopic(calls, topic, { queueCount: 1 })
+    await send(calls, topic, { body: 'owed' })
+    for (const group of ['declared-stays', 'declared-leaves'])
+      await calls.ask(`${ADMIN}/CreateSubscription`, { group, topic, start: 'earliest' })
+    await calls.ask(`${ADMIN}/DeleteSubscription`, { group: 'declared-leaves', topic })
+    return async (after) => {
+      const subscription = { group: 'declared-stays', topic, backlog: 1 }
+      expect(await after.ask(`${ADMIN}/ListSubscriptions`, { topic })).toMatchObject({
+        subscriptions: [subscription],
+      })
+      expect(
+        await after.ask(`${ADMIN}/DescribeSubscription`, { group: 'declared-stays', topic }),
+      ).toMatchObject({ subscription })
+    }
+  },
+}
+
 const forwards: Story = {
   claim: 'a topic that is forwarded goes on with that at the next leader, one that was stopped does not',
   covers: [`${ADMIN}/StartForward`, `${ADMIN}/StopForward`, `${ADMIN}/ListForwards`],
@@ -286,5 +310,6 @@ export const ADMIN_STORIES: readonly Story[] = [
   messages,
   left,
   forwards,
+  declaredSubscriptions,
   levels,
 ]

@@ -1,0 +1,173 @@
+/** Administration of the subscriptions of consumer groups to topics, on any member. */
+import { ITEM_UNITS } from '../base/scheduler.ts'
+import { checkGroup, checkTopic, checkValues } from '../base/text/request-rules.ts'
+import {
+  awaitingFirstReader,
+  backlogAfterDeletion,
+  type Declaration,
+  declareSubscription,
+  requireNoJmsGroup,
+  requireSubscription,
+  requireSubscriptionsLevel,
+  subscriptionSummary,
+  type SubscriptionView,
+} from '../broker/api/catalog.ts'
+import type { Broker } from '../broker/api/lifecycle.ts'
+import type { Calls } from '../routing/calls/calls.ts'
+import { json } from '../routing/calls/codecs.ts'
+import type {
+  CreateSubscriptionResponse,
+  ListSubscriptionsRequest,
+  ListSubscriptionsResponse,
+  SubscriptionDescription,
+  SubscriptionSummary,
+  TopicDescription,
+} from '../rpc/generated/admin-types.ts'
+import { leaderCall, leaderRead } from './admin-call.ts'
+import { LEAVE_TOPIC } from './broker-calls.ts'
+import { type Place, selectPage } from './list-page.ts'
+import { visitRows } from './visit-rows.ts'
+
+type Names = Pick<SubscriptionSummary, 'group' | 'topic'>
+
+/** Keeps a page of subscriptions well below the size limit of a response. */
+const LISTED_FILTER_LENGTH_MAX = 256
+
+const CREATE = leaderCall('subscriptions/create', json<Declaration>(), json<CreateSubscriptionResponse>())
+/** Only the leader knows the waiting receives. */
+const DESCRIBE = leaderRead('subscriptions/describe', json<Names>(), json<SubscriptionDescription>())
+
+/** Every operation throws `BrokerError`. */
+export class SubscriptionAdmin {
+  readonly #broker: Broker
+  readonly #calls: Calls
+  readonly #caughtUp: () => Promise<void>
+
+  constructor(broker: Broker, calls: Calls, caughtUp: () => Promise<void>) {
+    this.#broker = broker
+    this.#calls = calls
+    this.#caughtUp = caughtUp
+    calls.serve(CREATE, (declaration) => this.#createOnLeader(declaration))
+    calls.serve(DESCRIBE, (names) => this.#describeOnLeader(names))
+  }
+
+  async create(declaration: Declaration): Promise<CreateSubscriptionResponse> {
+    await this.#ready()
+    return this.#calls.toLeader(CREATE, declaration)
+  }
+
+  async list(
+    request: ListSubscriptionsRequest,
+    isVisible: (names: Names) => boolean,
+  ): Promise<ListSubscriptionsResponse> {
+    await this.#ready()
+    const { machine, scheduler } = this.#broker
+    const placeOf = ({ groupId, topic }: SubscriptionView): Place | undefined => {
+      const group = machine.groupById(groupId)?.name
+      return group !== undefined && isVisible({ group, topic })
+        ? subscriptionPlace({ group, topic })
+        : undefined
+    }
+    const { rows, next } = await selectPage(this.#matching(request), placeOf, request, scheduler)
+    const source = this.#source()
+    const subscriptions: SubscriptionSummary[] = []
+    await visitRows(scheduler, rows, (row) => {
+      const group = machine.groupById(row.groupId)
+      if (group !== undefined) subscriptions.push(withShortFilter(subscriptionSummary(source, group, row)))
+      scheduler.charge((machine.topic(row.topic)?.queueCount ?? 0) * ITEM_UNITS)
+    })
+    return { subscriptions, next }
+  }
+
+  async describe({ group, topic }: Names): Promise<SubscriptionDescription> {
+    await this.#ready()
+    return this.#calls.toLeader(DESCRIBE, { group: checkGroup(group), topic: checkTopic(topic) })
+  }
+
+  async delete({ group, topic }: Names): Promise<void> {
+    const { machine } = this.#broker
+    await this.#ready()
+    requireSubscription(machine, checkGroup(group), checkTopic(topic))
+    if (machine.amqp.reserves(group)) requireNoJmsGroup(group)
+    // A retry after an unknown outcome finds no topic if the first attempt has deleted a dormant subscription.
+    await this.#calls.toLeader(
+      LEAVE_TOPIC,
+      { group, topic },
+      { settle: ({ code }) => (code === 'TOPIC_NOT_FOUND' ? machine.appliedIndex : undefined) },
+    )
+  }
+
+  /** Completes the description of a topic that was just read. */
+  countsOf(name: string): Pick<TopicDescription, 'awaitingFirstReader' | 'unmatchedMessages'> {
+    const { view, keeping } = this.#source()
+    const topic = view.topic(name)
+    if (topic === undefined) return {}
+    const readers = keeping.of(topic)
+    const awaiting = readers === undefined ? 0 : awaitingFirstReader(view, readers)
+    const unmatchedMessages = view.unmatched(topic.id)
+    return {
+      ...(awaiting > 0 && { awaitingFirstReader: awaiting }),
+      ...(unmatchedMessages > 0 && { unmatchedMessages }),
+    }
+  }
+
+  /** This member checks the level, because a leader of an older version does not know the calls. */
+  async #ready(): Promise<void> {
+    await this.#caughtUp()
+    requireSubscriptionsLevel(this.#broker.machine)
+  }
+
+  async #createOnLeader(declaration: Declaration): Promise<CreateSubscriptionResponse> {
+    checkValues('the request', declaration)
+    const declared = await declareSubscription(this.#broker, declaration)
+    const source = this.#source()
+    const { group, subscription } = requireSubscription(source.view, declaration.group, declaration.topic)
+    return { ...declared, fifo: group.fifo, subscription: subscriptionSummary(source, group, subscription) }
+  }
+
+  async #describeOnLeader(names: Names): Promise<SubscriptionDescription> {
+    await this.#broker.names.confirm()
+    const source = this.#source()
+    const { view, keeping } = source
+    const { group, subscription } = requireSubscription(view, names.group, names.topic)
+    const summary = subscriptionSummary(source, group, subscription)
+    const topic = view.topic(names.topic)
+    const readers = topic && keeping.of(topic)
+    const { keptForOthers = 0, keptForNext = 0 } =
+      readers === undefined ? {} : backlogAfterDeletion(view, readers, group)
+    const inUse = summary.inUse || this.#broker.receivers.isWaiting(group.id, subscription.fields.topicId)
+    const released = Math.max(0, summary.backlog - keptForOthers - keptForNext)
+    return { subscription: { ...summary, inUse }, released, keptForOthers, keptForNext }
+  }
+
+  /** Iterates over copies, because the listing yields to the event loop. */
+  *#matching({ group, topic }: Names): Generator<SubscriptionView> {
+    const { machine } = this.#broker
+    if (group !== '')
+      yield* (machine.group(group)?.subscriptions.all() ?? []).filter(
+        (one) => topic === '' || one.topic === topic,
+      )
+    else if (topic !== '') yield* Array.from(machine.subscriptions.ofTopic(topic))
+    else for (const { subscriptions } of Array.from(machine.groups())) yield* subscriptions.all()
+  }
+
+  #source(): Parameters<typeof subscriptionSummary>[0] {
+    const broker = this.#broker
+    return {
+      view: broker.machine,
+      keeping: broker.retention.kept.releaseCheck().keeping,
+      now: broker.storeTime(),
+    }
+  }
+}
+
+/** Orders by group, and then by topic: a space sorts before every character of a name. */
+export function subscriptionPlace({ group, topic }: Names): Place {
+  return { weight: 0, key: `${group} ${topic}` }
+}
+
+function withShortFilter(summary: SubscriptionSummary): SubscriptionSummary {
+  if (summary.filter.length <= LISTED_FILTER_LENGTH_MAX) return summary
+  const filter = summary.filter.slice(0, LISTED_FILTER_LENGTH_MAX).replace(/[\ud800-\udbff]$/, '')
+  return { ...summary, filterType: 'opaque', filter }
+}
