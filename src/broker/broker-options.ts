@@ -23,6 +23,7 @@ import type { LiteTaken } from './machine/view.ts'
 import type { PeerSpaces } from './retention/group-disk-space.ts'
 import type { IsBarred } from './machine/retention/keeping.ts'
 import type { GroupConfig } from './settings/group-settings.ts'
+import type { SubscriptionSources } from './subscription/subscription-sync.ts'
 import type { CheckRelay } from './transaction/transaction-checker.ts'
 
 export interface BrokerOptions {
@@ -82,6 +83,8 @@ export interface BrokerHost {
   readonly exitedMembers: ExitedHoldersOptions['exitedMembers']
   /** The other broker groups; `undefined` if the host has no links to any. */
   readonly groupPeers: () => ConsumerGroupPeers | undefined
+  /** Absent if the host has no links to other broker groups. */
+  readonly subscriptionsAt?: SubscriptionSources | undefined
 }
 
 /** Callbacks to the owner of a broker. */

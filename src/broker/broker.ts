@@ -53,6 +53,7 @@ import type { RetainedBudget } from './retention/retained-budget.ts'
 import type { RetentionGrace } from './retention/retention-grace.ts'
 import type { Retention } from './retention/retention.ts'
 import type { SendPacer } from './retention/send-pacer.ts'
+import type { SubscriptionSync } from './subscription/subscription-sync.ts'
 import { GroupSettings } from './settings/group-settings.ts'
 import type { MessageRecall } from './timer/recall.ts'
 import type { TimerDriver } from './timer/timer-driver.ts'
@@ -101,6 +102,7 @@ export class Broker {
   readonly writePermission: WritePermission
   readonly placementProgress: PlacementProgress
   readonly retention: Retention
+  readonly subscriptionSync: SubscriptionSync
   readonly directory: DirectoryUsage
   readonly pacer: SendPacer
   readonly grace: RetentionGrace
@@ -180,6 +182,7 @@ export class Broker {
     this.grace = retention.grace
     this.retention = retention.retention
     this.directory = retention.directory
+    this.subscriptionSync = retention.sync
     this.pacer = retention.pacer
     this.room = retention.room
 

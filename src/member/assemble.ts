@@ -207,6 +207,7 @@ export async function assemble(
     isIndexRebuilding: () => queries.index.isBackfilling,
     exitedMembers: () => groups.exitedMembers(),
     groupPeers: () => groups.consumerGroups,
+    subscriptionsAt: (group) => groups.subscriptionsAt(group),
   }
   const broker: Broker = new Broker(
     brokerOptions({

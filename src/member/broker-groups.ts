@@ -4,8 +4,10 @@ import { nodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { withdrawCopy } from '../broker/api/catalog.ts'
+import type { SubscriptionSource } from '../broker/api/cluster.ts'
 import { holderName } from '../broker/api/holders.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
+import { serveSubscriptions, subscriptionsAt } from '../cluster/growth/subscription-calls.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { NameServerClients } from '../namesrv/client.ts'
@@ -88,6 +90,7 @@ export class MemberBrokerGroups {
     })
     this.links.calls.serve(WITHDRAW_CALL, (request) => withdrawCopy(broker.machine, broker.log, request))
     this.consumerGroups = new ConsumerGroupCopies(this.links, this.routes, broker.machine, () => broker.now())
+    serveSubscriptions(this.links.calls, broker.subscriptionSync.own)
     broker.brokerGroups.onChange(() => this.links.followDirectory())
   }
 
@@ -112,6 +115,10 @@ export class MemberBrokerGroups {
     this.routes.close()
     this.links.close()
     return this.#refreshing
+  }
+
+  subscriptionsAt(group: string): SubscriptionSource {
+    return subscriptionsAt(this.links.calls, group)
   }
 
   /** The holder names of the members of all groups whose process is known to have exited. */

@@ -30,6 +30,8 @@ export const PROBLEMS = {
   'memory-limit': 'The memory limit is too small, or has refused sends',
   'memory-exhausted': 'The leader refuses all sends for lack of memory',
   'upgrade-pending': 'Members of an older version hold the group back',
+  'subscriptions-behind':
+    'Kept messages are not released, because another broker group may have subscriptions that this one lacks',
   'transactions-parked': 'Producers did not end their transactions',
   'transactions-unasked': 'No producer of `topic` can be asked about its transactions',
   'messages-unreadable': 'The bytes of messages were deleted before the messages expired',

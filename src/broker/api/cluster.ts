@@ -8,3 +8,13 @@ export type { PlacementProgress } from '../groups/placement-progress.ts'
 export { type WritePermission, writePermissionWarnings } from '../groups/write-permission.ts'
 export { clusterCommandFault } from '../machine/cluster/cluster-rules.ts'
 export { groupGraceMs, isGroupClosed, isWriteWiped } from '../machine/cluster/route-grace.ts'
+export { NO_FILTER } from '../machine/subscription/subscription-commands.ts'
+export { FILTER_TEXT } from '../machine/subscription/subscriptions.ts'
+export {
+  digestOfNames,
+  isShared,
+  type SubscriptionCopy,
+  type SubscriptionSource,
+  type TopicDigests,
+} from '../subscription/shared-subscriptions.ts'
+export type { SubscriptionSync } from '../subscription/subscription-sync.ts'

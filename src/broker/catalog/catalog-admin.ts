@@ -32,6 +32,7 @@ import { expectReply, requireTopic } from './name-resolver.ts'
 import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite-status.ts'
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
+import { fenceDeletion } from '../subscription/deletion-fence.ts'
 import {
   JMS_DESTINATIONS_LEVEL,
   KEPT_MESSAGES_LEVEL,
@@ -214,10 +215,12 @@ export class CatalogAdmin {
 
   /** Unsubscribes the group from the topic. */
   async leaveTopic(group: string, topic: string): Promise<LogIndex> {
+    await fenceDeletion(this.#view, this.#log, group, topic)
     return this.#change({ type: 'leaveTopic', group, topic }, 'done')
   }
 
   async deleteGroup(name: string): Promise<LogIndex> {
+    await fenceDeletion(this.#view, this.#log, name)
     return this.#change({ type: 'deleteGroup', name }, 'done')
   }
 

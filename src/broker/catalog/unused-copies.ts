@@ -7,7 +7,7 @@ import { topicsReadBy } from '../consume/group-lags.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import { DELETE_UNUSED_TOPIC_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import type { TopicView } from '../machine/view.ts'
+import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { expectReply } from './name-resolver.ts'
 
@@ -56,6 +56,12 @@ function isNeeded(view: MachineView, topic: TopicView): boolean {
     topic.queues.some((queue) => view.queue(queue)?.nextOffset !== 0) ||
     [view.timersByTopic, view.transactionsByTopic].some((counts) => (counts.get(id) ?? 0) > 0) ||
     [...view.forwards()].some(({ from, to }) => from === id || to === id) ||
-    [...view.groups()].some((group) => [...topicsReadBy(view, group)].includes(topic))
+    [...view.groups()].some((group) => isUsedBy(view, group, topic))
   )
+}
+
+/** A declared or copied subscription is also in the home group, and needs this copy only once it has been used here. */
+function isUsedBy(view: MachineView, group: GroupView, topic: TopicView): boolean {
+  if (group.subscriptions.byTopicId.get(topic.id)?.fields.usedAt === 0) return group.topics.includes(topic.id)
+  return [...topicsReadBy(view, group)].includes(topic)
 }

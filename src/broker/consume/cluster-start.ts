@@ -91,19 +91,27 @@ export function localCopy(
 ): ConsumerGroupCopy | undefined {
   const group = view.group(name)
   if (group === undefined) return undefined
-  const definition: CreateGroup = { type: 'createGroup', name, start: group.start, ...group.policy }
   const { id = 0, queues = [] } = view.topic(topic) ?? {}
   const start = view.subscriptions.find(group.id, topic)?.fields.start
   return {
     subscription: start && startForPeer(start, now),
     readingMs: readingMsOf(group, now),
-    definition,
+    definition: definitionOf(group),
     ageMs: Math.max(0, now - Math.min(group.createdAt, group.startTimes.get(id) ?? Infinity)),
     readsTopic:
       group.topics.includes(id) || queues.some((queue) => view.pullOffset(group.id, queue) !== undefined),
     clientStarts: clientStartsOf(group),
-    ...(group.automatic !== undefined && !group.fifo && { isAutomatic: true }),
+    ...(isAutomaticCopy(group) && { isAutomatic: true }),
   }
+}
+
+export function definitionOf({ name, start, policy }: GroupView): CreateGroup {
+  return { type: 'createGroup', name, start, ...policy }
+}
+
+/** See `ConsumerGroupCopy.isAutomatic`. */
+export function isAutomaticCopy({ automatic, fifo }: GroupView): boolean {
+  return automatic !== undefined && !fifo
 }
 
 export interface ClusterStart extends GroupStart {

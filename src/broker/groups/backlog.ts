@@ -1,7 +1,7 @@
 /** The readers of a topic in this broker group, and the backlog of each. Reads only memory. */
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/cluster/broker-groups.ts'
-import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
+import { queueBacklog, queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
@@ -77,7 +77,8 @@ export function largest(backlogs: readonly TopicBacklog[]): readonly TopicBacklo
 function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: number): number {
   const consumer = view.consumer(group, queue)
   if (consumer === undefined && isHiddenFrom(view, group, queue)) return 0
-  const unpulled = retained(view, queue, view.pullOffset(group, queue)?.offset ?? 0, end)
+  const start = consumer === undefined ? queueBacklog(view, group, queue)?.next : undefined
+  const unpulled = retained(view, queue, start ?? view.pullOffset(group, queue)?.offset ?? 0, end)
   if (consumer === undefined) return unpulled
   // A pull consumer that announces its subscription also gets a cursor, which never moves.
   if (consumer.inFlight + consumer.parked === 0)

@@ -15,7 +15,7 @@ import type { KeptMessages, KeptMessagesOptions } from './kept-messages.ts'
 const REFRESH_MS_MIN = 1_000
 
 export interface KeptBytesOptions
-  extends Pick<KeptMessagesOptions, 'view' | 'config'>,
+  extends Pick<KeptMessagesOptions, 'view' | 'config' | 'sync'>,
     Pick<BrokerContext, 'clock'> {
   readonly kept: KeptMessages
   readonly failed: (error: unknown) => void
@@ -78,6 +78,11 @@ export class KeptBytes {
   slowestGroupOf(topicId: TopicId): string | undefined {
     const keepers = this.#keepers.get(topicId)
     return keepers && slowestGroup(this.#options.view, keepers)?.name
+  }
+
+  /** As `SubscriptionSync.holdOn`. */
+  holdOn(topicId: TopicId): string | undefined {
+    return this.#options.sync?.holdOn(topicId)
   }
 
   add(topicId: TopicId, bytes: number): void {

@@ -17,6 +17,7 @@ import type { QueueView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { IsBarred } from '../machine/retention/keeping.ts'
 import type { BarredReader, TrimmedQueue, UnconsumedEnd } from '../machine/retention/release-commands.ts'
+import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import { type Keepers, keepersByTopic, unconsumedFrom } from './keepers.ts'
 import type { ReleaseCheck } from '../machine/retention/release-mark.ts'
 
@@ -27,6 +28,7 @@ export interface KeptMessagesOptions extends Pick<BrokerContext, 'view' | 'reade
   readonly config: RetentionConfig
   readonly expiryTime: () => Millis
   readonly isBarred: IsBarred
+  readonly sync?: Pick<SubscriptionSync, 'guards' | 'holdOn'>
 }
 
 /** Offsets `[start, end)`. */
@@ -55,11 +57,18 @@ export class KeptMessages {
 
   /** The offset that no trim may pass. */
   async keptFrom(keepers: Keepers, queue: QueueView): Promise<QueueOffset> {
-    return (await this.trimLimit(keepers, queue)).minOffset
+    return (await this.#limitFor(keepers, queue)).minOffset
   }
 
-  /** The furthest trim of a queue, with the facts that `apply` needs to accept it. */
-  async trimLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
+  /**
+   * The furthest trim of a queue, with the facts that `apply` needs to accept it. In a cluster it does not pass the marks,
+   * because only a release round has asked the other broker groups for their subscriptions.
+   */
+  trimLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
+    return this.#limitFor(this.#options.sync?.guards(keepers) === true ? fromMarks(keepers) : keepers, queue)
+  }
+
+  async #limitFor(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
     const unownedFrom = (keepers.isForAll ? queue.unowned?.start : undefined) ?? queue.nextOffset
     const from = queueOffset(Math.min(unownedFrom, unconsumedFrom(this.#options.view, keepers, queue)))
     const { end, reason } = await this.#endedFrom(queue, from)
@@ -127,8 +136,9 @@ export class KeptMessages {
   }
 
   /** The size of what a topic keeps. */
-  async bytesOf(keepers: Keepers): Promise<number> {
-    const { view, reader } = this.#options
+  async bytesOf(known: Keepers): Promise<number> {
+    const { view, reader, sync } = this.#options
+    const keepers = sync?.holdOn(known.topic.id) === undefined || !known.isForAll ? known : fromMarks(known)
     let bytes = 0
     for (const number of Array.from(allQueuesOf(view, keepers.topic))) {
       const queue = view.queue(number)
@@ -140,7 +150,7 @@ export class KeptMessages {
       const hasReleased = unownedEnd < owedFrom
       bytes +=
         (await this.#bytesFrom(queue, from, 0)) +
-        (await this.#heldBytes(keepers, number, hasReleased ? owedFrom : from))
+        (await this.#heldBytes(known, number, hasReleased ? owedFrom : from))
       if (hasReleased)
         bytes -= (await this.#bytesFrom(queue, unownedEnd, 1)) - (await this.#bytesFrom(queue, owedFrom, 2))
     }
@@ -206,4 +216,9 @@ export class KeptMessages {
     }
     return bytesMax
   }
+}
+
+/** A topic without readers keeps everything from its marks on, as it must for a subscription that is not known yet. */
+function fromMarks(keepers: Keepers): Keepers {
+  return { ...keepers, groups: [], forwards: [] }
 }

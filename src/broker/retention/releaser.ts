@@ -9,6 +9,7 @@ import { encodeCommand } from '../machine/index.ts'
 import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
 import type { UnconsumedEnd, ReleasedQueue } from '../machine/retention/release-commands.ts'
 import type { QueueView } from '../machine/view.ts'
+import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import type { Keepers } from './keepers.ts'
 import type { KeptMessages } from './kept-messages.ts'
@@ -25,14 +26,16 @@ export interface ReleaserOptions extends Pick<BrokerContext, 'view' | 'log' | 'r
 
 interface RoundOptions extends ReleaserOptions {
   readonly uses: Pick<SubscriptionUses, 'recordPulls'>
+  readonly sync: Pick<SubscriptionSync, 'heldBack'>
 }
 
 /** Moves the release marks past the messages that have been consumed. An idle queue costs no log entry. */
 export async function releaseConsumed(options: RoundOptions): Promise<void> {
-  const { view, log, reader, kept } = options
+  const { view, log, reader, kept, sync } = options
   if (view.level < RELEASE_MARK_LEVEL) return
   const queues: ReleasedQueue[] = []
-  for (const keepers of kept.keepers().values()) {
+  const all = [...kept.keepers().values()]
+  for (const keepers of all) {
     for (const number of keepers.groups === undefined ? [] : Array.from(allQueuesOf(view, keepers.topic))) {
       const queue = view.queue(number)
       if (queue === undefined || (queue.released === queue.nextOffset && queue.unowned === undefined))
@@ -42,13 +45,17 @@ export async function releaseConsumed(options: RoundOptions): Promise<void> {
       if (item.end > queue.released || item.matches !== undefined) queues.push(item)
     }
   }
+  const heldBack = await sync.heldBack(
+    all,
+    new Set(queues.map(({ queue }) => view.queue(queue)?.topicId ?? 0)),
+  )
   for (let at = 0; at < queues.length; at += QUEUES_PER_RELEASE) {
     const check = kept.releaseCheck()
     const topicIds = new Set<number>()
     const moving = queues.slice(at, at + QUEUES_PER_RELEASE).flatMap((item) => {
       const queue = view.queue(item.queue)
       const topic = view.topicById(queue?.topicId ?? 0)
-      if (queue === undefined || topic === undefined) return []
+      if (queue === undefined || topic === undefined || heldBack.has(topic.id)) return []
       if (item.matches === undefined && !isAhead(check.marksOf(topic, queue, item.end), queue)) return []
       topicIds.add(topic.id)
       return [item]

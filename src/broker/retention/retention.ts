@@ -16,6 +16,7 @@ import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { PART_MOVES_LEVEL } from '../machine/levels.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
+import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import { Compaction } from './compaction.ts'
 import { type Expiry, FloorRaiser } from './floor-raiser.ts'
@@ -59,6 +60,7 @@ export interface RetentionOptions
   readonly hasSpace: () => boolean
   readonly isBarred: IsBarred
   readonly uses: SubscriptionUses
+  readonly sync: SubscriptionSync
 }
 
 /** What retention deletes under some configuration, once no member lags. */
@@ -154,6 +156,7 @@ export class Retention extends LeaderJob {
     this.#isHeldByLedgers = false
     this.keptBytes.clear()
     this.#options.uses.clear()
+    this.#options.sync.clear()
     super.stop()
   }
 

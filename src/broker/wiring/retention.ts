@@ -6,12 +6,14 @@ import { RetainedBudget } from '../retention/retained-budget.ts'
 import { RetentionGrace } from '../retention/retention-grace.ts'
 import { Retention } from '../retention/retention.ts'
 import { SendPacer } from '../retention/send-pacer.ts'
+import { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import { SubscriptionUses } from '../subscription/subscription-uses.ts'
 import type { Delivery } from './delivery.ts'
 import type { Foundation } from './foundation.ts'
 
 export interface RetentionParts {
   readonly uses: SubscriptionUses
+  readonly sync: SubscriptionSync
   readonly grace: RetentionGrace
   readonly retention: Retention
   readonly directory: DirectoryUsage
@@ -39,6 +41,11 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
     new DirectoryUsage({ ...context, disk: options.disk, retained: log.retained, isIndexRebuilding }),
   )
   const uses = new SubscriptionUses(context)
+  const sync = new SubscriptionSync({
+    ...context,
+    directory: parts.brokerGroups,
+    sources: () => options.host.subscriptionsAt,
+  })
   const retention = jobs.add(
     'leader',
     new Retention({
@@ -47,6 +54,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       retained: log.retained,
       directory,
       uses,
+      sync,
       copies: new CopyAccount(),
       ledgers: new EntryMover({ view: options.ledgers, log, clock: context.clock }),
       expiryTime: () => grace.expiryTime(),
@@ -59,5 +67,5 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
   const pacer = jobs.add('leader', new SendPacer({ ...context, progress: () => retention.limit.progress }))
   const retentionBytes = (): number => settings.retention.bytes ?? parts.diskGuard.totalBytes
   const room = new RetainedBudget(context.view, () => retentionBytes() / 2, retention.keptBytes)
-  return { uses, grace, retention, directory, pacer, room, retentionBytes }
+  return { uses, sync, grace, retention, directory, pacer, room, retentionBytes }
 }

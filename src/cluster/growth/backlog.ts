@@ -25,7 +25,7 @@ export function mergeReaders(readers: readonly TopicReaders[]): Map<string, Set<
   return byTopic
 }
 
-/** The group's own backlog, and all messages of a topic for each of its readers that has not reached this group yet. */
+/** The group's own backlog, and all messages of a topic for each of its readers whose subscription has not reached this group. */
 export function backlogOf(view: MachineView, clusterReaders: readonly TopicReaders[]): LeaderBacklog {
   const { messages, timers, transactions, deadLetters, forwards, largest } = drainProgress(view)
   const absent = absentReaders(view, clusterReaders)

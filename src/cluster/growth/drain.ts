@@ -9,6 +9,7 @@ import { changePlacement, type PlacementPort } from '../placement/change-placeme
 import { backlogPhrases } from './backlog.ts'
 import { namesText } from './catalog-copy.ts'
 import { homeStatesIn } from './home-state.ts'
+import { copySubscriptions } from './subscription-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -41,6 +42,7 @@ export async function drainGroup(
     return { changes: await setState(access, survey, group, 'active', dryRun), backlog: null, drained: false }
   const obstacles = obstaclesToDrain(survey, group)
   if (obstacles.length > 0) throw refusal(`drain ${group}`, obstacles)
+  if (!dryRun) await copySubscriptions(access, survey)
   // Keys move first: a draining group refuses them, and their new owner cannot take them before they have moved.
   const port = placementsIn(access, survey.records.keys())
   const changes = await moveKeys(access, port, survey, placedOn(survey, group), { group, fenceMs, dryRun })

@@ -4,6 +4,7 @@ import { messageTypeName, TOPIC_TYPE_MIXED, topicMissing } from '../../broker/ap
 import type { ClusterChanges, ExtendTopicsRequest } from '../../rpc/generated/cluster-types.ts'
 import { changePlacement } from '../placement/change-placement.ts'
 import { copyConsumerGroups, namesText } from './catalog-copy.ts'
+import { copySubscriptions } from './subscription-copy.ts'
 import {
   type ClusterAccess,
   type ClusterTopic,
@@ -55,6 +56,7 @@ export async function extendTopics(
   )
   const { changes: forwarded, warnings } = await copier.copyForwards(forwards, targets)
   changes.push(...forwarded)
+  if (!request.dryRun) await copySubscriptions(access, survey)
   const port = placementsIn(access, survey.records.keys())
   // A refused change of placement must not keep the other topics from being extended.
   const failures: string[] = []

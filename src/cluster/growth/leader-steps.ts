@@ -25,9 +25,11 @@ import {
 import {
   type ClusterChanges,
   clusterCommandFault,
+  isShared,
   type KeptSource,
   keptTopics,
   type PlacementProgress,
+  type SubscriptionSync,
   type WritePermission,
 } from '../../broker/api/cluster.ts'
 import { readBarrier, type ReplicatedLog } from '../../broker/api/lifecycle.ts'
@@ -39,6 +41,7 @@ import {
   REQUEST_KEY_BYTES,
   type TopicView,
 } from '../../broker/api/state.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../../broker/machine/levels.ts'
 import type { ForwardInventory, GroupInventory, TopicInventory } from '../../rpc/generated/cluster-types.ts'
 import { backlogOf, readersIn } from './backlog.ts'
 import { homeInventoryOf, jmsTopicsOf } from './home-state.ts'
@@ -67,6 +70,7 @@ export interface LeaderStepsOptions extends KeptSource {
   readonly writePermission: WritePermission
   readonly progress: PlacementProgress
   readonly settings: SettingsOperations
+  readonly subscriptions: Pick<SubscriptionSync, 'catchUpWith'>
   readonly facts: () => GroupFacts
   readonly standbys: () => readonly StandbyPosition[]
   /** As `GroupInventory.restoredStateMs`. */
@@ -279,6 +283,11 @@ export class LeaderSteps implements GroupSteps {
     return { withheld: withheld.map(settingName) }
   }
 
+  async copySubscriptions({ from }: { readonly from: readonly string[] }): Promise<void> {
+    await this.#read()
+    await this.#options.subscriptions.catchUpWith(from)
+  }
+
   async addTopic(request: NewTopic): Promise<void> {
     const view = await this.#read()
     const { catalog, changes } = this.#options
@@ -350,6 +359,8 @@ export class LeaderSteps implements GroupSteps {
     const { view } = this.#options
     const [topic, start] = [view.topic(topicName), view.group(group)?.start]
     if (topic === undefined || start === undefined) return
+    // A copy of the subscription also has its start and its filter.
+    if (view.level >= SUBSCRIPTIONS_LEVEL && isShared(topic)) return
     const timeOffsets = start.from === 'time' ? topic.queues.map(() => queueOffset(0)) : []
     await this.#propose({ type: 'contact', group, topicId: topic.id, timeOffsets }, 'group')
   }

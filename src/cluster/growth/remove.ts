@@ -7,6 +7,7 @@ import type {
 import { backlogPhrases, keptPhrases, keptRemedy } from './backlog.ts'
 import { backlogIn, moveKeys, obstaclesToDrain, placedOn } from './drain.ts'
 import { awaitStandbys } from './standby-wait.ts'
+import { copySubscriptions } from './subscription-copy.ts'
 import {
   type ClusterAccess,
   isActive,
@@ -16,6 +17,7 @@ import {
   placementsIn,
   recordOf,
   refusal,
+  refusalOf,
   requireAnswers,
   requireComplete,
   requireJoined,
@@ -56,6 +58,12 @@ export async function removeGroup(
   const backlog = survey.inventories.has(group) ? await backlogIn(access, survey, group) : undefined
   const losses = lossesOf(survey, group, backlog)
   if (!force) requireDrained(survey, group, backlog, losses)
+  if (!dryRun && survey.inventories.has(group)) {
+    const failure = await refusalOf(force ? ['ILLEGAL_OPERATION'] : [], () =>
+      copySubscriptions(access, survey, [group]),
+    )
+    if (failure !== undefined) losses.push(`the subscriptions that only ${group} has`)
+  }
   // The wait follows the reading of the backlog, so that it covers everything that the group has relayed.
   const { lags, failures } = await awaitStandbys(
     access,

@@ -46,6 +46,7 @@ export interface NewTopic {
   /** The settings of the topic. The placement fields in this value are ignored. */
   readonly topic: TopicInventory
   readonly placement: Placement | undefined
+  /** Where subscriptions are not copied, these groups get cursors before the topic takes a message. */
   readonly readers: readonly string[]
 }
 
@@ -91,7 +92,9 @@ export interface GroupSteps {
   importSettings(request: {
     readonly changes: readonly SettingChange[]
   }): Promise<{ readonly withheld: readonly string[] }>
-  /** Creates a topic, which takes no message before its readers have subscribed, or updates its settings. */
+  /** Copies the missing subscriptions from these broker groups. Needs `SUBSCRIPTIONS_LEVEL`. */
+  copySubscriptions(request: { readonly from: readonly string[] }): Promise<void>
+  /** Creates a topic, or updates its settings. */
   addTopic(request: NewTopic): Promise<void>
   deleteTopic(request: { readonly name: string }): Promise<void>
   forwards(): Promise<Pick<GroupInventory, 'forwards'>>
@@ -127,6 +130,7 @@ const STEP_CALLS: { readonly [Name in Step]: Call<RequestOf<Name>, ReplyOf<Name>
   exportConsumerGroups: step('exportConsumerGroups', json(), json()),
   importConsumerGroups: step('importConsumerGroups', json(), EMPTY_JSON),
   importSettings: step('importSettings', json(), json()),
+  copySubscriptions: step('copySubscriptions', json(), EMPTY_JSON),
   addTopic: step('addTopic', json(), EMPTY_JSON),
   deleteTopic: step('deleteTopic', json(), EMPTY_JSON),
   forwards: step('forwards', EMPTY_JSON, json()),
@@ -165,6 +169,7 @@ export function stepsAt(calls: Calls, group: string): GroupSteps {
     exportConsumerGroups: at('exportConsumerGroups'),
     importConsumerGroups: at('importConsumerGroups'),
     importSettings: at('importSettings'),
+    copySubscriptions: at('copySubscriptions'),
     addTopic: at('addTopic'),
     deleteTopic: at('deleteTopic'),
     forwards: at('forwards'),

@@ -4,6 +4,7 @@ import { syncPlacement } from '../placement/change-placement.ts'
 import { copyCatalog, namesText, namesToCopy } from './catalog-copy.ts'
 import { catchUp } from './catch-up.ts'
 import { copySettings, extraSettings } from './settings-copy.ts'
+import { copySubscriptions } from './subscription-copy.ts'
 import {
   type ClusterAccess,
   formerCopiesOf,
@@ -14,6 +15,7 @@ import {
   partialResult,
   placementsIn,
   recordOf,
+  refusalOf,
   requireAnswers,
   requireCurrent,
   requireJoined,
@@ -72,6 +74,11 @@ export async function syncGroups(
   changes.push(...[...results.values()].flat(), ...(await settlePlacements(access, survey, dryRun)))
   const copier = new TopicCopier(access, survey, dryRun)
   const forwarded = await copier.copyForwards(forwardsIn(inventories.values()), [...inventories.keys()])
+  // The groups keep trying, and release nothing meanwhile, so a rejoin need not wait for the copies.
+  const uncopied = dryRun
+    ? undefined
+    : await refusalOf(['ILLEGAL_OPERATION'], () => copySubscriptions(access, survey))
+  if (uncopied !== undefined) warnings.push(uncopied.message)
   return {
     changes: [...changes, ...forwarded.changes],
     warnings: [...new Set([...warnings, ...forwarded.warnings, ...remainingDifferences(survey)])],

@@ -31,6 +31,7 @@ export function openGrowth(core: Core): MemberGrowth {
     catalog: core.admin.broker.catalog,
     changes: broker.clusterChanges,
     writePermission: broker.writePermission,
+    subscriptions: broker.subscriptionSync,
     progress: broker.placementProgress,
     settings: new SettingsOperations(broker),
     facts: () => groupFacts(facts(), ledgers),

@@ -244,6 +244,10 @@ function problemsOf(facts: MemberFacts): Problem[] {
   problems.push(
     ...ownStanding(facts),
     ...problemsWith('rejoin-pending', [rejoinReason]),
+    ...problemsWith(
+      'subscriptions-behind',
+      rejoinReason === undefined ? facts.broker.subscriptionSync.problems() : [],
+    ),
     ...facts.clientWarnings,
     ...problemsWith('overloaded', facts.overload.problems()),
     ...problemsWith('memory-limit', facts.memoryProblems),

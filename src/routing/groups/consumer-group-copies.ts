@@ -28,6 +28,7 @@ import type { MachineView } from '../../broker/api/state.ts'
 import { TAGGED_ATTRIBUTES_LEVEL } from '../../broker/machine/levels.ts'
 import type { GroupLinks, TopicRoutes } from './api.ts'
 import type { Call } from '../calls/call.ts'
+import type { Calls } from '../calls/calls.ts'
 import { codecOf } from '../calls/codecs.ts'
 
 const READS_TOPIC = 1
@@ -149,6 +150,17 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
       throw error
     }
   }
+}
+
+/** One broker group's copy of a consumer group, with all attributes. Throws `BrokerError`. */
+export async function copyAt(
+  calls: Calls,
+  brokerGroup: string,
+  group: string,
+  topic: string,
+): Promise<ConsumerGroupCopy | undefined> {
+  const request = { group, topic, knownFlags: READS_TOPIC | AUTOMATIC | TAGGED_ATTRIBUTES }
+  return (await calls.toLeader(COPIES_CALL, request, { group: brokerGroup }))[0]
 }
 
 function encodeCopy(copy: ConsumerGroupCopy): Uint8Array {

@@ -2,6 +2,7 @@
 import { readForkTime } from '../../../src/cluster/growth/fork-time.ts'
 import { GrowthAdmin } from '../../../src/cluster/growth/growth-admin.ts'
 import { LeaderSteps } from '../../../src/cluster/growth/leader-steps.ts'
+import { serveSubscriptions, subscriptionsAt } from '../../../src/cluster/growth/subscription-calls.ts'
 import { ownOf } from '../../../src/cluster/growth/survey.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { ClusterCall } from '../../../src/ops/clients/cluster-client.ts'
@@ -15,7 +16,7 @@ import type {
   SyncGroupsRequest,
 } from '../../../src/rpc/generated/cluster-types.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { SimBroker } from '../../support/sim-broker.ts'
+import { SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
 import { testCalls } from '../../support/test-calls.ts'
 import { type StandbyPosition, serveSteps } from '../../../src/cluster/growth/steps.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
@@ -58,7 +59,7 @@ export class World {
   readonly standbys = new Map<string, () => StandbyPosition[]>()
   /** Every call fails once this many more have been made. */
   callsLeft = Infinity
-  #segmentBytes: number | undefined
+  #optionsOf: (name: string) => SimBrokerOptions = () => ({})
   readonly #groups = new Map<string, SimGroup>()
   readonly #calls = new Map<string, Calls>()
 
@@ -69,8 +70,15 @@ export class World {
 
   /** As `start`, with segments small enough for retention to delete some. */
   static async withSegments(segmentBytes: number | undefined, ...names: readonly string[]): Promise<World> {
+    return World.withOptions(() => ({ segmentBytes }), ...names)
+  }
+
+  static async withOptions(
+    optionsOf: (name: string) => SimBrokerOptions,
+    ...names: readonly string[]
+  ): Promise<World> {
     const world = new World()
-    world.#segmentBytes = segmentBytes
+    world.#optionsOf = optionsOf
     for (const name of names) await world.#add(name, { clusterId: `${name}-1`, host: name })
     return world
   }
@@ -170,7 +178,7 @@ export class World {
     now.advance(Math.max(0, ...Array.from(this.#groups.values(), ({ sim }) => sim.clock.mono() - now.mono())))
     const sim = await SimBroker.start({
       clusterId,
-      segmentBytes: this.#segmentBytes,
+      ...this.#optionsOf(name),
       ...(backup && { after: { clock: now, disk: backup.disk.copy(), kv: backup.kv.durable() } }),
       firstUser: () => ({ accessKey: 'root', secretKey: `secret-of-${name}` }),
     })
@@ -186,6 +194,7 @@ export class World {
       catalog: sim.admin,
       changes: broker.clusterChanges,
       writePermission: broker.writePermission,
+      subscriptions: broker.subscriptionSync,
       progress: broker.placementProgress,
       settings: new SettingsOperations(broker),
       restoredStateMs: () => Promise.resolve(backup?.stateMs ?? 0),
@@ -213,6 +222,8 @@ export class World {
     const calls = testCalls({ group: name, id: 2, leader: () => 1, clock, route, isAvailable })
     const leader = testCalls({ group: name, clock })
     serveSteps(leader, steps)
+    serveSubscriptions(leader, broker.subscriptionSync.own)
+    sim.host.subscriptionsAt = (group) => subscriptionsAt(calls, group)
     this.#calls.set(host, leader)
     const probePeer = async (_group: string, peer: string): Promise<string | undefined> =>
       this.lostPeers.includes(peer) ? 'timed out' : undefined

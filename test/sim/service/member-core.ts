@@ -89,10 +89,13 @@ export function assembleCore(
     peers: () => ids.filter((id) => id !== ownId),
     capacityRose: () => broker.receivers.pumpAll(),
   })
+  // In other seeds, the explorer records broker groups that do not exist.
+  const isJoined = world.settings.faults.has('secondGroup')
   const host: TestHost = {
     ...loneHost(),
     exitedMembers: () => groups.exitedMembers(),
     groupPeers: () => (isJoined ? groups.consumerGroups : undefined),
+    subscriptionsAt: isJoined ? (other) => groups.subscriptionsAt(other) : undefined,
   }
   const broker = options.openBroker(memory.group, host)
   const cluster = new GroupCluster(ownId, broker.log, calls)
@@ -111,8 +114,6 @@ export function assembleCore(
     nameServers: stub({}),
   })
   calls.attach(groups.callHost)
-  // In other seeds, the explorer records broker groups that do not exist.
-  const isJoined = world.settings.faults.has('secondGroup')
   const quotas = new Quotas({
     ...parts,
     view: machine,

@@ -147,6 +147,8 @@ export interface SubscriptionsView {
   readonly count: number
   find(groupId: GroupId, topic: string): SubscriptionView | undefined
   ofTopic(topic: string): Iterable<SubscriptionView>
+  /** For caches: equal values on one member mean that the topic has the same subscribers. */
+  revisionOf(topic: string): number
 }
 
 type Subscribers = ReadonlyMap<GroupId, { readonly subscriptions: GroupSubscriptions }>
@@ -156,6 +158,8 @@ export class Subscriptions implements SubscriptionsView {
   readonly #rows: RowTracker
   readonly #groups: Subscribers
   readonly #byTopic = new Map<string, Map<GroupId, TopicSubscription>>()
+  readonly #revisions = new Map<string, number>()
+  #changes = 0
   #count = 0
 
   constructor(rows: RowTracker, groups: Subscribers) {
@@ -173,6 +177,10 @@ export class Subscriptions implements SubscriptionsView {
 
   ofTopic(topic: string): Iterable<TopicSubscription> {
     return this.#byTopic.get(topic)?.values() ?? []
+  }
+
+  revisionOf(topic: string): number {
+    return this.#revisions.get(topic) ?? 0
   }
 
   /** Adds a dormant subscription. */
@@ -232,6 +240,7 @@ export class Subscriptions implements SubscriptionsView {
     ofTopic?.delete(subscription.groupId)
     if (ofTopic?.size === 0) this.#byTopic.delete(subscription.topic)
     this.#count--
+    this.#revise(subscription.topic)
     // The group may subscribe again before the deletion is written.
     this.#rows.expectKeysAgain()
     this.#rows.remove(subscription)
@@ -258,6 +267,12 @@ export class Subscriptions implements SubscriptionsView {
     enlist(own, subscription)
     own.memoryBytes += subscription.memoryBytes
     this.#count++
+    this.#revise(topic)
+  }
+
+  #revise(topic: string): void {
+    if (this.#byTopic.has(topic)) this.#revisions.set(topic, ++this.#changes)
+    else this.#revisions.delete(topic)
   }
 
   #ofGroup({ groupId }: TopicSubscription): GroupSubscriptions {

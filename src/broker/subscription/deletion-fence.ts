@@ -1,0 +1,42 @@
+/**
+ * Keeps a broker group from copying a subscription back while its deletion is on the way to the other groups.
+ *
+ * The fence is a lease that is applied before the deletion is proposed, and a copy checks it in the turn of its own proposal.
+ * So a copy either sees the fence, or precedes the deletion in the log.
+ */
+import { createHash } from 'node:crypto'
+import { BrokerError } from '../../base/errors.ts'
+import type { BrokerContext } from '../context.ts'
+import { encodeCommand } from '../machine/codec/command-encode.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/machine-view.ts'
+
+/** Longer than a deletion takes to reach every available broker group, plus the age of a reply that may still be copied. */
+export const DELETION_FENCE_MS = 60_000
+
+/** Call it also if the subscription is missing here, because a copy may be in flight. Without `topic`, it covers all topics. */
+export async function fenceDeletion(
+  view: MachineView,
+  log: Pick<BrokerContext['log'], 'propose'>,
+  group: string,
+  topic = '',
+): Promise<void> {
+  if (view.level < SUBSCRIPTIONS_LEVEL || view.brokerGroups.groups.size < 2) return
+  try {
+    await log.propose(
+      encodeCommand({ type: 'setLeases', ttlMs: DELETION_FENCE_MS, names: [leaseOf(group, topic)] }),
+    )
+  } catch (error) {
+    // The deletion may be what frees the disk.
+    if (!(error instanceof BrokerError) || error.code !== 'DISK_FULL') throw error
+  }
+}
+
+export function isFenced({ leases, timeWithLeader }: MachineView, group: string, topic: string): boolean {
+  return ['', topic].some((scope) => (leases.get(leaseOf(group, scope))?.expiresAt ?? 0) > timeWithLeader)
+}
+
+/** The hash bounds the row of a deletion whose names do not exist. */
+function leaseOf(group: string, topic: string): string {
+  return `unsubscribed/${createHash('sha256').update(`${group} ${topic}`).digest('base64url')}`
+}

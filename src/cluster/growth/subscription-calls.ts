@@ -1,0 +1,83 @@
+/** The calls with which a leader reads the subscriptions of another broker group. */
+import { type Layout, list32, optional, struct, TEXT } from '../../base/encoding/layout.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { VERSIONED_GROUP } from '../../broker/api/catalog.ts'
+import {
+  FILTER_TEXT,
+  type SubscriptionCopy,
+  type SubscriptionSource,
+  type TopicDigests,
+} from '../../broker/api/cluster.ts'
+import { PEER_START } from '../../broker/api/delivery.ts'
+import type { Call } from '../../routing/calls/call.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import { codecOf } from '../../routing/calls/codecs.ts'
+import { LegacySubscriptions } from './legacy-subscriptions.ts'
+
+const DIGESTS_CALL = read(
+  'subscriptionDigests',
+  152,
+  TEXT,
+  struct<TopicDigests>({ tag: TEXT, topics: list32(struct({ topic: TEXT, digest: TEXT })) }),
+)
+const SUBSCRIBERS_CALL = read('subscribers', 153, TEXT, list32(TEXT))
+const COPIES_CALL = read(
+  'subscriptionCopies',
+  154,
+  struct({ topic: TEXT, groups: list32(TEXT) }),
+  list32(
+    struct<SubscriptionCopy>({
+      group: TEXT,
+      definition: optional(VERSIONED_GROUP),
+      start: PEER_START,
+      filter: FILTER_TEXT,
+    }),
+  ),
+)
+
+export function serveSubscriptions(calls: Calls, own: SubscriptionSource): void {
+  calls.serve(DIGESTS_CALL, (knownTag) => own.digests(knownTag))
+  calls.serve(SUBSCRIBERS_CALL, (topic) => own.subscribers(topic))
+  calls.serve(COPIES_CALL, ({ topic, groups }) => own.copies(topic, groups))
+}
+
+/** The subscriptions of a broker group. Each call of `digests` finds out anew whether the group records them. */
+export function subscriptionsAt(calls: Calls, group: string): SubscriptionSource {
+  let legacy: LegacySubscriptions | undefined
+  return {
+    digests: async (knownTag) => {
+      try {
+        const digests = await calls.toLeader(DIGESTS_CALL, knownTag, { group })
+        legacy = undefined
+        return digests
+      } catch (error) {
+        if (!(error instanceof BrokerError) || error.code !== 'NOT_IMPLEMENTED') throw error
+        legacy = await LegacySubscriptions.read(calls, group)
+        return legacy.digests()
+      }
+    },
+    subscribers: async (topic) =>
+      legacy?.subscribers(topic) ?? calls.toLeader(SUBSCRIBERS_CALL, topic, { group }),
+    copies: (topic, groups) =>
+      legacy?.copies(topic, groups) ?? calls.toLeader(COPIES_CALL, { topic, groups }, { group }),
+  }
+}
+
+function read<Request, Reply>(
+  name: string,
+  id: number,
+  request: Layout<Request>,
+  reply: Layout<Reply>,
+): Call<Request, Reply> {
+  return {
+    name,
+    address: { envelope: 'link', id },
+    request: codecOf(request),
+    reply: codecOf(reply),
+    target: 'leader',
+    permission: 'administrative',
+    repeatable: true,
+    isReadOnly: true,
+    timeoutMs: 5_000,
+  }
+}

@@ -1,0 +1,229 @@
+/** A subscription reaches every broker group of its topic, and no group releases a message that it may owe. */
+import { expect, test, vi } from 'vitest'
+import { HOUR_MS } from '../../../src/base/units.ts'
+import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
+import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
+import { numbered } from '../../broker/support/retention-world.ts'
+import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
+import { NEVER, World } from './world.ts'
+
+const retention = { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 }
+const ROUND_MS = 12_000
+const RETENTION_MS = 50_000
+
+/** The joined groups `a` and `b`. The holders have the keeping topic `t`. */
+async function start({ holders = 'ab', optionsOfA = {} } = {}) {
+  const world = await World.withOptions((name) => ({ retention, ...(name === 'a' && optionsOfA) }), 'a', 'b')
+  await world.record('a', 'b')
+  const pass = async (ms) => {
+    for (let passed = 0; passed < ms; passed += 500)
+      for (const name of 'ab') await world.at(name).sim.run(500, 500)
+  }
+  const [a, b] = ['a', 'b'].map((name) => groupOf(world, name))
+  for (const name of holders) await groupOf(world, name).createTopic('t')
+  return { world, a, b, pass }
+}
+
+function groupOf(world, name) {
+  const sim = () => world.at(name).sim
+  const view = () => sim().broker.machine
+  const run = (promise) => world.finish(promise)
+  return {
+    sim,
+    view,
+    createTopic: async (topic) => {
+      await run(sim().admin.createTopic(topic, MESSAGE_TYPE_NORMAL, 1))
+      await run(sim().admin.updateTopic({ name: topic, keepUnconsumed: true }))
+    },
+    createGroup: (group, from, more = {}) =>
+      run(sim().admin.createGroup({ ...groupRequest(group, from, 0, 3), ...more })),
+    declare: (group, first = {}) => run(sim().broker.names.declare(group, view().topic('t'), first)),
+    send: (bodies) =>
+      run(
+        Promise.all(
+          bodies.map((body) =>
+            sim().broker.operations.send(message('t', body, '', sim().broker.storeTime())),
+          ),
+        ),
+      ),
+    consume: async (group) => {
+      const received = await run(sim().receive({ group }))
+      const receipts = received.map(({ receipt }) => receipt)
+      if (receipts.length > 0)
+        await run(sim().broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
+      return received.map(bodyText)
+    },
+    subscribers: () =>
+      Array.from(view().subscriptions.ofTopic('t'), ({ groupId }) => view().groupById(groupId).name).sort(),
+    stored: () => sim().admin.describeTopic('t').summary.messageCount,
+    problems: () => sim().broker.subscriptionSync.problems(),
+  }
+}
+
+test.each([
+  ['at the current level', {}],
+  ['at level 16', { peerLevels: { peers: () => [2], levelOf: () => 16 } }],
+])('a weekly reader that has reached only a group %s gets 40 of 40', async (_, optionsOfA) => {
+  const { world, a, b, pass } = await start({ optionsOfA })
+  void new ConsumerGroupCopies({ calls: world.at('a').leader }, {}, a.view(), () => a.sim().broker.now())
+  await a.consume('weekly')
+  await a.send(numbered('a', 26))
+  await b.send(numbered('b', 14))
+  for (const group of [a, b]) await group.consume('daily')
+  await pass(RETENTION_MS)
+  expect([...(await a.consume('weekly')), ...(await b.consume('weekly'))]).toHaveLength(40)
+  await pass(RETENTION_MS)
+  expect([a.stored(), b.stored(), b.problems(), b.view().faults()]).toEqual([0, 0, [], []])
+})
+
+test('a group releases nothing while another is silent, says so, and catches up', async () => {
+  const { world, a, b, pass } = await start()
+  await b.consume('daily')
+  await pass(2 * ROUND_MS)
+  world.down.add('a')
+  await a.declare('weekly')
+  await b.send(['m'])
+  await b.consume('daily')
+  await pass(ROUND_MS)
+  expect(b.problems()).toEqual([])
+  await pass(RETENTION_MS)
+  expect(b.stored()).toBe(1)
+  expect(b.problems()).toEqual([expect.stringContaining('1 topic are not released, because broker group a')])
+  const { room } = b.sim().broker
+  expect(room.kept.total).toBeGreaterThan(0)
+  expect(room.tryKeep(b.view().topic('t'), Number.MAX_SAFE_INTEGER)?.message).toContain(
+    'because broker group a',
+  )
+  world.down.clear()
+  await pass(2 * ROUND_MS)
+  expect([b.problems(), await b.consume('weekly')]).toEqual([[], ['m']])
+})
+
+test('a silent group holds back no topic that it lacks', async () => {
+  const { world, b, pass } = await start({ holders: 'b' })
+  await pass(2 * ROUND_MS)
+  world.down.add('a')
+  await b.send(['m'])
+  await b.consume('daily')
+  await pass(RETENTION_MS)
+  expect([b.stored(), b.problems()]).toEqual([0, []])
+})
+
+test('a copy has the start, the filter and the consumer group of the original', async () => {
+  const { a, b, pass } = await start()
+  const filter = { language: 'tag', expression: 'paid' }
+  await b.send(['old'])
+  await pass(1_000)
+  await a.createGroup('ordered', 'latest', { fifo: true })
+  await a.declare('ordered', { filter })
+  await a.declare('automatic')
+  await b.send(['new'])
+  await pass(ROUND_MS)
+  const group = b.view().group('ordered')
+  expect(group).toMatchObject({ fifo: true, attemptsMax: 3, topics: [] })
+  expect(b.view().subscriptions.find(group.id, 't').fields).toMatchObject({ filter, usedAt: 0 })
+  expect(b.view().group('automatic').automatic).toBeDefined()
+  expect([await b.consume('ordered'), await b.consume('automatic')]).toEqual([['new'], ['old', 'new']])
+})
+
+test('many subscriptions are copied in pages, and an idle cluster then exchanges one digest', async () => {
+  const { world, a, b, pass } = await start()
+  const {
+    names,
+    subscriptionSync: { own },
+  } = a.sim().broker
+  await world.finish(
+    Promise.all(Array.from({ length: 300 }, (_, at) => names.declare(`g${at}`, a.view().topic('t'), {}))),
+  )
+  await pass(2 * ROUND_MS)
+  expect(b.subscribers()).toHaveLength(300)
+  const [digests, subscribers] = [vi.spyOn(own, 'digests'), vi.spyOn(own, 'subscribers')]
+  await pass(ROUND_MS)
+  expect((await digests.mock.results[0].value).topics).toEqual([])
+  expect(subscribers).not.toHaveBeenCalled()
+})
+
+test.each([
+  ['subscription', (admin) => admin.leaveTopic('g', 't')],
+  ['consumer group', (admin) => admin.deleteGroup('g')],
+])('a pull does not undo the slow deletion of a %s, and copies a new one', async (_, remove) => {
+  const { world, a, b, pass } = await start()
+  await a.declare('g')
+  for (const group of [b, a]) {
+    await pass(ROUND_MS)
+    await world.finish(remove(group.sim().admin))
+  }
+  await pass(6 * ROUND_MS)
+  expect([a.subscribers(), b.subscribers()]).toEqual([[], []])
+  await a.declare('g')
+  await pass(ROUND_MS)
+  expect(b.subscribers()).toEqual(['g'])
+})
+
+test('a reply that was in flight does not undo a deletion', async () => {
+  const { a, b, pass } = await start()
+  await a.declare('g')
+  const { own } = a.sim().broker.subscriptionSync
+  const read = own.copies.bind(own)
+  vi.spyOn(own, 'copies').mockImplementationOnce(async (...request) => {
+    const reply = await read(...request)
+    await Promise.allSettled([a, b].map((group) => group.sim().admin.deleteGroup('g')))
+    return reply
+  })
+  await pass(2 * ROUND_MS)
+  expect([a.subscribers(), b.subscribers()]).toEqual([[], []])
+})
+
+test.each([
+  ['restore', (world, backup) => world.restore(backup)],
+  ['site failover', (world, backup) => world.failOver([backup])],
+])(
+  'after a %s, a group releases nothing until its rejoin has brought the newer subscriptions',
+  async (_, recover) => {
+    const { world, a, b, pass } = await start()
+    await b.declare('daily')
+    await b.send(['m'])
+    const backup = await world.backUp('b')
+    await a.declare('weekly')
+    await recover(world, backup)
+    await b.consume('daily')
+    await pass(RETENTION_MS)
+    await world.join(['a', 'b'])
+    expect([b.subscribers(), await b.consume('weekly')]).toEqual([['daily', 'weekly'], ['m']])
+  },
+)
+
+test('extending a topic copies its subscriptions, which do not keep an unused copy from being withdrawn', async () => {
+  const { world, a, b } = await start({ holders: 'a' })
+  await a.declare('weekly')
+  await world.finish(
+    world
+      .at('a')
+      .admin.extend({ topics: ['t'], all: false, brokerGroups: [], fenceMs: 200, dryRun: false }, NEVER),
+  )
+  expect([b.subscribers(), b.view().group('weekly').topics]).toEqual([['weekly'], []])
+  const canWithdraw = () =>
+    world.finish(withdrawCopy(b.view(), b.sim().broker.log, { topic: 't', dryRun: true }))
+  expect(await canWithdraw()).toBe(true)
+  await b.consume('weekly')
+  expect(await canWithdraw()).toBe(false)
+})
+
+test('a drain waits only for what is owed, and the subscriptions of a removed group survive', async () => {
+  const { world, a, b, pass } = await start()
+  const { admin } = world.at('a')
+  await b.consume('daily')
+  await b.send(['m'])
+  await b.consume('daily')
+  await pass(1_000)
+  await a.createGroup('late', 'latest')
+  await a.declare('late')
+  const drain = () =>
+    world.finish(admin.drain({ group: 'b', cancel: false, fenceMs: 200, dryRun: false }, NEVER))
+  expect(await drain()).toMatchObject({ drained: true })
+  await b.createGroup('last', 'latest')
+  await b.declare('last')
+  await world.finish(admin.remove({ group: 'b', force: false, dryRun: false }, NEVER))
+  expect(a.subscribers()).toEqual(['daily', 'last', 'late'])
+})
