@@ -8,6 +8,7 @@
  */
 import { z } from 'zod'
 import { utf8, utf8Text } from '../base/bytes.ts'
+import { isDeleted } from '../base/gaps.ts'
 import {
   DEAD_LETTER_PREFIX,
   holdsOldMessages,
@@ -289,10 +290,7 @@ class Exporter {
     return (
       this.#target.cluster.forwards.some(
         (one) => one.from === from && one.to === to && one.startedAtMs === own?.startedAt,
-      ) &&
-      forwarded.parts.every(
-        ({ queue, start }) => start >= (view.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY),
-      )
+      ) && forwarded.parts.every(({ queue, start }) => !isDeleted(view.queue(queue), start))
     )
   }
 

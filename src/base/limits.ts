@@ -225,6 +225,8 @@ export const PARKED_PAGE_OFFSETS = 256
 export const LANES_PER_GROUP_TOPIC_MAX = 1 << 16
 /** Pages of a queue that one command deletes at most. */
 export const PAGES_DROPPED_MAX = 1024
+/** The gaps of one queue. Its row lists them, and every send rewrites that row. */
+export const QUEUE_GAPS_MAX = 32
 /** Rows that one step of a deletion or offset reset removes, or work that takes as long. */
 export const BULK_STEP_COST_MAX = 4_096
 /** Pages of deleted queues that one write of the tables deletes. */

@@ -5,6 +5,7 @@
  */
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { getOrAdd } from '../../base/collections.ts'
+import { countOutside } from '../../base/gaps.ts'
 import { TURN_UNITS } from '../../base/scheduler.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { Connection, Link } from '../machine/amqp/amqp-rows.ts'
@@ -298,7 +299,7 @@ export class GrantPlanner {
 
 function backlogOf(draft: QueueDraft): number {
   const visible = draft.hasVisible ? draft.claims().filter(({ isVisible }) => isVisible).length : 0
-  return draft.position.nextOffset - draft.cursor + visible
+  return countOutside(draft.position.gaps, draft.cursor, draft.position.nextOffset) + visible
 }
 
 function placeIn({ places }: LinkMemory, position: Position): SelectorPlace {

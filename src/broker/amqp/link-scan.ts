@@ -2,6 +2,7 @@
 import { TAKE_COUNT_MAX } from '../../base/amqp/amqp-limits.ts'
 import { isOpenToWildcards } from '../../base/amqp/wildcard.ts'
 import { queueOffset } from '../../base/brand.ts'
+import { NO_GAPS, skipGap, type Gaps } from '../../base/gaps.ts'
 import { CONNECTIONS, messageUnits, type Owner } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
 import { isReadable } from '../catalog/topic-rules.ts'
@@ -31,12 +32,13 @@ export interface LinkScanOptions extends Pick<BrokerContext, 'view' | 'reader' |
   readonly traffic: Pick<Traffic, 'delivered' | 'dropped'>
 }
 
-/** What remains to be read of one queue: the `claims`, then `[start, end)`. */
+/** What remains to be read of one queue: the `claims`, then `[start, end)` without the gaps. */
 interface Remainder {
   readonly queue: number
   readonly claims: readonly number[]
   readonly start: number
   readonly end: number
+  readonly gaps: Gaps
 }
 
 /**
@@ -88,6 +90,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
       messages.length < countMax && !page.isFull && examined < SCAN_MAX && bytes < EXAMINED_BYTES_TARGET
     if (hasSelector && examined > 0 && scheduler.isSpent) isExhausted = false
     if (!isExhausted) break
+    if (!isBrowser) skipped += offset - (cursor.get(queue) ?? offset)
     // The queue goes to the end of the cursor, so that the next scan starts with another one.
     cursor.delete(queue)
     cursor.set(queue, offset + 1)
@@ -144,6 +147,7 @@ function remaindersOf(
           .map(({ offset }) => offset),
         start: Math.max(from, position.cursor),
         end: position.nextOffset,
+        gaps: position.gaps,
       }
     })
   }
@@ -155,8 +159,9 @@ function remaindersOf(
   const inTurn = [...new Set([...cursor.keys(), ...queues])].filter((queue) => known.has(queue))
   const order = new QueueOrder(undefined, topic, [], queues)
   return (order.hasPriorities ? order.queues : inTurn).map((queue) => {
-    const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-    return { queue, claims: [], start: Math.max(cursor.get(queue) ?? 0, minOffset), end: nextOffset }
+    const { minOffset = 0, nextOffset = 0, gaps = NO_GAPS } = view.queue(queue) ?? {}
+    const start = skipGap(gaps, Math.max(cursor.get(queue) ?? 0, minOffset))
+    return { queue, claims: [], start, end: nextOffset, gaps }
   })
 }
 
@@ -183,8 +188,9 @@ function wildcardQueues(
 }
 
 function* placesOf(remainders: readonly Remainder[]): Generator<readonly [queue: number, offset: number]> {
-  for (const { queue, claims, start, end } of remainders) {
+  for (const { queue, claims, start, end, gaps } of remainders) {
     for (const offset of claims) yield [queue, offset]
-    for (let offset = start; offset < end; offset++) yield [queue, offset]
+    for (let offset = skipGap(gaps, start); offset < end; offset = skipGap(gaps, offset + 1))
+      yield [queue, offset]
   }
 }

@@ -1,5 +1,6 @@
 /** Chooses the messages of one `take`. `apply` validates each choice again. */
 import { queueOffset } from '../../base/brand.ts'
+import { skipGap } from '../../base/gaps.ts'
 import { CONNECTIONS } from '../../base/scheduler.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
 import { expiryIn, type Selection, type Verdict, verdictOf } from '../delivery/verdict.ts'
@@ -125,7 +126,8 @@ export class TakePlan {
   async #searchNew(visit: Visit): Promise<void> {
     const { draft, place, part } = visit
     const { view, link, now } = this.#options
-    for (; draft.cursor < draft.position.nextOffset; part.end = ++draft.cursor) {
+    const { nextOffset, gaps } = draft.position
+    for (; draft.cursor < nextOffset; part.end = draft.cursor = skipGap(gaps, draft.cursor + 1)) {
       if (this.#reachesLimit()) return
       if (draft.room <= 0) {
         this.isBlocked = true

@@ -14,6 +14,7 @@ import { millis, type LogIndex, type Millis } from '../../base/brand.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { gapsField, type DescribedExtent } from '../../base/gaps.ts'
 import { type NameSelector, selectByName } from '../../base/text/name-selector.ts'
 import { checkGroup, checkMillis, checkNewTopic } from '../../base/text/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
@@ -67,6 +68,7 @@ export interface TopicDescription {
     readonly minOffset: number
     readonly nextOffset: number
     readonly heldMessages?: number
+    readonly gaps?: DescribedExtent['gaps']
     readonly redriven?: { readonly offsets: readonly number[] }
   }[]
   readonly groups: readonly string[]
@@ -245,6 +247,7 @@ export class CatalogAdmin {
           queueId,
           minOffset: queue?.minOffset ?? 0,
           nextOffset: queue?.nextOffset ?? 0,
+          ...gapsField(queue?.gaps),
           ...redriven,
           ...held.fieldOf([number]),
         }

@@ -1,5 +1,5 @@
 /** The parts of a consumer group's lag that cost more than a subtraction: its retries, and its age. */
-import { queueOffset } from '../../base/brand.ts'
+import { NO_GAPS, skipGap } from '../../base/gaps.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import { attemptOf } from '../machine/consume/delivery-number.ts'
 import { STORED_HEADER_BYTES, storedAtOf } from '../machine/queue/stored-message.ts'
@@ -44,7 +44,7 @@ export async function withBacklog(
   const ages = new Map<GroupQueueStatus, number>()
   for (const queue of lagging.slice(0, AGED_QUEUES_MAX)) {
     const number = numberOf(queue)
-    const since = number === undefined ? undefined : await oldestSince(source.reader, number, queue)
+    const since = number === undefined ? undefined : await oldestSince(source, number, queue)
     if (since !== undefined) ages.set(queue, Math.max(0, now - since))
   }
   return counted.map((queue) => {
@@ -60,16 +60,16 @@ function retryingIn({ view, now }: BacklogSource, group: GroupId, queue: QueueNu
 
 /** When the oldest unacknowledged message entered its queue. It reads only the header, because a body can be large. */
 async function oldestSince(
-  reader: MessageReader,
+  { view, reader }: BacklogSource,
   number: QueueNumber,
   { committed, minOffset, nextOffset }: GroupQueueStatus,
 ): Promise<number | undefined> {
-  const offset = Math.max(committed, minOffset)
+  const offset = skipGap(view.queue(number)?.gaps ?? NO_GAPS, Math.max(committed, minOffset))
   if (offset >= nextOffset) return undefined
-  const entry = await reader.entry(number, queueOffset(offset))
+  const entry = await reader.entry(number, offset)
   if (entry === undefined) return undefined
   if (entry.sinceSeconds > 0) return entry.sinceSeconds * 1_000
   const header = { ...entry, size: STORED_HEADER_BYTES }
-  const stored = await reader.read(number, queueOffset(offset), header)
+  const stored = await reader.read(number, offset, header)
   return stored && storedAtOf(stored)
 }

@@ -1,4 +1,5 @@
 /** Looks up the queues of a topic, including the hidden queues of its lite topics. */
+import { presentCount } from '../../base/gaps.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { liteQueueNumber } from '../machine/lite/lite-queue-id.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -22,7 +23,7 @@ export function messageCountOf(view: MachineView, topic: TopicView): number {
   let count = 0
   for (const number of allQueuesOf(view, topic)) {
     const queue = view.queue(number)
-    if (queue !== undefined) count += queue.nextOffset - queue.minOffset - view.redriven(number).size
+    if (queue !== undefined) count += presentCount(queue) - view.redriven(number).size
   }
   return count
 }

@@ -3,6 +3,7 @@
  * consumers get claims again and read `%RETRY%group+topic`, which is also where a redrive puts dead letters.
  */
 import { millis, queueOffset } from '../../base/brand.ts'
+import { isDeleted, nextPresent, skipGap } from '../../base/gaps.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { dropUnreadableClaims, trimUnreadable } from '../consume/skip-unreadable.ts'
 import { canExpireIn } from '../delivery/verdict.ts'
@@ -79,13 +80,15 @@ async function* backlog(
   queue: QueueNumber,
   start: number | undefined,
 ): AsyncGenerator<Pick<Requeue, 'source' | 'stored'>> {
-  const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-  const first = Math.max(start ?? nextOffset, minOffset)
-  for (let at = first; at < nextOffset; at++) {
+  const source = view.queue(queue)
+  if (source === undefined || start === undefined) return
+  const { nextOffset } = source
+  const first = nextPresent(source, start)
+  for (let at = first; at < nextOffset; at = skipGap(source.gaps, at + 1)) {
     const offset = queueOffset(at)
     const stored = await reader.read(queue, offset)
     if (stored === undefined) {
-      if (at === first) await trimUnreadable({ view, log }, queue, offset)
+      if (at === first && !isDeleted(source, at)) await trimUnreadable({ view, log }, queue, offset)
       return
     }
     yield { source: { kind: 'next', queue, offset }, stored }

@@ -1,6 +1,7 @@
 /** Dead letters on the leader: dead-lettering at a consumer's request, and redrive. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isDeleted, presentRanges } from '../../base/gaps.ts'
 import { REDRIVE_SELECTED_MAX, REDRIVEN_AHEAD_MAX } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { clientHash } from './client-liveness.ts'
@@ -87,9 +88,12 @@ export class DeadLetters {
     const group = await names.group(groupName)
     let left = max
     return this.#deadQueues(group).map((queue, queueId) => {
-      const { minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
-      const offset = Math.min(nextOffset, minOffset + left)
-      left -= offset - minOffset
+      let offset: number = view.queue(queue)?.minOffset ?? 0
+      for (const { start, end } of presentRanges(view.queue(queue))) {
+        if (left === 0) break
+        offset = Math.min(end, start + left)
+        left -= offset - start
+      }
       return { queueId, offset }
     })
   }
@@ -149,7 +153,7 @@ export class DeadLetters {
   ): Promise<Redriven> {
     const { view, log } = this.#options
     const isDead = (offset: number): boolean =>
-      offset >= (view.queue(queue)?.minOffset ?? Infinity) && !view.redriven(queue).has(offset)
+      !isDeleted(view.queue(queue), offset) && !view.redriven(queue).has(offset)
     const items: RedriveSelected['items'][number][] = []
     for (const offset of offsets.filter(isDead)) {
       const item = await this.#item(queue, offset, to)

@@ -1,6 +1,7 @@
 /** How far a consumer group is behind in a queue, and which topics it reads. */
 import { queueCountsOf } from '../../base/attributes/topic.ts'
-import { type QueueOffset, queueOffset } from '../../base/brand.ts'
+import type { QueueOffset } from '../../base/brand.ts'
+import { nextPresent, presentCount } from '../../base/gaps.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
@@ -41,8 +42,8 @@ export function queueBacklog(
   const { cursor = start, inFlight = 0, parked = 0 } = consumer ?? {}
   const held = inFlight + parked
   // A pull consumer that announces its subscription also gets a cursor, which never moves.
-  const next = queueOffset(Math.max(cursor, held === 0 ? (pulled ?? 0) : 0, queue.minOffset))
-  return { ready: Math.max(0, queue.nextOffset - next) + parked, inFlight, next, held }
+  const next = nextPresent(queue, Math.max(cursor, held === 0 ? (pulled ?? 0) : 0))
+  return { ready: presentCount(queue, next) + parked, inFlight, next, held }
 }
 
 /** The topics that a group subscribes to, and its own retry topics. */

@@ -5,6 +5,7 @@
 import { splitClientId } from '../../base/access/client-id.ts'
 import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
+import { nextPresent, skipGap } from '../../base/gaps.ts'
 import { RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 import type { ReplyMemory } from '../../base/memory/memory-port.ts'
 import type { Signal } from '../../base/signal.ts'
@@ -292,11 +293,11 @@ export class QueueReads implements OffsetOperations {
 
   /** The size of the messages from `from` on that may match and can share a reply, judged by their pointers. */
   async #nextBatchBytes(found: Found, request: PullRequest, from: QueueOffset): Promise<number> {
-    const { minOffset, nextOffset } = this.#queue(found)
-    const start = Math.max(from, minOffset)
-    const end = Math.min(nextOffset, start + SCAN_MAX)
+    const queue = this.#queue(found)
+    const start = nextPresent(queue, from)
+    const end = Math.min(queue.nextOffset, start + SCAN_MAX)
     let bytes = 0
-    for (let offset = start, count = 0; offset < end && count < request.messagesMax; offset++) {
+    for (let offset: number = start, count = 0; offset < end && count < request.messagesMax; offset++) {
       const pointer = await this.#options.reader.pointer(found.queue, queueOffset(offset))
       if (pointer === undefined || !request.filter.mayMatch(pointer.tagHash)) continue
       if (!fitsPull(request, bytes, pointer.size)) break
@@ -327,12 +328,13 @@ export class QueueReads implements OffsetOperations {
     ) {
       const offset = this.#atLeastMinimum(found, request, into.next)
       into.next = offset
-      if (offset >= this.#queue(found).nextOffset) return
+      const { nextOffset, gaps } = this.#queue(found)
+      if (offset >= nextOffset) return
       const pointer = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const wanted = pointer !== undefined && request.filter.mayMatch(pointer.tagHash)
       if (wanted && (!fitsPull(request, bytes, pointer.size) || bytes + pointer.size > reservedBytes)) return
       const stored = wanted ? await reader.read(queue, offset, pointer) : undefined
-      into.next = queueOffset(offset + 1)
+      into.next = skipGap(gaps, offset + 1)
       if (filter !== ALL_MESSAGES) {
         if (scheduler.isSpent) {
           endMono ??= clock.mono() + SCAN_MS_MAX
@@ -358,10 +360,10 @@ export class QueueReads implements OffsetOperations {
     }
   }
 
-  /** Raises the offset to the queue's minimum if retention has passed it, and counts and logs the gap. */
+  /** Raises the offset past a gap, or to the queue's minimum, in which case it counts and logs the passed messages. */
   #atLeastMinimum(found: Found, { group, topic, queueId }: PullRequest, offset: QueueOffset): QueueOffset {
-    const { minOffset } = this.#queue(found)
-    if (offset >= minOffset) return offset
+    const { minOffset, gaps } = this.#queue(found)
+    if (offset >= minOffset) return skipGap(gaps, offset)
     this.#passedMessages += minOffset - offset
     const facts = { group, topic, queueId, offset, minOffset }
     this.#options.logger.warn(

@@ -1,5 +1,6 @@
 /** Counts the distinct messages that their readers have not finished. Reads only memory. */
 import { queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { presentCount } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -31,12 +32,13 @@ export function unconsumedIn(view: MachineView, topic: TopicView, groups: readon
 /** The messages of a queue from `start` on, and the earlier ones that `groups` have in flight or parked. */
 export function countFrom(
   view: MachineView,
-  { queue, nextOffset }: QueueView,
+  source: QueueView,
   start: QueueOffset,
   groups: readonly GroupView[],
 ): number {
+  const { queue } = source
   const redriven = [...view.redriven(queue)].filter((offset) => offset >= start)
-  return Math.max(0, nextOffset - start) - redriven.length + heldCount(view, queue, start, groups)
+  return presentCount(source, start) - redriven.length + heldCount(view, queue, start, groups)
 }
 
 /** The messages below `end` that at least one of `groups` has in flight or parked. */

@@ -4,6 +4,7 @@
  * when the scheduler's budget is spent. The final verdict (`verdict.ts`) follows when a claimed message is read.
  */
 import type { QueueOffset } from '../../base/brand.ts'
+import { skipGap } from '../../base/gaps.ts'
 import type { Pointer, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
@@ -63,9 +64,11 @@ export class Scanner {
     countMax: number,
     into: QueueOffset[],
   ): QueueOffset {
-    const end = Math.min(this.#view.queue(queue)?.nextOffset ?? 0, start + SCAN_MAX)
+    const source = this.#view.queue(queue)
+    if (source === undefined) return start
+    const end = Math.min(source.nextOffset, start + SCAN_MAX)
     let offset = start
-    for (; offset < end && into.length < countMax && !draft.full; offset++) {
+    for (; offset < end && into.length < countMax && !draft.full; offset = skipGap(source.gaps, offset + 1)) {
       const pointer = this.#pointer(queue, offset)
       const verdict = this.screen(draft, queue, offset, pointer)
       if (verdict === 'filtered') continue
@@ -121,7 +124,9 @@ export class Scanner {
   /** Adds the message to `missing`, with the successors that the filter will need next. */
   #fetchFrom(queue: QueueNumber, first: QueueOffset, pointer: Pointer, missing: Missing[]): void {
     this.#named.add(queue)
-    const end = Math.min(this.#view.queue(queue)?.nextOffset ?? 0, first + AHEAD_MAX)
+    const source = this.#view.queue(queue)
+    const gap = source?.gaps.find(({ start }) => start > first)
+    const end = Math.min(source?.nextOffset ?? 0, gap?.start ?? Infinity, first + AHEAD_MAX)
     let next: Pointer | undefined = pointer
     let bytes = 0
     for (let offset = first; offset < end && next !== undefined; offset++) {

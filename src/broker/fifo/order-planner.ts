@@ -4,6 +4,7 @@
  * grew. A message that must wait for an earlier one is parked.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
+import { skipGap, type Gaps } from '../../base/gaps.ts'
 import { LANES_PER_GROUP_TOPIC_MAX, PARKED_PER_GROUP_TOPIC_MAX } from '../../base/limits.ts'
 import { type ClaimRequest, OrderDraft } from '../delivery/draft.ts'
 import { SCAN_MAX, Scanner, type ScannerOptions } from '../delivery/scanner.ts'
@@ -21,6 +22,7 @@ interface PointerReader {
 interface Tentative {
   readonly queue: QueueNumber
   readonly end: QueueOffset
+  readonly gaps: Gaps
   /** The cursor before this round. */
   readonly begin: QueueOffset
   cursor: QueueOffset
@@ -56,10 +58,20 @@ export class OrderPlanner {
     this.#scanner = new Scanner(options, (queue, offset) => reader.cachedEntry(queue, offset))
     this.#queues = topic.queues.flatMap((queue) => {
       const consumer = view.consumer(group.id, queue)
-      const end = view.queue(queue)?.nextOffset
-      if (consumer === undefined || end === undefined) return []
+      const source = view.queue(queue)
+      if (consumer === undefined || source === undefined) return []
       const { cursor, inFlight } = consumer
-      return [{ queue, end, begin: cursor, cursor, inFlight, head: undefined }]
+      return [
+        {
+          queue,
+          end: source.nextOffset,
+          gaps: source.gaps,
+          begin: cursor,
+          cursor,
+          inFlight,
+          head: undefined,
+        },
+      ]
     })
     const { parked, lanes } = view.orderLoad(group.id, topic.id)
     const { lanesMax = LANES_PER_GROUP_TOPIC_MAX, parkedMax = PARKED_PER_GROUP_TOPIC_MAX } = options
@@ -125,7 +137,7 @@ export class OrderPlanner {
       const { queue, cursor, head } = next
       const verdict = this.#scanner.screen(draft, queue, cursor, head)
       if (verdict === 'unknown' || (verdict === 'deliver' && !this.#take(draft, next, head))) return
-      next.cursor = (next.cursor + 1) as QueueOffset
+      next.cursor = skipGap(next.gaps, next.cursor + 1)
       next.head = undefined
     }
   }

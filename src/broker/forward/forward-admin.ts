@@ -1,6 +1,7 @@
 /** Administration of forwards. The leader starts and stops them, whichever member received the request. */
 import type { LogIndex } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { presentCount } from '../../base/gaps.ts'
 import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
 import type { Command } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
@@ -65,10 +66,7 @@ export class ForwardAdmin {
     const to = this.#view.topicById(forward.to)
     if (from === undefined || to === undefined) return undefined
     let waiting = 0
-    for (const number of from.queues) {
-      const { minOffset = 0, nextOffset = 0 } = this.#view.queue(number) ?? {}
-      waiting += nextOffset - Math.max(forward.place(number), minOffset)
-    }
+    for (const number of from.queues) waiting += presentCount(this.#view.queue(number), forward.place(number))
     const { startedAt, forwarded, missed } = forward
     const closedFrom = isReadable(from) ? '' : from.name
     const closedTopic = isWritable(to) ? closedFrom : to.name

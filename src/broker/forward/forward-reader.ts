@@ -1,5 +1,6 @@
 /** Reads the next messages of a forward's source topic, across all its queues in log order. */
 import { queueOffset, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { nextPresent } from '../../base/gaps.ts'
 import { BATCH_MESSAGES_MAX, MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { forwardedMessage } from './forwarded-message.ts'
 import type { QueueNumber } from '../machine/commands.ts'
@@ -68,8 +69,9 @@ async function earliest(
   let found: Reading | undefined
   for (const reading of readings) {
     while (reading.position === undefined && reading.at < reading.end) {
-      const minOffset = view.queue(reading.queue)?.minOffset ?? reading.end
-      reading.at = queueOffset(Math.min(Math.max(reading.at, minOffset), reading.end))
+      const queue = view.queue(reading.queue)
+      reading.at =
+        queue === undefined ? reading.end : queueOffset(Math.min(nextPresent(queue, reading.at), reading.end))
       if (reading.at === reading.end) break
       const entry = await reader.entry(reading.queue, reading.at)
       if (entry === undefined) reading.at = queueOffset(reading.at + 1)

@@ -1,6 +1,7 @@
 /** The readers of a topic in this broker group, and the backlog of each. Reads only memory. */
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { BACKLOGS_LISTED_MAX, type TopicBacklog } from '../../base/cluster/broker-groups.ts'
+import { countOutside, NO_GAPS, presentCount } from '../../base/gaps.ts'
 import { queueBacklog, queueLag, topicsReadBy } from '../consume/group-lags.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -86,7 +87,7 @@ function unfinished(view: MachineView, group: GroupId, queue: QueueNumber, end: 
   const lag = queueLag(view, group, queue) ?? 0
   // `committed` walks the lanes of a FIFO group, so it is read only if later messages contribute to the lag.
   if (end === view.queue(queue)?.nextOffset) return lag
-  return Math.min(lag, Math.max(0, end - consumer.committed))
+  return Math.min(lag, countOutside(view.queue(queue)?.gaps ?? NO_GAPS, consumer.committed, end))
 }
 
 /**
@@ -102,5 +103,5 @@ function isHiddenFrom(view: MachineView, group: GroupId, queue: QueueNumber): bo
 }
 
 function retained(view: MachineView, queue: QueueNumber, start: number, end: number): number {
-  return Math.max(0, end - Math.max(start, view.queue(queue)?.minOffset ?? end))
+  return presentCount(view.queue(queue), start, end)
 }

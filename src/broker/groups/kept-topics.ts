@@ -1,5 +1,6 @@
 /** Counts the messages that each topic of this broker group keeps, consumed or not. */
 import { queueOffset } from '../../base/brand.ts'
+import { startOfNewest } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { countFrom } from '../consume/unconsumed.ts'
 import type { BrokerContext } from '../context.ts'
@@ -35,9 +36,14 @@ async function keptIn({ view, reader, kept }: KeptSource, keepers: Keepers): Pro
     const queue = view.queue(number)
     if (queue === undefined || queue.nextOffset === 0) continue
     const start = await kept.keptFrom(keepers, queue)
-    messages += countFrom(view, queue, start, groups ?? [])
+    const unkept = await kept.unkeptAfter(keepers, queue, start)
+    messages += countFrom(view, queue, queueOffset(unkept?.end ?? start), groups ?? [])
+    if (unkept !== undefined)
+      messages +=
+        countFrom(view, queue, start, groups ?? []) -
+        countFrom(view, queue, queueOffset(unkept.start), groups ?? [])
     if (longerMs === 0 || start >= queue.nextOffset) continue
-    const newestMs = await entryTimeOf(reader, number, queueOffset(queue.nextOffset - 1))
+    const newestMs = await entryTimeOf(reader, number, queueOffset(startOfNewest(queue, 1)))
     untilMs = Math.max(untilMs, (newestMs ?? view.now) + longerMs)
   }
   return { topic: topic.name, messages, untilMs, untilConsumed: groups !== undefined }

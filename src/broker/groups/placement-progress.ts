@@ -7,6 +7,7 @@
  */
 import type { Placement, ShardProgress, TopicBacklog } from '../../base/cluster/broker-groups.ts'
 import { ownerOf } from '../../base/cluster/placement.ts'
+import { presentCount } from '../../base/gaps.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { acceptedTypes, MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -57,7 +58,7 @@ export class PlacementProgress {
     const marks = this.#marks.get(placement) ?? new Map<string, QueueEnds>()
     this.#marks.set(placement, marks)
     const queues = topic.queues.flatMap((queue) => view.queue(queue) ?? [])
-    const retained = queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0)
+    const retained = queues.reduce((sum, queue) => sum + presentCount(queue), 0)
     return { placement, readers, retained, blockers: largest(orderedBacklogs(view, byTopic, marks, topic)) }
   }
 }

@@ -3,9 +3,10 @@
  * lite topic. They share one queue, so a message for another client is parked, in one lane per lite topic, until a
  * subscriber receives.
  */
-import type { Millis, QueueOffset } from '../../base/brand.ts'
+import type { Millis } from '../../base/brand.ts'
 import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
+import { NO_GAPS, skipGap } from '../../base/gaps.ts'
 import {
   IN_FLIGHT_PER_GROUP_QUEUE_MAX,
   LANES_PER_GROUP_TOPIC_MAX,
@@ -102,11 +103,12 @@ export class LiteRedrivePlanner {
       view.parkedRoom(group.id),
       LANES_PER_GROUP_TOPIC_MAX - lanes,
     )
-    const scanEnd = Math.min(view.queue(queue)?.nextOffset ?? 0, start + Math.min(SCAN_MAX, room))
+    const { nextOffset = 0, gaps = NO_GAPS } = view.queue(queue) ?? {}
+    const scanEnd = Math.min(nextOffset, start + Math.min(SCAN_MAX, room))
     /** Lanes that this plan has used: true while all their messages go to this receiver. */
     const begun = new Map<number, boolean>()
     let end = start
-    for (; end < scanEnd && !draft.full; end = (end + 1) as QueueOffset) {
+    for (; end < scanEnd && !draft.full; end = skipGap(gaps, end + 1)) {
       const pointer = pointerOf(queue, end)
       if (!draft.isLocated(queue, end, pointer)) break
       const stored = this.#scanner.read(draft, queue, end, pointer)

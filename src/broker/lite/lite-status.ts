@@ -1,4 +1,5 @@
 /** The status of lite topics for operators: a bounded list, largest first. Pure. */
+import { extentOf, gapsField, presentCount, type DescribedExtent } from '../../base/gaps.ts'
 import type { HeldMessages } from '../catalog/held-messages.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
@@ -6,11 +7,9 @@ import type { TopicView } from '../machine/view.ts'
 /** Lite topics in one response. */
 export const LITE_TOPICS_LISTED_MAX = 1_000
 
-export interface LiteTopicStatus {
+export interface LiteTopicStatus extends DescribedExtent {
   readonly name: string
   readonly queueId: number
-  readonly minOffset: number
-  readonly nextOffset: number
   readonly heldMessages?: number
   /** Clients that subscribe to it. */
   readonly subscribers: number
@@ -25,7 +24,7 @@ export function liteTopicStatuses(
 ): readonly LiteTopicStatus[] {
   const all: LiteTopicStatus[] = []
   for (const { name, queue, subscribers, createdAt } of view.liteTopics(id)) {
-    const { queueId = 0, minOffset = 0, nextOffset = 0 } = view.queue(queue) ?? {}
+    const { queueId = 0, minOffset = 0, nextOffset = 0, gaps } = view.queue(queue) ?? {}
     all.push({
       name,
       queueId,
@@ -33,10 +32,11 @@ export function liteTopicStatuses(
       nextOffset,
       subscribers,
       createdMs: createdAt,
+      ...gapsField(gaps),
       ...held.fieldOf([queue]),
     })
   }
-  return mostFirst(all, ({ minOffset, nextOffset }) => nextOffset - minOffset)
+  return mostFirst(all, (lite) => presentCount(extentOf(lite)))
 }
 
 /** The first `LITE_TOPICS_LISTED_MAX` items by descending count, then by queue id. */

@@ -1,11 +1,13 @@
 /** The invariants that hold between any two entries. Scans the whole state: for tests and for diagnosing a node. */
 import { isJmsGroup } from '../../base/amqp/names.ts'
+import { hasValidGaps, isDeleted, isInGap, nextPresent } from '../../base/gaps.ts'
 import { ATTEMPTS_MAX, IN_FLIGHT_PER_GROUP_QUEUE_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { amqpFaults } from './amqp/amqp-invariants.ts'
 import { pageOf, type Queue } from './queue/consume-queue.ts'
 import { type Claim, type ClaimBatch, type Consumer, hasDeadline } from './consume/consumer.ts'
 import { danglingFaults } from './catalog/dangling.ts'
 import type { Group } from './catalog/groups.ts'
+import { heldOffsets } from './consume/held-messages.ts'
 import { laneSetFaults } from './fifo/lane-invariants.ts'
 import { liteFaults } from './lite/lite-invariants.ts'
 import { mqttFaults } from './mqtt/mqtt-invariants.ts'
@@ -114,6 +116,7 @@ function queueFaults(queue: Queue, faults: string[]): void {
     unowned === undefined ||
     (minOffset <= unowned.start && unowned.start < unowned.end && unowned.end <= nextOffset)
   rule(faults, isUnownedInside, 'the unowned messages are in their queue')
+  rule(faults, hasValidGaps(queue), 'the gaps are in their queue, and in order')
   rule(faults, minOffset <= nextOffset, 'a queue does not end before it begins')
   const end = page === undefined ? 0 : page.number * QUEUE_PAGE_POINTERS + page.count
   rule(faults, end === nextOffset, 'the newest page reaches the end of its queue')
@@ -124,10 +127,10 @@ function queueFaults(queue: Queue, faults: string[]): void {
 
 function movedTotalFaults(state: MachineState, faults: string[]): void {
   let [rows, bytes] = [0, 0]
-  for (const { moved, late, minOffset, nextOffset } of state.topics.queues.values()) {
-    rows += moved.size
-    for (const { size } of moved.values()) bytes += size
-    bytes += late?.movedBytes(minOffset, nextOffset) ?? 0
+  for (const queue of state.topics.queues.values()) {
+    rows += queue.moved.size
+    for (const { size } of queue.moved.values()) bytes += size
+    bytes += queue.mergedBytes()
   }
   rule(faults, rows === state.movedRows && bytes === state.movedBytes, 'moved messages are counted')
 }
@@ -137,7 +140,7 @@ function movedFaults(state: MachineState, queue: Queue, faults: string[]): void 
     const groups = [...state.groups.byId.values()]
     const places = groups.flatMap((group) => group.consumers.get(queue.queue) ?? [])
     const held = places.some(({ inFlight, stranded }) => inFlight.has(offset) || stranded.has(offset))
-    rule(faults, held || offset >= queue.minOffset, 'a message that was moved up is needed')
+    rule(faults, held || !isDeleted(queue, offset), 'a message that was moved up is needed')
     rule(faults, moved.position >= state.floor || offset >= queue.minOffset, 'claims stand above the floor')
   }
 }
@@ -177,7 +180,7 @@ function classicFaults(state: MachineState, group: Group, faults: string[]): voi
     if (!group.isPulled(queue.topicId)) continue
     rule(faults, !fifo || inFlight.size + parked === 0, 'a classic FIFO group has no lanes')
     const offset = pullOffsets.get(queue.queue)?.offset ?? cursor
-    rule(faults, cursor === Math.max(offset, queue.minOffset), 'a cursor follows the classic offset')
+    rule(faults, cursor === nextPresent(queue, offset), 'a cursor follows the classic offset')
   }
 }
 
@@ -193,6 +196,8 @@ function consumerFaults(state: MachineState, consumer: Consumer, faults: string[
   const { queue, cursor, inFlight } = consumer
   rule(faults, state.topics.queues.get(queue.queue) === queue, 'a consumer reads a queue that exists')
   rule(faults, cursor <= queue.nextOffset, 'a cursor is not past the end')
+  for (const offset of queue.gaps.length === 0 ? [] : [cursor, ...heldOffsets(consumer)])
+    rule(faults, !isInGap(queue.gaps, offset), 'no cursor or held message is in a gap')
   rule(faults, inFlight.size <= IN_FLIGHT_PER_GROUP_QUEUE_MAX, 'what is in flight is limited')
   let before = -1
   rule(faults, [...inFlight.values()].length === inFlight.size, 'what a queue has in flight is counted')

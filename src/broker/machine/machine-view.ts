@@ -95,6 +95,7 @@ import { pinnedBytes, pinnedBytesByOwner, PINS } from './retention/pins.ts'
 import { heldOffsets } from './consume/held-messages.ts'
 import { type Balance, balanceOf } from './consume/balance.ts'
 import { previewRestart, type ResetEffect } from './consume/restart-positions.ts'
+import { planGaps } from './retention/cut-gaps.ts'
 import { claimsBefore } from './retention/floor.ts'
 import type { IsBarred } from './retention/keeping.ts'
 import { ReleaseCheck } from './retention/release-mark.ts'
@@ -808,6 +809,18 @@ export class MachineView {
   /** The moved rows of a queue. The iteration follows changes. */
   movedRows(queue: QueueNumber): Iterable<{ readonly offset: QueueOffset; readonly position: LogPosition }> {
     return this.state.topics.queues.get(queue)?.moved.values() ?? []
+  }
+
+  /** Whether a trim to `end` would cut a gap, as far as held messages and the limit of gaps decide. */
+  canCutGap(queue: QueueNumber, end: QueueOffset): boolean {
+    return planGaps(this.state, this.state.topics.queues.get(queue), end).ranges.length > 0
+  }
+
+  /** The size of the released messages that retention copies because no gap can take them. */
+  uncutBytes(number: QueueNumber): number {
+    const queue = this.state.topics.queues.get(number)
+    if (queue?.unowned === undefined || queue.mergedBytes(queue.unowned.end, queue.keptFrom) === 0) return 0
+    return queue.mergedBytes(planGaps(this.state, queue, queue.keptFrom).blockedFrom, queue.keptFrom)
   }
 
   /** Whether a message was moved up, or lies between two moved messages of its page. */

@@ -2,6 +2,7 @@
 import type { TopicSettings } from '../../base/attributes/topic.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import type { Placement } from '../../base/cluster/broker-groups.ts'
+import type { Gaps } from '../../base/gaps.ts'
 import type {
   ClientHash,
   Delivery,
@@ -102,6 +103,8 @@ export interface QueueView {
   readonly minOffset: QueueOffset
   /** The offset that the next message gets. */
   readonly nextOffset: QueueOffset
+  /** The deleted offsets above the minimum. */
+  readonly gaps: Gaps
   /** The release mark: no message before it is ever kept again, except for a group that holds the message. */
   readonly released: QueueOffset
   /** A topic keeps no message before it, except for a group that holds the message. */

@@ -15,6 +15,7 @@ import type { MessageFilter } from '../filter/message-filter.ts'
 import { arrivalTime } from '../queue/arrival-time.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
+import { snapshotOf } from '../queue/queue-snapshot.ts'
 import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import { KeySearch } from './key-search.ts'
 import type { MessageIndex } from './message-index.ts'
@@ -224,8 +225,8 @@ export class Queries {
       const live = view.queue(number)
       if (live === undefined) continue
       // The ends are fixed now, so that messages that arrive meanwhile are left out.
-      const { queue, topicId, queueId: id, minOffset, released, keptFrom, nextOffset, firstPage } = live
-      const still = { queue, topicId, queueId: id, minOffset, released, keptFrom, nextOffset, firstPage }
+      const still = snapshotOf(live)
+      const { queueId: id, minOffset } = still
       const offset =
         start.from === 'time' ? await offsetByTime(reader, still, start.timeMs as Millis) : startOf(start, id)
       lanes.push({ queue: still, offset: Math.max(offset, minOffset), head: undefined })

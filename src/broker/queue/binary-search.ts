@@ -1,5 +1,6 @@
 /** Binary search over queue offsets. */
 import { queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { skipGap, type QueueExtent } from '../../base/gaps.ts'
 
 /**
  * The first offset in [start, end) for which `holds` is true, or `end` if there is none. `holds` must be monotonic:
@@ -18,4 +19,23 @@ export async function binarySearch(
     else low = middle + 1
   }
   return queueOffset(low)
+}
+
+/**
+ * As `binarySearch`, over the messages of a queue before `end`. The result is in no gap. A gap that is cut meanwhile
+ * restarts the search, because a message that was deleted there says nothing about the earlier ones.
+ */
+export async function searchQueue(
+  queue: QueueExtent,
+  end: QueueOffset,
+  holds: (offset: QueueOffset) => Promise<boolean>,
+): Promise<QueueOffset> {
+  for (;;) {
+    const { minOffset, gaps } = queue
+    const found = await binarySearch(queueOffset(minOffset), end, (offset) => {
+      const present = skipGap(gaps, offset)
+      return present >= end ? Promise.resolve(true) : holds(present)
+    })
+    if (queue.gaps === gaps) return skipGap(gaps, found)
+  }
 }

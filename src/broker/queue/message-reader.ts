@@ -1,6 +1,7 @@
 /** Reads messages by queue and offset: the pointer from a page, the bytes from the log, from memory if possible. */
 import type { QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isDeleted, isInGap, NO_GAPS } from '../../base/gaps.ts'
 import type { BufferLoan } from '../../base/memory/buffer-loan.ts'
 import { smallCopy } from '../../base/memory/small-bytes.ts'
 import { jobOwner, type Scheduler } from '../../base/scheduler.ts'
@@ -62,6 +63,7 @@ export class MessageReader {
    * table lacks it.
    */
   async pointer(queue: QueueNumber, offset: QueueOffset): Promise<Pointer | undefined> {
+    if (this.#isInGap(queue, offset)) return undefined
     const cached = this.cachedPointer(queue, offset)
     if (cached !== undefined) return cached
     const page = await this.#log.readRow(this.#view.pageKey(queue, offset))
@@ -103,6 +105,7 @@ export class MessageReader {
 
   /** As `pointer`, for the page entry of a message. */
   async entry(queue: QueueNumber, offset: QueueOffset): Promise<QueueEntry | undefined> {
+    if (this.#isInGap(queue, offset)) return undefined
     const inMachine = this.#view.entryInMemory(queue, offset)
     if (inMachine !== undefined) return inMachine
     const page = await this.#log.readRow(this.#view.pageKey(queue, offset))
@@ -171,9 +174,14 @@ export class MessageReader {
     return undefined
   }
 
+  /** A page at the edge of a gap still has pointers for the deleted messages. */
+  #isInGap(queue: QueueNumber, offset: QueueOffset): boolean {
+    return isInGap(this.#view.queue(queue)?.gaps ?? NO_GAPS, offset)
+  }
+
   /** The queue still lists the message, or a group has it in flight or parked. */
   #isWanted(queue: QueueNumber, offset: QueueOffset): boolean {
-    if (offset >= (this.#view.queue(queue)?.minOffset ?? Infinity)) return true
+    if (!isDeleted(this.#view.queue(queue), offset)) return true
     for (const { id } of this.#view.groups()) {
       if ((this.#view.stateOf(id, queue, offset) ?? 'done') !== 'done') return true
     }
@@ -182,8 +190,7 @@ export class MessageReader {
 
   #found<T>(queue: QueueNumber, offset: QueueOffset, found: T | null | undefined): T | undefined {
     if (found !== null && found !== undefined) return found
-    const view = this.#view.queue(queue)
-    if (view === undefined || offset < view.minOffset) return undefined
+    if (isDeleted(this.#view.queue(queue), offset)) return undefined
     throw new BrokerError('DATA_DAMAGED', `queue ${queue} has no pointer for its message ${offset}`)
   }
 }

@@ -1,6 +1,6 @@
 /** Finds the first message that entered a queue at or after a given time. */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
-import { binarySearch } from './binary-search.ts'
+import { searchQueue } from './binary-search.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
 import type { QueueView } from '../machine/view.ts'
@@ -12,7 +12,7 @@ export async function offsetByTime(
   queue: QueueView,
   time: Millis,
 ): Promise<QueueOffset> {
-  return binarySearch(queue.minOffset, queue.nextOffset, async (offset) => {
+  return searchQueue(queue, queue.nextOffset, async (offset) => {
     const entry = await reader.entry(queue.queue, offset)
     if (entry !== undefined && entry.sinceSeconds > 0) return entry.sinceSeconds >= Math.floor(time / 1000)
     const stored = await reader.read(queue.queue, offset)

@@ -1,5 +1,6 @@
 /** Lists the messages that a queue holds, by the same rule in a backup and in a running group. */
 import { type QueueOffset, queueOffset } from '../../base/brand.ts'
+import { presentRanges } from '../../base/gaps.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
@@ -16,11 +17,12 @@ export class HeldOffsets {
 
   /** In ascending order, from `start` on. */
   *of(queue: QueueNumber, start = 0): Generator<QueueOffset> {
-    const { minOffset = 0, nextOffset = 0 } = this.#view.queue(queue) ?? {}
+    const ranges = presentRanges(this.#view.queue(queue), start)
     yield* [...(this.#stranded.get(queue) ?? [])]
       .filter((offset) => offset >= start)
       .sort((one, other) => one - other)
-    for (let offset = Math.max(start, minOffset); offset < nextOffset; offset++)
-      if (!this.#view.redriven(queue).has(offset)) yield queueOffset(offset)
+    for (const range of ranges)
+      for (let offset = range.start; offset < range.end; offset++)
+        if (!this.#view.redriven(queue).has(offset)) yield queueOffset(offset)
   }
 }

@@ -1,5 +1,6 @@
 /** Finds the topics whose messages outlast the retention of the log, by time or for readers (`keeping.ts`). Pure. */
 import { largestOf } from '../../base/access/fair-share.ts'
+import { presentCount } from '../../base/gaps.ts'
 import type { TopicId } from '../machine/commands.ts'
 import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -52,6 +53,6 @@ export function slowestGroup(view: MachineView, keepers: Keepers): GroupView | u
   const queues = keepers.topic.queues.flatMap((queue) => view.queue(queue) ?? [])
   return largestOf(keepers.groups ?? [], (group) => {
     const alone = { ...keepers, groups: [group], forwards: [] }
-    return queues.reduce((sum, queue) => sum + queue.nextOffset - unconsumedFrom(view, alone, queue), 0)
+    return queues.reduce((sum, queue) => sum + presentCount(queue, unconsumedFrom(view, alone, queue)), 0)
   })
 }

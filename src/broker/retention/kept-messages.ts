@@ -5,6 +5,7 @@
  */
 import { millis, type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { getOrAdd } from '../../base/collections.ts'
+import { countOutside, rangesOutside, skipGap } from '../../base/gaps.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { HOUR_MS } from '../../base/units.ts'
@@ -13,6 +14,7 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { BrokerContext } from '../context.ts'
 import { expiryIn } from '../delivery/verdict.ts'
 import type { QueueNumber, QueuePlace, TopicId } from '../machine/commands.ts'
+import { BLOCK_OFFSETS, blockOf } from '../machine/queue/queue-bytes.ts'
 import type { QueueView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { IsBarred } from '../machine/retention/keeping.ts'
@@ -42,9 +44,9 @@ export class KeptMessages {
   /** Messages whose time to live has ended, and when that of the next one ends. With `#sizes`, an idle backlog needs no read. */
   readonly #expired = new WeakMap<
     QueueView,
-    Range & { readonly nextAt: number; readonly reason: UnconsumedEnd }
+    (Range & { readonly nextAt: number; readonly reason: UnconsumedEnd })[]
   >()
-  readonly #sizes = new WeakMap<QueueView, (Range & { readonly bytes: number })[]>()
+  readonly #sizes = new WeakMap<QueueView, (Range & { readonly bytes: number; readonly count: number })[]>()
 
   constructor(options: KeptMessagesOptions) {
     this.#options = options
@@ -71,11 +73,38 @@ export class KeptMessages {
   async #limitFor(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue> {
     const unownedFrom = (keepers.isForAll ? queue.unowned?.start : undefined) ?? queue.nextOffset
     const from = queueOffset(Math.min(unownedFrom, unconsumedFrom(this.#options.view, keepers, queue)))
-    const { end, reason } = await this.#endedFrom(queue, from)
+    const { end, reason } = await this.#endedFrom(queue, from, 0)
     const minOffset = queueOffset(
       Math.min(end, Math.max(queue.keptFrom, await this.#youngFrom(keepers, queue))),
     )
     return { queue: queue.queue, minOffset, ended: end > from ? { from, reason } : undefined }
+  }
+
+  /** As `trimLimit`, for the messages behind the unowned range; `undefined` if no such range holds them back. */
+  async gapLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue | undefined> {
+    const { unowned, keptFrom: from } = queue
+    if (!keepers.isForAll || unowned === undefined || from < unowned.end) return undefined
+    const { end, reason } = await this.#endedFrom(queue, from, 1)
+    const minOffset = queueOffset(
+      end > from ? Math.max(from, Math.min(end, await this.#youngFrom(keepers, queue))) : from,
+    )
+    return {
+      queue: queue.queue,
+      minOffset,
+      ended: minOffset > from ? { from, reason } : undefined,
+      asGap: true,
+    }
+  }
+
+  /** The messages after `from`, the result of `keptFrom`, that are not kept: those between the unowned and the owed ones. */
+  async unkeptAfter(keepers: Keepers, queue: QueueView, from: QueueOffset): Promise<Range | undefined> {
+    const start = queue.unowned?.end
+    if (start === undefined || !keepers.isForAll) return undefined
+    const end = Math.max(
+      await this.owedFrom(keepers, queue),
+      (await this.gapLimit(keepers, queue))?.minOffset ?? 0,
+    )
+    return Math.max(start, from) < end ? { start: Math.max(start, from), end } : undefined
   }
 
   /** The offset from which the topic keeps every message, for its present readers or by time. The marks may rise to it. */
@@ -145,31 +174,35 @@ export class KeptMessages {
       if (queue === undefined || queue.nextOffset === 0) continue
       await reader.pace(ITEM_UNITS)
       const from = await this.keptFrom(keepers, queue)
-      const unownedEnd = queueOffset(Math.max(from, queue.unowned?.end ?? 0))
-      const owedFrom = unownedEnd > from ? await this.owedFrom(keepers, queue) : from
-      const hasReleased = unownedEnd < owedFrom
-      bytes +=
-        (await this.#bytesFrom(queue, from, 0)) +
-        (await this.#heldBytes(known, number, hasReleased ? owedFrom : from))
-      if (hasReleased)
-        bytes -= (await this.#bytesFrom(queue, unownedEnd, 1)) - (await this.#bytesFrom(queue, owedFrom, 2))
+      const unkept = await this.unkeptAfter(keepers, queue, from)
+      const owedFrom = queueOffset(unkept?.end ?? from)
+      bytes += (await this.#bytesFrom(queue, owedFrom)) + (await this.#heldBytes(known, number, owedFrom))
+      if (unkept !== undefined)
+        bytes += (await this.#bytesBetween(queue, from, queueOffset(unkept.start))) + view.uncutBytes(number)
     }
     return bytes
   }
 
   /** The end of the messages from `start` on that have expired or cannot be read. */
-  async #endedFrom(queue: QueueView, start: number): Promise<{ end: number; reason: UnconsumedEnd }> {
+  async #endedFrom(
+    queue: QueueView,
+    start: number,
+    slot: number,
+  ): Promise<{ end: number; reason: UnconsumedEnd }> {
     const now = this.#options.expiryTime()
-    const known = this.#expired.get(queue)
+    const results = getOrAdd(this.#expired, queue, () => [])
+    const known = results[slot]
     const isKnown = known !== undefined && known.start <= start && start <= known.end
     let { end, nextAt } = isKnown ? known : { end: start, nextAt: 0 }
     let reason = isKnown && start < end ? known.reason : 'expired'
     for (const { nextOffset } = queue; nextAt <= now && end < nextOffset; ) {
+      end = skipGap(queue.gaps, end)
+      if (end >= nextOffset) break
       nextAt = await this.#expiryOf(queue.queue, queueOffset(end))
       if (nextAt === 0) reason = 'lost'
       if (nextAt <= now) end++
     }
-    this.#expired.set(queue, { start, end, nextAt, reason })
+    results[slot] = { start, end, nextAt, reason }
     return { end, reason }
   }
 
@@ -181,22 +214,42 @@ export class KeptMessages {
     return stored === undefined ? 0 : expiryIn(view, queue, stored)
   }
 
-  /** `slot` selects one of the queue's cached results. */
-  async #bytesFrom(queue: QueueView, start: QueueOffset, slot: number): Promise<number> {
+  async #bytesFrom(queue: QueueView, start: QueueOffset): Promise<number> {
+    const { end, laterBytes } = this.#options.view.blockAt(queue.queue, start)
+    return laterBytes + (await this.#measure(queue, { start, end }, 0))
+  }
+
+  /** Reads only the pages of the first and the last block. */
+  async #bytesBetween(queue: QueueView, start: QueueOffset, end: QueueOffset): Promise<number> {
+    const { view } = this.#options
+    const first = view.blockAt(queue.queue, start)
+    if (end <= first.end) return this.#measure(queue, { start, end }, 1)
+    const lastStart = blockOf(end) * BLOCK_OFFSETS
+    const between = first.laterBytes - view.blockAt(queue.queue, queueOffset(lastStart - 1)).laterBytes
+    const head = await this.#measure(queue, { start, end: first.end }, 1)
+    return head + between + (await this.#measure(queue, { start: lastStart, end }, 2))
+  }
+
+  /** The size of a range by its pointers. `slot` selects one of the queue's cached results. */
+  async #measure(queue: QueueView, { start, end }: Range, slot: number): Promise<number> {
     const { view, reader } = this.#options
-    const { end, laterBytes } = view.blockAt(queue.queue, start)
+    const { gaps } = queue
     const sizes = getOrAdd(this.#sizes, queue, () => [])
     const known = sizes[slot]
-    let { end: at, bytes } = known?.start === start ? known : { end: start, bytes: 0 }
-    for (let row: Uint8Array | undefined; at < end; at++) {
-      if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
-        await reader.pace(QUEUE_PAGE_POINTERS)
-        row = await reader.page(queue.queue, queueOffset(at))
+    const isKnown =
+      known?.start === start && known.end <= end && known.count === countOutside(gaps, start, known.end)
+    let bytes = isKnown ? known.bytes : 0
+    for (const range of rangesOutside(gaps, isKnown ? known.end : start, end)) {
+      for (let at = range.start, row: Uint8Array | undefined; at < range.end; at++) {
+        if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
+          await reader.pace(QUEUE_PAGE_POINTERS)
+          row = await reader.page(queue.queue, queueOffset(at))
+        }
+        bytes += (row && view.entryInPage(row, queueOffset(at)))?.size ?? 0
       }
-      bytes += (row && view.entryInPage(row, queueOffset(at)))?.size ?? 0
     }
-    sizes[slot] = { start, end: at, bytes }
-    return bytes + laterBytes
+    sizes[slot] = { start, end, bytes, count: countOutside(gaps, start, end) }
+    return bytes
   }
 
   /** An estimate for the messages in flight or parked below `end`, by the group that holds the most. */

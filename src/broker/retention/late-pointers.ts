@@ -3,6 +3,7 @@
  * transactions, retries and dead letters. It reads only pages that have such a pointer, whatever the topic.
  */
 import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { isDeleted } from '../../base/gaps.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -41,6 +42,7 @@ export class LatePointers {
       const [entry, pointer] = [view.entryInPage(row, offset), view.pointerInPage(row, offset)]
       if (entry === undefined || pointer === undefined) return found
       if (pointer.position >= target || view.movedPointer(queue, offset) !== undefined) continue
+      if (isDeleted(view.queue(queue), offset)) continue
       if (entry.sinceSeconds > 0 || pointer.position !== entry.position) found.push(offset)
     }
   }

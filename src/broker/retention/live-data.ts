@@ -1,5 +1,6 @@
 /** Finds everything that is still needed from the oldest part of the log, whatever its age. */
-import { type LogPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
+import { type LogPosition, type QueueOffset } from '../../base/brand.ts'
+import { nextPresent } from '../../base/gaps.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
@@ -146,12 +147,13 @@ export class LiveData {
   /** The messages that were never moved and entered the queue when they were sent. Their positions ascend. */
   async *#sentBelow(source: QueueView, end: () => LogPosition): AsyncGenerator<QueueOffset> {
     const { view, reader } = this.#options
-    const { queue, minOffset, nextOffset } = source
-    let start = Math.max(minOffset, this.#searchStarts.get(source) ?? 0)
+    const { queue, nextOffset } = source
+    let start = nextPresent(source, this.#searchStarts.get(source) ?? 0)
     let row: Uint8Array | undefined
-    for (let at = start; at < nextOffset; at++) {
-      const offset = queueOffset(at)
-      if (row === undefined || at % QUEUE_PAGE_POINTERS === 0) {
+    let page = -1
+    for (let offset = start; offset < nextOffset; offset = nextPresent(source, offset + 1)) {
+      if (row === undefined || page !== pageOf(offset)) {
+        page = pageOf(offset)
         this.#searchStarts.set(source, start)
         await reader.pace(QUEUE_PAGE_POINTERS)
         row = await reader.page(queue, offset)
@@ -160,7 +162,7 @@ export class LiveData {
       if (row === undefined || entry === undefined) continue
       // A late pointer ends the search too: every message after it was sent after its bytes were stored.
       if (entry.position >= end()) return
-      if (at === start && entry.position < view.floors.position) start++
+      if (offset === start && entry.position < view.floors.position) start = nextPresent(source, start + 1)
       const { position } = view.movedPointer(queue, offset) ?? view.pointerInPage(row, offset) ?? entry
       if (entry.sinceSeconds === 0 && position === entry.position) yield offset
     }

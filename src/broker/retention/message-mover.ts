@@ -6,6 +6,7 @@
  */
 import { type LogPosition, queueOffset, type Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { NO_GAPS, rangesOutside } from '../../base/gaps.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { MovedItem, Pointer, QueueNumber, QueuePlace } from '../machine/commands.ts'
@@ -113,7 +114,8 @@ export class MessageMover {
     }
     for (const { group, queue, start, end } of this.#expired) {
       const needs = byGroup.get(group) ?? { places: [], ranges: [] }
-      needs.ranges.unshift({ queue, start, end })
+      const ranges = rangesOutside(this.#view.queue(queue)?.gaps ?? NO_GAPS, start, end)
+      needs.ranges.unshift(...ranges.map((range) => ({ queue, ...range })))
       byGroup.set(group, needs)
     }
     return [...byGroup.values()]

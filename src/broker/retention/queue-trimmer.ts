@@ -1,5 +1,6 @@
 /** Finds each queue's new minimum offset for a rising floor, and proposes the deletion of earlier pointers. */
 import { millis, queueOffset, type LogPosition, type Millis, type QueueOffset } from '../../base/brand.ts'
+import { presentCount, skipGap } from '../../base/gaps.ts'
 import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
@@ -11,8 +12,9 @@ import type { MachineView } from '../machine/machine-view.ts'
 import type { QueueView, TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
-import { binarySearch } from '../queue/binary-search.ts'
+import { searchQueue } from '../queue/binary-search.ts'
 import { entryTimeOf, offsetByTime } from '../queue/offset-by-time.ts'
+import { snapshotOf } from '../queue/queue-snapshot.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { KeptMessages } from './kept-messages.ts'
 import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
@@ -94,7 +96,7 @@ export class QueueTrimmer {
     return { queues: await this.#sparingKept(queues), kept }
   }
 
-  /** Lowers the trims so that they remove no kept message. */
+  /** Lowers the trims so that they remove no kept message, and adds the gaps that they can cut behind unowned ones. */
   async #sparingKept(trims: Trim['queues']): Promise<Trim['queues']> {
     if (trims.length === 0) return trims
     const all = this.#kept.keepers()
@@ -108,8 +110,14 @@ export class QueueTrimmer {
       const keepers = all.get(queue.topicId)
       const limit = keepers === undefined ? trim : await this.#kept.trimLimit(keepers, queue)
       const minOffset = queueOffset(Math.min(limit.minOffset, trim.minOffset))
-      if (minOffset > queue.minOffset)
-        spared.push({ ...limit, minOffset, retentionMs: retentionTimes.get(queue.topicId) })
+      const retentionMs = retentionTimes.get(queue.topicId)
+      if (minOffset > queue.minOffset && trim.asGap !== true)
+        spared.push({ ...limit, minOffset, retentionMs })
+      const gap =
+        keepers && minOffset < trim.minOffset ? await this.#kept.gapLimit(keepers, queue) : undefined
+      if (gap === undefined) continue
+      const end = queueOffset(Math.min(gap.minOffset, trim.minOffset))
+      if (this.#view.canCutGap(queue.queue, end)) spared.push({ ...gap, minOffset: end, retentionMs })
     }
     return spared
   }
@@ -140,11 +148,11 @@ export class QueueTrimmer {
     // The result is usually near the start, so the pages that are read need not depend on the length of the queue.
     let end = queue.minOffset
     while (end < queue.nextOffset && !(await isAfter(end)))
-      end = queueOffset(end + Math.max(QUEUE_PAGE_POINTERS, end - queue.minOffset))
-    let first = await binarySearch(queue.minOffset, queueOffset(Math.min(end, queue.nextOffset)), isAfter)
+      end = skipGap(queue.gaps, end + Math.max(QUEUE_PAGE_POINTERS, presentCount(queue, 0, end)))
+    let first = await searchQueue(queue, queueOffset(Math.min(end, queue.nextOffset)), isAfter)
     // Times are whole seconds and can be set back, so the search can stop at a late pointer that precedes expired messages.
     const afterFloorMs = millis(floor.stampMs + this.#view.setBackMs + 1000)
-    for (let at: number = first; at < queue.nextOffset; at++) {
+    for (let at: number = first; at < queue.nextOffset; at = skipGap(queue.gaps, at + 1)) {
       const entry = await this.#reader.entry(queue.queue, queueOffset(at))
       if (entry === undefined || entry.position >= floor.position || enqueuedSince(entry, afterFloorMs)) break
       if (entry.sinceSeconds === 0) first = queueOffset(at + 1)
@@ -258,8 +266,7 @@ export class QueueTrimmer {
     const found: [Owner, QueueView][] = []
     const add = (owner: Owner, view: QueueView | undefined): void => {
       if (view === undefined) return
-      const { queue, topicId, queueId, minOffset, released, keptFrom, nextOffset, firstPage } = view
-      found.push([owner, { queue, topicId, queueId, minOffset, released, keptFrom, nextOffset, firstPage }])
+      found.push([owner, snapshotOf(view)])
     }
     for (const topic of this.#view.topics())
       for (const number of allQueuesOf(this.#view, topic)) add(topic, this.#view.queue(number))

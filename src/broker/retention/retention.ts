@@ -68,6 +68,8 @@ export interface Forecast {
   readonly bytes: number
   /** The new minimum offsets of the queues that lose messages. */
   readonly minOffsets: ReadonlyMap<QueueNumber, number>
+  /** The end of the messages that each queue would lose behind its unowned range. */
+  readonly gapEnds: ReadonlyMap<QueueNumber, number>
 }
 
 export class Retention extends LeaderJob {
@@ -181,7 +183,10 @@ export class Retention extends LeaderJob {
     const aged = await this.#agedMark(since)
     if (aged !== undefined) trims = [...trims, ...(await trimmer.plan(aged, since)).queues]
     const ascending = trims.toSorted((one, next) => one.minOffset - next.minOffset)
-    return { bytes, minOffsets: new Map(ascending.map(({ queue, minOffset }) => [queue, minOffset])) }
+    const [minOffsets, gapEnds] = [new Map<QueueNumber, number>(), new Map<QueueNumber, number>()]
+    for (const { queue, minOffset, asGap = false } of ascending)
+      (asGap ? gapEnds : minOffsets).set(queue, minOffset)
+    return { bytes, minOffsets, gapEnds }
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Deletes all messages of a topic on the leader, and keeps the topic and the positions of its groups. */
+import { presentCount } from '../../base/gaps.ts'
 import type { BrokerContext } from '../context.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import { HeldMessages } from '../catalog/held-messages.ts'
@@ -102,7 +103,7 @@ export class TopicPurge {
     const readers = readersByTopic(view)
     const queues = this.#queues(topic)
     return {
-      messages: queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0),
+      messages: queues.reduce((sum, queue) => sum + presentCount(queue), 0),
       heldMessages: new HeldMessages(view).countIn(queues.map(({ queue }) => queue)),
       unconsumedMessages: this.#withRetryTopics(topic).reduce(
         (sum, one) => sum + unconsumedIn(view, one, [...(readers.get(one.id) ?? [])]),

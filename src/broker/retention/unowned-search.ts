@@ -1,6 +1,7 @@
 /** Evaluates the recorded filters of a keeping topic's readers, to find which messages they have really consumed. */
 import { queueOffset } from '../../base/brand.ts'
 import { getOrAdd } from '../../base/collections.ts'
+import { presentRanges, type Interval } from '../../base/gaps.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
@@ -35,7 +36,8 @@ export async function consumedUnowned(
   const { start, end } = queue.unowned
   const passed = Math.min(end, finishedByAll(view, readers, queue))
   const consumed = consumedRanges(view, readers, queue)
-  const unfiltered = consumed.filter(({ filter }) => filter === ALL_MESSAGES)
+  // These ranges end without a read.
+  const unfiltered = [...consumed.filter(({ filter }) => filter === ALL_MESSAGES), ...queue.gaps]
   const isEnded = async (offset: number): Promise<boolean> => {
     const filters = consumed.filter((range) => contains(range, offset)).map(({ filter }) => filter)
     return (
@@ -77,8 +79,9 @@ export async function countUnmatched(
     filters.push(filter)
   }
   let count = 0
-  for (let offset = Math.max(queue.keptFrom, queue.unowned?.end ?? 0); offset < end; offset++)
-    if (!(await matchesAny(options, queue, offset, filters))) count++
+  for (const range of presentRanges(queue, Math.max(queue.keptFrom, queue.unowned?.end ?? 0), end))
+    for (let offset = range.start; offset < range.end; offset++)
+      if (!(await matchesAny(options, queue, offset, filters))) count++
   return count
 }
 
@@ -136,6 +139,6 @@ async function matchesAny(
   return false
 }
 
-function contains({ start, end }: OffsetRange, offset: number): boolean {
+function contains({ start, end }: Interval, offset: number): boolean {
   return start <= offset && offset < end
 }

@@ -1,5 +1,6 @@
 /** Computes, on the leader, what retention would delete after a change of settings. It runs retention's own rules. */
 import { millis, type Millis } from '../../base/brand.ts'
+import { presentCount } from '../../base/gaps.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -8,6 +9,7 @@ import type { QueueNumber } from '../machine/commands.ts'
 import { owedBelow } from '../machine/mqtt/backlog.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
+import type { Forecast } from '../retention/retention.ts'
 import type { GroupSettings } from './group-settings.ts'
 
 /** Stands for all MQTT subscriptions. No topic or consumer group can have these names. */
@@ -44,21 +46,26 @@ export async function previewDeletion(
   ).length
   const before = await retention.forecast(settings.retention, baseline)
   const after = await retention.forecast(next.retention, now)
-  const trimsMore = [...after.minOffsets].some(([queue, end]) => end > (before.minOffsets.get(queue) ?? 0))
+  const trimsMore = (['minOffsets', 'gapEnds'] as const).some((ends) =>
+    [...after[ends]].some(([queue, end]) => end > (before[ends].get(queue) ?? 0)),
+  )
   if (after.bytes <= before.bytes && !trimsMore) return { ...NOTHING, rolledBackTransactions }
-  return { deletedBytes: after.bytes, ...countMessages(view, after.minOffsets), rolledBackTransactions }
+  return { deletedBytes: after.bytes, ...countMessages(view, after), rolledBackTransactions }
 }
 
-/** `ends` has the new minimum offset of each queue that loses messages. */
 function countMessages(
   view: MachineView,
-  ends: ReadonlyMap<QueueNumber, number>,
+  { minOffsets: ends, gapEnds }: Forecast,
 ): Pick<Deletion, 'deletedMessages' | 'unread'> {
   const countFrom = (topic: TopicView, startOf: (queue: QueueNumber) => number | undefined): number => {
     let count = 0
     for (const queue of allQueuesOf(view, topic)) {
-      const end = ends.get(queue)
-      if (end !== undefined) count += Math.max(0, end - (startOf(queue) ?? end))
+      const [end = 0, gapEnd = 0] = [ends.get(queue), gapEnds.get(queue)]
+      const start = end + gapEnd === 0 ? undefined : startOf(queue)
+      if (start === undefined) continue
+      const source = view.queue(queue)
+      count += presentCount(source, start, end)
+      count += presentCount(source, Math.max(start, end, source?.unowned?.end ?? gapEnd), gapEnd)
     }
     return count
   }

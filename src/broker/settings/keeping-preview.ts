@@ -1,5 +1,6 @@
 /** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
-import { millis } from '../../base/brand.ts'
+import { queueOffset, millis } from '../../base/brand.ts'
+import { countOutside, presentCount, withGap } from '../../base/gaps.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -97,12 +98,16 @@ async function countMessages(
       // Held messages lie before the first undelivered one. The count takes them for the latest that were delivered.
       const heldFrom = unread - (next.keepers?.groups === undefined ? heldBy(machine, queue, groups) : 0)
       const from = old.keepers?.groups === undefined ? start : Math.min(start, heldFrom)
-      sum.releasedMessages += Math.max(0, end - from)
-      sum.unconsumedMessages += Math.max(0, end - Math.max(from, heldFrom))
+      const unkept = old.keepers && (await before.unkeptAfter(old.keepers, queue, queueOffset(start)))
+      const countFrom = (offset: number): number =>
+        countOutside(unkept === undefined ? queue.gaps : withGap(queue.gaps, unkept), offset, end)
+      sum.releasedMessages += countFrom(from)
+      const unownedEnd = Math.min(end, heldFrom, queue.unowned?.end ?? 0)
+      sum.unconsumedMessages += presentCount(queue, from, unownedEnd) + countFrom(Math.max(from, heldFrom))
       const longerMs = next.keepers?.longerMs ?? 0
       if (longerMs <= (old.keepers?.longerMs ?? 0)) continue
       const covered = await offsetByTime(broker.reader, queue, millis(Math.max(0, now - longerMs)))
-      sum.uncoveredMessages += Math.max(0, end - covered)
+      sum.uncoveredMessages += presentCount(queue, covered, end)
     }
     if (sum.releasedMessages + sum.uncoveredMessages > 0) counts.set(id, sum)
   }

@@ -1,6 +1,7 @@
 /** How much each topic stores and receives. Every member derives the same figures from its own state. */
 import { queueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { isDeleted, presentRanges } from '../../base/gaps.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { QUEUE_PAGE_POINTERS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -119,15 +120,17 @@ export class Usage {
     const known = this.#pageSizes.get(queue)
     const sizes = new Map<number, number>()
     let total = 0
-    for (let start = head.start; start < head.end; ) {
-      const page = pageOf(start)
-      const end = Math.min(head.end, (page + 1) * QUEUE_PAGE_POINTERS)
-      const isWhole = end - start === QUEUE_PAGE_POINTERS
-      const bytes = (isWhole ? known?.get(page) : undefined) ?? (await this.#read(queue, start, end))
-      if (bytes === undefined) return
-      if (isWhole) sizes.set(page, bytes)
-      total += bytes
-      start = end
+    for (const range of presentRanges(queue, head.start, head.end)) {
+      for (let start = range.start; start < range.end; ) {
+        const page = pageOf(start)
+        const end = Math.min(range.end, (page + 1) * QUEUE_PAGE_POINTERS)
+        const isWhole = end - start === QUEUE_PAGE_POINTERS
+        const bytes = (isWhole ? known?.get(page) : undefined) ?? (await this.#read(queue, start, end))
+        if (bytes === undefined) return
+        if (isWhole) sizes.set(page, bytes)
+        total += bytes
+        start = end
+      }
     }
     if (sizes.size > 0) this.#pageSizes.set(queue, sizes)
     else this.#pageSizes.delete(queue)
@@ -140,7 +143,7 @@ export class Usage {
     const first = queueOffset(start)
     const isInMemory = machine.entryInMemory(queue, first) !== undefined
     const row = isInMemory ? null : await log.readRow(machine.pageKey(queue, first))
-    if (start < (machine.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY)) return undefined
+    if (isDeleted(machine.queue(queue), start)) return undefined
     let bytes = 0
     for (let offset = first; offset < end; offset = queueOffset(offset + 1)) {
       const entry = row === null ? machine.entryInMemory(queue, offset) : machine.entryInPage(row, offset)

@@ -1,5 +1,6 @@
 /** What `topic create` and `topic describe` print. */
 import { TOPIC_RULES } from '../../base/attributes/topic.ts'
+import { extentOf, presentCount } from '../../base/gaps.ts'
 import {
   LITE_EMPTY_MS,
   LITE_IDLE_MS,
@@ -81,8 +82,8 @@ function queueTable(queues: TopicDescription['queues'], byPriority: boolean): st
   const last = Math.max(...queues.map(({ queueId }) => queueId))
   const priority = ({ queueId }: QueueStatus): string =>
     queueId === last ? `${queueId} and above` : String(queueId)
-  const count = ({ minOffset, nextOffset, redriven, heldMessages = 0 }: QueueStatus): string =>
-    String(nextOffset - minOffset - (redriven?.offsets.length ?? 0) + heldMessages)
+  const count = ({ redriven, heldMessages = 0, ...queue }: QueueStatus): string =>
+    String(presentCount(extentOf(queue)) - (redriven?.offsets.length ?? 0) + heldMessages)
   const priorityColumn = { head: 'PRIORITY', worth: 9, right: true, cell: priority }
   return tableText(
     [
@@ -108,7 +109,7 @@ function liteText({ liteTopics, liteTopicCount }: TopicDescription): string {
         head: 'MESSAGES',
         worth: 8,
         right: true,
-        cell: (lite) => String(lite.nextOffset - lite.minOffset + (lite.heldMessages ?? 0)),
+        cell: (lite) => String(presentCount(extentOf(lite)) + (lite.heldMessages ?? 0)),
       },
       { head: 'SUBSCRIBERS', worth: 7, right: true, cell: (lite) => String(lite.subscribers) },
       { head: 'QUEUE', worth: 5, right: true, cell: (lite) => String(lite.queueId) },

@@ -2,6 +2,7 @@
 import { settingsIn } from '../../base/attributes/attribute.ts'
 import { TOPIC_RULES } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { extentOf, presentCount } from '../../base/gaps.ts'
 import { selectByName } from '../../base/text/name-selector.ts'
 import type {
   CreateTopicResponse,
@@ -160,7 +161,7 @@ function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription
   )
   const placement = latestPlacement(parts)
   const liteTopics = tagged(parts, (value) => value.liteTopics)
-    .sort((one, other) => other.nextOffset - other.minOffset - (one.nextOffset - one.minOffset))
+    .sort((one, other) => presentCount(extentOf(other)) - presentCount(extentOf(one)))
     .slice(0, LITE_TOPICS_LISTED_MAX)
   const awaitingFirstReader = sumOf(parts, (value) => value.awaitingFirstReader ?? 0)
   const unmatchedMessages = sumOf(parts, (value) => value.unmatchedMessages ?? 0)

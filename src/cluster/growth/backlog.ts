@@ -1,5 +1,6 @@
 /** What a group still holds for the consumer groups of the whole cluster, and would be lost with it. */
 import { BACKLOGS_LISTED_MAX } from '../../base/cluster/broker-groups.ts'
+import { presentCount } from '../../base/gaps.ts'
 import { isDeadLetterTopic } from '../../broker/api/catalog.ts'
 import { drainProgress, groupGraceMs, readersByTopic } from '../../broker/api/cluster.ts'
 import { relayBacklog } from '../../broker/api/mqtt.ts'
@@ -95,7 +96,7 @@ function absentReaders(view: MachineView, clusterReaders: readonly TopicReaders[
   const everywhere = mergeReaders(clusterReaders)
   return readersIn(view).flatMap(({ topic, consumerGroups }) => {
     const queues = (view.topic(topic)?.queues ?? []).flatMap((number) => view.queue(number) ?? [])
-    const messages = queues.reduce((sum, { minOffset, nextOffset }) => sum + nextOffset - minOffset, 0)
+    const messages = queues.reduce((sum, queue) => sum + presentCount(queue), 0)
     return [...(everywhere.get(topic) ?? [])]
       .filter((name) => messages > 0 && !consumerGroups.includes(name))
       .map((consumerGroup) => ({ topic, consumerGroup, messages }))

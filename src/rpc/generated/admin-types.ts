@@ -590,6 +590,8 @@ export interface QueueStatus {
   readonly nextOffset: number
   /** Of a dead letter queue: the offsets that were redriven ahead of older ones. Absent without any. */
   readonly redriven?: Offsets
+  /** The offsets above the minimum whose messages retention has deleted. Absent without any. */
+  readonly gaps?: OffsetRanges
   /** As in TopicSummary. */
   readonly heldMessages?: number
   /** Only from a group that has joined a cluster. */
@@ -598,6 +600,16 @@ export interface QueueStatus {
 
 export interface Offsets {
   readonly offsets: readonly number[]
+}
+
+export interface OffsetRanges {
+  readonly ranges: readonly OffsetRange[]
+}
+
+/** The end is exclusive. */
+export interface OffsetRange {
+  readonly start: number
+  readonly end: number
 }
 
 /** A light topic inside a topic of type LITE. */
@@ -609,6 +621,8 @@ export interface LiteTopicStatus {
   /** Clients that subscribe to it. */
   readonly subscribers: number
   readonly createdMs: number
+  /** As in QueueStatus. */
+  readonly gaps?: OffsetRanges
   /** As in TopicSummary. */
   readonly heldMessages?: number
   /** Only from a group that has joined a cluster. */

@@ -2,6 +2,7 @@
 import { assert } from '../../../base/assert.ts'
 import { CLAIMS_PER_CONNECTION_MAX, TAKE_COUNT_MAX } from '../../../base/amqp/amqp-limits.ts'
 import { type QueueOffset, queueOffset } from '../../../base/brand.ts'
+import { isInGap } from '../../../base/gaps.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../base/limits.ts'
 import { addClaim, endClaim, hold, releaseClaim } from '../consume/claim-ownership.ts'
 import { type Claim, type ClaimBatch, type Consumer, HELD_INDEFINITELY } from '../consume/consumer.ts'
@@ -46,6 +47,8 @@ function grantOfGroup(state: MachineState, link: Link, part: GrantPart): Receipt
   if (!isInRange(part, cursor, queue.nextOffset, IN_FLIGHT_PER_GROUP_QUEUE_MAX - inFlight.size))
     return undefined
   if (claimsOf(state, link.connection).size + deliveryCount(part) > CLAIMS_PER_CONNECTION_MAX)
+    return undefined
+  if (queue.gaps.length > 0 && [...newOffsets(part), ...part.expired].some((one) => isInGap(queue.gaps, one)))
     return undefined
   const expiredNew = expiredNewOf(state, part)
   const expired = expiredNew.size === 0 ? part.expired : part.expired.filter((one) => !expiredNew.has(one))

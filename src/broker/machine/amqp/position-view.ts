@@ -1,5 +1,6 @@
 /** What the leader's planner and a browser see of the queues that a link reads, alike for groups and temporaries. */
 import type { QueueOffset } from '../../../base/brand.ts'
+import type { Gaps } from '../../../base/gaps.ts'
 
 /** An unconsumed message before a cursor. */
 export interface PositionClaim {
@@ -27,6 +28,7 @@ export interface Position {
   readonly queueId: number
   readonly cursor: QueueOffset
   readonly nextOffset: QueueOffset
+  readonly gaps: Gaps
   /** The number of offset resets. */
   readonly resets: number
   /** How many more claims a grant may create in this queue. */

@@ -53,7 +53,7 @@ export function temporaryRoom({ temporaries }: Connection): number {
 }
 
 function positionOfGroup(state: MachineState, consumer: Consumer): Position {
-  const { queue, topicId, queueId, nextOffset } = consumer.queue
+  const { queue, topicId, queueId, nextOffset, gaps } = consumer.queue
   const { cursor, inFlight } = consumer
   const viewOf = (claim: Claim): PositionClaim => ({
     offset: claim.offset,
@@ -69,6 +69,7 @@ function positionOfGroup(state: MachineState, consumer: Consumer): Position {
     queueId,
     cursor,
     nextOffset,
+    gaps,
     resets: consumer.resets,
     room: Math.max(0, state.inFlightMax(consumer.group.inFlight) - inFlight.size),
     hasVisible: (consumer.waiting.peek()?.visibleAt ?? Number.POSITIVE_INFINITY) <= state.timeWithLeader,
@@ -91,6 +92,7 @@ function positionOfTemporary({ id, fields, connection, queue, hasVisible }: Temp
     queueId: queue.queueId,
     cursor: queueOffset(fields.cursor),
     nextOffset: queue.nextOffset,
+    gaps: queue.gaps,
     resets: 0,
     room: temporaryRoom(connection),
     hasVisible,

@@ -64,9 +64,9 @@ export class Reasons {
     return row.fields.text
   }
 
-  dropBelow(queue: number, end: number): void {
+  dropBelow(queue: number, end: number, start = 0): void {
     for (const { fields } of this.#byQueue.get(queue)?.values() ?? [])
-      if (fields.offset < end) this.take(fields)
+      if (fields.offset >= start && fields.offset < end) this.take(fields)
   }
 
   #evict(): void {

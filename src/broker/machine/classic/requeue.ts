@@ -1,6 +1,7 @@
 /** Retries and dead letters of classic groups. Each is a copy of the message, so retention treats it as any other. */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { uint32At } from '../../../base/bytes.ts'
+import { nextPresent } from '../../../base/gaps.ts'
 import type { Group } from '../catalog/groups.ts'
 import { addTopic, deadLetterTopic } from '../catalog/topic-lifecycle.ts'
 import {
@@ -80,7 +81,7 @@ function sourceRemoval(
   const next = (source.offset + 1) as QueueOffset
   if (!isClassic) {
     const stored = group.pullOffsets.get(source.queue)
-    if (stored === undefined || Math.max(stored.offset, queue.minOffset) !== source.offset) return undefined
+    if (stored === undefined || nextPresent(queue, stored.offset) !== source.offset) return undefined
     return (outcome) => {
       endUnread(state, group, queue, next, outcome)
       storePullOffset(state, group, source.queue, next)

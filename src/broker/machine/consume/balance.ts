@@ -8,6 +8,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
+import { countOutside, nextPresent, presentCount, skipGap } from '../../../base/gaps.ts'
 import type { Group } from '../catalog/groups.ts'
 import { BALANCE_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -52,14 +53,19 @@ function checkRecordedFilter({ rows }: MachineState, { group, queue }: Consumer)
 export function advanceCursor(
   state: MachineState,
   consumer: Consumer,
-  end: QueueOffset,
+  to: QueueOffset,
   taken: number,
 ): void {
-  if (end === consumer.cursor) return
-  const filtered = end - consumer.cursor - taken
-  assert(filtered >= 0, 'a receive takes only messages that its cursor passes')
+  if (to === consumer.cursor) return
+  const { gaps } = consumer.queue
+  const end = skipGap(gaps, to)
+  const passed = countOutside(gaps, consumer.cursor, end)
+  const filtered = passed - taken
+  assert(end > consumer.cursor && filtered >= 0, 'a receive takes only messages that its cursor passes')
   endMessages(state, consumer, 'filtered', filtered)
   state.subscriptions.markUsed(consumer.group.subscriptions.byTopicId.get(consumer.queue.topicId), state.now)
+  // The messages of a gap ended when it was cut, or never entered.
+  consumer.settled += end - consumer.cursor - passed
   consumer.cursor = end
   state.rows.touch(consumer)
 }
@@ -68,7 +74,8 @@ export function advanceCursor(
  * Moves a cursor in either direction without ending a message: the group reads them again, or they have ended already. No
  * message at or after the new cursor may be in flight or parked.
  */
-export function setCursor(state: MachineState, consumer: Consumer, cursor: QueueOffset): void {
+export function setCursor(state: MachineState, consumer: Consumer, to: QueueOffset): void {
+  const cursor = skipGap(consumer.queue.gaps, to)
   endMessages(state, consumer, 'requeued', cursor - consumer.cursor)
   consumer.cursor = cursor
   state.rows.touch(consumer)
@@ -83,7 +90,8 @@ export function endUnread(
   outcome: Outcome,
 ): void {
   const start = firstUnread(group, queue)
-  if (start !== undefined && start < end) endMessages(state, group, outcome, end - start)
+  if (start !== undefined && start < end)
+    endMessages(state, group, outcome, countOutside(queue.gaps, start, end))
 }
 
 /**
@@ -94,9 +102,7 @@ export function firstUnread(group: Group, queue: Queue): QueueOffset | undefined
   const cursor = group.consumers.get(queue.queue)?.cursor
   const stored = group.pullOffsets.get(queue.queue)?.offset
   const position = cursor ?? stored ?? group.subscriptions.byTopicId.get(queue.topicId)?.startIn(queue)
-  return position === undefined
-    ? undefined
-    : (Math.max(position, stored ?? 0, queue.minOffset) as QueueOffset)
+  return position === undefined ? undefined : nextPresent(queue, Math.max(position, stored ?? 0))
 }
 
 /** Asserts the balance of each position that has changed. It runs at the end of each entry. */
@@ -117,7 +123,7 @@ export function balanceOf({ topics }: MachineState, group: Group): Balance {
   for (const number of new Set([...group.consumers.keys(), ...group.pullOffsets.keys(), ...subscribed])) {
     const queue = topics.queues.get(number)
     if (queue === undefined) continue
-    const unread = queue.nextOffset - (firstUnread(group, queue) ?? queue.nextOffset)
+    const unread = presentCount(queue, firstUnread(group, queue) ?? queue.nextOffset)
     const { cursor = 0, settled = 0, parked = 0 } = group.consumers.get(number) ?? {}
     entered += unread + cursor - settled
     waiting += unread + parked

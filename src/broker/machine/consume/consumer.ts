@@ -8,6 +8,7 @@
  */
 import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import { skipGap } from '../../../base/gaps.ts'
 import { CLIENT_HASH_BYTES, REQUEST_KEY_BYTES } from '../primitives.ts'
 import type { GroupSubscriptions } from '../subscription/subscriptions.ts'
 import { ClaimHeap } from './claim-heap.ts'
@@ -106,8 +107,8 @@ export class Consumer extends Row {
     this.groupId = group.id
     this.group = group
     this.queue = queue
-    this.cursor = cursor
-    this.settled = cursor
+    this.cursor = skipGap(queue.gaps, cursor)
+    this.settled = this.cursor
     this.laneSet = group.laneSet(queue.topicId)
     this.inFlight = new InFlight(this.laneSet === undefined)
     this.resets = history.resets

@@ -3,6 +3,7 @@
  * that the leader's decision is still valid.
  */
 import type { Millis } from '../../../base/brand.ts'
+import { isInGap } from '../../../base/gaps.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, RENEW_TOTAL_MS_MAX } from '../../../base/limits.ts'
 import type {
   Ack,
@@ -129,7 +130,7 @@ function partHolds(state: MachineState, consumer: Consumer, part: ClaimPart): bo
   if (consumer.inFlight.size + offsets.length > IN_FLIGHT_PER_GROUP_QUEUE_MAX) return false
   let from: number = start
   for (const offset of offsets) {
-    if (offset < from || offset >= end) return false
+    if (offset < from || offset >= end || isInGap(consumer.queue.gaps, offset)) return false
     from = offset + 1
   }
   for (const offset of again) {

@@ -1,5 +1,6 @@
 /** Stores and deletes client-managed offsets. */
 import type { QueueOffset } from '../../../base/brand.ts'
+import { presentCount } from '../../../base/gaps.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { ensureSubscription } from '../subscription/lifecycle.ts'
@@ -31,8 +32,8 @@ export function updateOffset(state: MachineState, command: UpdateOffset): Reply 
 
 /** Stores a consumer's own offset, and counts its advance as consumed. A group can start anywhere, so the first is none. */
 export function commitPullOffset(state: MachineState, group: Group, queue: Queue, offset: QueueOffset): void {
-  const before = Math.max(group.pullOffsets.get(queue.queue)?.offset ?? offset, queue.minOffset)
-  if (offset > before) group.consumed.add(state.now, offset - before, 0)
+  const count = presentCount(queue, group.pullOffsets.get(queue.queue)?.offset ?? offset, offset)
+  if (count > 0) group.consumed.add(state.now, count, 0)
   endUnread(state, group, queue, offset, 'acknowledged')
   storePullOffset(state, group, queue.queue, offset)
   state.subscriptions.markUsed(group.subscriptions.byTopicId.get(queue.topicId), state.now)

@@ -1,5 +1,6 @@
 /** Returns dead letters to their group, as pointers to the same bytes that only this group reads. */
 import type { QueueOffset } from '../../../base/brand.ts'
+import { isDeleted, isInGap } from '../../../base/gaps.ts'
 import { REDRIVEN_AHEAD_MAX } from '../../../base/limits.ts'
 import type { Group } from '../catalog/groups.ts'
 import type { Refused, Reply } from '../commands.ts'
@@ -14,8 +15,8 @@ import { redriveRefusal } from '../catalog/destinations.ts'
 /**
  * Moves dead letters from the head of the queue and trims them, so a repeated command moves none twice. It stops at a
  * dead letter whose topic can have no retry topic for the group; that includes a retry topic itself, because the
- * resulting name would be ambiguous. It also stops at one below the rising floor, which must be moved up first, and
- * at one that `redriveSelected` has moved.
+ * resulting name would be ambiguous. It also stops at one below the rising floor, which must be moved up first,
+ * at one that `redriveSelected` has moved, and at a gap.
  */
 export function redrive(state: MachineState, command: Redrive): Reply {
   const found = deadQueueOf(state, command)
@@ -24,6 +25,7 @@ export function redrive(state: MachineState, command: Redrive): Reply {
   if (queue.minOffset !== command.start) return { type: 'redriven', count: 0, next: queue.minOffset }
   let next = command.start
   for (const item of command.items) {
+    if (isInGap(queue.gaps, next)) break
     if (state.redriven.of(queue.queue).has(next) || !enqueueAgain(state, group, queue, next, item)) break
     next = (next + 1) as QueueOffset
   }
@@ -44,7 +46,7 @@ export function redriveSelected(state: MachineState, command: RedriveSelected): 
   for (const item of command.items) {
     const { offset } = item
     const redriven = state.redriven.of(queue.queue)
-    if (offset < queue.minOffset || redriven.has(offset)) continue
+    if (isDeleted(queue, offset) || redriven.has(offset)) continue
     const isHead = offset === queue.minOffset
     if (!isHead && redriven.size >= REDRIVEN_AHEAD_MAX) break
     if (!enqueueAgain(state, group, queue, offset, item)) break

@@ -58,11 +58,11 @@ export class RedrivenOffsets {
     this.#rows.touch(row)
   }
 
-  /** Forgets the offsets before `end`. */
-  dropBelow(queue: QueueNumber, end: number): void {
+  /** Forgets the offsets before `end`, from `start` on. */
+  dropBelow(queue: QueueNumber, end: number, start = 0): void {
     const row = this.#byQueue.get(queue)
     if (row === undefined) return
-    for (const offset of row.offsets) if (offset < end) row.offsets.delete(offset)
+    for (const offset of row.offsets) if (offset >= start && offset < end) row.offsets.delete(offset)
     if (row.offsets.size > 0) return this.#rows.touch(row)
     this.#byQueue.delete(queue)
     this.#rows.expectKeysAgain()

@@ -7,6 +7,7 @@
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { appendTo } from '../../../base/collections.ts'
+import { presentCount } from '../../../base/gaps.ts'
 import type { Group } from '../catalog/groups.ts'
 import { countParked, noteWork } from '../fifo/lane-updates.ts'
 import type { Lane } from '../fifo/lane.ts'
@@ -119,7 +120,7 @@ export function previewRestart(
 ): ResetEffect {
   const [group, queue] = [groups.byId.get(groupId), topics.queues.get(number)]
   const unread = group && queue && firstUnread(group, queue)
-  const effect = { skipped: Math.max(0, target - (unread ?? target)), kept: 0 }
+  const effect = { skipped: presentCount(queue, unread ?? target, target), kept: 0 }
   const consumer = group?.consumers.get(number)
   const targets = new Map([[number, target]])
   if (consumer === undefined) return effect

@@ -4,6 +4,7 @@
  * than skipped, so ordering never depends on the leader.
  */
 import type { Millis } from '../../../base/brand.ts'
+import { isInGap, type Gaps } from '../../../base/gaps.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX, INVISIBLE_MS_MAX, PARKED_MAX } from '../../../base/limits.ts'
 import type { ClaimedMessage, ClaimInOrder, NextMessage, Reply } from '../commands.ts'
 import type { Claim, ClaimBatch, Consumer } from '../consume/consumer.ts'
@@ -118,17 +119,18 @@ function mayPark({ state, laneSet, command: { messages } }: Turn): boolean {
 
 /** Whether the cursors are still where the leader saw them and the new messages are within their ranges. */
 function cursorsHold({ group, command }: Turn): boolean {
-  const ends = new Map<number, { at: number; readonly end: number }>()
+  const ends = new Map<number, { at: number; readonly end: number; readonly gaps: Gaps }>()
   for (const { queue, start, end } of command.cursors) {
     const consumer = group.consumers.get(queue)
     if (consumer === undefined || consumer.cursor !== start || ends.has(queue)) return false
     if (consumer.queue.topicId !== command.topicId || end < start || end > consumer.queue.nextOffset)
       return false
-    ends.set(queue, { at: start, end })
+    ends.set(queue, { at: start, end, gaps: consumer.queue.gaps })
   }
   for (const { queue, offset } of command.messages) {
     const cursor = ends.get(queue)
     if (cursor === undefined || offset < cursor.at || offset >= cursor.end) return false
+    if (isInGap(cursor.gaps, offset)) return false
     cursor.at = offset + 1
   }
   return true

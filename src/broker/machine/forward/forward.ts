@@ -1,5 +1,6 @@
 /** Applies the commands that start, advance and stop forwards. */
 import { viewOf } from '../../../base/bytes.ts'
+import { countOutside, NO_GAPS, skipGap } from '../../../base/gaps.ts'
 import { FORWARDS_MAX } from '../../../base/limits.ts'
 import type { Reply } from '../commands.ts'
 import { beforeNewReader } from '../retention/first-reader.ts'
@@ -51,8 +52,10 @@ export function forward(state: MachineState, command: Forward, bodyPosition: num
   if (known === undefined || to === undefined || !fits) return { type: 'changedMeanwhile' }
   let passed = 0
   for (const { queue, start, end } of command.parts) {
-    known.places.set(queue, end)
-    passed += end - start
+    // The messages of a gap were counted as missed when it was cut.
+    const gaps = state.topics.queues.get(queue)?.gaps ?? NO_GAPS
+    known.places.set(queue, skipGap(gaps, end))
+    passed += countOutside(gaps, start, end)
   }
   let position = bodyPosition + messagesAt(command)
   for (const message of command.messages) {

@@ -10,6 +10,7 @@ import {
   LITE_TOPICS_PER_TOPIC_MAX,
 } from '../../../base/limits.ts'
 import { unreachable } from '../../../base/assert.ts'
+import { startOfNewest } from '../../../base/gaps.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { OWNER_SHARES_LEVEL, RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
 import type { QueueNumber } from '../primitives.ts'
@@ -210,7 +211,7 @@ function offsetOf(start: LiteStart, { source }: LiteTopic): QueueOffset {
     case 'offset':
       return inside(start.value)
     case 'tail':
-      return inside(nextOffset - start.value)
+      return inside(startOfNewest(source, start.value))
     default:
       return unreachable(start)
   }

@@ -20,11 +20,20 @@
  * A page with a moved message has version 3: the order hashes are followed by a u64 for each pointer, the position of the
  * message's copy or 0. The pointer keeps the original position, which orders messages across queues and decides expiry.
  *
- * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset; in version 2 then u64 released, u64 kept from.
+ * Queue row: u8 version, u32 topic id, u32 queue id, u64 min offset, u64 next offset; in version 2 then u64 released, u64 kept from;
+ * in version 3 then u8 number of gaps, and u64 start and u64 end of each.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
 import { putUint32, putUint64, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
+import {
+  hasValidGaps,
+  NO_GAPS,
+  presentCount,
+  presentRanges,
+  withGap,
+  type Interval,
+} from '../../../base/gaps.ts'
 import { POINTER_BYTES, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { Pointer, QueueEntry, QueueNumber, TopicId } from '../commands.ts'
 import type { Moved } from '../retention/moved.ts'
@@ -40,6 +49,7 @@ import {
   PAGE_ORDER_VERSION,
   pageRowKey,
   pageRowKeys,
+  QUEUE_GAPS_VERSION,
   QUEUE_RELEASED_VERSION,
   ROW_VERSION,
   startKey,
@@ -182,6 +192,8 @@ export class Queue extends Row {
   released = 0 as QueueOffset
   keptFrom = 0 as QueueOffset
   unowned: Unowned | undefined = undefined
+  /** Rule: `hasValidGaps`, and no cursor or held message is in a gap (`retention/cut-gaps.ts`). */
+  gaps = NO_GAPS
   /** The newest page; none before the first message. */
   page: Page | undefined
   /** Pages before the newest that have not been drained yet, by page number. */
@@ -240,6 +252,13 @@ export class Queue extends Row {
     if (offset < this.released || offset >= this.keptFrom) return
     this.keptFrom = offset
     rows.touch(this)
+  }
+
+  /** The size of the present messages in `[start, end)` whose pages record a move. */
+  mergedBytes(start?: number, end?: number): number {
+    const { late } = this
+    if (late === undefined) return 0
+    return presentRanges(this, start, end).reduce((sum, one) => sum + late.movedBytes(one.start, one.end), 0)
   }
 
   latePages(): LatePages {
@@ -305,31 +324,51 @@ export class Queue extends Row {
   /** Deletes the pages before `endPage`, except the newest, which appends need. */
   dropPages(rows: RowTracker, endPage: number): void {
     const end = Math.min(endPage, this.page?.number ?? 0)
-    this.#drop(rows, end, [...pageRowKeys(this.queue, this.pages.first ?? end, end)])
+    this.#drop(rows, 0, end, this.#pageKeys(0, end))
+  }
+
+  /** Turns present messages into a gap, and deletes the pages that the gap covers, except the newest. */
+  cut(rows: RowTracker, range: Interval): void {
+    assert(
+      presentCount(this, range.start, range.end) === range.end - range.start,
+      'a cut deletes present messages',
+    )
+    this.bytes.cut(this, range)
+    this.gaps = withGap(this.gaps, range)
+    assert(hasValidGaps(this), 'the gaps are in their queue, and in order')
+    rows.touch(this)
+    const gap = this.gaps.find(({ end }) => end >= range.end) ?? range
+    const [start, end] = [pageOf(gap.start - 1) + 1, pageOf(Math.min(gap.end, this.nextOffset - 1))]
+    if (start < end) this.#drop(rows, start, end, this.#pageKeys(start, end))
+  }
+
+  #pageKeys(startPage: number, endPage: number): Uint8Array[] {
+    return this.pages
+      .runs(startPage, endPage)
+      .flatMap(({ start, end }) => [...pageRowKeys(this.queue, start, end)])
   }
 
   /** Deletes the queue. Its pages leave the digest immediately, and the tables in later drains (`load-pages.ts`). */
   remove(rows: RowTracker): void {
-    const { first, count } = this.pages
-    if (first !== undefined) {
-      this.#drop(rows, first + count, [])
-      rows.deleteLater(pageRowKeys(this.queue, first, first + count))
-    }
     narrowUnowned(rows, this, 0, 0)
+    for (const { start, end } of this.pages.runs()) rows.deleteLater(pageRowKeys(this.queue, start, end))
+    if (this.page !== undefined) this.#drop(rows, 0, this.page.number + 1, [])
     rows.remove(this)
   }
 
-  #drop(rows: RowTracker, endPage: number, keys: readonly Uint8Array[]): void {
+  /** `startPage` is 0 for the oldest pages, and positive for those of a gap. */
+  #drop(rows: RowTracker, startPage: number, endPage: number, keys: readonly Uint8Array[]): void {
     const inMemory = [...(this.full?.values() ?? []), ...(this.page === undefined ? [] : [this.page])]
-    const dropped = inMemory.filter(({ number }) => number < endPage)
+    const dropped = inMemory.filter(({ number }) => number >= startPage && number < endPage)
     for (const { number } of dropped) this.full?.delete(number)
-    this.late?.dropBelow(endPage)
+    this.late?.drop(startPage, endPage)
+    if (startPage > 0) return rows.removeMany(this.pages.dropBetween(startPage, endPage), dropped, keys)
     this.bytes.dropBelow(endPage * QUEUE_PAGE_POINTERS)
     rows.removeMany(this.pages.dropBelow(endPage), dropped, keys)
   }
 
   override sizeHint(): number {
-    return 47
+    return 48 + 16 * this.gaps.length
   }
 
   override writeKey(into: Writer): void {
@@ -337,10 +376,14 @@ export class Queue extends Row {
   }
 
   override writeValue(into: Writer): void {
-    const hasMark = this.keptFrom > this.minOffset
-    into.uint8(hasMark ? QUEUE_RELEASED_VERSION : ROW_VERSION)
+    const hasGaps = this.gaps.length > 0
+    const hasMark = hasGaps || this.keptFrom > this.minOffset
+    into.uint8(hasGaps ? QUEUE_GAPS_VERSION : hasMark ? QUEUE_RELEASED_VERSION : ROW_VERSION)
     into.uint32(this.topicId).uint32(this.queueId).uint64(this.minOffset).uint64(this.nextOffset)
     if (hasMark) into.uint64(this.released).uint64(this.keptFrom)
+    if (!hasGaps) return
+    into.uint8(this.gaps.length)
+    for (const { start, end } of this.gaps) into.uint64(start).uint64(end)
   }
 }
 

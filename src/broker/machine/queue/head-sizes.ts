@@ -1,4 +1,4 @@
-/** Lets the shell replace the interpolated sizes of queue heads (`queue-bytes.ts`) with measured ones. */
+/** Lets the shell replace the interpolated sizes of queue heads and edges (`queue-bytes.ts`) with measured ones. */
 import type { QueueView } from '../view.ts'
 import type { Queue } from './consume-queue.ts'
 import type { QueueHead } from './queue-bytes.ts'
@@ -20,16 +20,20 @@ export class HeadSizes {
     return this.#unmeasured.size
   }
 
-  /** The next head to measure. The queues take turns, so that one that is trimmed often delays no other. */
+  /** The next edge or head to measure. The queues take turns, so that one that is trimmed often delays no other. */
   next(): UnmeasuredHead | undefined {
     const unmeasured = this.#unmeasured
     const [queue] = unmeasured
     if (queue === undefined) return undefined
     unmeasured.delete(queue)
     unmeasured.add(queue)
-    const head = queue.bytes.head(queue.minOffset, queue.nextOffset)
+    const { minOffset, nextOffset, gaps } = queue
+    const edge = queue.bytes.unmeasuredEdge(queue)
+    const head = edge ?? queue.bytes.head(minOffset, nextOffset)
     const measured = (bytes: number): void => {
-      if (queue.minOffset === head.start && unmeasured.delete(queue)) queue.bytes.adjust(bytes - head.bytes)
+      if (queue.minOffset !== minOffset || queue.gaps !== gaps) return
+      if (edge !== undefined) queue.bytes.edgeMeasured(edge, bytes)
+      else if (unmeasured.delete(queue)) queue.bytes.adjust(bytes - head.bytes)
     }
     return { ...head, queue, measured }
   }

@@ -41,9 +41,10 @@ export class LatePages {
     this.#numbers.splice(at, replaced, page, position, movedBytes, (movedStart << SLOT_BITS) | movedEnd)
   }
 
-  /** Removes the pages before `end`. */
-  dropBelow(end: number): void {
-    this.#numbers.splice(0, this.#indexOf(end))
+  /** Removes the pages `[start, end)`. */
+  drop(start: number, end: number): void {
+    const at = this.#indexOf(start)
+    this.#numbers.splice(at, this.#indexOf(end) - at)
   }
 
   /** The pages in `[start, end)` with a pointer below `position`, in order. The pages may change between two results. */

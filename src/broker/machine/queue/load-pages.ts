@@ -4,6 +4,7 @@
  */
 import { BytesError, Reader, viewOf } from '../../../base/bytes.ts'
 import { appendTo } from '../../../base/collections.ts'
+import { presentRanges, rangesOutside, type Interval } from '../../../base/gaps.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { QueueNumber } from '../commands.ts'
 import {
@@ -122,10 +123,11 @@ export class PageLoader {
     }
     for (const [number, found] of this.#found) {
       const queue = queues.get(number)
-      if (queue !== undefined && isWhole(queue, found)) {
+      const pages = pagesOf(found)
+      if (pages !== undefined && queue !== undefined && isWhole(queue, found, pages)) {
         this.#restore(queue, found)
-      } else if (queue === undefined && this.#wasAllocated(number) && hasNoHoles(found)) {
-        this.#state.rows.deleteLater(pageRowKeys(number, found.first, found.newest.number + 1))
+      } else if (pages !== undefined && queue === undefined && this.#wasAllocated(number)) {
+        for (const { start, end } of pages) this.#state.rows.deleteLater(pageRowKeys(number, start, end))
       } else {
         problems.push('the pages of a queue do not match its offsets')
         for (const { total } of found.older) this.#state.rows.restoreSum(total)
@@ -144,21 +146,22 @@ export class PageLoader {
   }
 
   #restore(queue: Queue, found: FoundPages): void {
-    const { newest, older } = found
+    const { newest } = found
     const page = new Page(queue, newest.number)
     page.fill(newest.value, pointerCount(newest))
     queue.page = page
-    for (const run of older.toSorted((one, other) => (one.first ?? 0) - (other.first ?? 0))) {
+    for (const run of runsOf(found)) {
       queue.pages.addAll(run)
       this.#state.rows.restoreSum(run.total)
     }
-    queue.pages.add(newest.number)
     const late = this.#late.get(queue.queue)?.sort((one, other) => one.page - other.page) ?? []
     for (const one of late) queue.latePages().set(one)
-    this.#state.movedBytes += queue.late?.movedBytes(queue.minOffset, queue.nextOffset) ?? 0
+    this.#state.movedBytes += queue.mergedBytes()
     const sizes = this.#sizes.get(queue.queue)?.sort((one, other) => one.offset - other.offset) ?? []
     for (const { offset, bytes } of sizes) queue.bytes.add(offset, bytes)
     this.#state.topics.trimmed(queue, found.first * QUEUE_PAGE_POINTERS)
+    for (const gap of queue.gaps) queue.bytes.noteEdges(gap)
+    if (queue.gaps.length > 0) this.#state.topics.unmeasured.add(queue)
     this.#state.rows.restore(page, newest.key, newest.value)
   }
 }
@@ -183,12 +186,28 @@ function checkPage(page: FoundPage): void {
     throw new BytesError('the first offset of a page does not match its key')
 }
 
-function isWhole(queue: Queue, found: FoundPages): boolean {
-  const { first, newest, olderFull } = found
+/** Whether every message has its page. Pages may be missing in a gap, and below the minimum, where a gap may have been. */
+function isWhole(
+  queue: Queue,
+  { first, newest, olderFull }: FoundPages,
+  pages: readonly Interval[],
+): boolean {
+  const isCovered = presentRanges(queue).every(
+    ({ start, end }) => rangesOutside(pages, pageOf(start), pageOf(end - 1) + 1).length === 0,
+  )
   const end = newest.number * QUEUE_PAGE_POINTERS + pointerCount(newest)
-  return hasNoHoles(found) && olderFull && first <= pageOf(queue.minOffset) && end === queue.nextOffset
+  return isCovered && olderFull && first <= pageOf(queue.minOffset) && end === queue.nextOffset
 }
 
-function hasNoHoles({ first, newest, older }: FoundPages): boolean {
-  return older.reduce((sum, { count }) => sum + count, 0) === newest.number - first
+/** All runs in order. The last is the newest page, whose sums are added when its row is restored. */
+function runsOf({ older, newest }: FoundPages): PageSums[] {
+  const last = new PageSums()
+  last.add(newest.number)
+  return [...older.toSorted((one, other) => (one.first ?? 0) - (other.first ?? 0)), last]
+}
+
+/** The numbers of the pages; `undefined` if one was found twice. */
+function pagesOf(found: FoundPages): Interval[] | undefined {
+  const pages = runsOf(found).flatMap((run) => run.runs())
+  return pages.every(({ start }, at) => start >= (pages[at - 1]?.end ?? 0)) ? pages : undefined
 }

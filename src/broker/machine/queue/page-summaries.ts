@@ -12,7 +12,7 @@
  *
  * Version 1 lacked the late pointers and version 2 the size, so they are ignored and replaced.
  *
- * A summary is rewritten with any of its pages, and deleted with the first. The newest page of a queue is never in a
+ * A summary is rewritten with any of its pages, and deleted with the first that is deleted. The newest page of a queue is never in a
  * summary, because the machine needs its pointers.
  */
 import { Reader, uint32At, uint64At, Writer } from '../../../base/bytes.ts'
@@ -88,8 +88,9 @@ export class PageSummaries {
       const number = uint32At(key, 2)
       const page = uint64At(key, 6)
       const first = page - (page % SUMMARY_PAGES)
-      if (value === null && page === first) writes.push({ key: summaryKey(number, page), value: null })
       const queue = this.#queues.get(number)
+      if (value === null && (page === first || queue?.pages.hasAll(first, page) === true))
+        writes.push({ key: summaryKey(number, first), value: null })
       if (value === null || queue === undefined) continue
       // The first page of a block completes the summary of the block before.
       for (const block of page === first ? [first - SUMMARY_PAGES, first] : [first]) {
@@ -104,17 +105,19 @@ export class PageSummaries {
   /** Every summary that the tables should have and for which `isStored` is false. */
   *missing(isStored: (queue: QueueNumber, firstPage: number) => boolean): Generator<KvWrite> {
     for (const queue of this.#queues.values()) {
-      const { first = 0 } = queue.pages
-      const start = Math.ceil(first / SUMMARY_PAGES) * SUMMARY_PAGES
-      for (let page = start; hasSummary(queue, page); page += SUMMARY_PAGES) {
-        if (!isStored(queue.queue, page)) yield summaryOf(queue, page)
+      for (const run of queue.pages.runs()) {
+        const start = Math.ceil(run.start / SUMMARY_PAGES) * SUMMARY_PAGES
+        for (let page = start; page < run.end && hasSummary(queue, page); page += SUMMARY_PAGES) {
+          if (!isStored(queue.queue, page)) yield summaryOf(queue, page)
+        }
       }
     }
   }
 }
 
-function hasSummary({ pages: { first = 0, count } }: Queue, firstPage: number): boolean {
-  return firstPage >= first && firstPage + SUMMARY_PAGES < first + count
+function hasSummary({ pages, page }: Queue, firstPage: number): boolean {
+  const end = firstPage + SUMMARY_PAGES
+  return end <= (page?.number ?? 0) && pages.hasAll(firstPage, end)
 }
 
 function summaryKey(queue: QueueNumber, firstPage: number): Uint8Array {

@@ -1,13 +1,22 @@
 /** Each queue page's contribution to the digest, kept so that a page can be deleted without being read. */
 import { assert } from '../../../base/assert.ts'
 import { uint32At, type Writer } from '../../../base/bytes.ts'
+import {
+  countOutside,
+  gapsFrom,
+  NO_GAPS,
+  rangesOutside,
+  skipGap,
+  withGap,
+  type Interval,
+} from '../../../base/gaps.ts'
 import { DigestSum } from '../rows/digest.ts'
 
 /** A page takes two words, one for each sum. */
 const PAGE_WORDS = 2
 const NO_WORDS = new Uint32Array(0)
 
-/** The sums of a queue's retained pages, consecutive from `first`. They take 8 to 32 bytes each, off the heap. */
+/** The sums of a queue's retained pages. They take 8 to 32 bytes each, off the heap. */
 export class PageSums {
   /** The sum over all pages. */
   readonly total = new DigestSum()
@@ -16,6 +25,8 @@ export class PageSums {
   #words = NO_WORDS
   /** The page at the start of `#words`. Rule: base <= first. */
   #base = 0
+  /** The missing pages between the first and the last. They take no words. */
+  #holes = NO_GAPS
 
   /** The number of the oldest page kept; `undefined` without one. */
   get first(): number | undefined {
@@ -23,7 +34,17 @@ export class PageSums {
   }
 
   get count(): number {
-    return this.#end - this.#first
+    return countOutside(this.#holes, this.#first, this.#end)
+  }
+
+  /** The runs of consecutive retained pages in `[start, end)`. */
+  runs(start = 0, end = this.#end): Interval[] {
+    return rangesOutside(this.#holes, Math.max(start, this.#first), Math.min(end, this.#end))
+  }
+
+  /** Whether all pages of `[start, end)` are retained. */
+  hasAll(start: number, end: number): boolean {
+    return start >= this.#first && end <= this.#end && countOutside(this.#holes, start, end) === end - start
   }
 
   /** A page's contribution to the first sum; `undefined` if the page is not retained. */
@@ -44,9 +65,13 @@ export class PageSums {
     this.total.move(a, b)
   }
 
-  /** Appends all pages of `other`, which must directly follow these. */
+  /** Appends all pages of `other`, which are consecutive and come after these. */
   addAll(other: PageSums): void {
     if (other.count === 0) return
+    if (!this.isNext(other.#first)) {
+      this.#holes = withGap(this.#holes, { start: this.#end, end: other.#first })
+      this.#end = other.#first
+    }
     const at = this.#extend(other.#first, other.count)
     this.#words.set(other.#words.subarray(other.#wordAt(other.#first), other.#wordAt(other.#end)), at)
     this.total.move(other.total.a, other.total.b)
@@ -66,7 +91,7 @@ export class PageSums {
 
   /** Encodes both sums of each of `count` pages. */
   write(into: Writer, first: number, count: number): void {
-    assert(this.#has(first) && this.#has(first + count - 1), 'the pages to encode are tracked', { first })
+    assert(this.hasAll(first, first + count), 'the pages to encode are tracked', { first })
     for (const word of this.#words.subarray(this.#wordAt(first), this.#wordAt(first + count)))
       into.uint32(word)
   }
@@ -88,13 +113,33 @@ export class PageSums {
       dropped.move(this.total.a, this.total.b)
       this.#first = this.#end
     }
-    for (; this.#first < Math.min(end, this.#end); this.#first++) {
+    for (; this.#first < Math.min(end, this.#end); this.#first = skipGap(this.#holes, this.#first + 1)) {
       const { a, b } = this.#sums(this.#first)
       dropped.move(a, b)
     }
     this.total.move(-dropped.a, -dropped.b)
-    if (4 * this.count * PAGE_WORDS < this.#words.length) this.#resize()
+    this.#base = this.#first - countOutside(this.#holes, this.#base, this.#first)
+    this.#holes = gapsFrom(this.#holes, this.#first)
+    this.#shrink()
     return dropped
+  }
+
+  /** Removes the pages `[start, end)`, which lie between the first and the last, and returns their sums. */
+  dropBetween(start: number, end: number): DigestSum {
+    assert(start > this.#first && end < this.#end, 'a hole has a page on either side', { start, end })
+    const dropped = new DigestSum()
+    const [from, to] = [this.#wordAt(start), this.#wordAt(end)]
+    for (let at = from; at < to; at += PAGE_WORDS)
+      dropped.move(this.#words[at] as number, this.#words[at + 1] as number)
+    this.#words.copyWithin(from, to, this.#wordAt(this.#end))
+    this.#holes = withGap(this.#holes, { start, end })
+    this.total.move(-dropped.a, -dropped.b)
+    this.#shrink()
+    return dropped
+  }
+
+  #shrink(): void {
+    if (4 * this.count * PAGE_WORDS < this.#words.length) this.#resize()
   }
 
   /** Allocates `count` pages starting at `page`, and returns the index of their first word. */
@@ -107,11 +152,11 @@ export class PageSums {
   }
 
   #has(page: number): boolean {
-    return page >= this.#first && page < this.#end
+    return this.hasAll(page, page + 1)
   }
 
   #wordAt(page: number): number {
-    return (page - this.#base) * PAGE_WORDS
+    return countOutside(this.#holes, this.#base, page) * PAGE_WORDS
   }
 
   #sums(page: number): Pick<DigestSum, 'a' | 'b'> {

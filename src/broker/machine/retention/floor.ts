@@ -4,23 +4,24 @@
  * moved up. Only then does the floor itself advance.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { gapsFrom, presentCount, skipGap } from '../../../base/gaps.ts'
 import { PAGES_DROPPED_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
-import { legacyOwedFrom } from '../catalog/legacy-starts.ts'
 import type { DropPages, Floor, Reply, Trim } from '../commands.ts'
 import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { BULK_LEVEL, TRIM_KEEPS_PARKED_LEVEL, SUBSCRIPTIONS_LEVEL } from '../levels.ts'
+import { BULK_LEVEL, TRIM_KEEPS_PARKED_LEVEL } from '../levels.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
 import type { Compact, PassFloor } from './compaction.ts'
-import { ALL_GROUPS, countLoss, pruneLosses } from './losses.ts'
-import { consumersOf, forgetMoved } from './move-up.ts'
+import { countLoss, pruneLosses } from './losses.ts'
+import { consumersOf, forgetMovedBetween } from './move-up.ts'
 import { DONE, type MachineState } from '../state.ts'
 import { dropStranded, loseStranded, strand } from '../fifo/stranded.ts'
-import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
+import { cutGaps } from './cut-gaps.ts'
+import { countDeleted, passForwards } from './trim-losses.ts'
 import { pinnedFrom } from './pins.ts'
 import { endMessages, firstUnread, setCursor } from '../consume/balance.ts'
 import type { EndReason } from '../consume/ended-counts.ts'
@@ -140,6 +141,14 @@ export function trim(state: MachineState, command: Trim): Reply {
     const { queue: number, ended } = item
     const queue = state.topics.queues.get(number)
     if (queue === undefined) continue
+    if (item.asGap === true) {
+      const end = Math.min(item.minOffset, check.gapEnd(queue, item))
+      const expiredFrom = ended?.reason === 'expired' ? ended.from : end
+      const { cost, isFinished } = cutGaps(state, queue, { end, expiredFrom }, costLeft)
+      if (!isFinished) return unfinished(state)
+      costLeft -= cost
+      continue
+    }
     const wanted = Math.min(item.minOffset, check.trimEnd(queue, item)) as QueueOffset
     if (wanted <= queue.minOffset) continue
     if (costLeft <= 0) return unfinished(state)
@@ -157,11 +166,8 @@ export function trim(state: MachineState, command: Trim): Reply {
 }
 
 function loseUntil(state: MachineState, queue: Queue, min: QueueOffset): void {
-  for (const consumer of consumersOf(state, queue)) {
-    if (consumer.cursor < min) consumer.missed += min - consumer.cursor
-  }
   if (isLightQueue(queue)) beforeTrim(state, queue, min)
-  countTrimmed(state, queue, min)
+  countDeleted(state, queue, { start: queue.minOffset, end: min })
   trimQueue(state, queue, min, { reason: 'lost', keepsParked: state.level >= TRIM_KEEPS_PARKED_LEVEL })
 }
 
@@ -183,27 +189,10 @@ export function trimStep(
   return { min: (queue.minOffset + Math.ceil(costMax / perOffset)) as QueueOffset, cost: costMax }
 }
 
-/** Counts each group's losses when a queue is trimmed to `min`, and the dead letters that no group has read. */
-function countTrimmed(state: MachineState, queue: Queue, min: QueueOffset): void {
-  let furthest: number = queue.minOffset
-  for (const group of state.groups.byId.values()) {
-    const cursor =
-      state.level < SUBSCRIPTIONS_LEVEL ? legacyOwedFrom(state, group, queue) : firstUnread(group, queue)
-    if (cursor === undefined) continue
-    countLoss(state, group.id, 'undelivered', min - Math.max(cursor, queue.minOffset))
-    furthest = Math.max(furthest, cursor)
-  }
-  const topic = state.topics.byId.get(queue.topicId)?.name ?? ''
-  if (!isDeadLetterTopic(topic)) return
-  const owner = state.groups.named(topic.slice(DEAD_LETTER_PREFIX.length))
-  const redriven = [...state.redriven.of(queue.queue)].filter((offset) => offset >= furthest && offset < min)
-  countLoss(state, owner?.id ?? ALL_GROUPS, 'deadLetters', min - furthest - redriven.length)
-}
-
 /**
  * Raises a queue's minimum offset, and any cursors below it, whose groups end the messages for `reason`. Parked messages between the old and the new minimum are
  * kept only with `keepsParked`. Those that were already stranded are always kept. The minimum also passes the
- * redriven dead letters that directly follow `to`.
+ * gaps and redriven dead letters that directly follow `to`.
  */
 export function trimQueue(
   state: MachineState,
@@ -214,20 +203,22 @@ export function trimQueue(
     keepsParked = true,
   }: { readonly reason?: EndReason; readonly keepsParked?: boolean } = {},
 ): void {
-  let min = to
-  while (state.redriven.of(queue.queue).has(min)) min = (min + 1) as QueueOffset
+  let min = skipGap(queue.gaps, to)
+  while (state.redriven.of(queue.queue).has(min)) min = skipGap(queue.gaps, min + 1)
   state.redriven.dropBelow(queue.queue, min)
   const before = queue.minOffset
   for (const group of isLightQueue(queue) ? [] : state.groups.byId.values()) {
     const start = firstUnread(group, queue) ?? min
-    if (start < to) endMessages(state, group, reason, to - start)
-    if (start < min) endMessages(state, group, 'skipped', min - Math.max(start, to))
+    if (start < to) endMessages(state, group, reason, presentCount(queue, start, to))
+    if (start < min) endMessages(state, group, 'skipped', presentCount(queue, Math.max(start, to), min))
   }
+  if (queue.gaps.length > 0) passForwards(state, queue, { start: 0, end: min })
+  state.movedBytes -= queue.mergedBytes(before, min)
   queue.minOffset = min
+  queue.gaps = gapsFrom(queue.gaps, min)
   if (queue.released < min) queue.released = min
   if (queue.keptFrom < min) queue.keptFrom = min
   narrowUnowned(state.rows, queue, min, queue.nextOffset)
-  state.movedBytes -= queue.late?.movedBytes(before, min) ?? 0
   state.topics.trimmed(queue, before)
   state.amqp.trimmed(queue)
   state.amqp.reasons.dropBelow(queue.queue, min)
@@ -242,13 +233,7 @@ export function trimQueue(
     noteWork(consumer)
   }
   // Moved rows below the old minimum need no check: they are deleted as soon as no group needs them.
-  const passed: QueueOffset[] = []
-  if (min - before < queue.moved.size) {
-    for (let offset: number = before; offset < min; offset++) passed.push(offset as QueueOffset)
-  } else {
-    for (const offset of queue.moved.keys()) if (offset >= before && offset < min) passed.push(offset)
-  }
-  forgetMoved(state, queue, passed)
+  forgetMovedBetween(state, queue, before, min)
 }
 
 /**

@@ -50,8 +50,7 @@ function mergePage(state: MachineState, queue: Queue, number: number, row: Uint8
   }
   const described = latePageOf(number, page.encode())
   assert(described !== undefined, 'a merged page has a moved pointer', { page: number })
-  const late = queue.latePages()
-  state.movedBytes -= late.movedBytes(start, end)
-  late.set(described)
-  state.movedBytes += late.movedBytes(start, end)
+  state.movedBytes -= queue.mergedBytes(start, end)
+  queue.latePages().set(described)
+  state.movedBytes += queue.mergedBytes(start, end)
 }

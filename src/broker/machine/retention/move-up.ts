@@ -3,6 +3,7 @@
  * the same entry switches the queue's pointer to the new copy.
  */
 import type { LogPosition, QueueOffset } from '../../../base/brand.ts'
+import { isDeleted } from '../../../base/gaps.ts'
 import type { MovedItem, MoveUp, Reply } from '../commands.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -60,9 +61,9 @@ export function* consumersOf(state: MachineState, queue: Queue): Generator<Consu
   }
 }
 
-/** Whether the message is at or above the queue's minimum, or a group has it in flight or parked. */
+/** Whether the message is in its queue, or a group has it in flight or parked. */
 function isNeeded(queue: Queue, offset: QueueOffset, consumers: Iterable<Consumer>): boolean {
-  if (offset >= queue.minOffset) return true
+  if (!isDeleted(queue, offset)) return true
   for (const { inFlight, stranded } of consumers)
     if (inFlight.has(offset) || stranded.has(offset)) return true
   return false
@@ -83,10 +84,21 @@ export function forgetMoved(state: MachineState, queue: Queue, offsets: Iterable
   }
 }
 
+/** As `forgetMoved`, for the offsets `[start, end)`. */
+export function forgetMovedBetween(state: MachineState, queue: Queue, start: number, end: number): void {
+  const offsets: QueueOffset[] = []
+  if (end - start < queue.moved.size) {
+    for (let offset = start; offset < end; offset++) offsets.push(offset as QueueOffset)
+  } else {
+    for (const offset of queue.moved.keys()) if (offset >= start && offset < end) offsets.push(offset)
+  }
+  forgetMoved(state, queue, offsets)
+}
+
 /** Forgets the moved messages of a queue that is being deleted. */
 export function forgetAllMoved(state: MachineState, queue: Queue): void {
   for (const moved of queue.moved.values()) removeMovedRow(state, queue, moved)
-  state.movedBytes -= queue.late?.movedBytes(queue.minOffset, queue.nextOffset) ?? 0
+  state.movedBytes -= queue.mergedBytes()
 }
 
 export function removeMovedRow(state: MachineState, queue: Queue, moved: Moved): void {

@@ -62,6 +62,14 @@ export class ReleaseCheck {
     return (ended !== undefined && ended.from <= end ? queue.nextOffset : end) as QueueOffset
   }
 
+  /** The offset that no gap may pass. */
+  gapEnd(queue: Queue, { retentionMs = 0, ended }: TrimmedQueue): QueueOffset {
+    const isCurrent = this.#topicOf(queue)?.retentionMs === retentionMs && !this.#isResetting
+    return isCurrent && ended !== undefined && ended.from <= queue.keptFrom
+      ? queue.nextOffset
+      : queue.keptFrom
+  }
+
   /** Whether the messages that a group holds in a queue are kept. */
   keepsHeld({ queue, groupId }: Consumer): boolean {
     const topic = this.#topicOf(queue)

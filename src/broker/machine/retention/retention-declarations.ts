@@ -1,5 +1,15 @@
 /** Declares the commands of retention and compaction. */
-import { BYTES32, choice, list32, optional, struct, TEXT, U32, U64 } from '../../../base/encoding/layout.ts'
+import {
+  BYTES32,
+  choice,
+  FLAG,
+  list32,
+  optional,
+  struct,
+  TEXT,
+  U32,
+  U64,
+} from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { movedMessages, OFFSET, POSITION } from '../codec/fields.ts'
 import type { MovedItem } from '../commands.ts'
@@ -23,14 +33,14 @@ const MIN_OFFSETS = struct({ queues: list32(struct({ queue: U32, minOffset: OFFS
 const FLOORS = { rising: POSITION, position: POSITION }
 const BARRED = list32(struct({ user: TEXT, topic: TEXT }))
 const UNCONSUMED_END = choice(UNCONSUMED_ENDS)
-const TRIMMED_QUEUES = list32(
-  struct<TrimmedQueue>({
-    queue: U32,
-    minOffset: OFFSET,
-    retentionMs: optional(U64),
-    ended: optional(struct({ from: OFFSET, reason: UNCONSUMED_END })),
-  }),
-)
+const TRIMMED_QUEUE = {
+  queue: U32,
+  minOffset: OFFSET,
+  retentionMs: optional(U64),
+  ended: optional(struct({ from: OFFSET, reason: UNCONSUMED_END })),
+}
+const TRIMMED_QUEUES = list32(struct<Omit<TrimmedQueue, 'asGap'>>(TRIMMED_QUEUE))
+const CUT_QUEUES = list32(struct<TrimmedQueue>({ ...TRIMMED_QUEUE, asGap: optional(FLAG) }))
 const RELEASED_QUEUES = list32(struct({ queue: U32, end: OFFSET, retentionMs: U64 }))
 const MATCHED_QUEUES = list32(
   struct<ReleasedQueue>({
@@ -84,8 +94,10 @@ export const RETENTION_COMMANDS = {
     versions: [
       { level: FIRST_LEVEL, layout: MIN_OFFSETS },
       { level: RELEASE_MARK_LEVEL, layout: struct({ queues: TRIMMED_QUEUES, barred: BARRED }) },
+      { level: SUBSCRIPTIONS_LEVEL, layout: struct({ queues: CUT_QUEUES, barred: BARRED }) },
     ],
-    versionOf: ({ barred }) => (barred === undefined ? 1 : 2),
+    versionOf: ({ queues, barred }) =>
+      queues.some(({ asGap }) => asGap !== undefined) ? 3 : barred === undefined ? 1 : 2,
     apply: trim,
     diskSpace: 'frees',
     isBulk: false,

@@ -5,6 +5,7 @@
 import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { LogPosition, Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader } from '../../../base/bytes.ts'
+import { hasValidGaps } from '../../../base/gaps.ts'
 import { ATTEMPTS_MAX } from '../../../base/limits.ts'
 import { START_KINDS } from '../catalog/catalog-codec.ts'
 import type { QueueNumber, StartPolicy } from '../commands.ts'
@@ -36,6 +37,7 @@ import {
   CLAIM_LANE_VERSION,
   GROUP_ATTRIBUTES_VERSION,
   GROUP_TAGGED_VERSION,
+  QUEUE_GAPS_VERSION,
   ROW_VERSION,
   TOPIC_EXPIRATION_VERSION,
   TOPIC_TAGGED_VERSION,
@@ -71,6 +73,9 @@ export function readQueue(sink: RowSink, row: FoundRow): void {
   queue.nextOffset = value.uint64() as QueueOffset
   queue.released = version === ROW_VERSION ? queue.minOffset : (value.uint64() as QueueOffset)
   queue.keptFrom = version === ROW_VERSION ? queue.minOffset : (value.uint64() as QueueOffset)
+  if (version === QUEUE_GAPS_VERSION)
+    queue.gaps = Array.from({ length: value.uint8() }, () => ({ start: value.uint64(), end: value.uint64() }))
+  if (!hasValidGaps(queue)) throw new BytesError('the gaps of a queue are out of order')
   const isInOrder =
     queue.minOffset <= queue.released &&
     queue.released <= queue.keptFrom &&

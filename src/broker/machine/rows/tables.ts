@@ -162,6 +162,8 @@ export const GROUP_ATTRIBUTES_VERSION = 3
 export const GROUP_TAGGED_VERSION = 4
 /** The version of a queue row with a mark above its minimum offset. */
 export const QUEUE_RELEASED_VERSION = 2
+/** A queue with gaps. */
+export const QUEUE_GAPS_VERSION = 3
 /** The version of a page that holds a FIFO message. */
 export const PAGE_ORDER_VERSION = 2
 /** The version of a page that holds the position of a moved message. */
@@ -191,7 +193,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_META]: META_SET_BACK_VERSION,
   [TABLE_TOPIC]: TOPIC_TAGGED_VERSION,
   [TABLE_GROUP]: GROUP_TAGGED_VERSION,
-  [TABLE_QUEUE]: QUEUE_RELEASED_VERSION,
+  [TABLE_QUEUE]: QUEUE_GAPS_VERSION,
   [TABLE_PAGE]: PAGE_MOVED_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,

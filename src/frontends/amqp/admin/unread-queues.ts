@@ -2,6 +2,7 @@
 import { visitRows } from '../../../admin/visit-rows.ts'
 import { addressOfTopic } from '../../../base/amqp/names.ts'
 import { BrokerError } from '../../../base/errors.ts'
+import { presentCount } from '../../../base/gaps.ts'
 import { ADMINISTRATION, ITEM_UNITS } from '../../../base/scheduler.ts'
 import { DEAD_LETTER_PREFIX, isRetryTopic } from '../../../broker/api/catalog.ts'
 import { topicsReadBy } from '../../../broker/api/delivery.ts'
@@ -38,7 +39,7 @@ export class UnreadQueues {
       const queues = topic.queues.flatMap((queue) => machine.queue(queue) ?? [])
       const first = queues.find(({ minOffset, nextOffset }) => minOffset < nextOffset)
       if (first === undefined || !(await this.#isQueue(topic, first))) continue
-      const backlog = queues.reduce((sum, { minOffset, nextOffset }) => sum + nextOffset - minOffset, 0)
+      const backlog = queues.reduce((sum, queue) => sum + presentCount(queue), 0)
       found.push({
         address: addressOfTopic(name),
         topic: name,

@@ -272,6 +272,15 @@ const AIMED: readonly ((target: Target) => Command[])[] = [
   ({ queue, offset }) => [
     {
       type: 'trim',
+      queues: [
+        { queue, minOffset: offset, ended: { from: 0 as QueueOffset, reason: 'expired' }, asGap: true },
+      ],
+      barred: [],
+    },
+  ],
+  ({ queue, offset }) => [
+    {
+      type: 'trim',
       queues: [{ queue, minOffset: offset, ended: { from: 0 as QueueOffset, reason: 'expired' } }],
       barred: [],
     },

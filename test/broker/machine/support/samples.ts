@@ -234,6 +234,19 @@ export const SAMPLES: readonly Command[] = [
     barred: [],
   },
   { type: 'endStranded', reason: 'expired', queue: 3, offsets: [offset(1), offset(FAR)] },
+  {
+    type: 'trim',
+    queues: [
+      {
+        queue: 3,
+        minOffset: offset(FAR),
+        retentionMs: 7,
+        ended: { from: offset(8), reason: 'lost' },
+        asGap: true,
+      },
+    ],
+    barred: [],
+  },
   { type: 'trim', queues: [] },
   { type: 'trim', queues: [{ queue: 3, minOffset: offset(FAR) }] },
   { type: 'passFloor', position: 4_096 as LogPosition },

@@ -1,4 +1,5 @@
 /** Which dead letters a redrive covers: a prefix of each queue, or the selected ones. */
+import { countOutside, NO_GAPS } from '../../../../base/gaps.ts'
 import type { MessageRow } from '../../../server/views/messages/body.ts'
 import type { QueueOffset, QueueStatus } from '../../../../rpc/generated/admin-types.ts'
 
@@ -20,11 +21,13 @@ export function planRedrive(
 ): RedrivePlan {
   const ends = new Map<string, { queueId: number; offset: number }[]>()
   let count = 0
-  for (const { brokerGroup = '', queueId, minOffset, nextOffset, redriven } of queues) {
+  for (const { brokerGroup = '', queueId, minOffset, nextOffset, gaps, redriven } of queues) {
     if (last !== undefined && (brokerGroup !== last.brokerGroup || queueId > last.queueId)) continue
     const offset = queueId === last?.queueId ? last.queueOffset + 1 : nextOffset
     if (offset <= minOffset) continue
-    count += offset - minOffset - (redriven?.offsets.filter((one) => one < offset).length ?? 0)
+    count +=
+      countOutside(gaps?.ranges ?? NO_GAPS, minOffset, offset) -
+      (redriven?.offsets.filter((one) => one < offset).length ?? 0)
     ends.set(brokerGroup, [...(ends.get(brokerGroup) ?? []), { queueId, offset }])
   }
   return { count, parts: [...ends].map(([brokerGroup, ofGroup]) => ({ brokerGroup, ends: ofGroup })) }

@@ -3,6 +3,7 @@ import { Pencil, Search, Send, Trash2 } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../../base/attributes/topic.ts'
+import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import type { ViewResponse } from '../../../server/api.ts'
 import type { topicGroupsView, topicView } from '../../../server/views/catalog/details.ts'
 import type { LiteTopicStatus, QueueStatus } from '../../../../rpc/generated/admin-types.ts'
@@ -171,12 +172,7 @@ function offsetColumns<Row extends QueueStatus>(topic: string, rows: readonly Ro
   return [
     countColumn('min', t.minOffset, (one) => one.minOffset),
     countColumn('next', t.nextOffset, (one) => one.nextOffset),
-    barColumn(
-      'messages',
-      t.messages,
-      rows,
-      (one) => one.nextOffset - one.minOffset + (one.heldMessages ?? 0),
-    ),
+    barColumn('messages', t.messages, rows, (one) => presentCount(extentOf(one)) + (one.heldMessages ?? 0)),
     {
       key: 'browse',
       title: '',

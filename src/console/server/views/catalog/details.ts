@@ -1,6 +1,7 @@
 /** The views of one topic and of one consumer group. */
 import { z } from 'zod'
 import { BrokerError } from '../../../../base/errors.ts'
+import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import type { GroupDescription, GroupQueueStatus } from '../../../../rpc/generated/admin-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { type Lag, lagOf, totalLag } from './lag.ts'
@@ -31,7 +32,7 @@ export const topicView = {
       liteTopics: pageOf(
         liteTopics,
         request,
-        (one) => one.minOffset - one.nextOffset,
+        (one) => -presentCount(extentOf(one)),
         (one) => one.name,
       ),
       liteTopicsListed: topic.liteTopics.length,

@@ -1,4 +1,5 @@
 /** What a reset of offsets would change. It gets the offsets as `group reset --dry-run` does. */
+import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import { z } from 'zod'
 import { resetTargets, skippedRetries } from '../../../../admin/reset-preview.ts'
 import { unless } from '../../../../base/tasks/unless.ts'
@@ -57,16 +58,14 @@ export const resetPreviewView = {
     const targets = all.filter((one) => queues.has(keyOf(one)))
     const rows = targets.map((target) => {
       const before = read.get(keyOf(target))
+      const queue = queues.get(keyOf(target))
       return {
         ...target,
         liteTopic: before?.liteTopic,
         current: before === undefined ? null : Math.max(before.committed, before.minOffset),
         inFlight: before?.inFlight ?? 0,
         lagBefore: before?.lag ?? null,
-        lagAfter:
-          (queues.get(keyOf(target))?.nextOffset ?? target.offset) -
-          target.offset +
-          (target.redelivered ?? 0),
+        lagAfter: presentCount(queue && extentOf(queue), target.offset) + (target.redelivered ?? 0),
       }
     })
     return {

@@ -1,6 +1,7 @@
 /** The views of dead letters: the consumer groups that have some, a bounded step of a redrive, and pages for an export. */
 import { z } from 'zod'
 import { BrokerError } from '../../../../base/errors.ts'
+import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import { QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../../../base/limits.ts'
 import { DEAD_LETTER_PREFIX } from '../../../../broker/api/catalog.ts'
 import { DecompressionBudget } from '../../../../broker/api/messages.ts'
@@ -58,8 +59,12 @@ export const redriveStepView = {
     const name = DEAD_LETTER_PREFIX + group
     const { queues } = await rpc.call('dledger.v1.Admin/DescribeTopic', { name, ...scope })
     let remaining = 0
-    for (const { queueId, minOffset } of queues) {
-      remaining += Math.max(0, (ends.find((end) => end.queueId === queueId)?.offset ?? 0) - minOffset)
+    for (const queue of queues) {
+      remaining += presentCount(
+        extentOf(queue),
+        0,
+        ends.find((end) => end.queueId === queue.queueId)?.offset ?? 0,
+      )
     }
     if (remaining === 0) return { moved: 0, reason: '' }
     const max = Math.min(remaining, REDRIVE_STEP_MESSAGES)

@@ -2,6 +2,7 @@
  * The live tail of a topic. The page holds the cursor, so the broker keeps no state and no consumer group. Every
  * message after the first poll is either returned once or counted as skipped.
  */
+import { extentOf, presentCount, startOfNewest } from '../../../../base/gaps.ts'
 import { z } from 'zod'
 import { QUERY_MESSAGES_MAX } from '../../../../base/limits.ts'
 import type { Coverage, QueueStatus } from '../../../../rpc/generated/admin-types.ts'
@@ -94,13 +95,13 @@ function keepNewest(followers: readonly Follower[], count: number): void {
   let left = count
   for (const [index, follower] of followers.toSorted((a, b) => backlogOf(a) - backlogOf(b)).entries()) {
     const kept = Math.min(backlogOf(follower), Math.floor(left / (followers.length - index)))
-    follower.offset += backlogOf(follower) - kept
+    follower.offset = Math.max(follower.offset, startOfNewest(extentOf(follower.queue), kept))
     left -= kept
   }
 }
 
 function backlogOf({ queue, offset }: Follower): number {
-  return Math.max(0, queue.nextOffset - offset)
+  return presentCount(extentOf(queue), offset)
 }
 
 function placeOf({ queue: { queueId, brokerGroup }, offset }: Follower): QueuePlace {
