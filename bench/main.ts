@@ -102,6 +102,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'time and CPU of commands and of the start of a member against `node -e 0` (--rounds 11 --baseline DIR)',
   ],
   ['scan', 'CPU of the scan of a send with the WebAssembly kernel against JavaScript alone'],
+  ['subscriptions', 'memory, upgrade time and retention work of 100,000 subscriptions'],
   ['machine', 'commands that the state machine applies a second'],
 ]
 
