@@ -33,6 +33,8 @@ export function subscriptionStart(
   const byPolicy = clusterStart(group, peers, askedAt)
   const [copied] = peers.copies
     .flatMap(({ subscription }) => (subscription === undefined ? [] : [startFromPeer(subscription, askedAt)]))
+    // An operator's policy in this broker group outranks the default that another one has applied.
+    .filter(({ from }) => from !== 'default' || byPolicy.policy.from === 'default')
     .sort((one, other) => one.time - other.time)
   const own = group && view.subscriptions.find(group.id, topic)?.fields.start
   const recorded = own ?? copied

@@ -90,6 +90,7 @@ test('an offset that the group keeps itself is set, and shown with its lag', asy
   expect(await sim.finish(sim.broker.queueReads.getOffset('puller', name))).toBe(0)
   expect(sim.admin.describeGroup('puller').queues).toMatchObject([
     { topic: 't', queueId: 0, storedOffset: 0, lag: 2, committed: 0, missed: 0 },
+    { topic: 't', queueId: 1, lag: 2 },
   ])
 })
 

@@ -125,7 +125,12 @@ test('a defect in planning for a waiting receiver fails that receiver alone', as
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', 0, 1))
   const pollUntilMono = sim.clock.mono() + MINUTE_MS
-  const filter = { readsMessage: true, mayMatch: () => broken('a rule'), matches: () => true }
+  const filter = {
+    text: { language: 'opaque', expression: 'defect' },
+    readsMessage: true,
+    mayMatch: () => broken('a rule'),
+    matches: () => true,
+  }
   const failed = sim.receive({ filter, pollUntilMono }).catch((error: unknown) => error)
   await sim.run(500)
   const served = sim.receive({ pollUntilMono })

@@ -28,6 +28,7 @@ test('messages in flight below the minimum count as unconsumed and as kept', asy
   const world = await RetentionWorld.start()
   const { sim } = world
   await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await world.consume()
   await sim.send('t', numbered('m', 5))
   await world.ack((await sim.finish(sim.receive({ messagesMax: 4, invisibleMs: 600_000 }))).slice(3))
   await world.retain()

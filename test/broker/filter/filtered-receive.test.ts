@@ -97,6 +97,7 @@ function counted(filter: MessageFilter): MessageFilter & { readAll: number; read
   const counter = {
     readAll: 0,
     readMax: 0,
+    text: { language: 'opaque', expression: 'counter' },
     readsMessage: true,
     mayMatch: () => true,
     matches: (stored: Uint8Array): boolean => {

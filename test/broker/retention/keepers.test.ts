@@ -22,6 +22,7 @@ const groupOf = (id: number, topics: number[], changes = {}) => ({
   id,
   name: `g${id}`,
   topics,
+  subscriptions: { byTopicId: new Map() },
   isPulled: () => false,
   ...changes,
 })

@@ -51,6 +51,7 @@ test.each([false, true])(
   'a reset to the earliest delivers the stranded messages again (FIFO: %s)',
   async (fifo) => {
     const world = await keeping({ fifo })
+    await world.consume()
     const bodies = numbered('m', 20)
     await world.sim.send('t', bodies)
     for (const messagesMax of fifo ? [1, 1] : [20])
@@ -84,6 +85,7 @@ test('a reset keeps the prefetched messages of a JMS queue, whether or not a tri
 
 test('a reset by time chooses among the stranded messages, as its preview says', async () => {
   const world = await keeping()
+  await world.consume()
   const { offsetReset } = world.sim.broker
   const start = world.sim.broker.now()
   await world.send([0, 1, 2, 3].map((n) => message('t', `m${n}`, '', start + n)))
@@ -106,6 +108,7 @@ test('a reset by time chooses among the stranded messages, as its preview says',
 
 test('a reset by time finds its place among the stranded messages of several message groups', async () => {
   const world = await keeping({ topicType: MESSAGE_TYPE_FIFO, fifo: true })
+  await world.consume()
   const { sim } = world
   const start = sim.broker.now()
   const order = [0, 1, 2, 3, 4, 5, 6, 7]

@@ -66,6 +66,8 @@ export const SUBSCRIPTION_COMMANDS = {
 
 function subscribe(state: MachineState, command: SubscribeGroup): Reply {
   const { subscriptions } = state
+  if (state.level < SUBSCRIPTIONS_LEVEL)
+    return refused('NOT_IMPLEMENTED', `subscriptions need format level ${SUBSCRIPTIONS_LEVEL}`)
   const topic = state.topics.named(command.topic)
   if (command.topicId !== 0 && command.topicId !== topic?.id)
     return refused('TOPIC_NOT_FOUND', `topic ${command.topic} was deleted meanwhile`)
