@@ -2,6 +2,7 @@
 import { assert } from '../../../src/base/assert.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
 import { BrokerError, messageOf } from '../../../src/base/errors.ts'
+import { isDeleted, skipGap } from '../../../src/base/gaps.ts'
 import { RETENTION_CHECK_MS } from '../../../src/base/limits.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { Broker } from '../../../src/broker/broker.ts'
@@ -70,8 +71,8 @@ function checkSizes(cluster: Cluster, { machine, reader, usage }: Broker): void 
   if (!usage.isExact) return
   const sizes = new Map(Array.from(machine.topics(), ({ id }) => [id, 0]))
   const add = (id: number, size = Number.NaN): unknown => sizes.set(id, (sizes.get(id) ?? Number.NaN) + size)
-  for (const { queue, topicId, minOffset, nextOffset } of machine.queues()) {
-    for (let offset: number = minOffset; offset < nextOffset; offset++)
+  for (const { queue, topicId, minOffset, nextOffset, gaps } of machine.queues()) {
+    for (let offset: number = minOffset; offset < nextOffset; offset = skipGap(gaps, offset + 1))
       add(topicId, reader.cachedPointer(queue, queueOffset(offset))?.size)
   }
   for (const { topicId, size } of machine.transactions()) add(topicId, size)
@@ -129,7 +130,7 @@ async function unreadableIn(
       reason = messageOf(error)
     }
     // Retention or a deletion may have removed it during the read.
-    if (reason === undefined || offset < (machine.queue(queue)?.minOffset ?? nextOffset)) continue
+    if (reason === undefined || isDeleted(machine.queue(queue), offset)) continue
     return `offset ${offset} of ${machine.topicById(topicId)?.name}: ${reason}`
   }
   // The last lost offset expires last.
@@ -152,7 +153,7 @@ async function expectReport(
     const { verdict, findings } = statusOf(cluster)
     const isReported = verdict !== 'healthy' && reasonsIn(findings).some(isAboutUnreadable)
     if (isReported) cluster.tally.add('reached: unreadable offset degrades status')
-    const isListed = offset >= (machine.queue(queue)?.minOffset ?? Number.POSITIVE_INFINITY)
+    const isListed = !isDeleted(machine.queue(queue), offset)
     const isImpaired = leader.service !== service || !leader.server.leading || leader.syncFloorUs > 0
     return isReported || !isListed || isImpaired
   })

@@ -3,6 +3,7 @@
  * applies it, so they know the order of racing clients and operators, and the outcome of every unanswered call.
  */
 import { assert } from '../../../../src/base/assert.ts'
+import { isDeleted } from '../../../../src/base/gaps.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
 import { decodeCommand } from '../../../../src/broker/machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES } from '../../../../src/broker/machine/codec/command-encode.ts'
@@ -74,7 +75,7 @@ export class Accounts {
   retainedKeys(topic: string): string[] {
     const queues = [...this.#queues.all.values()].filter((queue) => queue.topic === topic)
     const copies = queues.flatMap((queue) => [...queue.copies.values()])
-    return copies.filter(({ offset, queue }) => offset >= queue.minOffset).map(({ key }) => key)
+    return copies.filter(({ offset, queue }) => !isDeleted(queue, offset)).map(({ key }) => key)
   }
 
   /** Call it before a send that is no retry, and call its result when that send is acknowledged. */

@@ -28,6 +28,8 @@ export class ForwardAccounts {
       )
       this.#forwards.set(nameOf(command), { from, to, offsets, missed: 0 })
     }
+    for (const forward of this.#forwards.values())
+      for (const queue of queues.values()) if (queue.topicId === forward.from) countAtGaps(forward, queue)
     for (const [name, { from, to, missed }] of this.#forwards) {
       const counted = [...machine.forwards()].find((one) => one.from === from && one.to === to)?.missed
       if (machine.topicById(from) === undefined || machine.topicById(to) === undefined)
@@ -42,10 +44,15 @@ export class ForwardAccounts {
     const keys = appended.filter(({ queue }) => queue.topicId === command.to).map(({ key }) => key)
     const unmatched = [...keys]
     const removed: string[] = []
+    const counted: string[] = []
     for (const { queue, end } of command.parts) {
-      const { topic, copies, minOffset = 0 } = queues.get(queue) ?? {}
+      const { topic, copies, cut, minOffset = 0 } = queues.get(queue) ?? {}
       for (let offset = forward.offsets.get(queue) ?? 0, from = 0; offset < end; offset++) {
         const { key = '', position = 0 } = copies?.get(offset) ?? {}
+        if (cut?.has(offset) === true) {
+          counted.push(key)
+          continue
+        }
         if (offset < minOffset || position < machine.floor) {
           removed.push(key)
           continue
@@ -58,8 +65,18 @@ export class ForwardAccounts {
       forward.offsets.set(queue, end)
     }
     for (const key of removed) if (!take(unmatched, key)) forward.missed++
+    for (const key of counted) take(unmatched, key)
     assert(unmatched.length === 0, 'a forward copies a message once', { unmatched })
   }
+}
+
+/** In a queue with gaps, a forward misses messages when they are deleted, and not only when it passes them. */
+function countAtGaps(forward: ForwardAccount, queue: QueueAccount): void {
+  let next = forward.offsets.get(queue.queue) ?? 0
+  forward.missed += queue.justCut.filter((offset) => offset >= next).length
+  if (!queue.isTrimmedWithGaps) return
+  for (; next < queue.minOffset; next++) if (!queue.cut.has(next)) forward.missed++
+  forward.offsets.set(queue.queue, next)
 }
 
 function take(keys: string[], key: string): boolean {

@@ -5,6 +5,7 @@
 import { assert } from '../../../../src/base/assert.ts'
 import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { queueOffset } from '../../../../src/base/brand.ts'
+import { skipGap } from '../../../../src/base/gaps.ts'
 import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
 import { attemptOf } from '../../../../src/broker/machine/consume/delivery-number.ts'
 import { WAITING_ATTEMPTS_LEVEL } from '../../../../src/broker/machine/levels.ts'
@@ -110,9 +111,12 @@ export class GroupAccounts {
     const now = step.machine.timeWithLeader
     debt.keptSince =
       isKept(step, group, debt) && (cursor ?? 0) >= debt.cursor ? (debt.keptSince ?? now) : undefined
-    if (cursor === debt.cursor && heldCount === debt.heldCount && step.reply.type !== 'acked') return true
+    if (queue.justCut.length > 0) this.#cluster.tally.add('accounted: gap')
+    const isUnchanged = cursor === debt.cursor && heldCount === debt.heldCount && queue.justCut.length === 0
+    if (isUnchanged && step.reply.type !== 'acked') return true
     const end = cursor ?? queue.nextOffset
-    for (let offset = debt.cursor; offset < end; offset++) held.add(offset)
+    for (let offset = debt.cursor; offset < end; offset++) if (!queue.cut.has(offset)) held.add(offset)
+    for (const offset of queue.justCut) if (offset >= debt.cursor) held.add(offset)
     Object.assign(debt, { cursor: end, heldCount })
     for (const offset of held) {
       if (
@@ -121,7 +125,7 @@ export class GroupAccounts {
       )
         continue
       held.delete(offset)
-      const copy = offset < end ? queue.copies.get(offset) : undefined
+      const copy = offset < end || queue.cut.has(offset) ? queue.copies.get(offset) : undefined
       if (copy === undefined || copy.position < this.#cluster.lostBelow) continue
       const discharge = dischargeOf(step, debt, copy, this.#clientRequests)
       // A group that both receives and pulls has consumed what lies before its stored offset, wherever its cursor is.
@@ -217,9 +221,12 @@ function isKept({ machine }: Step, group: Group | undefined, { queue, isPulled }
   )
 }
 
-function cursorOf({ consumers, pullOffsets }: Group, { queue, minOffset }: QueueAccount): number | undefined {
+function cursorOf(
+  { consumers, pullOffsets }: Group,
+  { queue, minOffset, gaps }: QueueAccount,
+): number | undefined {
   const cursor = consumers.get(queue)?.cursor ?? pullOffsets.get(queue)?.offset
-  return cursor === undefined ? undefined : Math.max(cursor, minOffset)
+  return cursor === undefined ? undefined : skipGap(gaps, Math.max(cursor, minOffset))
 }
 
 /** A group that does not start at a time is owed every retained message that arrived after its creation. */
@@ -240,7 +247,9 @@ function latestStart(
 
 function owedCopies({ queue, held, cursor }: Debt): Copy[] {
   const backlog = Array.from({ length: queue.nextOffset - cursor }, (_, at) => cursor + at)
-  return [...held, ...backlog].flatMap((offset) => queue.copies.get(offset) ?? [])
+  return [...held, ...backlog.filter((offset) => !queue.cut.has(offset))].flatMap(
+    (offset) => queue.copies.get(offset) ?? [],
+  )
 }
 
 function checkCounted(

@@ -1,5 +1,6 @@
 /** Records what enters each queue, and checks that a message leaves its topic only by a command that covers it. */
 import { assert } from '../../../../src/base/assert.ts'
+import { NO_GAPS, rangesOutside, type QueueExtent } from '../../../../src/base/gaps.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_LITE } from '../../../../src/broker/machine/catalog/topics.ts'
 import type { Command, Pointer } from '../../../../src/broker/machine/commands.ts'
 import { readStoredHeader } from '../../../../src/broker/machine/queue/stored-message.ts'
@@ -71,6 +72,7 @@ export class QueueAccounts {
     this.#followPending(step)
     for (const queue of this.all.values()) {
       const view = machine.queue(queue.queue)
+      if (view !== undefined) this.#followGaps(step, queue, view)
       for (const end = view?.minOffset ?? queue.nextOffset; queue.minOffset < end; queue.minOffset++) {
         const { topic, minOffset: offset } = queue
         const isCovered =
@@ -87,33 +89,62 @@ export class QueueAccounts {
       if (!this.all.has(queue) && machine.topicById(topicId) !== undefined) this.#open(machine, queue)
   }
 
+  #followGaps({ command }: Step, queue: QueueAccount, { gaps, minOffset }: QueueExtent): void {
+    queue.isTrimmedWithGaps = queue.gaps.length > 0 && minOffset > queue.minOffset
+    queue.justCut = gaps
+      .flatMap(({ start, end }) => rangesOutside(queue.gaps, start, end))
+      .flatMap(({ start, end }) => Array.from({ length: end - start }, (_, at) => start + at))
+    queue.gaps = gaps
+    for (const offset of queue.justCut) {
+      const isCovered =
+        command.type === 'trim' &&
+        command.queues.some(
+          (one) => one.queue === queue.queue && one.asGap === true && offset < one.minOffset,
+        )
+      assert(isCovered, 'only a trim cuts a gap, and only as far as it says', { topic: queue.topic, offset })
+      queue.cut.add(offset)
+    }
+  }
+
   #open(machine: MachineView, queue: number): QueueAccount {
     const { queueId = 0, topicId = 0, minOffset = 0, nextOffset = 0 } = machine.queue(queue) ?? {}
     const topic = machine.topicById(topicId)?.name ?? ''
-    const account = { queue, queueId, topicId, topic, minOffset, nextOffset, copies: new Map<number, Copy>() }
+    const account = {
+      queue,
+      queueId,
+      topicId,
+      topic,
+      minOffset,
+      nextOffset,
+      copies: new Map<number, Copy>(),
+      cut: new Set<number>(),
+      justCut: [],
+      gaps: NO_GAPS,
+      isTrimmedWithGaps: false,
+    }
     this.all.set(queue, account)
     return account
   }
 
   #mayRemove({ command }: Step, queue: QueueAccount, offset: number): boolean {
     const copy = queue.copies.get(offset)
-    if (copy?.isRedriven === true || isPurged(command, queue, offset)) return true
+    if (copy?.isRedriven === true || queue.cut.has(offset) || isPurged(command, queue, offset)) return true
     return (
       command.type === 'trim' &&
-      command.queues.some((one) => one.queue === queue.queue && offset < one.minOffset)
+      command.queues.some((one) => one.queue === queue.queue && one.asGap !== true && offset < one.minOffset)
     )
   }
 
   /** A redrive returns a prefix of the dead letters that it names and that are still there, each once. */
   #followRedrive({ machine, command, appended }: Step): void {
     if (command.type !== 'redrive' && command.type !== 'redriveSelected') return
-    const { copies, minOffset = 0 } = this.all.get(command.queue) ?? {}
+    const { copies, cut, minOffset = 0 } = this.all.get(command.queue) ?? {}
     const offsets =
       command.type === 'redrive'
         ? command.items.map((_, at) => command.start + at)
         : command.items.map(({ offset }) => offset)
     const letters = offsets
-      .filter((offset) => offset >= minOffset)
+      .filter((offset) => offset >= minOffset && cut?.has(offset) !== true)
       .flatMap((offset) => copies?.get(offset) ?? [])
     const prefix = `%RETRY%${machine.groupById(command.groupId)?.name}+`
     for (const { key, queue } of appended) {

@@ -1,4 +1,5 @@
 /** The model of the commands: which messages each may take from a topic or from a consumer group, as the manual states it. */
+import { nextPresent } from '../../../../src/base/gaps.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { expiresAtOf } from '../../../../src/broker/consume/time-to-live.ts'
 import type { Operation } from '../../../../src/broker/machine/amqp/operations.ts'
@@ -95,7 +96,10 @@ function endsAsExpired(command: Command, { queue }: QueueAccount, offset: number
     return (
       command.reason === 'expired' && command.queue === queue && command.offsets.some((one) => one === offset)
     )
-  const ended = command.type === 'trim' ? command.queues.find((one) => one.queue === queue)?.ended : undefined
+  const ended =
+    command.type === 'trim'
+      ? command.queues.find((one) => one.queue === queue && offset < one.minOffset)?.ended
+      : undefined
   return ended?.reason === 'expired' && offset >= ended.from
 }
 
@@ -103,7 +107,7 @@ function endsAsExpired(command: Command, { queue }: QueueAccount, offset: number
 export function resetTarget(command: Command, { groupId, queue }: Debt): number | undefined {
   if (command.type !== 'resetOffsets' || command.groupId !== groupId) return undefined
   const place = command.queues.find((one) => one.queue === queue.queue)
-  return place && Math.min(Math.max(place.offset, queue.minOffset), queue.nextOffset)
+  return place && Math.min(nextPresent(queue, place.offset), queue.nextOffset)
 }
 
 /** Whether a shrink has taken the queue out of the routes of classic consumers. */

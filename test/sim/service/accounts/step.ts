@@ -1,4 +1,5 @@
 /** The values that the parts of the accounts share. Types only. */
+import type { Gaps } from '../../../../src/base/gaps.ts'
 import type { Source } from '../../../../src/broker/machine/amqp/operations.ts'
 import type { Command, QueueNumber, Reply } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
@@ -28,6 +29,12 @@ export interface QueueAccount {
   readonly topic: string
   /** By offset, including the copies that were removed. */
   readonly copies: Map<number, Copy>
+  /** The offsets that were ever in a gap, and those that the last command added. */
+  readonly cut: Set<number>
+  justCut: readonly number[]
+  gaps: Gaps
+  /** The last command raised the minimum while the queue had gaps. */
+  isTrimmedWithGaps: boolean
   minOffset: number
   nextOffset: number
 }

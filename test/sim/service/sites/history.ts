@@ -1,5 +1,6 @@
 /** The applied entries of one cluster id, and the messages that they appended to the checked topics. */
 import { assert } from '../../../../src/base/assert.ts'
+import { isDeleted } from '../../../../src/base/gaps.ts'
 import type { QueueNumber } from '../../../../src/broker/machine/commands.ts'
 import type { BrokerMachine } from '../../../../src/broker/machine/index.ts'
 import { keyOf, keysIn } from '../messages.ts'
@@ -72,12 +73,12 @@ export class History {
     return entries
       .flatMap(({ appended }) => appended)
       .flatMap(({ topic, queue, offset, position }) => {
-        const minOffset = this.#newest?.queue(queue)?.minOffset
-        if (minOffset === undefined) return []
+        const newest = this.#newest?.queue(queue)
+        if (newest === undefined) return []
         const entry = entries.findLast((one) => one.position <= position)
         assert(entry !== undefined, 'a pointer leads to an entry', { position })
         const key = keyOf(entry.data.subarray(position - entry.position))
-        return { topic, key, isExpired: offset < minOffset }
+        return { topic, key, isExpired: isDeleted(newest, offset) }
       })
   }
 }
