@@ -21,6 +21,7 @@ import {
   digestOfNames,
   isShared,
   type SharedSubscriptions,
+  type SubscriberList,
   type SubscriptionCopy,
   type SubscriptionSource,
 } from './shared-subscriptions.ts'
@@ -46,18 +47,15 @@ interface Answer {
   readonly digests: ReadonlyMap<string, string>
 }
 
-/** The peer's subscribers of a topic, read after the start of a pull. */
-interface Listing {
+/** The peer's subscribers of a topic, read after the start of a pull. With pull 0, only the digest shows whether they are current. */
+interface Listing extends SubscriberList {
   readonly pull: number
-  readonly digest: string
-  readonly groups: readonly string[]
 }
 
 export class PeerSubscriptions {
   /** Why the last pull was incomplete; empty if it was not. */
   failure = ''
   readonly #options: PeerSubscriptionsOptions
-  /** Only for the topics whose digests differ. */
   readonly #listings = new WeakMap<TopicView, Listing>()
   #answer: Answer | undefined
   #copying: Promise<void> | undefined
@@ -102,7 +100,7 @@ export class PeerSubscriptions {
 
   #differs(topic: TopicView): boolean {
     const digest = this.#answer?.digests.get(topic.name)
-    return digest !== undefined && digest !== this.#options.own.digestOf(topic)
+    return digest !== undefined && digest !== this.#options.own.listOf(topic).digest
   }
 
   /** The peer's subscribers, if they are known as of that pull. */
@@ -125,11 +123,17 @@ export class PeerSubscriptions {
     const topics = [...view.topics()].filter(isShared).values()
     const work = async (): Promise<void> => {
       for (const topic of topics) {
-        if (!this.#differs(topic)) this.#listings.delete(topic)
+        if (!this.#differs(topic)) this.#noteEqual(topic)
         else if (log.leading) await this.#copyTopic(topic).catch((error: unknown) => this.#failed(error))
       }
     }
     await Promise.all(Array.from({ length: TOPICS_AT_ONCE }, work))
+  }
+
+  /** The listing shows that nothing is missing even after this broker group has gained a subscription. */
+  #noteEqual(topic: TopicView): void {
+    const { digest, groups } = this.#options.own.listOf(topic)
+    if (this.#listings.get(topic)?.digest !== digest) this.#listings.set(topic, { pull: 0, digest, groups })
   }
 
   async #copyTopic(topic: TopicView): Promise<void> {

@@ -24,6 +24,11 @@ export interface TopicDigests {
   readonly topics: readonly { readonly topic: string; readonly digest: string }[]
 }
 
+export interface SubscriberList {
+  readonly groups: readonly string[]
+  readonly digest: string
+}
+
 export interface SubscriptionCopy {
   readonly group: string
   /** `undefined` for an automatic consumer group. */
@@ -45,7 +50,7 @@ type Options = Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'>
 /** Throws NOT_IMPLEMENTED below `SUBSCRIPTIONS_LEVEL`, as an older version does. */
 export class SharedSubscriptions implements SubscriptionSource {
   readonly #options: Options
-  readonly #digests = new WeakMap<TopicView, { readonly revision: number; readonly digest: string }>()
+  readonly #lists = new WeakMap<TopicView, SubscriberList & { readonly revision: number }>()
   #reported: TopicDigests = { tag: digestOfNames([]), topics: [] }
 
   constructor(options: Options) {
@@ -90,24 +95,24 @@ export class SharedSubscriptions implements SubscriptionSource {
     for (const topic of [...view.topics()].filter(isShared)) {
       if (this.#cached(topic) === undefined)
         await reader.pace(ITEM_UNITS + [...view.subscriptions.ofTopic(topic.name)].length)
-      digests.push({ topic: topic.name, digest: this.digestOf(topic) })
+      digests.push({ topic: topic.name, digest: this.listOf(topic).digest })
     }
     return digests
   }
 
-  digestOf(topic: TopicView): string {
+  listOf(topic: TopicView): SubscriberList {
     const cached = this.#cached(topic)
     if (cached !== undefined) return cached
-    const digest = digestOfNames(this.#subscribersOf(topic.name))
-    this.#digests.set(topic, { revision: this.#options.view.subscriptions.revisionOf(topic.name), digest })
-    return digest
+    const groups = this.#subscribersOf(topic.name)
+    const revision = this.#options.view.subscriptions.revisionOf(topic.name)
+    const list = { revision, groups, digest: digestOfNames(groups) }
+    this.#lists.set(topic, list)
+    return list
   }
 
-  #cached(topic: TopicView): string | undefined {
-    const known = this.#digests.get(topic)
-    return known?.revision === this.#options.view.subscriptions.revisionOf(topic.name)
-      ? known.digest
-      : undefined
+  #cached(topic: TopicView): SubscriberList | undefined {
+    const known = this.#lists.get(topic)
+    return known?.revision === this.#options.view.subscriptions.revisionOf(topic.name) ? known : undefined
   }
 
   /** JMS groups read only the home group. */

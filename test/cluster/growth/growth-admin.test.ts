@@ -132,7 +132,9 @@ describe('extend', () => {
       const [here, there] = ['a', 'b'].map((name) => machine(world, name).topic('f')?.placement)
       expect(here).toEqual({ epoch: there?.epoch, groups: ['a', 'b'] })
       expect(there).toEqual(here)
-      expect(machine(world, 'b').group('g')?.topics).toEqual([machine(world, 'b').topic('t')?.id])
+      expect([...machine(world, 'b').group('g').subscriptions.byTopicId.keys()]).toEqual([
+        machine(world, 'b').topic('t')?.id,
+      ])
     }
   })
 
