@@ -15,11 +15,13 @@ export interface Consumption {
 
 export const UNCONSUMED: Consumption = { consumed: false, consumedBy: [] }
 
-/** The consumer groups that read a topic, by any protocol. */
+/** The consumer groups that read a topic, by any protocol. Older states and retry topics have only positions. */
 export function readersOf({ view }: Pick<Tables, 'view'>, topic: TopicView): GroupView[] {
   return [...view.groups()].filter(
-    ({ id, topics }) =>
-      topics.includes(topic.id) || topic.queues.some((queue) => view.pullOffset(id, queue) !== undefined),
+    ({ id, topics, subscriptions }) =>
+      subscriptions.byTopicId.has(topic.id) ||
+      topics.includes(topic.id) ||
+      topic.queues.some((queue) => view.pullOffset(id, queue) !== undefined),
   )
 }
 
@@ -35,6 +37,9 @@ export function consumptionOf(
   const consumedBy = readers
     .filter((group) => isFinished(state, group, place.queue, place.offset))
     .map(({ name }) => name)
+  const unowned = state.view.queue(place.queue)?.unowned
+  if (unowned !== undefined && unowned.start <= place.offset && place.offset < unowned.end)
+    return { consumed: false, consumedBy }
   const { isMqtt, isAddressed } = headerOf(stored)
   // The subscribers of an addressed message may be in another broker group.
   if (consumedBy.length < readers.length || (isAddressed === true && brokerGroups.groups.size > 1))

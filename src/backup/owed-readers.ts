@@ -65,11 +65,13 @@ export class OwedReaders {
     return readers.length > LINE_SUBSCRIBERS_MAX ? [...readers.slice(0, LINE_SUBSCRIBERS_MAX), {}] : readers
   }
 
-  /** Leaves out the consumer groups of the shared history, which ends at `forkedAtMs`. An MQTT subscription has no creation time. */
+  /** Leaves out the readers of the shared history, which ends at `forkedAtMs`. An MQTT subscription has no creation time. */
   newerAmong(readers: readonly OwedReader[], forkedAtMs: number): OwedReader[] {
-    return readers.filter(
-      ({ group = '' }) => (this.#view.group(group)?.createdAt ?? forkedAtMs) >= forkedAtMs,
-    )
+    return readers.filter(({ group: name = '', topic = '' }) => {
+      const group = this.#view.group(name)
+      const created = (group && this.#view.subscriptions.find(group.id, topic)?.fields) ?? group
+      return (created?.createdAt ?? forkedAtMs) >= forkedAtMs
+    })
   }
 
   mayHaveNewer(topic: string, forkedAtMs: number): boolean {

@@ -124,7 +124,10 @@ export function isFinished(
   queue: QueueNumber,
   offset: QueueOffset,
 ): boolean {
-  const isCommitted = offset < (view.pullOffset(group.id, queue)?.offset ?? 0)
+  const [source, stored] = [view.queue(queue), view.pullOffset(group.id, queue)]
+  if (source !== undefined && stored === undefined && view.consumer(group.id, queue) === undefined)
+    return offset < (group.subscriptions.byTopicId.get(source.topicId)?.startIn(source) ?? 0)
+  const isCommitted = offset < (stored?.offset ?? 0)
   if (group.isPulled(view.queue(queue)?.topicId ?? 0)) return isCommitted
   // The gRPC clients that pull also store offsets, and have no claims.
   const state = view.stateOf(group.id, queue, offset) ?? 'waiting'

@@ -124,6 +124,8 @@ test('a gRPC consumer starts at the copied position, and a paused group stays pa
   expect([code, topics[0].problems]).toEqual([0, []])
   const { summary } = await target.call('dledger.v1.Admin/DescribeGroup', { name: 'slow' })
   expect(summary).toMatchObject({ paused: true, attemptsMax: 6 })
+  const { groups } = await target.call('dledger.v1.Admin/DescribeTopic', { name: 'events' })
+  expect(groups.toSorted()).toEqual(['modern', 'slow'])
   const consumer = (await target.client()).consumer({ topic: 'events', group: 'modern' })
   await vi.waitFor(async () => {
     const [message] = await consumer.receive({ waitMs: 1_000 })

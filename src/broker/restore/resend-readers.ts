@@ -7,8 +7,10 @@ import { expectReply } from '../catalog/name-resolver.ts'
 import { decodeCommand } from '../machine/codec/command-decode.ts'
 import { COMMAND_HEADER_BYTES, COMMAND_KINDS, encodeCommand } from '../machine/codec/command-encode.ts'
 import type { Command } from '../machine/commands.ts'
+import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
 import type { GroupView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
+import { isShared } from '../subscription/shared-subscriptions.ts'
 
 /** As `OwedReader` in storage.proto: a consumer group, or else an MQTT subscription. */
 export interface OwedReader {
@@ -59,7 +61,7 @@ export function settingsOfGroup({ policy, start, automatic }: GroupView): string
   )
 }
 
-/** A group skips no message that arrives after its creation, unless it has asked for a later time (`group-start.ts`). */
+/** A subscription skips no message that arrives after its creation, unless it has asked for a later time (`group-start.ts`). */
 async function prepareGroup(
   broker: Broker,
   { group: name = '', topic: topicName = '', settings }: OwedReader,
@@ -81,16 +83,21 @@ async function prepareGroup(
     await propose({ type: 'contact', group: name, topicId: topic.id, timeOffsets })
     return true
   }
-  const startsLater = group.start.from === 'time' && group.start.time > broker.storeTime()
+  if (machine.level >= SUBSCRIPTIONS_LEVEL && isShared(topic) && !group.subscriptions.byTopicId.has(topic.id))
+    await broker.names.declare(name, topic, {})
+  const start = group.subscriptions.byTopicId.get(topic.id)?.fields.start ?? group.start
+  const startsLater = start.from === 'time' && start.time > broker.storeTime()
   return !startsLater || topic.queues.every((queue) => machine.pullOffset(group.id, queue) !== undefined)
 }
 
 /** Whether the group certainly starts before a message that enters its topic at `dueMs`. */
-function startsInTime({ machine }: Broker, { group: name = '', dueMs = 0 }: OwedReader): boolean {
+function startsInTime({ machine }: Broker, { group: name = '', topic = '', dueMs = 0 }: OwedReader): boolean {
   const group = machine.group(name)
   if (dueMs === 0 || group === undefined) return true
   const { id, start, createdAt } = group
   if (isJmsGroup(name)) return createdAt < dueMs || !machine.amqp.byGroup.has(id)
+  const recorded = machine.subscriptions.find(id, topic)?.fields.start
+  if (recorded !== undefined) return recorded.from === 'earliest' || recorded.time < dueMs
   return start.from === 'earliest' || (start.from === 'time' ? start.time : createdAt) < dueMs
 }
 
