@@ -23,7 +23,7 @@ export interface ResetSource {
 export async function resetTargets(source: ResetSource, request: ResetRequest): Promise<QueueOffset[]> {
   const { to, value } = request
   const offsetIn = async (queue: QueueStatus): Promise<number> => {
-    if (to === 'time') return source.offsetAt(queue, value)
+    if (to === 'time') return Math.max(await source.offsetAt(queue, value), queue.minOffset)
     if (to === 'offset') return Math.min(Math.max(value, queue.minOffset), queue.nextOffset)
     return to === 'earliest' ? queue.minOffset : queue.nextOffset
   }

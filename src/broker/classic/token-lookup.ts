@@ -34,7 +34,8 @@ export async function messageOfToken(
   }
   const queue = view.queue(parsed.queue)
   const offset = offsetOfToken(parsed, queue?.nextOffset ?? 0)
-  if (queue === undefined || offset === undefined || offset < queue.minOffset) return undefined
+  if (queue === undefined || offset === undefined) return undefined
+  if (offset < queue.minOffset && !view.isStranded(queue.queue, queueOffset(offset))) return undefined
   const stored = await reader.read(queue.queue, queueOffset(offset))
   return stored && { ...common, queueId: queue.queueId, offset, stored }
 }

@@ -777,11 +777,28 @@ export class MachineView {
     return offsets.size
   }
 
-  /** The unconsumed messages that a group holds below the minimum of a queue, in no particular order. */
-  *strandedIn(groupId: GroupId, queue: QueueNumber): Generator<QueueOffset> {
+  /** Whether one of these groups has a message in flight or parked. The offset is below the minimum of its queue. */
+  isStranded(
+    queue: QueueNumber,
+    offset: QueueOffset,
+    groupIds: Iterable<GroupId> = this.state.groups.byId.keys(),
+  ): boolean {
+    for (const id of groupIds) {
+      const consumer = this.state.groups.consumer(id, queue)
+      if (consumer?.inFlight.has(offset) === true || consumer?.stranded.has(offset) === true) return true
+    }
+    return false
+  }
+
+  /**
+   * The unconsumed messages that a group holds below the minimum of a queue, in no particular order. `withAcked` adds the FIFO
+   * messages that were acknowledged out of order, which can be delivered again.
+   */
+  *strandedIn(groupId: GroupId, queue: QueueNumber, { withAcked = false } = {}): Generator<QueueOffset> {
     const consumer = this.state.groups.consumer(groupId, queue)
     if (consumer === undefined) return
-    for (const { offset, acked } of claimsBefore(consumer, consumer.queue.minOffset)) if (!acked) yield offset
+    for (const { offset, acked } of claimsBefore(consumer, consumer.queue.minOffset))
+      if (withAcked || !acked) yield offset
     yield* consumer.stranded
   }
 

@@ -10,6 +10,7 @@ import type { Pointer } from '../machine/commands.ts'
 import type { QueueView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { messageWords } from './message-words.ts'
+import type { RetainedOffsets } from './retained-offsets.ts'
 
 const ROUND_MESSAGES_MAX = 16_384
 const ROUND_BYTES_MAX = 32 * 1024 * 1024
@@ -25,6 +26,7 @@ export interface BackfilledMessage {
 
 export interface BackfillOptions {
   readonly reader: MessageReader
+  readonly retained: RetainedOffsets
   /** The first offset that is not indexed. */
   readonly nextOf: (queue: QueueView) => number
   /** A page or a message of the queue could not be read. */
@@ -54,9 +56,9 @@ export async function backfillRound(
     if (!failed.has(queue)) options.failed(queue, error)
     failed.add(queue)
   }
-  const blocks = blocksOf(queues, options.nextOf)
+  const blocks = blocksOf(queues, options)
   await inStripes(blocks, async (stripe) => {
-    for (const block of stripe) await locate(options.reader, block).catch((error) => fail(block.queue, error))
+    for (const block of stripe) await locate(options, block).catch((error) => fail(block.queue, error))
   })
   const reads = inLogOrder(blocks)
   await inStripes(reads, async (stripe) => {
@@ -75,29 +77,33 @@ export async function backfillRound(
   return reads
 }
 
-function blocksOf(queues: readonly QueueView[], nextOf: BackfillOptions['nextOf']): Block[] {
+function blocksOf(queues: readonly QueueView[], { nextOf, retained }: BackfillOptions): Block[] {
   const share = Math.max(QUEUE_PAGE_POINTERS, Math.floor(ROUND_MESSAGES_MAX / queues.length))
   const blocks: Block[] = []
   let room = ROUND_MESSAGES_MAX
   for (const queue of queues) {
     let start = nextOf(queue)
-    const queueEnd = Math.min(queue.nextOffset, start + Math.min(share, room))
-    room -= Math.max(0, queueEnd - start)
-    while (start < queueEnd) {
-      const end = Math.min(queueEnd, start + QUEUE_PAGE_POINTERS - (start % QUEUE_PAGE_POINTERS))
+    const roomAfter = Math.max(0, room - share)
+    while (start < queue.nextOffset && room > roomAfter) {
+      const length = start < queue.minOffset ? 1 : QUEUE_PAGE_POINTERS - (start % QUEUE_PAGE_POINTERS)
+      const end = Math.min(queue.nextOffset, start + Math.min(length, room - roomAfter))
       blocks.push({ queue, start, end, reads: [] })
-      start = end
+      room -= end - start
+      start = retained.firstFrom(queue.queue, end)
     }
   }
   return blocks
 }
 
 /** Fills in the block's pointers, except those that retention has deleted. */
-async function locate(reader: MessageReader, { queue, start, end, reads }: Block): Promise<void> {
+async function locate(
+  { reader, retained }: BackfillOptions,
+  { queue, start, end, reads }: Block,
+): Promise<void> {
   let pointerOf = reader.cachedPointers()
   for (let at = start; at < end; at++) {
     const offset = at as QueueOffset
-    if (offset < queue.minOffset) continue
+    if (!retained.has(queue.queue, offset)) continue
     let pointer = pointerOf(queue.queue, offset)
     if (pointer === undefined) {
       pointer = await reader.pointer(queue.queue, offset)

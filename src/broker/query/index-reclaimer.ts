@@ -11,7 +11,7 @@ import { MIB, SECOND_MS } from '../../base/units.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import { retainedWords, runBytes, WORD_ROWS, wordCount } from './index-rows.ts'
 import type { IndexStore } from './index-store.ts'
-import { estimateOf, groupsToRewrite, type MinOffsetOf, profileOf, type RunEstimate } from './run-profile.ts'
+import { estimateOf, groupsToRewrite, type IsRetained, profileOf, type RunEstimate } from './run-profile.ts'
 
 const OWNER = jobOwner('index')
 /** The runs without a profile that one pass reads. Only versions before 1.0 write such runs. */
@@ -34,7 +34,9 @@ const REWRITTEN_FREE_SHARE = 1 / 4
 
 export interface IndexReclaimerOptions {
   readonly store: IndexStore
-  readonly minOffsetOf: MinOffsetOf
+  readonly isRetained: IsRetained
+  /** The end of a queue's retained offsets before `end`; 0 if there is none. */
+  readonly retainedEnd: (queue: QueueNumber, end: number) => number
   /** Runs a change of the store while no other is in progress. */
   readonly exclusively: (change: () => Promise<void>) => Promise<void>
   /** The free space of the disk, including its reserve. */
@@ -97,10 +99,10 @@ export class IndexReclaimer {
   }
 
   async #estimates(signal: AbortSignal): Promise<(RunEstimate | undefined)[]> {
-    const { store, minOffsetOf, isThorough } = this.#options
+    const { store, isRetained, isThorough } = this.#options
     const estimates: (RunEstimate | undefined)[] = []
     for (const [run, { profile }] of store.runs) {
-      estimates.push(profile && estimateOf(run, profile, minOffsetOf, isThorough))
+      estimates.push(profile && estimateOf(run, profile, isRetained, isThorough))
       await this.#charge(profile?.samples.length ?? 1, signal)
     }
     return estimates
@@ -108,18 +110,21 @@ export class IndexReclaimer {
 
   /** Returns the size of the run that replaces the group. */
   async #rewrite(group: readonly RunEstimate[], signal: AbortSignal): Promise<number> {
-    const { store, minOffsetOf, exclusively } = this.#options
+    const { store, isRetained, retainedEnd, exclusively } = this.#options
     const runs = group.map(({ run }) => run)
     const ends = new Map<QueueNumber, number>()
     const newestFirst: number[] = []
     for (const [at, runEnds] of (await store.ends(runs)).entries()) {
-      const retained = [...runEnds].filter(([queue, end]) => end > minOffsetOf(queue))
+      // The profile samples the ends too, so an end behind a deleted message could leave the new run sparse forever.
+      const retained = [...runEnds]
+        .map(([queue, end]) => [queue, retainedEnd(queue, end)] as const)
+        .filter(([, end]) => end > 0)
       for (const [queue, end] of retained) ends.set(queue, end)
       if (retained.length > 0) newestFirst.unshift(runs[at] ?? 0)
     }
     const rows: Uint8Array[] = []
     for await (const parts of ends.size > 0 ? store.wordsRows(newestFirst) : []) {
-      rows.push(retainedWords(parts, minOffsetOf))
+      rows.push(retainedWords(parts, isRetained))
       await this.#charge(
         parts.reduce((units, part) => units + ITEM_UNITS + wordCount(part), 0),
         signal,

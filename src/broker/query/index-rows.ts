@@ -122,10 +122,10 @@ export function wordAt(row: Uint8Array, index: number): MessageLocation {
   return locationAt(viewOf(row), 1 + index * WORD_BYTES)
 }
 
-/** One row with the words of `rows` that are at or above their queue's minimum offset, in the same order. */
+/** One row with the words of `rows` whose messages are retained, in the same order. */
 export function retainedWords(
   rows: readonly Uint8Array[],
-  minOffsetOf: (queue: QueueNumber) => number,
+  isRetained: (queue: QueueNumber, offset: number) => boolean,
 ): Uint8Array {
   const retained = new Uint8Array(rows.reduce((bytes, row) => bytes + row.byteLength, 1))
   retained[0] = VERSION
@@ -133,7 +133,7 @@ export function retainedWords(
   for (const row of rows) {
     const view = viewOf(row)
     for (let at = 1; at + WORD_BYTES <= row.byteLength; at += WORD_BYTES) {
-      if (offsetAt(view, at) < minOffsetOf(view.getUint32(at + 4))) continue
+      if (!isRetained(view.getUint32(at + 4), offsetAt(view, at))) continue
       for (let i = 0; i < WORD_BYTES; i++) retained[end++] = view.getUint8(at + i)
     }
   }

@@ -92,7 +92,8 @@ export class KeySearch {
     const timeMs = found[this.#time]
     if (timeMs >= beginMs && timeMs <= endMs && hasKey(stored, key)) this.#keep(match)
     const oldestWantedMs = this.#newest[messagesMax - 1]?.[this.#time] ?? beginMs
-    if (found.arrivedAtMs + DISORDER_MS < oldestWantedMs) searched.end = 0
+    // Below the minimum, the page that recorded a late arrival may have been deleted.
+    if (found.offset >= queue.minOffset && found.arrivedAtMs + DISORDER_MS < oldestWantedMs) searched.end = 0
     if (timeMs > endMs && ++searched.tooNewCount === TOO_NEW_MAX) {
       searched.firstTooNew = await offsetByTime(reader, queue, millis(Math.max(endMs, 0) + DISORDER_MS))
     }

@@ -29,6 +29,7 @@ import { placesIn } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import type { MessageLocation } from './message-location.ts'
 import { topicHash, WordReader } from './message-words.ts'
+import { RetainedOffsets } from './retained-offsets.ts'
 import { WordRun } from './word-run.ts'
 
 /** Applied messages are indexed together once they have this many bytes. It is far less than the log's tail cache. */
@@ -67,6 +68,7 @@ export interface MessageIndexOptions
 
 export class MessageIndex {
   readonly health: JobHealth
+  readonly retained: RetainedOffsets
   readonly #options: MessageIndexOptions
   /** The offset before which a queue is indexed. */
   readonly #progress: Map<QueueNumber, number>
@@ -105,6 +107,7 @@ export class MessageIndex {
       'the message index could not process a queue or its runs',
       options,
     )
+    this.retained = new RetainedOffsets(options.view)
     this.#rows = rows
     this.#progress = progress
     this.#compactedTo = options.view.compactedTo
@@ -123,8 +126,7 @@ export class MessageIndex {
   get behind(): number {
     let messages = 0
     for (const queue of this.#options.view.queues()) {
-      if (queue.nextOffset > queue.minOffset && !isLightQueue(queue))
-        messages += queue.nextOffset - this.#nextOf(queue)
+      if (!isLightQueue(queue)) messages += Math.max(0, this.retained.countFrom(queue, this.#nextOf(queue)))
     }
     return messages
   }
@@ -249,7 +251,7 @@ export class MessageIndex {
 
   #findLagging(queues: Iterable<QueueView>): void {
     for (const queue of queues)
-      if (this.#nextOf(queue) < queue.nextOffset && !isLightQueue(queue)) this.#lagging.add(queue.queue)
+      if (!isLightQueue(queue) && this.#nextOf(queue) < queue.nextOffset) this.#lagging.add(queue.queue)
   }
 
   /** Indexes one round of the lagging queues. False if its words could not be stored. */
@@ -265,7 +267,8 @@ export class MessageIndex {
       this.health.failed(error, { what: queue })
     }
     const served = new Set<QueueNumber>()
-    for (const { queue, offset, pointer, words } of await backfillRound(queues, { reader, nextOf, failed })) {
+    const round = await backfillRound(queues, { reader, retained: this.retained, nextOf, failed })
+    for (const { queue, offset, pointer, words } of round) {
       served.add(queue.queue)
       if (words === undefined) continue
       while (offset === nextOf(queue) && !this.#add(queue.queue, offset, pointer.size, words, words.length)) {
@@ -321,14 +324,18 @@ export class MessageIndex {
       freeBytes = () => Infinity,
     } = this.#options
     const store = this.#rows
-    const minOffsetOf = (queue: QueueNumber): number =>
-      view.queue(queue)?.minOffset ?? (applied() < store.reach ? 0 : Infinity)
+    const awaitsReplay = (queue: QueueNumber): boolean =>
+      applied() < store.reach && view.queue(queue) === undefined
+    const isRetained = (queue: QueueNumber, offset: number): boolean =>
+      this.retained.has(queue, offset) || awaitsReplay(queue)
+    const retainedEnd = (queue: QueueNumber, end: number): number =>
+      awaitsReplay(queue) ? end : this.retained.endBefore(queue, end)
     const exclusively = (change: () => Promise<void>): Promise<void> => this.#writes.run(change)
     const { compactedTo } = view
     const isThorough = compactedTo !== this.#compactedTo
-    const options = { store, minOffsetOf, exclusively, freeBytes, isThorough, runWords, scheduler, clock }
+    const options = { store, exclusively, freeBytes, isThorough, runWords, scheduler, clock }
     try {
-      await new IndexReclaimer(options).pass(signal)
+      await new IndexReclaimer({ ...options, isRetained, retainedEnd }).pass(signal)
       this.#compactedTo = compactedTo
     } catch (error) {
       // A rebuild closes the store under the pass.
@@ -433,11 +440,11 @@ export class MessageIndex {
   }
 
   #isRetained({ queue, offset }: MessageLocation): boolean {
-    const live = this.#options.view.queue(queue)
-    return live !== undefined && offset >= live.minOffset
+    return this.retained.has(queue, offset)
   }
 
   #nextOf(queue: QueueView): number {
-    return Math.max(this.#progress.get(queue.queue) ?? 0, queue.minOffset)
+    const end = this.#progress.get(queue.queue) ?? 0
+    return end >= queue.minOffset ? end : this.retained.firstFrom(queue.queue, end)
   }
 }

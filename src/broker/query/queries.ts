@@ -3,7 +3,7 @@
  * and index, so the caller must first ensure that every acknowledged write is applied. Reads are bounded, and a browse
  * returns the offsets from which to continue.
  */
-import type { Millis, QueueOffset } from '../../base/brand.ts'
+import { type Millis, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { INDEX_CANDIDATES_MAX, QUERY_BYTES_MAX, QUERY_MESSAGES_MAX } from '../../base/limits.ts'
 import { messageUnits, QUERIES } from '../../base/scheduler.ts'
@@ -13,6 +13,7 @@ import type { MachineView } from '../machine/machine-view.ts'
 import type { QueueView } from '../machine/view.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
 import { arrivalTime } from '../queue/arrival-time.ts'
+import { binarySearch } from '../queue/binary-search.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import { snapshotOf } from '../queue/queue-snapshot.ts'
@@ -151,7 +152,7 @@ export class Queries {
     const queue = queueOf(this.#options.view, requireTopic(this.#options.view, topic), queueId)
     const live = queue === undefined ? undefined : this.#options.view.queue(queue)
     if (queue === undefined || live === undefined) return undefined
-    const isThere = Number.isSafeInteger(offset) && offset >= live.minOffset && offset < live.nextOffset
+    const isThere = Number.isSafeInteger(offset) && offset >= 0 && offset < live.nextOffset
     if (!isThere) return undefined
     return this.#read({ queue, offset: offset as QueueOffset })
   }
@@ -192,8 +193,10 @@ export class Queries {
   async #advance(lane: Lane, query: BrowseQuery, budget: { reads: number }): Promise<void> {
     lane.head = undefined
     const { queue } = lane
-    const { matcher } = this.#options
-    for (; lane.offset < queue.nextOffset && budget.reads > 0; lane.offset++) {
+    const { matcher, index } = this.#options
+    for (; budget.reads > 0; lane.offset++) {
+      lane.offset = index.retained.firstFrom(queue.queue, lane.offset)
+      if (lane.offset >= queue.nextOffset) return
       budget.reads--
       const found = await this.#read({ queue: queue.queue, offset: lane.offset as QueueOffset })
       if (found === undefined) continue
@@ -210,7 +213,7 @@ export class Queries {
   }
 
   async #lanes({ topic, queueId, start }: BrowseQuery): Promise<Lane[]> {
-    const { view, reader } = this.#options
+    const { view } = this.#options
     const known = requireTopic(this.#options.view, topic)
     const named = queueId === null ? undefined : queueOf(view, known, queueId)
     if (queueId !== null && named === undefined) {
@@ -228,19 +231,35 @@ export class Queries {
       const still = snapshotOf(live)
       const { queueId: id, minOffset } = still
       const offset =
-        start.from === 'time' ? await offsetByTime(reader, still, start.timeMs as Millis) : startOf(start, id)
-      lanes.push({ queue: still, offset: Math.max(offset, minOffset), head: undefined })
+        start.from === 'time' ? await this.#offsetAt(still, start.timeMs as Millis) : startOf(start, id)
+      lanes.push({ queue: still, offset, head: undefined })
     }
     return lanes
   }
 
+  /** As `offsetByTime`, including the held messages below the queue's minimum. */
+  async #offsetAt(queue: QueueView, time: Millis): Promise<number> {
+    const { reader, index } = this.#options
+    const inQueue = await offsetByTime(reader, queue, time)
+    if (inQueue > queue.minOffset) return inQueue
+    const firstFrom = (start: number): QueueOffset =>
+      queueOffset(index.retained.firstFrom(queue.queue, start))
+    return binarySearch(firstFrom(0), inQueue, async (start) => {
+      const offset = firstFrom(start)
+      return (
+        offset >= inQueue || ((await this.#read({ queue: queue.queue, offset }))?.arrivedAtMs ?? time) >= time
+      )
+    })
+  }
+
   async #read(location: MessageLocation): Promise<FoundMessage | undefined> {
-    const { view, reader } = this.#options
+    const { view, reader, index } = this.#options
     const { scheduler } = this.#options.matcher
     if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)
     const queue = view.queue(location.queue)
     const topic = queue === undefined ? undefined : view.topicById(queue.topicId)
-    if (queue === undefined || topic === undefined || location.offset < queue.minOffset) return undefined
+    if (queue === undefined || topic === undefined) return undefined
+    if (!index.retained.has(location.queue, location.offset)) return undefined
     if (view.redriven(location.queue).has(location.offset)) return undefined
     const stored = await reader.read(location.queue, location.offset)
     scheduler.charge(messageUnits(stored?.length ?? 0))

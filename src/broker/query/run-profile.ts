@@ -12,8 +12,7 @@ const GROUP_RUNS_MAX = 16
 /** A merge may always rewrite this share of the largest merged run, however small the newer run is. */
 const FREE_MERGE_SHARE = 1 / 32
 
-/** The first retained offset of a queue; `Infinity` if the queue was deleted. */
-export type MinOffsetOf = (queue: QueueNumber) => number
+export type IsRetained = (queue: QueueNumber, offset: number) => boolean
 
 export interface RunEstimate {
   readonly run: number
@@ -50,12 +49,12 @@ export function profileOf({ ends, rows }: RunContent, generation: number): RunPr
 export function estimateOf(
   run: number,
   { entries, samples }: RunProfile,
-  minOffsetOf: MinOffsetOf,
+  isRetained: IsRetained,
   isThorough: boolean,
 ): RunEstimate {
   let retained = 0
   for (let at = 0; at < samples.length; at += 2)
-    if ((samples[at + 1] ?? 0) >= minOffsetOf(samples[at] ?? 0)) retained++
+    if (isRetained(samples[at] ?? 0, samples[at + 1] ?? 0)) retained++
   const share = retained === 0 ? 0 : retained / (samples.length / 2)
   return { run, retainedEntries: entries * share, isSparse: isThorough ? share < 1 : share <= SPARSE_SHARE }
 }

@@ -47,7 +47,8 @@ export class IndexedQueues {
     const clock = new ManualClock()
     return new IndexReclaimer({
       store: this.store,
-      minOffsetOf: (queue) => this.minOffsets.get(queue) ?? 0,
+      isRetained: (queue, offset) => offset >= (this.minOffsets.get(queue) ?? 0),
+      retainedEnd: (queue, end) => (end > (this.minOffsets.get(queue) ?? 0) ? end : 0),
       exclusively: (change) => change(),
       freeBytes: () => this.freeBytes,
       isThorough,
