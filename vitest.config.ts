@@ -77,7 +77,7 @@ const SLOW = [
   'rpc/{client,streams/stream-port,hostile-clients,official-client,transport-contract,checks/request-scan,limits/budgeted-calls,limits/unread-replies}',
   'rpc/reflection/reflection',
   'setup',
-  'sim/{group-removal,interrupted-switch,kept-quota,resend-route,size-limit}',
+  'sim/{group-removal,interrupted-switch,kept-quota,resend-route,size-limit,topic-retention}',
   'sim/{campaign,rejoin,relay-recovery,run,operator/*}',
 ].map(testFile)
 

@@ -87,7 +87,6 @@ function statusOf({ sim }: RetentionWorld, seesNames = true) {
 }
 
 test.each([
-  ['a lower retention.hours', { retentionMs: 48 * HOUR_MS }, 20, setting('retention.hours', 24)],
   ['a lower retention.bytes', { keepUnconsumed: true }, 12, setting('retention.bytes', 4 * SEGMENT_BYTES)],
   ['a longer --retention', {}, 20, { name: 't', retentionMs: 100 * HOUR_MS }],
   ['--keep-unconsumed', {}, 20, { name: 't', keepUnconsumed: true }],

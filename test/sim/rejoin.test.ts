@@ -1,5 +1,6 @@
 /** After a failover or a restore of several groups, the freshest change prevails, and no message is deleted. */
 import { expect, test } from 'vitest'
+import { RETENTION_KINDS } from '../../src/base/attributes/topic.ts'
 import { type ChangeRequest, commandOf } from '../../src/admin/access/access-changes.ts'
 import { PERMISSION_READ } from '../../src/broker/api/catalog.ts'
 import {
@@ -14,7 +15,7 @@ import { planJoin } from '../../src/cluster/growth/join-plan.ts'
 import { FAILOVER, writeFailovers } from '../../src/dledger/membership/failover-history.ts'
 import { RejoinReport } from '../../src/ops/deploy/rejoin-report.ts'
 import type { Operator } from '../../src/ops/operator.ts'
-import { bodyText, groupRequest, half, requestKey } from '../support/sim-broker.ts'
+import { bodyText, groupRequest, half, message, requestKey } from '../support/sim-broker.ts'
 import { type Backup, NEVER, World } from '../cluster/growth/world.ts'
 
 const HOUR_MS = 3_600_000
@@ -235,6 +236,29 @@ test('a shorter retention reaches only the empty copies, also in a later sync', 
     queueCount: 2,
   })
   expect(machine(world, 'b').topic('empty')?.retentionMs).toBe(HOUR_MS)
+})
+
+test('a rejoin copies the kind of a retention, but ends no guarantee of stored messages', async () => {
+  const world = await start()
+  const { guaranteed, bestEffort } = RETENTION_KINDS
+  const retentionMs = 1_000 * HOUR_MS
+  await createTopic(world, 'ab', 'empty', MESSAGE_TYPE_NORMAL)
+  for (const name of ['t', 'empty']) await world.finish(admin(world, 'b').updateTopic({ name, retentionMs }))
+  const { broker } = world.at('b').sim
+  await world.finish(broker.operations.send(message('t', 'older', '', broker.now())))
+  const backup = await world.backUp('b')
+  await createTopic(world, 'ab', 'new', MESSAGE_TYPE_NORMAL)
+  const names = ['t', 'empty', 'new']
+  for (const name of names)
+    await world.finish(admin(world, 'a').updateTopic({ name, retentionMs, retentionKind: bestEffort }))
+  await world.restore(backup)
+  await world.join(['a', 'b'])
+  await sync(world, 'a')
+  expect(names.map((name) => machine(world, 'b').topic(name)?.retentionKind)).toEqual([
+    guaranteed,
+    bestEffort,
+    bestEffort,
+  ])
 })
 
 test('a consumer group that was created again as FIFO keeps its position, and does not prevent the rejoin', async () => {

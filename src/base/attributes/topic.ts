@@ -13,6 +13,12 @@ export const TOPIC_TYPES = { NORMAL: 1, FIFO: 2, DELAY: 3, TRANSACTION: 4, PRIOR
 /** What a topic is to AMQP and JMS clients. An `undecided` one is a queue until its first receiver decides its kind. */
 export const DESTINATION_KINDS = { none: 0, queue: 1, topic: 2, undecided: 3 }
 
+/**
+ * Whether a topic's own retention outranks the size limit while it exceeds `retention.hours`. It is `guaranteed` if it exceeded
+ * that time when it was set. A retention from below format level 17 has `none` at first, and counts as guaranteed meanwhile.
+ */
+export const RETENTION_KINDS = { none: 0, guaranteed: 1, bestEffort: 2 }
+
 const EXPIRATION_HELP = 'idle time after which a lite topic is deleted: 1m to 30d, or "default" (LITE topics)'
 
 /** The attributes that an update can set, and that all copies of a topic in a cluster share. A new one needs a tag. */
@@ -48,6 +54,19 @@ export const TOPIC_RULES = {
       en: 'For example 12h. Leave empty for the retention of the log.',
       zh: '例如 12h。留空则使用日志的保留时长。',
     },
+  },
+  retentionKind: {
+    kind: 'choice',
+    tag: 7,
+    name: 'retention kind',
+    choices: RETENTION_KINDS,
+    default: RETENTION_KINDS.none,
+    help: {},
+    sentence: (kind) =>
+      kind === 'guaranteed'
+        ? 'While that exceeds retention.hours, the size limit does not delete them.'
+        : 'The size limit can delete them earlier.',
+    label: { en: 'retention kind', zh: '保留类型' },
   },
   liteExpirationMs: {
     kind: 'duration',

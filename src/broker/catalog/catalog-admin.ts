@@ -34,10 +34,12 @@ import { type LiteTopicStatus, liteTopicStatuses, mostFirst } from '../lite/lite
 import { allQueuesOf, messageCountOf } from './topic-queues.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { fenceDeletion } from '../subscription/deletion-fence.ts'
+import { retentionKindOf } from '../retention/retention-kinds.ts'
 import {
   JMS_DESTINATIONS_LEVEL,
   KEPT_MESSAGES_LEVEL,
   LITE_LEVEL,
+  RETENTION_KIND_LEVEL,
   TAGGED_ATTRIBUTES_LEVEL,
 } from '../machine/levels.ts'
 
@@ -176,8 +178,12 @@ export class CatalogAdmin {
       keepUnconsumed: null,
       jmsPriority: null,
     }
+    const retentionKind =
+      retentionMs && this.#view.level >= RETENTION_KIND_LEVEL
+        ? update.retentionKind || retentionKindOf(retentionMs, this.#retention.hours * HOUR_MS)
+        : null
     const tagged = {
-      ...taggedIn(TOPIC_RULES, { ...update, ...unknown }),
+      ...taggedIn(TOPIC_RULES, { ...update, ...unknown, retentionKind }),
       ...(messageType !== 0 && { messageType }),
     }
     const fault = faultOf(TOPIC_ATTRIBUTES, tagged)

@@ -25,7 +25,7 @@ export function requireTopicLevel(
   if (view.level >= TAGGED_ATTRIBUTES_LEVEL) return
   const { name, queueCount = 0, messageType = 0 } = request
   refuse(view, [
-    ...Object.keys(taggedIn(TOPIC_RULES, changes(TOPIC_RULES, {}, request))),
+    ...Object.keys(taggedIn(TOPIC_RULES, changes(TOPIC_RULES, {}, { ...request, retentionKind: null }))),
     ...(queueCount > QUEUES_PER_SMALL_TOPIC_MAX ? [`more than ${QUEUES_PER_SMALL_TOPIC_MAX} queues`] : []),
     ...(messageType !== 0 && messageType !== (view.topic(name)?.messageType ?? messageType)
       ? ['another type']

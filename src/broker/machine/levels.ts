@@ -251,3 +251,5 @@ export const CLAIM_RANGES_LEVEL = 16
 export const ORIGINS_LEVEL = 17
 /** The readers of a topic are recorded as subscriptions (`subscription/subscriptions.ts`), which every rule reads. */
 export const SUBSCRIPTIONS_LEVEL = 17
+/** A topic records whether its retention outranks the size limit (`RETENTION_KINDS`). */
+export const RETENTION_KIND_LEVEL = 17

@@ -6,13 +6,14 @@ import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { type IsBarred, Keeping, undeliveredFrom } from '../machine/retention/keeping.ts'
 import type { ForwardView, GroupView, QueueView, TopicView } from '../machine/view.ts'
+import { guaranteedMs } from './retention-kinds.ts'
 
 /** Why a topic keeps messages. */
 export interface Keepers {
   readonly topic: TopicView
   /** The topic whose share of the budget pays. For dead letters and retries it is a topic that their group reads. */
   readonly payer: TopicId
-  /** 0 unless the topic's retention is longer than that of the log. */
+  /** 0 unless the topic's retention is guaranteed, and longer than that of the log. */
   readonly longerMs: number
   /** `undefined` if only the time keeps messages. With neither groups nor forwards, the topic waits for a first reader. */
   readonly groups: readonly GroupView[] | undefined
@@ -32,7 +33,7 @@ export function keepersByTopic(
   const keeping = new Keeping(view, isBarred)
   for (const topic of view.topics()) {
     const { payer = topic.id, groups, forwards = [], isForAll = false } = keeping.of(topic) ?? {}
-    const longerMs = topic.retentionMs > logRetentionMs ? topic.retentionMs : 0
+    const longerMs = guaranteedMs(topic, logRetentionMs)
     if (groups !== undefined || longerMs > 0)
       found.set(topic.id, { topic, payer, longerMs, groups, forwards, isForAll })
   }

@@ -11,6 +11,7 @@ import { ownerGroupOf } from '../machine/retention/owner-group.ts'
 import type { TopicView } from '../machine/view.ts'
 import { type Keepers, slowestGroup } from './keepers.ts'
 import type { KeptMessages, KeptMessagesOptions } from './kept-messages.ts'
+import { guaranteedMs } from './retention-kinds.ts'
 
 const REFRESH_MS_MIN = 1_000
 
@@ -67,10 +68,11 @@ export class KeptBytes {
   }
 
   /** Whether sends to a topic need budget. Retries and dead letters need none, or a full budget would stop consumers. */
-  isCharged({ id, name, destination, keepUnconsumed, retentionMs }: TopicView): boolean {
+  isCharged(topic: TopicView): boolean {
+    const { id, name, destination, keepUnconsumed, retentionMs } = topic
     const { view, config } = this.#options
     const isLonger =
-      retentionMs > 0 && retentionMs > config.hours * HOUR_MS && view.level >= KEPT_MESSAGES_LEVEL
+      retentionMs > 0 && guaranteedMs(topic, config.hours * HOUR_MS) > 0 && view.level >= KEPT_MESSAGES_LEVEL
     const isWaiting = keepUnconsumed && destination !== DESTINATION_KINDS.undecided
     return (isWaiting || isLonger || this.#byPayer.has(id)) && ownerGroupOf(name) === undefined
   }

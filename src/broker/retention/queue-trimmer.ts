@@ -18,6 +18,7 @@ import { snapshotOf } from '../queue/queue-snapshot.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { KeptMessages } from './kept-messages.ts'
 import { RELEASE_MARK_LEVEL } from '../machine/levels.ts'
+import { isBestEffort } from './retention-kinds.ts'
 
 /** Applying a trim visits every group for each queue. */
 export const QUEUES_PER_COMMAND = 32
@@ -29,13 +30,15 @@ const SEARCHES_MAX = 8
 const DROPS_MAX = 256
 
 /** The topic of a queue. A light queue has none. */
-type Owner = Pick<TopicView, 'name' | 'retentionMs'>
-const NO_OWNER: Owner = { name: '', retentionMs: 0 }
+type Owner = Pick<TopicView, 'name' | 'retentionMs' | 'retentionKind'>
+const NO_OWNER: Owner = { name: '', retentionMs: 0, retentionKind: 0 }
 
 /** A floor: its position, and the log time of the first entry at or after it. */
 export interface FloorMark {
   readonly position: LogPosition
   readonly stampMs: Millis
+  /** The mark only ends the log's retention time, and no segment is deleted. */
+  readonly isByAge?: boolean
 }
 
 /** The expired dead letters or retries `[start, end)` that a queue keeps for a consumer group, if they get move budget. */
@@ -83,10 +86,12 @@ export class QueueTrimmer {
     const queues: Trim['queues'][number][] = []
     const kept: ExpiredRange[] = []
     for await (const { topic, queue, end } of this.#endsAt(floor)) {
+      if (floor.isByAge === true && isBestEffort(topic)) continue
       const group = ownerGroupOf(topic.name)
       let start = end
       if (group !== undefined) {
         start = await offsetByTime(this.#reader, queue, deadSince)
+        if (isBestEffort(topic) && start > end) start = end
         if (isRetryTopic(topic.name))
           start = queueOffset(Math.max(start, Math.min(end, this.#takenEnd(group, queue))))
         if (start < end) kept.push({ group, queue: queue.queue, start, end })
@@ -190,8 +195,8 @@ export class QueueTrimmer {
   /** What `trimCompacted` does, without doing it. */
   async planCompacted(floor: FloorMark, since: Millis): Promise<Trim['queues']> {
     const queues: Trim['queues'][number][] = []
-    for (const [, queue] of this.#queues()) {
-      if (!this.#view.isAmongMoved(queue.queue, queue.minOffset)) continue
+    for (const [topic, queue] of this.#queues()) {
+      if (isBestEffort(topic) || !this.#view.isAmongMoved(queue.queue, queue.minOffset)) continue
       if (((await entryTimeOf(this.#reader, queue.queue, queue.minOffset)) ?? since) >= since) continue
       const end = await this.#firstAfterFloor(queue, floor)
       const minOffset = queueOffset(Math.min(end, await offsetByTime(this.#reader, queue, since)))

@@ -36,6 +36,7 @@ import { TopicPurge } from './topic-purge.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
 import { releaseConsumed } from './releaser.ts'
+import { isBestEffort, recordRetentionKinds } from './retention-kinds.ts'
 
 /** The rises of the floor in one round. A rise that moved ledger entries is repeated, because their copies lengthen the log. */
 const RISES_MAX = 3
@@ -58,6 +59,8 @@ export interface RetentionOptions
   readonly room: () => Promise<DiskRoom>
   /** False while sends are refused for lack of disk space. */
   readonly hasSpace: () => boolean
+  /** The size of the log's disk. */
+  readonly diskBytes: () => number
   readonly isBarred: IsBarred
   readonly uses: SubscriptionUses
   readonly sync: SubscriptionSync
@@ -129,6 +132,7 @@ export class Retention extends LeaderJob {
       await this.#round()
       const { floor, dueFloor } = this.limit.progress
       this.#isCatchingUp = view.floors.position > floorBefore && dueFloor > floor && this.limit.copiesSegments
+      if (hasSpace()) await recordRetentionKinds(this.#options, this.#retentionMs)
       if (measured.status === 'rejected') throw measured.reason
       if (released.status === 'rejected') throw released.reason
     } finally {
@@ -263,7 +267,7 @@ export class Retention extends LeaderJob {
     const position = (last.position + last.body.byteLength) as LogPosition
     const { setBackMs } = this.#options.view
     const stampMs = await earliestStamp(retained.bodiesFrom(position), { now: since, setBackMs })
-    return { position, stampMs: millis(Math.min(since, stampMs)) }
+    return { position, stampMs: millis(Math.min(since, stampMs)), isByAge: true }
   }
 
   async #markAt(position: LogPosition): Promise<FloorMark> {
@@ -301,6 +305,16 @@ export class Retention extends LeaderJob {
     return this.#options.config.hours * HOUR_MS
   }
 
+  /** The longest best-effort retention of a topic with messages, and at least the retention of the log. */
+  get #bestEffortMs(): number {
+    const { view } = this.#options
+    let longestMs = this.#retentionMs
+    for (const topic of view.topics())
+      if (isBestEffort(topic) && topic.retentionMs > longestMs && view.storedBytes(topic.id) > 0)
+        longestMs = topic.retentionMs
+    return longestMs
+  }
+
   /** The start of the first retained segment. The newest segment is always retained. */
   async #target(floor: LogPosition): Promise<LogPosition> {
     return this.limit.sparingLagging(await this.#ownTarget(floor), floor) as LogPosition
@@ -308,17 +322,21 @@ export class Retention extends LeaderJob {
 
   /** As `#target`, ignoring lagging members. */
   async #ownTarget(floor: LogPosition): Promise<number> {
-    const { retained: kept, expiryTime, view } = this.#options
+    const { retained: kept, expiryTime, view, config, hasSpace, diskBytes } = this.#options
     const { start, end, segmentBytes } = kept.span
     const canMove = view.level >= PART_MOVES_LEVEL
     const needed = canMove ? end : Math.min(end, view.lowestPinned('ledgers'))
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const bySize = this.limit.target(floor)
+    // Segments wait for a best-effort retention while there is room. `#trimAged` expires the other topics on time.
+    const roomBytes = hasSpace() ? (config.bytes ?? diskBytes() / 2) : 0
+    const bestEffortMs = this.#bestEffortMs
     const exceedsRetention = async (position: number): Promise<boolean> => {
       if (position < bySize) return true
       const stamp = await this.#stampFrom(position + segmentBytes)
-      return stamp !== undefined && expiryTime() - stamp >= this.#retentionMs
+      const retentionMs = end - position <= roomBytes ? bestEffortMs : this.#retentionMs
+      return stamp !== undefined && expiryTime() - stamp >= retentionMs
     }
     let target: number = Math.max(floor, start)
     while (target < limit && (await exceedsRetention(target))) target += segmentBytes

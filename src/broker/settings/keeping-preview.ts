@@ -1,6 +1,7 @@
 /** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
 import { queueOffset, millis } from '../../base/brand.ts'
 import { countOutside, presentCount, withGap } from '../../base/gaps.ts'
+import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -147,6 +148,7 @@ function withTopic(view: MachineView, { name, retentionMs, keepUnconsumed }: Top
     topic?.name === name
       ? overlay<Found & TopicView>(topic, {
           retentionMs: retentionMs ?? topic.retentionMs,
+          retentionKind: retentionMs === undefined ? topic.retentionKind : RETENTION_KINDS.none,
           keepUnconsumed: keepUnconsumed ?? topic.keepUnconsumed,
         })
       : topic

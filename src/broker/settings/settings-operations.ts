@@ -2,15 +2,19 @@
 import { deletesData, settingName, settingText } from '../../base/attributes/setting-values.ts'
 import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
 import type { LogIndex } from '../../base/brand.ts'
+import { appendTo } from '../../base/collections.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
 import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
+import type { MachineView } from '../machine/machine-view.ts'
 import type { RequestKey } from '../machine/primitives.ts'
 import { missingOwner } from '../machine/settings/change-settings.ts'
+import type { TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
+import { isBestEffort } from '../retention/retention-kinds.ts'
 import { type Deletion, previewDeletion } from './deletion-preview.ts'
 import type { GroupSettings } from './group-settings.ts'
 import { type KeepingEffect, previewKeeping, type TopicKeeping } from './keeping-preview.ts'
@@ -106,16 +110,7 @@ export class SettingsOperations {
   #warnings({ retention: next }: GroupSettings): string[] {
     const { machine, settings, log } = this.#broker
     const { segmentBytes } = log.retained.span
-    const warnings: string[] = []
-    const longer = [...machine.topics()].filter(({ retentionMs }) => retentionMs > next.hours * HOUR_MS)
-    if (next.hours !== settings.retention.hours && longer.length > 0) {
-      const names = longer.slice(0, TOPICS_SHOWN_MAX).map(({ name }) => name)
-      const more = longer.length > names.length ? ` and ${longer.length - names.length} more` : ''
-      const effect = machine.level < KEPT_MESSAGES_LEVEL ? 'also limits' : 'and retention.bytes do not limit'
-      warnings.push(
-        `retention.hours ${effect} topics that have a longer retention: ${names.join(', ')}${more}`,
-      )
-    }
+    const warnings = next.hours === settings.retention.hours ? [] : longerRetentions(machine, next.hours)
     if (next.bytes !== settings.retention.bytes && (next.bytes ?? Infinity) < 2 * segmentBytes) {
       const size = settingText('retention.bytes', segmentBytes)
       warnings.push(`the log can grow beyond retention.bytes, because it is deleted in segments of ${size}`)
@@ -129,4 +124,22 @@ export class SettingsOperations {
     await readBarrier(log)
     return this.#broker
   }
+}
+
+/** Says what happens to the topics whose own retention exceeds `hours`. */
+function longerRetentions(view: MachineView, hours: number): string[] {
+  const byEffect = new Map<string, string[]>()
+  for (const topic of view.topics())
+    if (topic.retentionMs > hours * HOUR_MS) appendTo(byEffect, effectOn(topic, view.level), topic.name)
+  return Array.from(byEffect, ([effect, names]) => {
+    const more = names.length > TOPICS_SHOWN_MAX ? ` and ${names.length - TOPICS_SHOWN_MAX} more` : ''
+    return `${effect}: ${names.slice(0, TOPICS_SHOWN_MAX).join(', ')}${more}`
+  })
+}
+
+function effectOn(topic: TopicView, level: number): string {
+  if (level < KEPT_MESSAGES_LEVEL) return 'retention.hours also limits topics that have a longer retention'
+  return isBestEffort(topic)
+    ? 'while there is room, the log stays for the longer retention of these topics (set it again to guarantee it, or lower it to free space)'
+    : 'the longer retention of these topics is guaranteed, also beyond retention.bytes'
 }

@@ -61,6 +61,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       passed: () => parts.deadlines.poke(),
       room: () => groupSpace.room(),
       isBarred: (user, topic) => options.host.isBarred(user, topic),
+      diskBytes: () => parts.diskGuard.totalBytes,
       hasSpace: () => groupSpace.hasSpace,
     }),
   )

@@ -195,6 +195,7 @@ function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
 function topicDifferences(copies: Copies<TopicSummary>): string[] {
   return differences(`topic "${copies[0].value.name}"`, copies, (topic) => [
     topic.messageType,
-    settingsIn(TOPIC_RULES, topic),
+    // The kind depends on each group's format level and `retention.hours`.
+    settingsIn(TOPIC_RULES, { ...topic, retentionKind: null }),
   ])
 }

@@ -327,9 +327,11 @@ function placementIn({ placementEpoch, placement, moving, nextPlacement }: Topic
 }
 
 function settingsDiffer(copy: TopicInventory, template: TopicInventory): boolean {
+  // A group below format level 17 records no kind.
+  const retentionKind = copy.retentionKind && (template.retentionKind || copy.retentionKind)
   return (
     copy.messageType !== template.messageType ||
     copy.queueCount < template.queueCount ||
-    !isSame(TOPIC_RULES, copy, template)
+    !isSame(TOPIC_RULES, copy, { ...template, retentionKind })
   )
 }

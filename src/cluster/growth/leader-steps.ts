@@ -291,7 +291,7 @@ export class LeaderSteps implements GroupSteps {
   async addTopic(request: NewTopic): Promise<void> {
     const view = await this.#read()
     const { catalog, changes } = this.#options
-    const { name, messageType, queueCount, liteExpirationMs } = request.topic
+    const { name, messageType, queueCount, liteExpirationMs, retentionMs, retentionKind } = request.topic
     if (view.topic(name) === undefined) {
       // A consumer group that starts at the latest message must subscribe before the first send.
       await Promise.all([
@@ -309,6 +309,8 @@ export class LeaderSteps implements GroupSteps {
       queueCount: queueCount > (topic?.queues.length ?? 0) ? queueCount : 0,
       messageType,
       ...changedSettings(TOPIC_RULES, topic ?? {}, request.topic),
+      // A retention and its kind are set together.
+      ...(retentionKind > 0 && { retentionMs, retentionKind }),
     })
   }
 

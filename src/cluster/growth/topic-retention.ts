@@ -1,5 +1,6 @@
 /** Finds the settings of a topic that a rejoin must not copy, because they would delete messages earlier. */
 import { exactDurationText } from '../../base/attributes/setting-values.ts'
+import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
 import type { TopicInventory } from '../../rpc/generated/cluster-types.ts'
 
 export interface WithheldSettings {
@@ -16,13 +17,16 @@ export function withheldSettings(
   logRetentionMs: number | undefined,
 ): WithheldSettings {
   if (!mayHoldMessages(copy)) return { kept: {}, flags: [] }
-  const { retentionMs, liteExpirationMs, keepUnconsumed, destination } = copy
+  const { retentionMs, retentionKind, liteExpirationMs, keepUnconsumed, destination } = copy
   const isShorter = mayBeShorter(retentionMs, wanted.retentionMs, logRetentionMs)
+  const endsGuarantee =
+    retentionKind === RETENTION_KINDS.guaranteed && wanted.retentionKind === RETENTION_KINDS.bestEffort
   const expiresEarlier = mayBeShorter(liteExpirationMs, wanted.liteExpirationMs, undefined)
   const releases = keepUnconsumed && !wanted.keepUnconsumed
   return {
     kept: {
       ...(isShorter && { retentionMs }),
+      ...((isShorter || endsGuarantee) && { retentionKind }),
       ...(expiresEarlier && { liteExpirationMs }),
       // A change of the destination kind can end `keepUnconsumed` too.
       ...(releases && { keepUnconsumed, destination }),

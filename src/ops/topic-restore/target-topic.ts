@@ -61,7 +61,7 @@ export async function prepareTarget(
       `only one of topic "${place.name}" and its backup has the type LITE: choose another name with --as`,
     )
   const hasPriorities = saved.jmsPriority && topic.jmsPriority
-  const present = { ...topic, ...(hasPriorities && ONE_QUEUE) }
+  const present = { ...topic, retentionKind: saved.retentionKind, ...(hasPriorities && ONE_QUEUE) }
   const warnings = Object.entries(changes(TOPIC_ATTRIBUTES, present, settingsOf(saved))).map(
     ([key, value]) => `the setting ${key} differs from the backup, which has ${String(value)}`,
   )

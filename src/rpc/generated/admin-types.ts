@@ -496,6 +496,11 @@ export interface UpdateTopicRequest {
   readonly keepUnconsumed?: boolean
   /** Delivers AMQP messages by priority. */
   readonly jmsPriority?: boolean
+  /**
+   * For copying a topic: the kind of `retention_ms`, as in TopicSummary. By default a time above `retention.hours` is guaranteed.
+   * Ignored without `retention_ms`, and below format level 17.
+   */
+  readonly retentionKind?: number
 }
 
 export interface DeleteTopicRequest {
@@ -549,6 +554,11 @@ export interface TopicSummary {
   readonly destination: number
   readonly keepUnconsumed: boolean
   readonly jmsPriority: boolean
+  /**
+   * 1: `retention_ms` outranks the size limit while it exceeds `retention.hours`. 2: it applies only while there is room.
+   * 0: the topic has no retention of its own, or one from below format level 17, which acts as 1.
+   */
+  readonly retentionKind: number
   /** Its queues are logical queues of a static topic. */
   readonly isStatic?: boolean
   /**

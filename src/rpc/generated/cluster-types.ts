@@ -78,6 +78,7 @@ export interface TopicInventory {
   readonly destination: number
   readonly keepUnconsumed: boolean
   readonly jmsPriority: boolean
+  readonly retentionKind: number
   /** As in TopicSummary. */
   readonly isStatic?: boolean
   /** JMS consumers read it, so it must stay in this one group. */

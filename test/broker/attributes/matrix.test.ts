@@ -86,6 +86,15 @@ const PROBES: Readonly<Record<string, Probe>> = {
     observe: afterRetention,
     effect: [],
   },
+  retentionKind: {
+    base: { retentionMs: 365 * 86_400_000 },
+    topic: { retentionKind: 2 },
+    observe: async ({ sim, client }) => {
+      await client.send(0)
+      return sim.broker.room.kept.total
+    },
+    effect: 0,
+  },
   keepUnconsumed: {
     base: { retentionMs: 1_000 },
     topic: { keepUnconsumed: true },

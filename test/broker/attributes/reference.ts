@@ -45,6 +45,7 @@ export const TOPIC_ROWS = rowsOf(`
   permission=read       applies      applies      applies     applies      applies      applies      applies      applies
   permission=write      applies      applies      applies     applies      byName       applies      applies      applies
   retentionMs           applies      applies      applies     applies      byName       applies      applies      applies
+  retentionKind         applies      applies      applies     applies      applies      applies      applies      applies
   keepUnconsumed        applies      applies      applies     applies      byName       applies      applies      applies
   liteExpirationMs      applies      applies      refused     refused      noLite       refused      refused      refused
   writeQueueCount       applies      applies      applies     applies      applies      applies      applies      applies

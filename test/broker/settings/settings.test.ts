@@ -74,8 +74,10 @@ test('a set retention time overrides the file, and unsetting it needs confirmati
   expect(sim.broker.machine.floor).toBe(0)
   await sim.finish(sim.admin.updateTopic({ name: 't', retentionMs: 50 * HOUR_MS }))
 
-  const { deletedBytes, warnings } = await sim.finish(operationsOf(sim).preview(group('retention.hours')))
-  expect(warnings).toEqual([expect.stringMatching(/a longer retention: t$/)])
+  const { warnings } = await sim.finish(operationsOf(sim).preview(group('retention.hours')))
+  expect(warnings).toEqual([expect.stringMatching(/while there is room.*: t$/)])
+  await sim.finish(sim.admin.updateTopic({ name: 't', retentionMs: 0 }))
+  const { deletedBytes } = await sim.finish(operationsOf(sim).preview(group('retention.hours')))
   await expect(change(sim, group('retention.hours'))).rejects.toMatchObject({ code: 'ILLEGAL_OPERATION' })
   await change(sim, group('retention.hours'), true)
   await sim.run(20_000, 1_000)

@@ -94,6 +94,7 @@ export const TAGGED_TOPIC_UPDATE: Layout<
 }
 
 export function topicUpdateVersionOf(update: TopicUpdate): number {
+  if (update.retentionKind !== undefined) return 5
   if ((update.destination ?? update.keepUnconsumed ?? update.jmsPriority) !== undefined) return 4
   if (update.messageType !== undefined || Object.keys(taggedIn(TOPIC_RULES, update)).length > 0) return 3
   return update.liteExpirationMs === undefined ? 1 : 2

@@ -24,6 +24,7 @@ import {
   JMS_DESTINATIONS_LEVEL,
   LITE_EXPIRATION_LEVEL,
   LITE_LEVEL,
+  RETENTION_KIND_LEVEL,
   TAGGED_ATTRIBUTES_LEVEL,
 } from '../levels.ts'
 import {
@@ -72,6 +73,7 @@ export const CATALOG_COMMANDS = {
       { level: LITE_EXPIRATION_LEVEL, layout: merged(TOPIC_UPDATE, LITE_EXPIRATION) },
       { level: TAGGED_ATTRIBUTES_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
       { level: JMS_DESTINATIONS_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
+      { level: RETENTION_KIND_LEVEL, layout: merged(TOPIC_UPDATE, TAGGED_TOPIC_UPDATE) },
     ],
     versionOf: topicUpdateVersionOf,
     apply: (state, command) => updateTopic(state, command),

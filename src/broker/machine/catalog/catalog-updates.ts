@@ -1,6 +1,6 @@
 /** Applies the commands that change existing topics and groups. */
 import { collect, faultOf } from '../../../base/attributes/attribute.ts'
-import { queueCountsOf, TOPIC_RULES } from '../../../base/attributes/topic.ts'
+import { queueCountsOf, RETENTION_KINDS, TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { QueueMapping } from '../classic/classic-commands.ts'
 import { topicLeft } from '../classic/membership.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
@@ -56,6 +56,7 @@ export function updateTopic(state: MachineState, command: UpdateTopic, mapping?:
   Object.assign(
     topic,
     collect(TOPIC_RULES, (_, key) => command[key] ?? undefined),
+    { retentionKind: retentionKindAfter(topic, command) },
   )
   const { readQueueNums } = queueCountsOf(topic)
   reveal(
@@ -68,6 +69,17 @@ export function updateTopic(state: MachineState, command: UpdateTopic, mapping?:
   state.rows.touch(topic)
   state.markCatalogChanged()
   return { type: 'topic', topicId: topic.id }
+}
+
+/** A kind without a time only fills in a missing kind, because the time may have been set again since the leader read it. */
+function retentionKindAfter(
+  topic: Topic,
+  { retentionMs, retentionKind = RETENTION_KINDS.none }: UpdateTopic,
+): number {
+  if ((retentionMs ?? topic.retentionMs) === 0) return RETENTION_KINDS.none
+  return retentionMs === null && topic.retentionKind !== RETENTION_KINDS.none
+    ? topic.retentionKind
+    : retentionKind
 }
 
 /**

@@ -119,6 +119,7 @@ export class Topic extends Row implements TopicView {
   permission: number = PERMISSION_READ_WRITE
   /** 0: messages are retained as long as the log keeps them. */
   retentionMs = 0
+  retentionKind = 0
   /** Rule: 0 unless it is of type LITE. */
   liteExpirationMs = 0
   /** 0 stands for all queues. Rule: write count <= read count <= the number of queues. */

@@ -117,6 +117,7 @@ export const SAMPLES: readonly Command[] = [
     keepUnconsumed: true,
     jmsPriority: false,
   },
+  { type: 'updateTopic', name: 't', queueCount: null, permission: null, retentionMs: null, retentionKind: 2 },
   { type: 'deleteTopic', name: 't', ifUnused: true },
   { type: 'deleteGroup', name: 'g' },
   { type: 'contact', group: 'g', topicId: null, timeOffsets: [] },

@@ -154,7 +154,7 @@ async function lowerHours(weeks: Weeks): Promise<void> {
   await operator.set('retention.hours', 72)
   await weeks.retain()
   await weeks.sendAsBystanders()
-  await checkNamedIfRefused(weeks, topic)
+  await senders.send(topic)
   await weeks.pass(LONG_DAYS)
   await senders.send(topic)
   await commands.deleteTopic(topic)
