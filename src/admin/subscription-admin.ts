@@ -12,9 +12,10 @@ import {
   subscriptionSummary,
   type SubscriptionView,
 } from '../broker/api/catalog.ts'
+import { fenceDeletion } from '../broker/api/cluster.ts'
 import type { Broker } from '../broker/api/lifecycle.ts'
 import type { Calls } from '../routing/calls/calls.ts'
-import { json } from '../routing/calls/codecs.ts'
+import { EMPTY_JSON, json } from '../routing/calls/codecs.ts'
 import type {
   CreateSubscriptionResponse,
   ListSubscriptionsRequest,
@@ -34,6 +35,7 @@ type Names = Pick<SubscriptionSummary, 'group' | 'topic'>
 const LISTED_FILTER_LENGTH_MAX = 256
 
 const CREATE = leaderCall('subscriptions/create', json<Declaration>(), json<CreateSubscriptionResponse>())
+const FENCE = leaderCall('subscriptions/fence', json<Names>(), EMPTY_JSON)
 /** Only the leader knows the waiting receives. */
 const DESCRIBE = leaderRead('subscriptions/describe', json<Names>(), json<SubscriptionDescription>())
 
@@ -47,6 +49,7 @@ export class SubscriptionAdmin {
     this.#broker = broker
     this.#calls = calls
     this.#caughtUp = caughtUp
+    calls.serve(FENCE, ({ group, topic }) => fenceDeletion(broker.machine, broker.log, group, topic))
     calls.serve(CREATE, (declaration) => this.#createOnLeader(declaration))
     calls.serve(DESCRIBE, (names) => this.#describeOnLeader(names))
   }
@@ -87,7 +90,14 @@ export class SubscriptionAdmin {
   async delete({ group, topic }: Names): Promise<void> {
     const { machine } = this.#broker
     await this.#ready()
-    requireSubscription(machine, checkGroup(group), checkTopic(topic))
+    const names = { group: checkGroup(group), topic: checkTopic(topic) }
+    const isMissing = machine.subscriptions.find(machine.group(group)?.id ?? 0, topic) === undefined
+    // A copy from another broker group may be in flight. After the fence, it has arrived or never will.
+    if (isMissing && machine.brokerGroups.groups.size > 1) {
+      await this.#calls.toLeader(FENCE, names)
+      await this.#ready()
+    }
+    requireSubscription(machine, group, topic)
     if (machine.amqp.reserves(group)) requireNoJmsGroup(group)
     // A retry after an unknown outcome finds no topic if the first attempt has deleted a dormant subscription.
     await this.#calls.toLeader(

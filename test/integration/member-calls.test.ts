@@ -30,7 +30,7 @@ const ADDRESSES = {
   'method leader administrative': `readIndex createTopic updateTopic deleteTopic createGroup updateGroup deleteGroup
     leaveTopic startForward stopForward resetOffsets previewReset planRedrive redrive redriveSelected access/change transactions/list
     transactions/show transactions/end members/list members/add members/update members/remove members/transfer
-    members/promote members/switch subscriptions/create subscriptions/describe
+    members/promote members/switch subscriptions/create subscriptions/fence subscriptions/describe
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
     storage/scanTopic storage/restoreMessages storage/history storage/findOrigins storage/prepareReaders
     storage/resend storage/resendRecalls`,

@@ -18,3 +18,4 @@ export {
   type TopicDigests,
 } from '../subscription/shared-subscriptions.ts'
 export type { SubscriptionSync } from '../subscription/subscription-sync.ts'
+export { fenceDeletion } from '../subscription/deletion-fence.ts'
