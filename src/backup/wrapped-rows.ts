@@ -2,7 +2,7 @@
  * Wraps the rows of a backup for the CLI of 1.0.0, which loads the rows that it saves and knows no level above 16
  * (docs/decisions/backups.md). That CLI saves wrapped rows, and refuses to restore them.
  *
- * The first rows frame is the cover: two meta rows under one key. The check of a save reads the first, an empty state of level 1,
+ * The first rows frame is the cover: two meta rows under one key. The check of a save reads the first, an empty state of a low level,
  * whose digest is in the manifest. A restore keeps the second, which differs only by naming the real level.
  *
  * Each further frame holds one real frame as the pages of a deleted queue, which a loader neither keeps nor adds to the digest.
@@ -25,6 +25,8 @@ import {
 export const UNWRAPPED_LEVEL_MAX = 16
 
 const COVER_ROWS = 2
+/** The CLI of 0.1.0 encodes the meta row again for its digest, and uses `META_VERSION` only above level 1. */
+const COVER_LEVEL = 2
 const META_KEY = Buffer.of(0x6d, 1)
 const META_VERSION = 3
 const META_CORE_BYTES = 92
@@ -47,7 +49,7 @@ export class RowWrapper {
   #nextPage = 0
 
   constructor(manifest: BackupManifest, level: number) {
-    const { row, digest } = emptyState(manifest, 1)
+    const { row, digest } = emptyState(manifest, COVER_LEVEL)
     this.manifest = { ...manifest, digest }
     this.cover = [row, emptyState(manifest, level).row]
   }
@@ -106,7 +108,8 @@ function manifestUnder(rows: readonly BackupRow[], sent: BackupManifest): Backup
   if (value.byteLength < META_CORE_BYTES) throw damaged('their cover is too short')
   const digest = digestText(uint32At(value, META_AT.realDigest), uint32At(value, META_AT.realDigest + 4))
   const real = { ...sent, digest }
-  if (emptyState(real, 1).digest !== sent.digest) throw damaged('their cover does not match the manifest')
+  if (emptyState(real, uint32At(value, META_AT.level)).digest !== sent.digest)
+    throw damaged('their cover does not match the manifest')
   return real
 }
 
