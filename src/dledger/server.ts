@@ -187,6 +187,11 @@ export class DLedgerServer<Reply> {
     await this.#options.meta.close()
   }
 
+  /** The size of the proposed commands that are not in the log yet. */
+  get waitingBytes(): number {
+    return this.#proposals.waitingBytes
+  }
+
   get leading(): boolean {
     return this.#leading
   }

@@ -5,6 +5,8 @@ import { SettingsOperations } from '../../src/broker/settings/settings-operation
 import { directorySize, sizeLimitWarnings } from '../../src/health/status/directory-size.ts'
 import { appendOf } from '../support/ledger-append.ts'
 import { delayed, LONG_TICKS, message, requestKey, type SimBroker } from '../support/sim-broker.ts'
+import { AmqpWorld, sendOf } from '../broker/support/amqp-world.ts'
+import { MqttWorld, publishOf } from '../broker/support/mqtt-world.ts'
 import { numbered, RetentionWorld, SEGMENT_BYTES } from '../broker/support/retention-world.ts'
 
 const RETENTION = { hours: 72, graceHours: 0, bytes: undefined, awayBytes: 0 }
@@ -22,7 +24,7 @@ async function setLimit(sim: SimBroker, segments: number): Promise<void> {
 }
 
 function logSegments({ broker }: SimBroker): number {
-  return broker.directory.parts.logBytes / SEGMENT_BYTES
+  return broker.directory.parts.logBytes / broker.log.retained.span.segmentBytes
 }
 
 async function write(sim: SimBroker, topic: string, segments: number): Promise<void> {
@@ -159,7 +161,10 @@ test.each(Object.entries(SMALL_DATA))(
   },
 )
 
-/** Sends an eighth of a segment every 250 ms, or when the last send was answered. Returns the longest wait and the largest log. */
+/** The following tests use larger segments, because a command of copies can leave half of a small one unused. */
+const SCALE = 4
+
+/** Sends a 32nd of a segment every 250 ms, or when the last send was answered. Returns the longest wait and the largest log. */
 async function sendFor(sim: SimBroker, ms: number): Promise<{ waitMs: number; segments: number }> {
   const most = { waitMs: 0, segments: 0 }
   for (const endMono = sim.clock.mono() + ms; sim.clock.mono() < endMono; ) {
@@ -173,11 +178,15 @@ async function sendFor(sim: SimBroker, ms: number): Promise<{ waitMs: number; se
 
 /** Half of a limit of 24 segments is kept. Reading a message to move it takes `readMs`. */
 async function startMoving(readMs: number): Promise<SimBroker> {
-  const { sim } = await RetentionWorld.start(OPTIONS)
+  const { sim } = await RetentionWorld.start({
+    ...OPTIONS,
+    segmentBytes: SCALE * SEGMENT_BYTES,
+    logLimits: { recordBytesMax: 400_000, writeBytesMax: 800_000 },
+  })
   await keep(sim)
-  for (let count = 0; count < 12 * 16; count++) await sim.send('t', [large(16)])
-  await write(sim, 'fill', 12)
-  await setLimit(sim, 24)
+  for (let count = 0; count < 12 * 16; count++) await sim.send('t', [large(16 / SCALE)])
+  await write(sim, 'fill', 12 * SCALE)
+  await setLimit(sim, 24 * SCALE)
   const { reader } = sim.broker
   const read = reader.message.bind(reader)
   reader.message = async (pointer) => {
@@ -192,16 +201,81 @@ test('senders wait while moving falls behind them, at most a second, and not onc
   const { waitMs, segments } = await sendFor(sim, 70_000)
   expect(sizeLimitWarnings(sim.broker)).toEqual([expect.stringContaining('sends are slowed')])
   expect(waitMs).toBe(1_250)
-  // Without pacing the sender adds 35 segments.
-  expect(segments).toBeLessThan(24 + 27)
+  // Without pacing the sender alone adds 9 segments.
+  expect(segments).toBeLessThan(24 + 9)
   await sim.run(300_000, 500)
   expect([sim.broker.pacer.isPacing, logSegments(sim) <= 24]).toEqual([false, true])
 })
 
-test.each([
-  ['keeps up', 0],
-  ['is stuck', DAY_MS],
-])('senders do not wait while moving %s', async (_, readMs) => {
-  const sim = await startMoving(readMs)
-  expect((await sendFor(sim, 50_000)).waitMs).toBe(250)
+test('senders do not wait while moving keeps up', async () => {
+  expect((await sendFor(await startMoving(0), 50_000)).waitMs).toBe(250)
+})
+
+/** The log when the limit was set, a third of the limit and a segment, one step's copies, and the unused ends of segments. */
+const BOUND_SEGMENTS = 25 + 9 + 1 + 1
+
+/** Offers two segments a second without waiting for answers. Returns the largest log and the outcomes. */
+async function flood(sim: SimBroker, ms: number): Promise<{ segments: number; outcomes: Set<string> }> {
+  const seen = { segments: 0, outcomes: new Set<string>() }
+  for (let passedMs = 0; passedMs < ms; passedMs += 250) {
+    for (let count = 0; count < 8; count++)
+      void outcomeOf(sim.broker.operations.send(message('fill', large(16 / SCALE)))).then((one) =>
+        seen.outcomes.add(one),
+      )
+    await sim.run(250, 250)
+    seen.segments = Math.max(seen.segments, logSegments(sim))
+  }
+  return seen
+}
+
+function outcomeOf(sending: Promise<unknown>): Promise<string> {
+  return sending.then(
+    () => 'stored',
+    ({ code, outcome }) => `${code} ${outcome}`,
+  )
+}
+
+test('pipelined senders cannot take the log past its bound, and are accepted again when moving has caught up', async () => {
+  const sim = await startMoving(250)
+  const { segments, outcomes } = await flood(sim, 30_000)
+  expect(Math.floor(segments)).toBeLessThanOrEqual(BOUND_SEGMENTS)
+  expect(outcomes).toEqual(new Set(['stored', 'BUSY none']))
+  await sim.run(90_000, 250)
+  await write(sim, 'fill', 1)
+  expect(sizeLimitWarnings(sim.broker)).toEqual([])
+})
+
+test('at the bound, every protocol is refused and consumers go on, until the limit is raised', async () => {
+  const sim = await startMoving(0)
+  const { classic, operations, retention } = sim.broker
+  vi.spyOn(retention, 'deleteExpired').mockResolvedValue()
+  await flood(sim, 7_000)
+  const [amqp, mqtt] = [AmqpWorld.on(sim), MqttWorld.on(sim, 2)]
+  await amqp.setAutoCreate(true)
+  const trySenders = async (): Promise<string[]> => [
+    await sim.finish(outcomeOf(operations.send(message('fill', large())))),
+    await sim.finish(outcomeOf(classic.send({ ...message('fill', large()), queueId: 0 }))),
+    ...(await amqp.outcomes(sendOf(await amqp.open(), 'm'))),
+    ...(await mqtt.submit(publishOf(await mqtt.connect('c'), 'a', 'm'))),
+  ]
+  expect(await trySenders()).toEqual([
+    'BUSY none',
+    'BUSY none',
+    expect.stringMatching(/^limit: .*retention.bytes/),
+    'diskFull',
+  ])
+  expect(sizeLimitWarnings(sim.broker)).toEqual([expect.stringContaining('sends are refused')])
+  expect(await sim.finish(sim.receive({ messagesMax: 2 }))).toHaveLength(2)
+  await setLimit(sim, 48 * SCALE)
+  await sim.run(1_000, 250)
+  expect(await trySenders()).toEqual(['stored', 'stored', 'done', 'done'])
+})
+
+test('a lower limit refuses no sender while the log shrinks to it', async () => {
+  const sim = await startMoving(500)
+  await setLimit(sim, 64 * SCALE)
+  await sim.run(1_000, 250)
+  await write(sim, 'fill', 16 * SCALE)
+  await setLimit(sim, 24 * SCALE)
+  expect((await sendFor(sim, 5_000)).segments).toBeGreaterThan(BOUND_SEGMENTS)
 })

@@ -53,6 +53,7 @@ export interface SimBrokerOptions {
   /** Longer ticks make a long simulated time cheap. */
   readonly tickMs?: number
   readonly segmentBytes?: number
+  readonly logLimits?: typeof SMALL_LOG
   readonly retention?: RetentionConfig
   /** Clocks of others, who are there for nothing else. */
   readonly peerClocks?: PeerClocks
@@ -98,6 +99,7 @@ export class SimBroker {
   static async start({
     tickMs = TICK_MS,
     segmentBytes = 1 << 26,
+    logLimits = SMALL_LOG,
     retention = CONFIG_DEFAULTS.retention,
     peerClocks = ALONE,
     peerLevels = { peers: () => [], levelOf: () => undefined },
@@ -133,7 +135,7 @@ export class SimBroker {
         create,
         committedIndex: machine.appliedIndex,
         segmentBytes,
-        ...(segmentBytes < 1 << 26 && SMALL_LOG),
+        ...(segmentBytes < 1 << 26 && logLimits),
       },
       logger,
     )
@@ -241,9 +243,10 @@ export class SimBroker {
     return promise
   }
 
-  /** Sends one message for each body. */
+  /** Sends one message for each body. Waits first while the log is at its bound, as a client that retries does. */
   async send(topic: string, bodies: readonly string[], tag = ''): Promise<void> {
-    const { operations } = this.broker
+    const { operations, pacer } = this.broker
+    for (let waits = 0; pacer.isRefusing && waits < 100; waits++) await this.run(250, 250)
     await this.finish(Promise.all(bodies.map((body) => operations.send(message(topic, body, tag)))))
   }
 

@@ -48,7 +48,8 @@ export const PROBLEMS = {
   'memory-budget': 'A memory budget of the state machine is nearly used up',
   'disk-forecast': 'The disk is forecast to fill up',
   'log-output': 'The log output or the audit file cannot be written',
-  'size-limit': 'Other files keep the data directory above `retention.bytes`, or sends are slowed to keep it',
+  'size-limit':
+    'Other files keep the data directory above `retention.bytes`, or sends are slowed or refused to keep it',
   defect: 'A request hit an internal error',
   quota: 'A quota needs attention',
   'count-limit': 'A limit on a count is nearly reached',

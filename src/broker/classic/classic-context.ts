@@ -31,7 +31,7 @@ export interface ClassicContext extends BrokerContext {
   readonly resets: RecentResets
   readonly delays: MessageRecall
   readonly room: RetainedBudget
-  readonly pacer: Pick<SendPacer, 'pace'>
+  readonly pacer: Pick<SendPacer, 'pace' | 'requireRoom'>
   readonly space: Pick<GroupDiskSpace, 'requireSpace' | 'isReserveExhausted'>
   /** The current log time, counting only periods with a leader. */
   readonly timeWithLeader: () => number

@@ -32,11 +32,12 @@ import type { QueueSends } from './queue-sends.ts'
 
 /** See `ClassicBroker.send`. */
 export async function sendClassic(
-  { view, names, space, delays, room, writePermission }: ClassicContext,
+  { view, names, space, pacer, delays, room, writePermission }: ClassicContext,
   sends: QueueSends,
   request: ClassicSendRequest,
 ): Promise<readonly ClassicSendResult[]> {
   space.requireSpace()
+  pacer.requireRoom()
   // No `await` for a known topic, so that sends enter the log in the order of the calls.
   const topic = view.topic(request.topic) ?? (await names.topic(request.topic))
   writePermission.requireForClassic(topic)
@@ -56,7 +57,7 @@ export async function sendClassic(
 
 /** See `ClassicBroker.sendStaged`. Other commands enter the log between the parts. */
 export async function sendStaged(
-  { view, log, names, space, room, writePermission, repeats }: ClassicContext,
+  { view, log, names, space, pacer, room, writePermission, repeats }: ClassicContext,
   sends: QueueSends,
   request: StagedSendRequest,
 ): Promise<StagedSendResult> {
@@ -70,6 +71,7 @@ export async function sendStaged(
   let firstHeader: Uint8Array | undefined
   for (const part of request.parts) {
     space.requireSpace()
+    pacer.requireRoom()
     writePermission.requireForClassic(topic)
     requireSuitable(topic, part.messageTypes)
     const messages = Buffer.concat(part.messages)

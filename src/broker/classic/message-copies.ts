@@ -68,7 +68,7 @@ export class MessageCopies {
 
   /** One at a time, so that a failure leaves no gap. */
   async #requeue({ topic, messages }: CopyRequest): Promise<void> {
-    const { names, space, room } = this.#context
+    const { names, space, pacer, room } = this.#context
     const { id: groupId } = await names.group(ownerOf(topic))
     const target = isRetryTopic(topic) ? 'retry' : 'dead'
     const propose = ({ requestKey, stored, reconsumeTimes, dueMs }: CopiedMessage): Promise<unknown> =>
@@ -83,6 +83,7 @@ export class MessageCopies {
       })
     for (const message of messages) {
       space.requireSpace()
+      pacer.requireRoom()
       const size = {
         messageTypes: new Set([message.messageType]),
         count: 1,

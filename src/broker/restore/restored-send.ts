@@ -19,10 +19,10 @@ export interface RestoredSend {
   readonly bytes: number
 }
 
-/** Waits out a shortage of memory, because a refusal can cost the command another scan of the whole topic. */
-export async function awaitRoom({ memory, clientClock, groupSpace }: Broker): Promise<void> {
+/** Waits out a shortage of memory or of room in the log, because a refusal can cost the command another scan of the whole topic. */
+export async function awaitRoom({ memory, clientClock, groupSpace, pacer }: Broker): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += MEMORY_POLL_MS) {
-    const refusal = memory?.admit(0) ?? null
+    const refusal = memory?.admit(0) ?? pacer.refusal()
     if (refusal === null) return groupSpace.requireSpace()
     if (waitedMs >= MEMORY_WAIT_MS_MAX) throw refusal
     await clientClock.sleep(MEMORY_POLL_MS, new AbortController().signal)

@@ -1,6 +1,7 @@
 /** Applies the rules of `size-limit.ts` to the leader's log under one configuration. */
 import type { RetentionConfig } from '../../config/config.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
+import { PART_MOVES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { CopyAccount } from './copy-account.ts'
 import type { DirectoryUsage } from './directory-usage.ts'
@@ -9,6 +10,20 @@ import { logBytesMax, moveBudgetBytes } from './size-limit.ts'
 
 /** Senders are not slowed for an excess of up to one segment and this share of the limit. */
 const EXCESS_SHARE = 1 / 16
+/** Senders are refused at an excess of one segment and this share of the limit. */
+const EXCESS_SHARE_MAX = 1 / 3
+
+/** How far the log is from its limit. */
+export interface LimitProgress {
+  readonly floor: number
+  /** The floor that the limit asks for, as far as lagging members allow. */
+  readonly dueFloor: number
+  /** The size that the log may have, with what lagging members and compactions add. */
+  readonly allowedBytes: number
+  readonly toleranceBytes: number
+  /** The excess at which sends are refused. Infinite while there is too little live data for copies to fall behind. */
+  readonly excessBytesMax: number
+}
 
 export interface LogLimitOptions {
   readonly view: MachineView
@@ -41,21 +56,43 @@ export class LogLimit {
     return this.#liveBytes >= this.#options.retained.span.segmentBytes
   }
 
-  /** How far the floor is from where the limit asks it to be. */
-  get progress(): { readonly floor: number; readonly dueFloor: number; readonly toleranceBytes: number } {
+  /** The size of the log from the floor on. */
+  get logBytes(): number {
+    const { retained, view } = this.#options
+    const { start, end } = retained.span
+    return end - Math.max(view.floors.position, start)
+  }
+
+  get progress(): LimitProgress {
     const { config, retained, view } = this.#options
     const { start, segmentBytes } = retained.span
     const floor = Math.max(view.floors.position, start)
-    const dueFloor = config.bytes === undefined ? floor : this.sparingLagging(this.target(floor), floor)
-    return { floor, dueFloor, toleranceBytes: segmentBytes + EXCESS_SHARE * (config.bytes ?? 0) }
+    const { bytes = Number.POSITIVE_INFINITY } = config
+    const { target, bytesMax } = this.#fit(floor)
+    const dueFloor = this.sparingLagging(target, floor)
+    // Below that level a ledger can hold the floor for good.
+    const copiesMuch =
+      view.level >= PART_MOVES_LEVEL && this.#liveBytes >= Math.min(segmentBytes, EXCESS_SHARE * bytes)
+    return {
+      floor,
+      dueFloor,
+      allowedBytes: bytesMax + target - dueFloor,
+      toleranceBytes: segmentBytes + EXCESS_SHARE * bytes,
+      excessBytesMax: copiesMuch ? segmentBytes + EXCESS_SHARE_MAX * bytes : Number.POSITIVE_INFINITY,
+    }
   }
 
   /** The first segment from `floor` on with which the log is within its limit, or the newest one. */
   target(floor: number): number {
+    return this.#fit(floor).target
+  }
+
+  /** `target`, and the size that the log may have from there on. */
+  #fit(floor: number): { readonly target: number; readonly bytesMax: number } {
     const { config, retained, view, directory, copies, hasSpace } = this.#options
     const { start, end, segmentBytes } = retained.span
     let target = Math.max(floor, start)
-    if (config.bytes === undefined) return target
+    if (config.bytes === undefined) return { target, bytesMax: Number.POSITIVE_INFINITY }
     // The copies of compactions do not count, because they would push other messages out of the log early. They do if they
     // alone exceed the limit and the disks are full: otherwise no lower limit could free them.
     const exemptsCopies = view.copiedBytesFrom(floor) <= config.bytes || hasSpace()
@@ -70,9 +107,10 @@ export class LogLimit {
       writtenBytes: copies.neededBytes(this.#liveBytes),
     })
     const newest = retained.appliedEnd - segmentBytes
-    while (target < newest && end - target - (exemptsCopies ? view.copiedBytesFrom(target) : 0) > bytesMax)
-      target += segmentBytes
-    return target
+    const bytesMaxFrom = (position: number): number =>
+      bytesMax + (exemptsCopies ? view.copiedBytesFrom(position) : 0)
+    while (target < newest && end - target > bytesMaxFrom(target)) target += segmentBytes
+    return { target, bytesMax: bytesMaxFrom(target) }
   }
 
   /**

@@ -1,10 +1,13 @@
 /**
  * Slows senders on the leader while moving falls behind them, so that the log stays near its size limit. It delays the
- * answers to sends and not their entries: the order of the log, the copies and the consumers are unaffected, and nothing is refused.
+ * answers to sends and not their entries: the order of the log, the copies and the consumers are unaffected. A delay does not stop
+ * senders that are many or do not wait, so at a fixed excess sends are refused.
  */
+import { BrokerError } from '../../base/errors.ts'
 import { RETENTION_CHECK_MS } from '../../base/limits.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
+import type { LimitProgress } from './log-limit.ts'
 import { type RiseProgress, sendRateMax } from './size-limit.ts'
 
 const CHECK_EVERY_MS = 1_000
@@ -12,9 +15,15 @@ const CHECK_EVERY_MS = 1_000
 const LATE_MS = 2 * RETENTION_CHECK_MS
 /** The longest delay of an answer. It is well below the timeouts of clients. */
 const SEND_DELAY_MS_MAX = 1_000
+/** From this share of the largest excess on, answers are delayed even if the floor is not late. */
+const SLOW_SHARE = 3 / 4
 
 export interface SendPacerOptions {
-  readonly progress: () => Pick<RiseProgress, 'floor' | 'dueFloor'> & { readonly toleranceBytes: number }
+  readonly progress: () => LimitProgress
+  /** The size of the log, with the commands that wait to enter it. */
+  readonly logBytes: () => number
+  /** Starts a round of retention before it is due. */
+  readonly retainNow: () => void
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -32,23 +41,61 @@ export class SendPacer {
   #paidMono = Number.NEGATIVE_INFINITY
   /** The end of the latest delay. Later answers wait for it, so that answers keep their order. */
   #lastDelay: Promise<void> | undefined
+  /**
+   * The size from which the excess counts: what the limit allows. Under a lowered limit it follows the shrinking log down,
+   * so that the change refuses no sender. It starts with the process, because each election would otherwise raise it.
+   */
+  #baseBytes: number
+  /** The sizes of the log at which delays begin, and at which sends are refused. */
+  #bound: { readonly slowBytes: number; readonly fullBytes: number } | undefined
+  #wasPacing = false
 
   constructor(options: SendPacerOptions) {
     this.#options = options
+    this.#baseBytes = options.logBytes()
     this.#checks = repeat(options.clock, CHECK_EVERY_MS, () => this.#check())
   }
 
   get isPacing(): boolean {
-    return this.#rate < Number.POSITIVE_INFINITY
+    return this.#rate < Number.POSITIVE_INFINITY || this.#pressure > 0
+  }
+
+  get isRefusing(): boolean {
+    return this.#pressure >= 1
+  }
+
+  /** The error for new messages and ledger entries while the log is at its bound; otherwise `null`. */
+  refusal(): BrokerError | null {
+    if (!this.isRefusing) return null
+    return new BrokerError(
+      'BUSY',
+      'the log is too far above retention.bytes until retention has copied the kept data; try again',
+    )
+  }
+
+  /** Throws the `refusal`, if there is one. */
+  requireRoom(): void {
+    const refusal = this.refusal()
+    if (refusal !== null) throw refusal
+  }
+
+  /** Rises from 0 where delays begin to 1 where sends are refused. */
+  get #pressure(): number {
+    if (this.#bound === undefined) return 0
+    const { slowBytes, fullBytes } = this.#bound
+    return Math.min(1, Math.max(0, this.#options.logBytes() - slowBytes) / (fullBytes - slowBytes))
   }
 
   start(): void {
+    this.#limitTo(this.#options.progress())
     this.#checks.start()
   }
 
   stop(): void {
     this.#checks.stop()
     this.#samples = []
+    this.#bound = undefined
+    this.#wasPacing = false
     this.#rate = Number.POSITIVE_INFINITY
   }
 
@@ -69,7 +116,7 @@ export class SendPacer {
 
   #delay(): Promise<void> {
     const { clock } = this.#options
-    const waitMs = this.#paidMono - clock.mono()
+    const waitMs = Math.max(this.#paidMono - clock.mono(), Math.floor(this.#pressure * SEND_DELAY_MS_MAX))
     const paid = waitMs > 0 ? new Promise<void>((resolve) => clock.timer(waitMs, resolve)) : undefined
     const end = (): void => {
       if (this.#lastDelay === delay) this.#lastDelay = undefined
@@ -79,17 +126,30 @@ export class SendPacer {
     return delay
   }
 
+  #limitTo({ allowedBytes, excessBytesMax }: LimitProgress): void {
+    const baseBytes = Math.max(allowedBytes, Math.min(this.#baseBytes, this.#options.logBytes()))
+    this.#baseBytes = baseBytes
+    this.#bound = Number.isFinite(excessBytesMax)
+      ? { slowBytes: baseBytes + SLOW_SHARE * excessBytesMax, fullBytes: baseBytes + excessBytesMax }
+      : undefined
+  }
+
   #check(): void {
-    const { progress, clock, logger } = this.#options
-    const { floor, dueFloor, toleranceBytes } = progress()
+    const { retainNow, clock, logger } = this.#options
+    const progress = this.#options.progress()
+    const { floor, dueFloor, toleranceBytes } = progress
+    this.#limitTo(progress)
+    // Senders must not reach the bound only because retention pauses between its rounds.
+    if (this.#bound !== undefined && dueFloor > floor) retainNow()
     const now = { mono: clock.mono(), floor, dueFloor, copiedBytesTotal: this.#copiedBytesTotal }
     this.#samples.push(now)
     while (now.mono - (this.#samples[1] ?? now).mono >= LATE_MS) this.#samples.shift()
     const [before = now] = this.#samples
-    const wasPacing = this.isPacing
+    const wasPacing = this.#wasPacing
     this.#rate =
       now.mono - before.mono >= LATE_MS ? sendRateMax(before, now, toleranceBytes) : Number.POSITIVE_INFINITY
     if (this.isPacing === wasPacing) return
+    this.#wasPacing = !wasPacing
     if (wasPacing) logger.info({}, 'sends are no longer slowed for retention')
     else logger.warn({ excessBytes: dueFloor - floor }, 'sends are slowed until retention catches up')
   }

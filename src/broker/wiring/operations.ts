@@ -74,7 +74,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     lite,
     receivers,
     liveness: parts.liveness,
-    space: parts.groupSpace,
+    space: parts.sendSpace,
     delays,
     room: parts.room,
     pacer: parts.pacer,
@@ -113,7 +113,7 @@ function addMaintenance(parts: Earlier): Activation {
   const { relay, firstUser = () => undefined } = options
   jobs.add('leader', new TransactionChecker({ ...context, settings, relay, space }))
   jobs.add('leader', new LiteCleanup({ ...context, liveness, space, expiryTime: () => grace.expiryTime() }))
-  jobs.add('leader', new Forwarder({ ...context, space, room }))
+  jobs.add('leader', new Forwarder({ ...context, space: parts.sendSpace, room }))
   jobs.add('leader', new BulkDriver(context))
   const activation = jobs.add('leader', new Activation({ ...context, levels: options.peerLevels }))
   jobs.add('leader', new UserMaintenance({ ...context, firstUser }))

@@ -78,7 +78,7 @@ function wireMqtt(parts: Shared): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
   const leader = new MqttLeader({
     ...context,
     directory: parts.brokerGroups,
-    hasSpace: () => groupSpace.hasSpace,
+    hasSpace: () => groupSpace.hasSpace && !parts.pacer.isRefusing,
     room: parts.room,
     memory: parts.options.memory,
     repeats: parts.repeats,
@@ -110,7 +110,7 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
     directory: parts.brokerGroups,
     deduplicator: parts.deduplicator,
     repeats: parts.repeats,
-    space: parts.groupSpace,
+    space: parts.sendSpace,
     room: parts.room,
     memory: options.memory,
     may,

@@ -18,6 +18,8 @@ export interface RetentionParts {
   readonly retention: Retention
   readonly directory: DirectoryUsage
   readonly pacer: SendPacer
+  /** Admits new messages: throws DISK_FULL, or BUSY while the log is at its bound. */
+  readonly sendSpace: { requireSpace(): void }
   readonly room: RetainedBudget
   /** The size limit of the data directory, or the size of the disk without one. */
   readonly retentionBytes: () => number
@@ -65,8 +67,22 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
       hasSpace: () => groupSpace.hasSpace,
     }),
   )
-  const pacer = jobs.add('leader', new SendPacer({ ...context, progress: () => retention.limit.progress }))
+  const pacer = jobs.add(
+    'leader',
+    new SendPacer({
+      ...context,
+      progress: () => retention.limit.progress,
+      logBytes: () => retention.limit.logBytes + log.waitingBytes,
+      retainNow: () => retention.poke(),
+    }),
+  )
+  const sendSpace = {
+    requireSpace: (): void => {
+      groupSpace.requireSpace()
+      pacer.requireRoom()
+    },
+  }
   const retentionBytes = (): number => settings.retention.bytes ?? parts.diskGuard.totalBytes
   const room = new RetainedBudget(context.view, () => retentionBytes() / 2, retention.keptBytes)
-  return { uses, sync, grace, retention, directory, pacer, room, retentionBytes }
+  return { uses, sync, grace, retention, directory, pacer, sendSpace, room, retentionBytes }
 }

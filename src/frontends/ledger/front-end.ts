@@ -22,7 +22,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     term: () => broker.log.role.term,
     requireSpace: () => {
       broker.groupSpace.requireSpace()
-      const refusal = core.memory.admit(0)
+      const refusal = core.memory.admit(0) ?? broker.pacer.refusal()
       if (refusal !== null) throw refusal
     },
     room: broker.room,

@@ -21,7 +21,7 @@ export function sizeLimitWarnings({ directory, settings, pacer }: Broker): strin
   }
   if (pacer.isPacing) {
     warnings.push(
-      'sends are slowed, because retention copies old messages too slowly for retention.bytes: keep fewer messages, raise retention.bytes, or give the members more CPU and disk bandwidth',
+      `sends are ${pacer.isRefusing ? 'refused' : 'slowed'}, because retention copies old messages too slowly for retention.bytes: keep fewer messages, raise retention.bytes, or give the members more CPU and disk bandwidth`,
     )
   }
   return warnings

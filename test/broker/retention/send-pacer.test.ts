@@ -2,10 +2,13 @@ import { expect, test } from 'vitest'
 import { SendPacer } from '../../../src/broker/retention/send-pacer.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
+const UNBOUNDED = { allowedBytes: 0, excessBytesMax: Infinity }
+const EMPTY_LOG = { logBytes: () => 0, retainNow: () => undefined }
+
 test('answers wait in order for what clients wrote, and not at all before the floor is late', async () => {
   const clock = new ManualClock()
-  const progress = () => ({ floor: 0, dueFloor: 1_000, toleranceBytes: 10 })
-  const pacer = new SendPacer({ progress, clock, logger: new QuietLogger() })
+  const progress = () => ({ floor: 0, dueFloor: 1_000, toleranceBytes: 10, ...UNBOUNDED })
+  const pacer = new SendPacer({ ...EMPTY_LOG, progress, clock, logger: new QuietLogger() })
   pacer.start()
   const answer = Promise.resolve('early')
   // Copies of 8 bytes a millisecond allow clients 1.
@@ -41,8 +44,8 @@ test('answers wait in order for what clients wrote, and not at all before the fl
 
 test('the start and the end of pacing are each logged once', () => {
   const [clock, logger] = [new ManualClock(), new QuietLogger()]
-  const progress = { floor: 0, dueFloor: 1_000, toleranceBytes: 10 }
-  const pacer = new SendPacer({ progress: () => progress, clock, logger })
+  const progress = { floor: 0, dueFloor: 1_000, toleranceBytes: 10, ...UNBOUNDED }
+  const pacer = new SendPacer({ ...EMPTY_LOG, progress: () => progress, clock, logger })
   pacer.start()
   for (let second = 0; second < 60; second++) {
     if (second === 30) progress.floor = progress.dueFloor
@@ -52,4 +55,24 @@ test('the start and the end of pacing are each logged once', () => {
   pacer.stop()
   expect(logger.phrases).toEqual(['sends are slowed until retention catches up'])
   expect(logger.events).toEqual([{ phrase: 'sends are no longer slowed for retention' }])
+})
+
+test('the bound follows the log down to a lowered limit, and an election does not raise it', () => {
+  const clock = new ManualClock()
+  const progress = { floor: 0, dueFloor: 0, allowedBytes: 100, toleranceBytes: 10, excessBytesMax: 30 }
+  let logBytes = 500
+  const pacer = new SendPacer({
+    ...EMPTY_LOG,
+    progress: () => progress,
+    logBytes: () => logBytes,
+    clock,
+    logger: new QuietLogger(),
+  })
+  const isRefusedAt = (bytes: number): boolean => {
+    logBytes = bytes
+    pacer.stop()
+    pacer.start()
+    return pacer.isRefusing
+  }
+  expect([529, 530, 300, 329, 330, 50, 129, 130].filter(isRefusedAt)).toEqual([530, 330, 130])
 })

@@ -68,7 +68,10 @@ async function takeRelayed(broker: Broker, batch: RelayBatch): Promise<object> {
     const name = addressedName(stored)
     return name !== undefined && mqtt.filterTree.filtersOf(name).length > 0
   })
-  if (messages.length > 0) broker.groupSpace.requireSpace()
+  if (messages.length > 0) {
+    broker.groupSpace.requireSpace()
+    broker.pacer.requireRoom()
+  }
   await proposeSteps(broker.log, [{ type: 'relay', ...batch, messages }])
   if ((relayedEnd(mqtt, batch.source) ?? 0) >= batch.end) return {}
   const message = 'the home group has changed, or it records the sender under another cluster id'

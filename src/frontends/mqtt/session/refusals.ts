@@ -47,7 +47,7 @@ export const FAULTS: Readonly<Record<Refusal, Fault>> = {
   retentionLimit: shared(
     'wills, retained messages, the messages that topics keep and other retained data take at most half of the retention size',
   ),
-  diskFull: limit('the disks of the broker group are full'),
+  diskFull: limit('the disks of the broker group are full, or its log is too far above retention.bytes'),
   topicClosed: { reason: 'invalidName', text: 'the topic that stores this name is closed for sending' },
   groupClosed: {
     reason: 'implementationError',
