@@ -1,12 +1,13 @@
 /** The calls for subscriptions, on a simulated broker whose topic `t` keeps unconsumed messages. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { queueGroupName } from '../../src/base/amqp/names.ts'
+import { consumedOffset } from '../../src/frontends/classic/admin/rates.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
 import { World } from '../auth/support/world.ts'
 import { AmqpWorld } from '../broker/support/amqp-world.ts'
 import { numbered, RetentionWorld, type RetentionWorldOptions } from '../broker/support/retention-world.ts'
 import { simAdmin } from '../support/sim-admin.ts'
-import type { SimBroker } from '../support/sim-broker.ts'
+import { message, type SimBroker } from '../support/sim-broker.ts'
 import { SimFacade } from '../support/sim-facade.ts'
 
 /** Calls the handlers, past the guard. A request is about group `g` and topic `t` unless it names others. */
@@ -153,4 +154,22 @@ test('a JMS subscription shows its selector and its idle consumer, and only the 
     { filterType: 'selector', filter: "color = 'red'", inUse: true, kept: true },
   ])
   await expect(call('DeleteSubscription', subscriptions[0])).rejects.toThrow('amqp subscription')
+})
+
+test('the descriptions of a group show a subscription that has never received at its start', async () => {
+  const { world, sim, call } = await start()
+  await sim.send('t', numbered('old', 3))
+  await call('CreateSubscription', { start: 'latest' })
+  await world.send([message('t', 'new', '', sim.broker.now())])
+  const { queues } = await call('DescribeGroup', { name: 'g', withBacklog: true })
+  expect.soft(queues).toMatchObject([{ committed: 3, cursor: 3, lag: 1 }])
+  expect.soft(queues[0].lagMs).toBeLessThan(60_000)
+  expect
+    .soft(await call('InspectGroup'))
+    .toMatchObject({ lag: 1, queues: [{ offset: 3, progress: 'claims' }] })
+  expect.soft(consumedOffset(world.machine, world.machine.group('g'), 1)).toBe(3)
+  const request = { group: { name: 'g' }, topic: { name: 't' } }
+  expect(
+    (await call('ListSubscription', request, 'apache.rocketmq.v2.Admin')).subscriptionInfo,
+  ).toMatchObject([request])
 })

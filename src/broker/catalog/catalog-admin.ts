@@ -19,7 +19,7 @@ import { type NameSelector, selectByName } from '../../base/text/name-selector.t
 import { checkGroup, checkMillis, checkNewTopic } from '../../base/text/request-rules.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
-import { queueLag, topicsReadBy } from '../consume/group-lags.ts'
+import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
 import { HeldMessages } from './held-messages.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
@@ -326,9 +326,9 @@ export class CatalogAdmin {
     const topic = this.#view.topicById(queue?.topicId ?? 0)
     const consumer = this.#view.consumer(group.id, number)
     const stored = this.#view.pullOffset(group.id, number)
-    const lag = queueLag(this.#view, group.id, number)
-    if (queue === undefined || topic === undefined || lag === undefined) return undefined
-    const cursor = consumer?.cursor ?? stored?.offset ?? queue.minOffset
+    const backlog = queueBacklog(this.#view, group.id, number)
+    if (queue === undefined || topic === undefined || backlog === undefined) return undefined
+    const cursor = consumer?.cursor ?? stored?.offset ?? backlog.next
     const inFlight = consumer?.inFlight ?? 0
     const { queueId, nextOffset, minOffset } = queue
     const liteTopic = this.#view.liteTopicOf(number)?.name
@@ -339,7 +339,7 @@ export class CatalogAdmin {
       cursor,
       nextOffset,
       inFlight,
-      lag,
+      lag: backlog.ready + backlog.inFlight,
       minOffset,
       missed: this.#view.missed(group.id, number),
       ...(stored !== undefined && { storedOffset: stored.offset, storedAtMs: stored.storedAt }),

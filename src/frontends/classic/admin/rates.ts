@@ -6,7 +6,7 @@
 import { rethrowInvariant } from '../../../base/assert.ts'
 import type { Clock } from '../../../base/ports.ts'
 import { repeat, type Repeater } from '../../../base/tasks/repeat.ts'
-import { topicsReadBy } from '../../../broker/api/delivery.ts'
+import { queueBacklog, topicsReadBy } from '../../../broker/api/delivery.ts'
 import type { GroupView, MachineView, QueueNumber } from '../../../broker/api/state.ts'
 
 const SAMPLE_MS = 10_000
@@ -132,7 +132,7 @@ export class Rates {
     for (const group of view.groups()) {
       for (const { name, queues } of topicsReadBy(view, group)) {
         for (const queue of queues) {
-          const offset = consumedOffset(view, group, queue)
+          const offset = positionOf(view, group, queue)
           // A group can start anywhere, so its first offset counts as nothing.
           if (offset !== undefined)
             add([`${name}@${group.name}`, ALL_GETS], `${group.id}:${queue}`, offset, offset)
@@ -145,7 +145,11 @@ export class Rates {
   }
 }
 
-/** RocketMQ's consumer offset: everything before it is consumed. */
+/** RocketMQ's consumer offset: everything before it is consumed, or precedes the subscription's start. */
 export function consumedOffset(view: MachineView, group: GroupView, queue: QueueNumber): number | undefined {
+  return positionOf(view, group, queue) ?? queueBacklog(view, group.id, queue)?.next
+}
+
+function positionOf(view: MachineView, group: GroupView, queue: QueueNumber): number | undefined {
   return view.consumer(group.id, queue)?.committed ?? view.pullOffset(group.id, queue)?.offset
 }

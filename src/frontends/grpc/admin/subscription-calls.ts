@@ -3,6 +3,7 @@
  * groups read, from the replicated state, with the settings that consumers report over telemetry. Pure.
  */
 import { MESSAGE_TYPE_LITE } from '../../../broker/api/catalog.ts'
+import { topicsReadBy } from '../../../broker/api/delivery.ts'
 import type { GroupView, MachineView } from '../../../broker/api/state.ts'
 import type {
   ClientInfo,
@@ -70,9 +71,8 @@ function readingsOf(view: MachineView, { topic, group }: ListSubscriptionRequest
   const readings: Reading[] = []
   for (const one of view.groups()) {
     if (group !== undefined && group.name !== one.name) continue
-    for (const id of one.topics) {
-      const read = view.topicById(id)
-      if (read === undefined || (topic !== undefined && topic.name !== read.name)) continue
+    for (const read of topicsReadBy(view, one)) {
+      if (topic !== undefined && topic.name !== read.name) continue
       const messageModel = read.messageType === MESSAGE_TYPE_LITE ? LITE_SELECTIVE : CLUSTERING
       readings.push({ group: one, topic: read.name, messageModel })
     }
