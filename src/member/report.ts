@@ -6,6 +6,7 @@ import { budgetWarnings } from '../broker/api/lifecycle.ts'
 import { MetricsPage } from '../health/metrics/metrics-page.ts'
 import type { MemberFacts } from '../health/status/describe-member.ts'
 import { sizeLimitWarnings } from '../health/status/directory-size.ts'
+import { idleBacklogWarnings } from '../health/status/idle-backlogs.ts'
 import { memberMetrics } from '../health/status/member-metrics.ts'
 import { quotaMetrics, quotaWarnings } from '../core/quotas/quota-reports.ts'
 import { unreadyReason } from '../routing/readiness.ts'
@@ -62,6 +63,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
         ? [
             ...problemsWith('backup', backupWarnings(broker, parts.clock.wall())),
             ...problemsWith('write-permission', writePermissionWarnings(broker.machine)),
+            ...idleBacklogWarnings(broker),
           ]
         : []),
     ],

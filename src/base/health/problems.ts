@@ -52,6 +52,10 @@ export const PROBLEMS = {
     'Other files keep the data directory above `retention.bytes`, or sends are slowed or refused to keep it',
   defect: 'A request hit an internal error',
   quota: 'A quota needs attention',
+  'subscription-unused':
+    'The unused subscription of `consumerGroup` to `topic` holds much of the quota for kept data',
+  'first-reader-awaited':
+    'Messages of `topic` that wait for a first reader hold much of the quota for kept data',
   'count-limit': 'A limit on a count is nearly reached',
   backup: 'The last backup is too old',
   'write-permission': 'The broker group is closed to sends',

@@ -19,7 +19,7 @@ export { requireGroupLevel, requireTopicLevel } from '../catalog/level-checks.ts
 export { expectReply, type NameResolver, topicMissing } from '../catalog/name-resolver.ts'
 export { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../catalog/policy-update.ts'
 export { withBacklog } from '../catalog/queue-backlog.ts'
-export { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
+export { allQueuesOf, messageCountOf, queueOf } from '../catalog/topic-queues.ts'
 export {
   isReadable,
   isWritable,

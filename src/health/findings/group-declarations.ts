@@ -1,4 +1,5 @@
 /** The findings about a broker group as a whole, its links and its name servers. Pure. */
+import { isJmsGroup } from '../../base/amqp/names.ts'
 import { unreachable } from '../../base/assert.ts'
 import { binaryText } from '../../base/text/byte-text.ts'
 import {
@@ -196,8 +197,8 @@ export const GROUP_DECLARATIONS = {
     advice: ({ owner, topic = 'TOPIC', slowestGroup }, { cli }) => {
       const consume =
         slowestGroup === undefined
-          ? ''
-          : `let consumer group "${slowestGroup}" catch up, delete it if the topic has other readers, `
+          ? `consume any messages that wait for a first reader (${cli} topic describe ${topic}), `
+          : `let consumer group "${slowestGroup}" catch up, delete its subscription if the topic has others (${cli} ${isJmsGroup(slowestGroup) ? 'amqp subscription list' : `subscription delete ${slowestGroup} ${topic}`}), `
       const free = {
         topic: `${consume}keep less (${cli} topic update ${topic}), purge the topic or its dead letters (${cli} topic purge)`,
         ledgers: `trim or delete ledgers (${cli} ledger list)`,

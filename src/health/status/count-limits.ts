@@ -17,6 +17,7 @@ import {
   groupHolder,
   mqttHolder,
   retainedHolder,
+  subscriptionHolder,
   topicHolder,
 } from './largest-holders.ts'
 import type { WaitingReceives } from '../../rpc/limits/waiting-receives.ts'
@@ -30,7 +31,12 @@ type Counts = MachineCounts &
   LedgerCounts &
   Readonly<
     Record<
-      'classicOffsetPercent' | 'retainedPercent' | 'mqttShapes' | 'mqttMemoryPercent' | 'amqpMemoryPercent',
+      | 'subscriptions'
+      | 'classicOffsetPercent'
+      | 'retainedPercent'
+      | 'mqttShapes'
+      | 'mqttMemoryPercent'
+      | 'amqpMemoryPercent',
       number
     >
   >
@@ -41,6 +47,12 @@ type CountLimit = readonly [resource: string, noun: string, max: number, remedy:
 const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
   topics: ['topics', 'topics', limits.TOPICS_MAX, 'delete unused topics and consumer groups'],
   groups: ['consumer_groups', 'consumer groups', limits.GROUPS_MAX, 'delete unused consumer groups'],
+  subscriptions: [
+    'subscriptions',
+    'subscriptions of consumer groups',
+    limits.TOPIC_SUBSCRIPTIONS_MAX,
+    'delete unused ones with "subscription delete"',
+  ],
   timers: ['timers', 'delayed messages', limits.TIMERS_MAX, 'send fewer, or with shorter delays'],
   transactions: [
     'open_transactions',
@@ -155,6 +167,7 @@ const COUNT_LIMITS: Readonly<Record<keyof Counts, CountLimit>> = {
 }
 
 const HOLDERS: Readonly<Partial<Record<keyof Counts, FindHolder>>> = {
+  subscriptions: subscriptionHolder,
   timers: topicHolder((view, id) => view.timersByTopic.get(id)),
   transactions: topicHolder((view, id) => view.transactionsByTopic.get(id)),
   transactionBytes: topicHolder((view, id) => view.transactionBytesByTopic.get(id)),
@@ -271,6 +284,7 @@ export class CountLimits {
     const counts: Counts = {
       ...view.counts,
       ...ledgers.counts,
+      subscriptions: view.subscriptions.count,
       classicOffsetPercent: classicOffsetPercent(view),
       retainedPercent: capacity > 0 ? Math.floor((100 * total) / capacity) : 0,
       mqttShapes: view.mqtt.shapes.mostOfOneLevel,

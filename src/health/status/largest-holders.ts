@@ -27,6 +27,11 @@ export function groupHolder(table: keyof ReturnType<MachineView['groupHoldings']
   }
 }
 
+export function subscriptionHolder(view: MachineView): string {
+  const group = largestOf(view.groups(), ({ subscriptions }) => subscriptions.size)
+  return group === undefined ? '' : `consumer group "${group.name}"`
+}
+
 /** The largest holder of the data that retention never deletes: kept, delayed, half and held messages, and ledgers. */
 export function retainedHolder(view: MachineView, keptBytes?: ReadonlyMap<TopicId, number>): string {
   const owners = new Map(view.pinnedBytesByOwner())
