@@ -3,6 +3,7 @@ import { strings } from '../../kit/index.ts'
 
 export const shared = strings({
   en: {
+    subscriptions: 'Subscriptions',
     partial: 'Partial result',
     missing: (group: string, error: string) =>
       `Broker group ${group} did not answer, so its part is missing: ${error}`,
@@ -33,6 +34,7 @@ export const shared = strings({
     createdName: (name: string) => `Created ${name}.`,
   },
   zh: {
+    subscriptions: '订阅',
     partial: '结果不完整',
     missing: (group, error) => `Broker 组 ${group} 未响应，结果缺少其数据：${error}`,
     moreWarnings: (count) => `另有 ${count} 条`,

@@ -43,6 +43,7 @@ import { attributeFacts } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
+import { Subscriptions } from '../subscriptions/subscriptions.tsx'
 import { Diagnosis } from './diagnosis.tsx'
 import { deleteGroup, GroupDialog, startOptions } from './group-dialogs.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
@@ -55,7 +56,7 @@ type QueueRow = Group['queues']['rows'][number]
 /** `#/groups/NAME`. */
 export function GroupPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'reset' | undefined>(undefined)
-  const tab = selectedTab(['topics', 'queues', 'clients', 'why', 'settings'])
+  const tab = selectedTab(['topics', 'queues', 'subscriptions', 'clients', 'why', 'settings'])
   const isPaged = tab === 'topics' || tab === 'queues'
   const query = useView<typeof groupView>('group', {
     ...(isPaged && tableState({ defaultSort: 'topic' })),
@@ -150,6 +151,11 @@ function Details({ group }: { readonly group: Group }): JSX.Element {
         tabs={[
           { id: 'topics', label: t.topics, render: () => <Topics group={group} /> },
           { id: 'queues', label: shared.queues, render: () => <Queues group={group} /> },
+          {
+            id: 'subscriptions',
+            label: shared.subscriptions,
+            render: () => <Subscriptions group={summary.name} />,
+          },
           {
             id: 'clients',
             label: t.clients,

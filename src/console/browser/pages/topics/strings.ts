@@ -3,6 +3,8 @@ import { strings } from '../../kit/index.ts'
 
 export const t = strings({
   en: {
+    awaitingFirstReader: 'Waiting for a first reader',
+    unmatched: 'Matched no subscription',
     title: 'Topics',
     search: 'Search topics',
     allTypes: 'All types',
@@ -84,6 +86,8 @@ export const t = strings({
     viewMessage: 'View message',
   },
   zh: {
+    awaitingFirstReader: '等待首个读取方',
+    unmatched: '未匹配任何订阅',
     title: '主题',
     search: '搜索主题',
     allTypes: '全部类型',

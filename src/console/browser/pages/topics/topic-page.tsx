@@ -41,6 +41,7 @@ import { attributeFacts, labelOf, valueText } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
+import { Subscriptions } from '../subscriptions/subscriptions.tsx'
 import { Forwards } from './forwards.tsx'
 import { SendDialog } from './send-dialog.tsx'
 import { t } from './strings.ts'
@@ -56,7 +57,7 @@ const GROUPS_PER_PAGE = 20
 /** `#/topics/NAME`. */
 export function TopicPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'send' | undefined>(undefined)
-  const tab = selectedTab(['queues', 'groups', 'producers', 'forwards', 'settings'])
+  const tab = selectedTab(['queues', 'groups', 'subscriptions', 'producers', 'forwards', 'settings'])
   const query = useView<typeof topicView>('topic', { ...(tab === 'queues' && tableState()), name })
   const summary = query.data?.summary
   const close = (): void => setDialog(undefined)
@@ -105,6 +106,12 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
           label={labelOf(TOPIC_RULES.retentionMs)}
           value={valueText(TOPIC_RULES.retentionMs, retentionMs)}
         />
+        {topic.awaitingFirstReader > 0 && (
+          <Stat label={t.awaitingFirstReader} value={formatNumber(topic.awaitingFirstReader)} />
+        )}
+        {topic.unmatchedMessages > 0 && (
+          <Stat label={t.unmatched} value={formatNumber(topic.unmatchedMessages)} />
+        )}
       </Stats>
       <Tabs
         label={t.sections}
@@ -115,6 +122,7 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
             render: () => (isLite ? <LiteTopics topic={topic} /> : <Queues topic={topic} />),
           },
           { id: 'groups', label: t.groups, render: () => <Consumers name={name} /> },
+          { id: 'subscriptions', label: shared.subscriptions, render: () => <Subscriptions topic={name} /> },
           { id: 'producers', label: t.producers, render: () => <ClientList topic={name} role="producer" /> },
           { id: 'forwards', label: t.forwards, render: () => <Forwards name={name} /> },
           { id: 'settings', label: shared.settings, render: () => <Settings topic={topic} /> },

@@ -23,6 +23,8 @@ export const topicView = {
       summary,
       placement,
       groupCount: topic.groups.length,
+      awaitingFirstReader: topic.awaitingFirstReader ?? 0,
+      unmatchedMessages: topic.unmatchedMessages ?? 0,
       queues: pageOf(
         topic.queues,
         request,
