@@ -16,6 +16,10 @@ const COMMANDS: CommandTable = [
   [['bench'], async () => (await import('./bench/bench-command.ts')).addBenchCommand],
   [['topic'], async () => (await import('./topics/topic-command.ts')).addTopicCommand],
   [['group'], async () => (await import('./consumers/group-command.ts')).addGroupCommand],
+  [
+    ['subscription'],
+    async () => (await import('./consumers/subscription-command.ts')).addSubscriptionCommand,
+  ],
   [['offset'], async () => (await import('./consumers/offset-command.ts')).addOffsetCommand],
   [['dlq'], async () => (await import('./consumers/dlq-command.ts')).addDlqCommand],
   [['produce'], async () => (await import('./messages/produce-command.ts')).addProduceCommand],

@@ -12,6 +12,11 @@ export function openAdmin(addresses: readonly string[], scope: object = {}): Adm
   return new AdminClient(addresses, noteCoverage, scope)
 }
 
+/** A client for a command's side questions, whose partial answers must not change its exit code. */
+export function openQuietAdmin(options: CommonOptions): AdminClient {
+  return new AdminClient(endpointsOf(options).addresses, () => undefined, scopeOf(options))
+}
+
 /** Runs a command with a client, which is closed after it. */
 export async function withAdmin<T>(
   options: CommonOptions,

@@ -10,6 +10,7 @@ import type { Column } from '../output/text-table.ts'
 const COMMANDS = [
   'topic',
   'group',
+  'subscription',
   'offset',
   'dlq',
   'config',

@@ -40,6 +40,28 @@ export function addTopicTail(topic: Command): void {
 }
 
 async function tail(topic: string, options: TailOptions): Promise<void> {
+  let left = options.number ?? Number.POSITIVE_INFINITY
+  let isAnnounced = false
+  for await (const messages of pollTopic(topic, options)) {
+    if (!isAnnounced) note(`Following ${topic}; press Ctrl-C to stop.`)
+    isAnnounced = true
+    for (const message of messages) {
+      // `say` would rewrite a body that looks like a stored name.
+      writeText(
+        process.stdout,
+        `${options.json === true ? JSON.stringify(messageJson(message)) : lineOf(message)}\n`,
+      )
+      if (--left === 0) return
+      if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
+    }
+  }
+}
+
+/** Yields the new messages of each poll, also if there are none. It changes nothing in the cluster. */
+export async function* pollTopic(
+  topic: string,
+  options: TailOptions,
+): AsyncGenerator<readonly StoredMessage[]> {
   const { addresses } = endpointsOf(options)
   using admin = openFailoverClient<AdminCalls>(addresses, 'dledger.v1.Admin')
   using query = openFailoverClient<QueryCalls>(addresses, 'dledger.v1.Query')
@@ -59,20 +81,10 @@ async function tail(topic: string, options: TailOptions): Promise<void> {
     { ...scope, ...filter, topic, beginMs: Date.now(), messagesMax: 1 },
     CALL,
   )
-  note(`Following ${topic}; press Ctrl-C to stop.`)
-  let left = options.number ?? Number.POSITIVE_INFINITY
-  for await (const message of follow(follower, first)) {
-    // `say` would rewrite a body that looks like a stored name.
-    writeText(
-      process.stdout,
-      `${options.json === true ? JSON.stringify(messageJson(message)) : lineOf(message)}\n`,
-    )
-    if (--left === 0) return
-    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
-  }
+  yield* follow(follower, first)
 }
 
-async function* follow(follower: TopicFollower, first: Poll): AsyncGenerator<StoredMessage> {
+async function* follow(follower: TopicFollower, first: Poll): AsyncGenerator<readonly StoredMessage[]> {
   let poll = first
   let failure = ''
   let wasInterrupted = false
@@ -83,7 +95,7 @@ async function* follow(follower: TopicFollower, first: Poll): AsyncGenerator<Sto
     wasInterrupted = failure !== ''
     if (poll.deleted > 0)
       note(`warning: retention or a purge deleted ${countText(poll.deleted, 'unread message')}`)
-    yield* poll.messages
+    yield poll.messages
     if (!poll.hasMore) await pause(POLL_MS)
     try {
       poll = await follower.poll()

@@ -1,11 +1,15 @@
-/** `consume`: receives messages for trying things, and acknowledges what it has shown. */
+/** `consume`: receives messages for trying things, and acknowledges what it has shown. Without a consumer group, it only looks. */
 import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
+import { BrokerError } from '../../base/errors.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
+import { GROUP_NAME, isName } from '../../base/text/request-rules.ts'
 import { NAME_PROPERTY } from '../../broker/api/mqtt.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
-import { withGroupHint, withTopicHint, openAdmin } from '../clients/admin-calls.ts'
+import type { StoredMessage } from '../../rpc/generated/query-types.ts'
+import { withGroupHint, withTopicHint, openAdmin, openQuietAdmin } from '../clients/admin-calls.ts'
+import { pollTopic } from '../consumers/topic-tail.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks, indentFurtherLines } from '../output/control-characters.ts'
 import { durationText } from '../../ops/format.ts'
@@ -17,83 +21,143 @@ const EXAMPLES = `Examples:
   npm run cli -- consume hello -g me            print messages until Ctrl-C
   npm run cli -- consume hello -g me -n 10      exit after 10 messages
   npm run cli -- consume hello -g me --no-ack   do not acknowledge them
+  npm run cli -- consume hello                  only look, from the oldest message on
 `
 const BODY_TEXT_MAX = 2_000
 
 interface ConsumeOptions extends CommonOptions {
-  readonly group: string
+  readonly group?: string
   readonly number?: number
   readonly ack: boolean
 }
+
+/** A message that was only looked at has no receipt handle to name its broker group. */
+type Shown = Delivery & Pick<StoredMessage, 'brokerGroup'>
 
 /** Adds the command. */
 export function addConsumeCommand(program: Command): void {
   withCommonOptions(program.command('consume <TOPIC>'))
     .description('receive and print messages, for testing')
-    .requiredOption('-g, --group <GROUP>', 'consumer group; created automatically by default')
+    .option('-g, --group <GROUP>', 'consumer group, created automatically by default; without it, only look')
     .option('-n, --number <N>', 'exit after N messages', whole(1, Number.MAX_SAFE_INTEGER))
-    .option('--no-ack', 'do not acknowledge, so that the messages are redelivered')
+    .option('--no-ack', 'do not acknowledge, so that the messages are redelivered; create no group')
     .addHelpText('before', EXAMPLES)
     .action(consume)
 }
 
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
+  const { group, ack } = options
+  const looks = group === undefined || (!ack && (await canLookInstead(topic, group, options)))
+  const stop = new AbortController()
+  process.once('SIGINT', () => stop.abort())
+  await (looks ? look(topic, options, stop.signal) : receive(topic, group, options, stop.signal))
+}
+
+/** Whether a receive would create the group, and the user may browse the topic. The receive reports any other error. */
+async function canLookInstead(topic: string, group: string, options: CommonOptions): Promise<boolean> {
+  using admin = openQuietAdmin(options)
+  const [ofGroup, ofTopic] = await Promise.allSettled([
+    admin.call('DescribeGroup', { name: group }),
+    admin.call('DescribeTopic', { name: topic }),
+  ])
+  const error: unknown = ofGroup.status === 'rejected' && ofGroup.reason
+  const isMissing = error instanceof BrokerError && error.code === 'GROUP_NOT_FOUND'
+  return isMissing && isName(GROUP_NAME, group) && ofTopic.status === 'fulfilled'
+}
+
+async function look(topic: string, options: ConsumeOptions, signal: AbortSignal): Promise<void> {
+  const polls = pollTopic(topic, { ...options, from: 0, tags: '', sql: '' })
+  const next = async (messagesMax: number): Promise<Shown[]> => {
+    const poll = await polls.next()
+    return poll.done === true ? [] : poll.value.slice(0, messagesMax).map(shownOf)
+  }
+  try {
+    await showAll(topic, options, { next }, signal)
+  } finally {
+    await polls.return(undefined)
+  }
+}
+
+function shownOf(message: StoredMessage): Shown {
+  const {
+    messageId,
+    queueId,
+    queueOffset: offset,
+    tag = '',
+    keys,
+    properties,
+    bornMs,
+    body,
+    brokerGroup,
+  } = message
+  const delivery = { messageId, queueId, offset, attempt: 1, tag, keys, properties, bornMs, body }
+  return { ...delivery, receiptHandle: '', ...(brokerGroup !== undefined && { brokerGroup }) }
+}
+
+async function receive(
+  topic: string,
+  group: string,
+  options: ConsumeOptions,
+  signal: AbortSignal,
+): Promise<void> {
   const { addresses } = endpointsOf(options)
   // A stalled long poll fails early only if the client has another member to move to.
   const client = new MessagingClient(addresses, addresses.length > 1 ? openPolling : openMessaging)
   const admin = openAdmin(addresses)
-  const stop = new AbortController()
-  process.once('SIGINT', () => stop.abort())
+  const source: Source = {
+    next: (messagesMax) =>
+      receiveSome(client, topic, group, Math.min(messagesMax, RECEIVE_MESSAGES_MAX), signal),
+    ...(options.ack && { acknowledge: (deliveries) => client.acknowledge(topic, group, deliveries) }),
+  }
   try {
     await withTopicHint(admin, topic, () =>
-      withGroupHint(admin, options.group, () => receiveAll(client, topic, options, stop.signal)),
+      withGroupHint(admin, group, () => showAll(topic, options, source, signal)),
     )
   } finally {
-    await client.close(options.group)
+    await client.close(group)
     admin.close()
   }
 }
 
-async function receiveAll(
-  client: MessagingClient,
+interface Source {
+  readonly next: (messagesMax: number) => Promise<readonly Shown[]>
+  readonly acknowledge?: (deliveries: readonly Delivery[]) => Promise<unknown>
+}
+
+async function showAll(
   topic: string,
   options: ConsumeOptions,
+  { next, acknowledge }: Source,
   signal: AbortSignal,
 ): Promise<void> {
   const wanted = options.number ?? Number.POSITIVE_INFINITY
   let shown = 0
   let quiet = false
   while (shown < wanted && !signal.aborted) {
-    const deliveries = await receiveSome(
-      client,
-      topic,
-      options,
-      Math.min(wanted - shown, RECEIVE_MESSAGES_MAX),
-      signal,
-    )
+    const deliveries = await next(wanted - shown)
     for (const delivery of deliveries)
       say(options.json === true ? deliveryJson(delivery) : deliveryText(delivery))
-    if (options.ack && deliveries.length > 0) await client.acknowledge(topic, options.group, deliveries)
+    if (deliveries.length > 0) await acknowledge?.(deliveries)
     shown += deliveries.length
     if (deliveries.length === 0 && !quiet && !signal.aborted) {
       quiet = true
       note(`Waiting for messages in ${topic}; press Ctrl-C to stop.`)
     }
   }
-  note(`${shown} message${shown === 1 ? '' : 's'} ${options.ack ? 'received and acknowledged' : 'shown'}.`)
+  note(`${shown} message${shown === 1 ? '' : 's'} ${acknowledge ? 'received and acknowledged' : 'shown'}.`)
 }
 
 /** An abort by the user ends the call without messages. */
 async function receiveSome(
   client: MessagingClient,
   topic: string,
-  options: ConsumeOptions,
+  group: string,
   messagesMax: number,
   signal: AbortSignal,
 ): Promise<readonly Delivery[]> {
   const times = { waitMs: POLLING_MS_MIN, invisibleMs: INVISIBLE_MS_MIN }
   try {
-    return await client.receive({ topic, group: options.group, messagesMax, ...times, signal })
+    return await client.receive({ topic, group, messagesMax, ...times, signal })
   } catch (error) {
     if (signal.aborted) return []
     throw error
@@ -101,7 +165,7 @@ async function receiveSome(
 }
 
 /** What `consume` prints for a message. */
-export function deliveryText(delivery: Delivery, isTerminal: boolean = process.stdout.isTTY): string {
+export function deliveryText(delivery: Shown, isTerminal: boolean = process.stdout.isTTY): string {
   const { queueId, offset, attempt, tag, keys, bornMs } = delivery
   const brokerGroup = brokerGroupOf(delivery)
   const mqttName = delivery.properties[NAME_PROPERTY]
@@ -121,15 +185,15 @@ export function deliveryText(delivery: Delivery, isTerminal: boolean = process.s
   return `${bold(`queue ${queueId} offset ${offset}`)}${facts.length === 0 ? '' : `, ${escapeLineBreaks(facts.join(', '))}`}\n${body}`
 }
 
-function deliveryJson(delivery: Delivery): string {
+function deliveryJson(delivery: Shown): string {
   const { body, ...facts } = delivery
   const binary = isUtf8(body) ? {} : { bodyBase64: Buffer.from(body).toString('base64') }
   return JSON.stringify({ ...facts, brokerGroup: brokerGroupOf(delivery), body: bodyText(body), ...binary })
 }
 
 /** Each broker group has its own queues and offsets. Only the receipt handles of a joined cluster name a group. */
-function brokerGroupOf({ receiptHandle }: Delivery): string | undefined {
-  return groupOfHandle(receiptHandle)
+function brokerGroupOf({ receiptHandle, brokerGroup }: Shown): string | undefined {
+  return brokerGroup ?? groupOfHandle(receiptHandle)
 }
 
 /** The body as text, or its size when it is no text. */

@@ -51,6 +51,7 @@ export function topicText(
   const facts =
     [...attributeSentences(TOPIC_RULES, summary), readers, ...forwards].join(' ') +
     heldLine(held) +
+    unreadLines(description) +
     usageLine(summary?.usage)
   if (type === MESSAGE_TYPE_LITE) {
     const count = countText(description.liteTopicCount, 'lite topic')
@@ -66,6 +67,15 @@ function heldLine(held: number): string {
   return held === 0
     ? ''
     : `\nBelow the first offset, and only for the groups that have them in flight or parked: ${countText(held, 'message')}.`
+}
+
+function unreadLines({ awaitingFirstReader = 0, unmatchedMessages = 0 }: TopicDescription): string {
+  return (
+    (awaitingFirstReader > 0 ? `\nMessages that wait for a first reader: ${awaitingFirstReader}.` : '') +
+    (unmatchedMessages > 0
+      ? `\nMessages that matched no subscription and were released: ${unmatchedMessages}.`
+      : '')
+  )
 }
 
 function usageLine(usage: TopicUsage | undefined): string {

@@ -131,7 +131,7 @@ export async function previewGroupDeletion(name: string, options: CommonOptions)
   const lines = [
     `Deleting consumer group ${name} deletes:`,
     `  its backlog of ${countText(unconsumed, 'unconsumed message')}, retries and ${summary?.inFlight ?? 0} in flight included`,
-    ...listed(`its positions in ${countText(topics.length, 'topic')}`, topics),
+    ...listed(`its subscriptions and positions in ${countText(topics.length, 'topic')}`, topics),
     ...(isJmsGroup(name) ? ['  the JMS queue position or subscription that it stands for'] : []),
     ...(deadLetters > 0
       ? [`The group no longer keeps its ${countText(deadLetters, 'dead letter')} from retention.`]
@@ -192,7 +192,7 @@ function listed(title: string, names: readonly string[]): string[] {
 }
 
 /** A detail needs its own permission and format level, and must not prevent the deletion. */
-async function unlessRefused<Detail>(call: Promise<Detail>): Promise<Detail | undefined> {
+export async function unlessRefused<Detail>(call: Promise<Detail>): Promise<Detail | undefined> {
   try {
     return await call
   } catch (error) {

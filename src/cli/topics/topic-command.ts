@@ -4,10 +4,18 @@ import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.ts'
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import { subscriptionTable } from '../output/subscription-text.ts'
+import { openQuietAdmin, withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { announceAndConfirm } from '../input/announcement.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
-import { forwardsOf, previewKeeping, previewRetention, previewTopicDeletion } from './deletion-previews.ts'
+import {
+  forwardsOf,
+  previewKeeping,
+  previewRetention,
+  previewTopicDeletion,
+  unlessRefused,
+} from './deletion-previews.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
@@ -159,6 +167,18 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   const forwards = topic.summary?.keepUnconsumed === true ? await forwardsOf(name, options) : []
   const targets = forwards.flatMap(({ from, to }) => (from === name ? [to] : []))
   say(topicText(name, topic, targets))
+  if (topic.groups.length > 0) await showSubscriptions(name, options)
+}
+
+/** Shows nothing to a user who may not list them, and before their format level. */
+async function showSubscriptions(topic: string, options: CommonOptions): Promise<void> {
+  // A broker group of an older version lacks the call, which must not fail the description.
+  using client = openQuietAdmin(options)
+  const page = await unlessRefused(client.call('ListSubscriptions', { topic }))
+  if (page === undefined || page.subscriptions.length === 0 || page.coverage?.missing.length) return
+  say(`\n${subscriptionTable(page.subscriptions)}`)
+  if (page.next !== '')
+    note(`To list more: ${cliCommand()} subscription list --topic ${shellWord(topic)} --cursor ${page.next}`)
 }
 
 async function remove(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {

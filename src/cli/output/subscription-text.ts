@@ -1,0 +1,101 @@
+/** What the commands print about subscriptions. */
+import { shellWord } from '../../base/text/shell-word.ts'
+import { countText } from '../../ops/format.ts'
+import { cliCommand } from '../../ops/program-path.ts'
+import type {
+  CreateSubscriptionResponse,
+  SubscriptionDescription,
+  SubscriptionSummary,
+} from '../../rpc/generated/admin-types.ts'
+import { escapeLineBreaks } from './control-characters.ts'
+import { terminalWidth } from './terminal.ts'
+import { tableText } from './text-table.ts'
+
+const FILTER_CELL_LENGTH_MAX = 40
+
+export function subscriptionTable(subscriptions: readonly SubscriptionSummary[]): string {
+  return tableText(
+    [
+      { head: 'GROUP', worth: 9, cell: (one) => one.group },
+      { head: 'TOPIC', worth: 9, cell: (one) => (one.dormant ? `${one.topic} (missing)` : one.topic) },
+      { head: 'BACKLOG', worth: 8, right: true, cell: (one) => String(one.backlog) },
+      { head: 'KEPT', worth: 6, cell: (one) => (one.kept ? 'yes' : 'no') },
+      { head: 'LAST USED', worth: 7, cell: useText },
+      { head: 'START', worth: 3, cell: (one) => one.start },
+      { head: 'FILTER', worth: 5, cell: (one) => filterText(one, FILTER_CELL_LENGTH_MAX) },
+    ],
+    subscriptions,
+    terminalWidth(),
+  )
+}
+
+export function creationText({
+  subscription,
+  created,
+  createdGroup,
+  fifo,
+}: CreateSubscriptionResponse): string {
+  if (subscription === null) return ''
+  const { group, topic, backlog } = subscription
+  return [
+    ...(createdGroup
+      ? [`Created consumer group ${group}${fifo ? ', which delivers in order (FIFO)' : ''}.`]
+      : []),
+    `Consumer group ${group} ${created ? 'now' : 'already'} subscribes to ${topic}. It is owed ${countText(backlog, 'message')} so far.`,
+    keepingText(subscription),
+  ].join('\n')
+}
+
+export function descriptionText({ subscription }: SubscriptionDescription): string {
+  if (subscription === null) return ''
+  const { group, topic, start, startTimeMs, backlog, inFlight, createdMs, filterType } = subscription
+  const language = filterType === 'opaque' ? '' : ` (${filterType})`
+  return [
+    `Subscription of consumer group ${group} to topic ${topic}`,
+    `  Backlog:   ${countText(backlog, 'message')}, ${inFlight} of them in flight`,
+    `  Start:     ${start}${start === 'time' || start === 'latest' ? ` (${new Date(startTimeMs).toISOString()})` : ''}`,
+    `  Filter:    ${filterType === '' ? 'none' : filterText(subscription) + language}`,
+    `  Created:   ${new Date(createdMs).toISOString()}`,
+    `  Last used: ${useText(subscription)}`,
+    keepingText(subscription),
+  ].join('\n')
+}
+
+export function deletionText({
+  subscription,
+  released,
+  keptForOthers,
+  keptForNext,
+}: SubscriptionDescription): string {
+  if (subscription === null) return ''
+  const { group, topic, backlog, inUse } = subscription
+  return [
+    `Consumer group ${group} has not consumed ${countText(backlog, 'message')} of ${topic}.`,
+    ...(backlog > 0
+      ? ['Deleting its subscription:', `  releases ${released}, which retention may then delete`]
+      : []),
+    ...(keptForOthers > 0 ? [`  keeps ${keptForOthers} for other subscriptions or forwards`] : []),
+    ...(keptForNext > 0 ? [`  keeps ${keptForNext} for the next subscription that consumes them`] : []),
+    ...(inUse
+      ? [
+          'Warning: its consumers are running, or have just run. Their next read creates the subscription again.',
+        ]
+      : []),
+  ].join('\n')
+}
+
+function keepingText({ topic, kept, dormant }: SubscriptionSummary): string {
+  if (dormant) return 'The topic does not exist. The subscription resumes when the topic is created.'
+  if (kept) return 'The topic keeps the backlog until the group has consumed it.'
+  return `The topic does not keep unconsumed messages, so retention can delete them first. To keep them: ${cliCommand()} topic update ${shellWord(topic)} --keep-unconsumed`
+}
+
+function useText({ inUse, usedMs }: SubscriptionSummary): string {
+  if (inUse) return 'now'
+  return usedMs === 0 ? 'never' : new Date(usedMs).toISOString()
+}
+
+function filterText({ filter, filterType }: SubscriptionSummary, lengthMax = filter.length): string {
+  const isCut = filterType === 'opaque' || filter.length > lengthMax
+  return escapeLineBreaks(filter.slice(0, lengthMax)) + (isCut ? '...' : '')
+}

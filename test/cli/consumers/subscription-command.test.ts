@@ -1,0 +1,93 @@
+/** The commands about subscriptions, against a simulated broker whose topic `t` keeps three unconsumed messages. */
+import { Command } from 'commander'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
+import { addSubscriptionCommand } from '../../../src/cli/consumers/subscription-command.ts'
+import { addConsumeCommand } from '../../../src/cli/messages/consume-command.ts'
+import { addTopicCommand } from '../../../src/cli/topics/topic-command.ts'
+import { FailoverClient } from '../../../src/client/failover-client.ts'
+import { MessagingClient } from '../../../src/client/messaging.ts'
+import { callsOf } from '../../../src/rpc/protos.ts'
+import { RetentionWorld } from '../../broker/support/retention-world.ts'
+import { type SimAdmin, simAdmin } from '../../support/sim-admin.ts'
+import { SimFacade } from '../../support/sim-facade.ts'
+
+let world: RetentionWorld
+let admin: SimAdmin
+
+beforeEach(async () => {
+  world = await RetentionWorld.start()
+  const { sim } = world
+  const facade = new SimFacade(sim)
+  admin = await simAdmin(sim, facade)
+  facade.add(admin.methods)
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await sim.send('t', ['one', 'two', 'three'])
+  vi.spyOn(MessagingClient.prototype, 'receive').mockRejectedValue(new Error('a receive'))
+  vi.spyOn(MessagingClient.prototype, 'close').mockResolvedValue()
+  vi.spyOn(FailoverClient.prototype, 'call').mockImplementation(async (name, request) => {
+    const call = callsOf('dledger.v1.Admin')[name] ?? callsOf('dledger.v1.Query')[name]
+    const [response] = await sim
+      .finish(facade.call(call.path, call.request.encode(request)))
+      .catch((error) => {
+        throw error.cause ?? error
+      })
+    return call.response.decode(Buffer.from(response))
+  })
+})
+afterEach(() => {
+  vi.restoreAllMocks()
+  return admin.close()
+})
+
+async function run(line: string): Promise<string> {
+  let output = ''
+  const record = (text: string | Uint8Array): boolean => Boolean((output += String(text)))
+  for (const stream of [process.stdout, process.stderr]) vi.spyOn(stream, 'write').mockImplementation(record)
+  const program = new Command().exitOverride()
+  for (const add of [addSubscriptionCommand, addTopicCommand, addGroupCommand, addConsumeCommand])
+    add(program)
+  await program.parseAsync(line.split(' '), { from: 'user' })
+  return output
+}
+
+test('create says what is owed and kept, and the lists and descriptions show the subscription', async () => {
+  expect(await run('subscription create new t')).toMatch(/Created consumer group new[^]*owed 3 messages/)
+  expect(await run('subscription create new t')).toContain('already subscribes')
+  expect(await run('subscription create g fill --from now')).toContain('topic update fill --keep-unconsumed')
+  const { subscriptions, next } = JSON.parse(await run('subscription list --limit 1 --json'))
+  expect(subscriptions).toMatchObject([{ group: 'g', start: 'latest' }])
+  expect(await run(`subscription list --cursor ${next}`)).toMatch(/^GROUP.*\nnew +t +3 .*never.*\n$/)
+  expect(await run('subscription describe new t')).toMatch(/Last used: +never/)
+  expect(await run('topic describe t')).toMatch(/wait for a first reader: 3[^]*\nnew +t +3 /)
+  expect(await run('group delete new')).toMatch(/3 unconsumed messages[^]*subscriptions.* 1 topic: t/)
+})
+
+test('delete shows its effect first, and deletes only when confirmed', async () => {
+  await world.sim.finish(world.sim.receive())
+  expect(await run('subscription delete g t --dry-run')).toMatch(
+    /not consumed 3 messages[^]*releases 0[^]*keeps 3 for the next[^]*consumers are running/,
+  )
+  await expect(run('subscription delete g t')).rejects.toThrow('--yes')
+  expect(world.machine.subscriptions.count).toBe(1)
+  expect(JSON.parse(await run('subscription delete g t --yes --json'))).toMatchObject({
+    deleted: true,
+    keptForNext: 3,
+  })
+  expect([world.machine.subscriptions.count, world.machine.counts.groups]).toEqual([0, 1])
+})
+
+test.each(['', ' -g peek --no-ack'])(
+  '"consume t%s" shows messages, and writes nothing to the log',
+  async (flags) => {
+    const { appliedIndex } = world.machine
+    expect(await run(`consume t -n 2${flags}`)).toMatch(
+      /queue 0 offset 0.*\none\nqueue 0 offset 1.*\ntwo\n2 messages shown/,
+    )
+    expect(world.machine.appliedIndex).toBe(appliedIndex)
+  },
+)
+
+test('consume --no-ack still receives for a group that exists', async () => {
+  await expect(run('consume t -g g --no-ack')).rejects.toThrow('a receive')
+})
