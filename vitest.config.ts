@@ -44,6 +44,7 @@ const SLOW = [
   'frontends/{admin,amqp,classic,ledger,mqtt}/**/*',
   'broker/{*,!(machine)/**/*}',
   'cli/{completion,deploy}/*',
+  'cli/consumers/subscription-command',
   'ops/deploy/**/*',
   'dledger/{membership,peers,relay,repair,snapshot,tables}/*',
   'rpc/{tls,transport}/*',

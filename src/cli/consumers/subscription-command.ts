@@ -5,7 +5,7 @@ import { cliCommand } from '../../ops/program-path.ts'
 import type { SubscriptionDescription } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
-import { confirmDeletion, type ConfirmOptions } from '../input/confirmation.ts'
+import { confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
 import {
@@ -35,7 +35,8 @@ interface ListOptions extends PageOptions {
   readonly topic?: string
 }
 
-interface DeleteOptions extends CommonOptions, ConfirmOptions {
+interface DeleteOptions extends CommonOptions {
+  readonly yes?: true
   readonly dryRun?: true
 }
 
