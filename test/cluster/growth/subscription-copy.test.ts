@@ -25,7 +25,7 @@ async function start({ holders = 'ab', optionsOfA = {} } = {}) {
   return { world, a, b, pass }
 }
 
-function groupOf(world, name) {
+function groupOf(world: World, name: string) {
   const sim = () => world.at(name).sim
   const view = () => sim().broker.machine
   const run = (promise) => world.finish(promise)
