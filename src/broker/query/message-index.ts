@@ -13,6 +13,7 @@
  */
 import type { LogIndex, QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { skipGap } from '../../base/gaps.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
 import { INDEX_CANDIDATES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
@@ -445,6 +446,6 @@ export class MessageIndex {
 
   #nextOf(queue: QueueView): number {
     const end = this.#progress.get(queue.queue) ?? 0
-    return end >= queue.minOffset ? end : this.retained.firstFrom(queue.queue, end)
+    return end >= queue.minOffset ? skipGap(queue.gaps, end) : this.retained.firstFrom(queue.queue, end)
   }
 }

@@ -1,8 +1,9 @@
 /**
- * The offsets that queries find: those from a queue's minimum on, and the earlier ones that a consumer group holds in flight
+ * The offsets that queries find: those that are present in a queue, and the earlier ones that a consumer group holds in flight
  * or parked. Pure.
  */
 import { queueOffset } from '../../base/brand.ts'
+import { isInGap, presentCount, skipGap } from '../../base/gaps.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { QueueView } from '../machine/view.ts'
@@ -29,14 +30,15 @@ export class RetainedOffsets {
   has(number: QueueNumber, offset: number): boolean {
     const queue = this.#view.queue(number)
     if (queue === undefined) return false
-    if (offset >= queue.minOffset) return true
+    if (offset >= queue.minOffset) return !isInGap(queue.gaps, offset)
     return this.#view.isStranded(number, queueOffset(offset), this.#heldIn(queue).groupIds)
   }
 
   /** The first retained offset from `start` on. It can be the end of the queue. */
   firstFrom(number: QueueNumber, start: number): number {
     const queue = this.#view.queue(number)
-    if (queue === undefined || start >= queue.minOffset) return start
+    if (queue === undefined) return start
+    if (start >= queue.minOffset) return skipGap(queue.gaps, start)
     return this.#nearestHeld(queue, start, 1) ?? queue.minOffset
   }
 
@@ -44,14 +46,16 @@ export class RetainedOffsets {
   endBefore(number: QueueNumber, end: number): number {
     const queue = this.#view.queue(number)
     if (queue === undefined) return 0
-    return end > queue.minOffset ? end : (this.#nearestHeld(queue, end, -1) ?? -1) + 1
+    if (end > queue.minOffset)
+      return queue.gaps.find((gap) => gap.start < end && end <= gap.end)?.start ?? end
+    return (this.#nearestHeld(queue, end, -1) ?? -1) + 1
   }
 
   /** An upper bound of the retained messages from `start` on. */
   countFrom(queue: QueueView, start: number): number {
-    if (start >= queue.minOffset) return queue.nextOffset - start
+    if (start >= queue.minOffset) return presentCount(queue, start)
     const offsets = this.#offsetsIn(queue)
-    return offsets.length - countBelow(offsets, start) + queue.nextOffset - queue.minOffset
+    return offsets.length - countBelow(offsets, start) + presentCount(queue)
   }
 
   /** The first held offset from `bound` on, or with a `step` of -1 the last one before it. */

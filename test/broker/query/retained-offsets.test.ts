@@ -8,7 +8,7 @@ import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import { topicHash, wordHash } from '../../../src/broker/query/message-words.ts'
 import { type BrowseStart, Queries } from '../../../src/broker/query/queries.ts'
 import { QuietLogger } from '../../support/manual-clock.ts'
-import { message } from '../../support/sim-broker.ts'
+import { groupRequest, message } from '../../support/sim-broker.ts'
 import { SimKv } from '../../support/sim-kv.ts'
 import { storedFor } from '../../support/stored.ts'
 import { QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
@@ -123,6 +123,51 @@ test.each([
     await expectFound(world, rebuilt.queries, HELD.slice(1))
   },
 )
+
+test('the index drops the words of a gap, and a rebuild and a browse pass it', async () => {
+  const world = await RetentionWorld.start({ retention: RETENTION })
+  const { sim } = world
+  const { kv, stop } = await startIndex(world)
+  const send = (start: number, count: number) => {
+    const messages = Array.from({ length: count }, (_, at) =>
+      storedFor({ messageId: `id${start + at}`, keys: ['key'] }, {}, 'x', 1),
+    )
+    const batch = { messages, count, bytes: Buffer.concat(messages).length }
+    return sim.finish(sim.broker.operations.send({ ...message('t', ''), ...batch }))
+  }
+  await sim.finish(sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await send(0, 2)
+  await sim.finish(sim.admin.createGroup(groupRequest('monitor', 'latest', 0, 9)))
+  await world.consume({ group: 'monitor' })
+  await send(2, COUNT - 2)
+  await world.consume({ group: 'monitor' })
+  await world.fillTo(7)
+  await world.retain()
+  await send(COUNT, 1)
+  expect(world.machine.queue(QUEUE)?.gaps).toEqual([{ start: 2, end: COUNT }])
+  await stop()
+  const range = { topic: 't', beginMs: 0, endMs: Infinity, messagesMax: 9 }
+  const found = [0, 1, COUNT].map((offset) => ({ offset }))
+  for (const store of [kv, new SimKv()]) {
+    const { index, queries } = await startIndex(world, store)
+    await world.retain()
+    expect(index.behind).toBe(0)
+    expect(await sim.finish(queries.byKey({ ...range, key: 'key' }, signal))).toMatchObject(
+      found.toReversed(),
+    )
+    const start = { from: 'offset', offset: 0 } as const
+    const page = await sim.finish(queries.browse({ ...range, queueId: null, start, filter: ALL_MESSAGES }))
+    expect(page.messages).toMatchObject(found)
+  }
+  const writes = vi.spyOn(kv, 'batch')
+  await world.retain()
+  expect(writes).not.toHaveBeenCalled()
+  const hash = topicHash(1, wordHash('key'))
+  const offsets: number[] = []
+  for await (const row of (await IndexStore.open(kv)).store.words(hash))
+    offsets.push(...(placesIn(row, hash) ?? []).map(({ offset }) => offset))
+  expect(offsets.filter((offset) => offset < COUNT)).toEqual([1, 0])
+})
 
 test('the index keeps only the words of held messages, and then stops rewriting', async () => {
   const { world, kv, stop } = await startHolding(false)
