@@ -105,6 +105,19 @@ test.each([false, true])(
   },
 )
 
+test('the quota counts exactly the unowned messages when they span several blocks', async () => {
+  const { sim, machine } = await RetentionWorld.start({ segmentBytes: 64 * SEGMENT_BYTES })
+  await keep(sim, 't', { retentionMs: 30_000 })
+  for (let part = 0; part < 17; part++) await sim.send('t', numbered(`${part}-`, 1_000))
+  const bytes = machine.storedBytes(1)
+  await watch(sim)
+  await sim.send('t', numbered('seen', 300))
+  await watch(sim)
+  await expire(sim)
+  expect(machine.queue(QUEUE).gaps).toEqual([{ start: 17_000, end: 17_300 }])
+  expect([sim.broker.room.kept.total, machine.storedBytes(1)]).toEqual([bytes, bytes])
+})
+
 test('a classic pop passes a gap', async () => {
   const world = await startWithGap()
   const { sim } = world

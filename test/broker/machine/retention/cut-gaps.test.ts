@@ -2,14 +2,15 @@ import { presentCount, presentRanges, startOfNewest } from '../../../../src/base
 import { expect, test } from 'vitest'
 import { QUEUE_GAPS_MAX, QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { pageOf } from '../../../../src/broker/machine/queue/consume-queue.ts'
 import { SUMMARIES_END, SUMMARIES_START } from '../../../../src/broker/machine/queue/page-summaries.ts'
-import { TABLE_PAGE } from '../../../../src/broker/machine/rows/tables.ts'
+import { TABLE_PAGE, TABLE_QUEUE } from '../../../../src/broker/machine/rows/tables.ts'
 import { resumeMachine, withPageSummaries } from '../../../../src/broker/resume-machine.ts'
 import { SimKv } from '../../../support/sim-kv.ts'
 import { stateOf } from '../support/aged.ts'
 import { KeepingScene } from '../support/keeping-scene.ts'
-import { storedMessage } from '../support/messages.ts'
+import { clientHash, requestKey, storedMessage } from '../support/messages.ts'
 import { range, receiptsOf } from '../support/scene.ts'
 
 const sizeAt = (offset: number): number => 50 + ((offset * offset) % 97)
@@ -97,6 +98,47 @@ test('expired messages join the gap only from the mark on, and are no loss', () 
   scene.cut(60, { ended: { from: 50, reason: 'expired' } })
   expect([scene.gaps, scene.queue.keptFrom]).toEqual(['40-60', 60])
   expect(scene.balance(scene.monitor)).toEqual({ entered: 30, filtered: 10, expired: 10, waiting: 10 })
+})
+
+test('the row of a queue with a gap keeps its bytes', () => {
+  const scene = new GapScene()
+  scene.pass(10)
+  scene.cut(45)
+  const { value } = scene.drain().find(({ key }) => key[1] === TABLE_QUEUE)
+  const offsets = (...all: number[]): string => all.map((one) => one.toString(16).padStart(16, '0')).join('')
+  expect(Buffer.from(value).toString('hex')).toBe(
+    `030000000100000000${offsets(0, 50, 50, 50)}01${offsets(40, 45)}`,
+  )
+})
+
+test('a gap ends at a parked message, and an ordered claim of a deleted one is refused', () => {
+  const scene = new GapScene()
+  scene.pass(60)
+  scene.one({ type: 'createGroup', name: 'fifo', start: { from: 'earliest' }, ...plainPolicy(3), fifo: true })
+  const { groupId } = scene.one({ type: 'contact', group: 'fifo', topicId: 1, timeOffsets: [] })
+  const claim = (first: number) =>
+    scene.one({
+      type: 'claimInOrder',
+      request: requestKey(first),
+      client: clientHash(1),
+      groupId,
+      topicId: 1,
+      invisibleMs: 1_000,
+      autoRenew: false,
+      lanes: [],
+      cursors: [{ queue: 1, start: 0, end: 100 }],
+      messages: [first, 70].map((offset) => ({
+        queue: 1,
+        offset,
+        orderHash: 7,
+        handedOut: offset === first,
+      })),
+    }).messages
+  scene.cut(50)
+  expect([claim(45).length, claim(60).length]).toEqual([0, 1])
+  scene.cut()
+  scene.restart()
+  expect(scene.gaps).toBe('40-60 61-70')
 })
 
 test('at the limit, gaps grow but no new one begins', () => {
