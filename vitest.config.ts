@@ -57,7 +57,7 @@ const SLOW = [
   'broker/machine/{large-counters,machine,model,rows/{loadable,loader},ledger/{machine,move,page}}',
   'broker/machine/{access/apply-access,bulk/bulk-operation,classic/replay,consume/{pop,claim-range},dedupe/{dedupe,send-window}}',
   'broker/machine/{amqp/{apply-amqp,grant,settle},lite/{lite,lite-idle},mqtt/{apply-mqtt,limits}}',
-  'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/floor,timer/timer-sums}',
+  'broker/machine/{catalog/catalog-commands,queue/deleted-queues,retention/{cut-gaps,floor},timer/timer-sums}',
   'broker/machine/{catalog/topic-changes,dedupe/dedupe-ring,fifo/waiting-attempts,lite/lite-model,retention/merge-moved}',
   'cli/{command-table,init/init-command,output/text-table,topic-restore/run-resend}',
   'client/{access-failure,spool/spool-store}',
