@@ -229,7 +229,7 @@ export class Queries {
       if (live === undefined) continue
       // The ends are fixed now, so that messages that arrive meanwhile are left out.
       const still = snapshotOf(live)
-      const { queueId: id, minOffset } = still
+      const { queueId: id } = still
       const offset =
         start.from === 'time' ? await this.#offsetAt(still, start.timeMs as Millis) : startOf(start, id)
       lanes.push({ queue: still, offset, head: undefined })

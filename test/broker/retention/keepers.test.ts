@@ -7,7 +7,7 @@ import { KEPT_MESSAGES_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { keepersByTopic, unconsumedFrom } from '../../../src/broker/retention/keepers.ts'
 import { KeptMessages } from '../../../src/broker/retention/kept-messages.ts'
 
-const QUEUE = { queue: 1, topicId: 1, minOffset: 2, released: 2, keptFrom: 2, nextOffset: 10 }
+const QUEUE = { queue: 1, topicId: 1, minOffset: 2, released: 2, keptFrom: 2, nextOffset: 10, gaps: [] }
 const topicOf = (id: number, name: string, changes = {}) => ({
   id,
   name,

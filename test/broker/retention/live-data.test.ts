@@ -19,7 +19,7 @@ function setUp({
   late = [],
   level = 1,
 } = {}) {
-  const queue = { queue: 1, minOffset, nextOffset }
+  const queue = { queue: 1, minOffset, nextOffset, gaps: [] }
   const sent = (offset: number) =>
     offset < nextOffset
       ? { position: 100 * offset, size: 10, sinceSeconds: Number(late.includes(offset)) }

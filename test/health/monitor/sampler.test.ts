@@ -21,7 +21,7 @@ function catalog(queueCount: number) {
       view.reads++
       return { cursor: 7 }
     },
-    queue: () => ({ topicId: 1, minOffset: 0, nextOffset: 10 }),
+    queue: () => ({ topicId: 1, minOffset: 0, nextOffset: 10, gaps: [] }),
   }
   return {
     view,
