@@ -246,9 +246,9 @@ test('a rejoin copies the kind of a retention, but ends no guarantee of stored m
   for (const name of ['t', 'empty']) await world.finish(admin(world, 'b').updateTopic({ name, retentionMs }))
   const { broker } = world.at('b').sim
   await world.finish(broker.operations.send(message('t', 'older', '', broker.now())))
+  await createTopic(world, 'ab', 'unset', MESSAGE_TYPE_NORMAL)
   const backup = await world.backUp('b')
-  await createTopic(world, 'ab', 'new', MESSAGE_TYPE_NORMAL)
-  const names = ['t', 'empty', 'new']
+  const names = ['t', 'empty', 'unset']
   for (const name of names)
     await world.finish(admin(world, 'a').updateTopic({ name, retentionMs, retentionKind: bestEffort }))
   await world.restore(backup)
