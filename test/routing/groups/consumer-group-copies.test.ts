@@ -46,10 +46,11 @@ test('a later broker group copies the policy and starts where the cluster did, a
   expect((await b.finish(b.receive())).map(bodyText)).toEqual(['new'])
   const group = b.broker.machine.group('g')
   expect(group).toMatchObject({ attemptsMax: 3, start: { from: 'latest' } })
-  expect(group?.startTimes.size).toBe(1)
+  const { start } = b.broker.machine.subscriptions.find(group.id, 't').fields
+  expect(start.time).toBeLessThan(group.createdAt)
   await b.finish(b.broker.close())
   const again = await SimBroker.start({ after: b })
-  expect(again.broker.machine.group('g')?.startTimes).toEqual(group?.startTimes)
+  expect(again.broker.machine.subscriptions.find(group.id, 't').fields.start).toEqual(start)
 })
 
 test('a consumer group starts at its creation in another broker group, where it has never read', async () => {
