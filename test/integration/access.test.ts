@@ -87,7 +87,10 @@ test.each(['leader', 'follower'])(
       if (one.needs === 'superUser') await check('operator', operator, refused('PERMISSION_DENIED'))
       if (typeof one.needs !== 'string') {
         await check('no grants', nobody, refused('PERMISSION_DENIED'))
-        const isListing = /\/(?:List(?:Topics|Groups|Forwards|Ledgers)|CountDelayedMessages)$/.test(one.path)
+        const isListing =
+          /\/(?:List(?:Topics|Groups|Forwards|Ledgers)|dledger\.v1\.Admin\/ListSubscriptions|CountDelayedMessages)$/.test(
+            one.path,
+          )
         if (!isListing) await check('other grants', stranger, refused('PERMISSION_DENIED'))
       }
       await check('sufficient', holders[n], one.error ?? 'ok')
