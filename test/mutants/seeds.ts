@@ -19,6 +19,7 @@ describe.each<[Kind, number]>([
   ['service', 30],
   ['sites', 100],
   ['year', 12],
+  ['keeping', 40],
   ['network', 12],
 ])('%s', (kind, count) => {
   test.each(Array.from({ length: count }, (_, at) => at + 1))(

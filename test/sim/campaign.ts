@@ -6,6 +6,7 @@ import { withClientLoad, stretch } from './long-run.ts'
 import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
+import { drawKeepingSettings } from './service/keeping/plan.ts'
 import { drawNetworkSettings } from './service/network/plan.ts'
 import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
 import { drawDirectedSettings, drawServiceSettings } from './service/settings.ts'
@@ -16,7 +17,8 @@ import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
 /**
  * `log`, `broker`, `ledger`: the core ring with that state machine. `node`: the log service. `service`: brokers.
  * `directed`: the short seeds of the service ring. `sites`: its seeds with a second site. `year`: its seeds
- * that keep messages for a year. `network`: its seeds with links that half work.
+ * that keep messages for a year. `keeping`: its seeds in which readers come and go.
+ * `network`: its seeds with links that half work.
  */
 export type Kind = 'log' | 'broker' | 'ledger' | 'node' | ServiceKind
 type ServiceKind = keyof typeof SERVICE_SETTINGS
@@ -33,6 +35,7 @@ const SERVICE_SETTINGS = {
   directed: drawDirectedSettings,
   sites: drawSiteSettings,
   year: drawYearSettings,
+  keeping: drawKeepingSettings,
   network: drawNetworkSettings,
 }
 

@@ -34,6 +34,7 @@ const HELP = `npm run sim -- [options]
                    directed: short seeds of whole brokers, each aimed at a condition such as full disks,
                    sites: whole brokers at two sites, with switches, failovers and returns,
                    year: whole brokers that keep messages through a year of commands, settings and faults,
+                   keeping: one or two broker groups whose topics have late, filtered and abandoned readers,
                    network: whole brokers whose links drop large packets, lose many, trickle or stall,
                    operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)

@@ -12,6 +12,7 @@ import type { Condition } from './conditions/condition.ts'
 import { conditionsOf } from './conditions/conditions.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
+import { runKeeping } from './keeping/keeping.ts'
 import { NetworkRun } from './network/network.ts'
 import { HOUR_MS, LOG_SHAPE, type ServiceSettings } from './settings.ts'
 import { Sites } from './sites/sites.ts'
@@ -78,6 +79,7 @@ async function run(
     if (settings.hasNetworkFaults === true) await new NetworkRun(cluster).run()
     if (settings.sites !== undefined) await new Sites(cluster, settings.sites).run()
     if (settings.year !== undefined) await runYear(cluster, settings.year)
+    if (settings.keeping !== undefined) await runKeeping(cluster, settings.keeping)
     const { index, term } = newestOf(cluster)
     return void Object.assign(progress, { committed: index, terms: term, isDone: true })
   }
@@ -100,8 +102,8 @@ async function run(
   })
 }
 
-function hasPeerTransport({ sites, year, hasNetworkFaults }: ServiceSettings): boolean {
-  return sites !== undefined || year !== undefined || hasNetworkFaults === true
+function hasPeerTransport({ sites, year, keeping, hasNetworkFaults }: ServiceSettings): boolean {
+  return sites !== undefined || year !== undefined || keeping !== undefined || hasNetworkFaults === true
 }
 
 async function runDirected(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {

@@ -6,6 +6,7 @@ import { TURN_UNITS } from '../../../src/base/scheduler.ts'
 import { AMQP_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { startLevelOf } from './start-levels.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
+import type { KeepingFeature, KeepingPlan } from './keeping/plan.ts'
 import type { NetworkFeature } from './network/plan.ts'
 import type { YearFeature, YearPlan } from './year/plan.ts'
 
@@ -52,6 +53,7 @@ export type ServiceFault =
   | (typeof SERVICE_FAULTS | typeof CONDITION_NAMES)[number]
   | SiteFeature
   | YearFeature
+  | KeepingFeature
   | NetworkFeature
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
@@ -101,6 +103,8 @@ export interface ServiceSettings {
   readonly sites?: SitePlan
   /** Only in the year ring. */
   readonly year?: YearPlan
+  /** Only in the keeping ring. */
+  readonly keeping?: KeepingPlan
   /** Only in the network ring. */
   readonly hasNetworkFaults?: boolean
   readonly priorities?: ReadonlyMap<NodeId, number>

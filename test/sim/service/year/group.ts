@@ -1,4 +1,4 @@
-/** The three members of the year ring: their time, their faults, and calls to them. */
+/** One broker group of the year ring or the keeping ring: its time, its faults, and calls to it. */
 import { assert, broken } from '../../../../src/base/assert.ts'
 import { nodeId } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
@@ -19,16 +19,20 @@ const POLL_MS = 20
 export class Group {
   readonly cluster: Cluster
   readonly world: World
+  readonly hosts: readonly Host[]
   readonly #prng: Prng
   readonly #workstation: Workstation
   #roundsStarted = 0
   /** The number of the latest retention round that has ended without an error. */
   #roundEnded = 0
 
-  constructor(cluster: Cluster, prng: Prng) {
+  /** A second broker group takes the `world` of the first. */
+  constructor(cluster: Cluster, prng: Prng, world?: World) {
     this.cluster = cluster
     this.#prng = prng
-    this.world = new World(cluster, { east: cluster.members.length, west: 0, stories: [] }, prng.split())
+    this.world =
+      world ?? new World(cluster, { east: cluster.members.length, west: 0, stories: [] }, prng.split())
+    this.hosts = this.world.hosts.filter((host) => host.cluster === cluster)
     this.#workstation = new Workstation(this.world)
     cluster.watch = (_, broker) => this.#countRounds(broker)
   }
@@ -50,7 +54,7 @@ export class Group {
   }
 
   async found(level: number): Promise<void> {
-    const { hosts } = this.world
+    const { hosts } = this
     const founders = hosts.map(({ peer, client }, at) => ({ id: nodeId(at + 1), peer, client }))
     for (const [at, host] of hosts.entries()) {
       host.member.directory.countsStores = true
@@ -69,19 +73,19 @@ export class Group {
   }
 
   /**
-   * Skips idle time: all clocks step forward, and no timer fires for it. Unless the monotonic clocks step too, the group takes it
+   * Skips idle time: the clocks of all groups step forward, and no timer fires for it. Unless the monotonic clocks step too, the group takes it
    * for time without a leader, in which deadlines and deduplication windows do not end.
    */
   async skip(ms: number, isMonotonic: boolean): Promise<void> {
-    const { cluster } = this
-    await this.until('the disks become idle', () => cluster.members.every(({ isDiskIdle }) => isDiskIdle))
-    cluster.clock.wallOffsetMs += ms
-    for (const member of cluster.members) {
+    const { groups, hosts } = this.world
+    await this.until('the disks become idle', () => hosts.every(({ member }) => member.isDiskIdle))
+    for (const { clock } of groups) clock.wallOffsetMs += ms
+    for (const { cluster, member } of hosts) {
       member.directory.index.settle()
       member.setWallOffset(cluster.clock.wallOffsetMs)
       if (isMonotonic && member.service !== null) member.service.clock.monoOffsetMs += ms
     }
-    await this.#untilCurrent()
+    await this.untilCurrent()
   }
 
   /** Starts the next measurement of the directories and the next retention round at once, and waits until every member has deleted what it freed. */
@@ -104,9 +108,9 @@ export class Group {
 
   /** Runs `work` while a member is killed or the leader changes, and waits for the recovery. */
   async disturb(fault: 'crash' | 'powerCut' | 'transfer', work: () => Promise<unknown>): Promise<void> {
-    const [cluster, prng, { hosts }] = [this.cluster, this.#prng, this.world]
+    const [{ cluster, hosts }, prng] = [this, this.#prng]
     const leader = this.world.leaderOf(cluster) ?? broken('the group has a leader')
-    const other = prng.pick(hosts.filter((host) => host !== leader))
+    const other = hosts.length === 1 ? leader : prng.pick(hosts.filter((host) => host !== leader))
     const strike = async (): Promise<void> => {
       await cluster.sleep(prng.below(40))
       if (fault === 'transfer') return void (await this.rpc('Members', 'Transfer', { to: other.id }))
@@ -115,7 +119,7 @@ export class Group {
     await cluster.during(fault, async () => {
       await Promise.all([work(), strike()])
       await this.converge()
-      await this.#untilCurrent()
+      await this.untilCurrent()
     })
   }
 
@@ -150,7 +154,7 @@ export class Group {
   /** Calls a method of `dledger.v1`, as the CLI does. */
   async rpc<Response>(service: string, name: string, request: object): Promise<Response> {
     this.cluster.note(`operator: ${name} ${JSON.stringify(request)}`)
-    return stub(await this.#workstation.call(this.world.hosts, service, name, request))
+    return stub(await this.#workstation.call(this.hosts, service, name, request))
   }
 
   async status(): Promise<GroupVerdict> {
@@ -163,7 +167,7 @@ export class Group {
   }
 
   /** Nothing expires until the leader has noticed a step of the clocks, and has decided on a grace period. */
-  async #untilCurrent(): Promise<void> {
+  async untilCurrent(): Promise<void> {
     const { wallMs } = this
     await this.until('log time follows the clocks', () => {
       this.#leading?.time.poke()
