@@ -21,7 +21,7 @@ export class TopicOracle {
   readonly queueCount: number
   readonly accounts = new Set<Account>()
   readonly #now: () => number
-  /** Kept for the first reader. */
+  /** Sent while the topic had no subscription, and kept until a group consumes them. */
   #waiting: Sent[] = []
   /** Kept by the topic's retention time, unless that has ended. */
   #timed: Sent[] = []
@@ -39,14 +39,14 @@ export class TopicOracle {
     return this.#isKeeping
   }
 
-  get waitsForReader(): boolean {
-    return this.#isKeeping && this.accounts.size === 0
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0
   }
 
   sent(message: Sent): void {
     this.#sentCount++
     if (this.#retentionMs > 0) this.#timed.push(message)
-    if (this.waitsForReader) this.#waiting.push(message)
+    if (this.#isKeeping && this.accounts.size === 0) this.#waiting.push(message)
     for (const account of this.accounts) account.entered(message, this.#isKeeping)
   }
 
@@ -75,12 +75,21 @@ export class TopicOracle {
     for (const message of this.#alive(kept)) account.entered(message, true)
     // The group may also get messages that are not kept.
     account.mayLose = start !== 'latest' || !this.#isKeeping
-    account.hasUnknownPast = start !== 'latest' || this.waitsForReader
-    // A first group that asks to start at the end skips what was kept for it.
-    if (start === 'latest' && this.waitsForReader) account.counts.announced = this.#sentCount
-    this.#waiting = []
+    account.hasUnknownPast = start !== 'latest'
     this.accounts.add(account)
     return account
+  }
+
+  /** Below the format level of subscriptions, a first group ends the wait of all messages, and may skip them unannounced. */
+  legacyJoined(account: Account, start: Start): void {
+    if (!this.#isKeeping || this.accounts.size > 1) return
+    account.hasUnknownPast = true
+    if (start === 'latest') account.counts.announced = this.#sentCount
+    this.#waiting = []
+  }
+
+  consumed(key: string): void {
+    this.#waiting = this.#waiting.filter((message) => message.key !== key)
   }
 
   /** The messages that the retention time still keeps. */
@@ -158,6 +167,7 @@ export class Account {
 
   acknowledged(key: string): void {
     this.#owed.delete(key)
+    this.topic.consumed(key)
     this.counts.acknowledged++
   }
 
@@ -165,6 +175,7 @@ export class Account {
     const message = this.#owed.get(key)
     if (message !== undefined) this.#dead.set(key, { ...message, expiresMs: Infinity })
     this.#owed.delete(key)
+    this.topic.consumed(key)
     this.counts.deadLettered++
   }
 

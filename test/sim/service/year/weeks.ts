@@ -160,7 +160,7 @@ export class Weeks {
   /** Delivers everything that is kept, and compares it with the oracle. */
   async drainAll(): Promise<void> {
     const { commands, group, topics } = this
-    for (const topic of this.#keeping) if (topic.waitsForReader) await commands.addGroup(topic, 'earliest')
+    for (const topic of this.#keeping) if (topic.hasWaiting) await commands.addGroup(topic, 'earliest')
     for (const topic of [topics.audit, topics.archive]) {
       const { account } = await commands.addGroup(topic, 'earliest')
       for (const message of topic.timed) account.entered(message, true)
