@@ -173,14 +173,16 @@ export class QueueReads implements OffsetOperations {
         await request.memory.reserve(reservedBytes)
       }
       await this.#scan(found, request, scan, reservedBytes)
-      const { nextOffset } = this.#queue(found)
-      if (subscriber !== undefined)
+      const recorded =
+        subscriber &&
         uses.pulled(
           subscriber,
           this.#queue(found),
           { start: queueOffset(request.offset), end: scan.next },
           filter.text,
         )
+      if (recorded !== undefined) await recorded
+      const { nextOffset } = this.#queue(found)
       this.#options.traffic.delivered(group?.id, found.topic.id, scan.messages)
       if (scan.messages.length > 0 || isPollEnded()) {
         fence?.give(scan.next)

@@ -95,7 +95,10 @@ function consumedRanges(
   for (const group of groups) {
     const reading = queue.unowned?.readings.get(group.id)
     const filter = reading && recordedFilter(group, topic)
-    const end = reading && (reading.end ?? view.consumer(group.id, queue.queue)?.committed)
+    const end =
+      reading?.end === undefined
+        ? view.consumer(group.id, queue.queue)?.committed
+        : queueOffset(Math.min(reading.end, view.pullOffset(group.id, queue.queue)?.offset ?? 0))
     if (reading !== undefined && filter !== undefined && end !== undefined)
       ranges.push({ start: reading.start, end, filter })
   }

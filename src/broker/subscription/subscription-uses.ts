@@ -6,6 +6,7 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { BrokerContext } from '../context.ts'
 import { encodeCommand } from '../machine/codec/command-encode.ts'
 import type { OffsetRange, TopicId } from '../machine/primitives.ts'
+import type { UnownedView } from '../machine/retention/unowned.ts'
 import {
   type FilterText,
   type NoteUse,
@@ -56,23 +57,33 @@ export class SubscriptionUses {
     return undefined
   }
 
-  /** A pull has passed these offsets. A group without a subscription may yet become the queue's first reader. */
-  pulled(group: GroupView, queue: QueueView, { start, end }: OffsetRange, filter: FilterText): void {
-    if (queue.unowned === undefined && group.subscriptions.byTopicId.has(queue.topicId)) return
+  /**
+   * A pull has passed these offsets. Wait for the result, if there is one, before answering: the next leader needs the
+   * record to tell a commit from a seek.
+   */
+  pulled(
+    group: GroupView,
+    queue: QueueView,
+    range: OffsetRange,
+    filter: FilterText,
+  ): Promise<void> | undefined {
+    const { unowned, topicId } = queue
+    const isSubscribed = group.subscriptions.byTopicId.has(topicId)
+    // A group without a subscription may yet become the queue's first reader.
+    if (unowned === undefined && isSubscribed) return undefined
+    const { start, end } = range
+    const stored = this.#options.view.pullOffset(group.id, queue.queue)?.offset
     const runs = getOrAdd(this.#runs, queue, () => new WeakMap())
     const run = runs.get(group)
-    if (run !== undefined && run.start <= start && start <= run.end && isSameFilterText(run.filter, filter)) {
+    if (run !== undefined && run.start <= start && start <= run.end && isSameFilterText(run.filter, filter))
       run.end = queueOffset(Math.max(run.end, end))
-      return
-    }
-    // The first pull that this leader sees continues the pulls that its predecessor served.
-    const recordedEnd = run === undefined ? queue.unowned?.readings.get(group.id)?.end : undefined
-    const continues = recordedEnd !== undefined && recordedEnd < start
-    const storedBefore = continues ? undefined : this.#options.view.pullOffset(group.id, queue.queue)?.offset
-    runs.set(group, { start: continues ? recordedEnd : start, end, filter, storedBefore })
+    else runs.set(group, { start, end, filter, storedBefore: stored })
+    if (unowned === undefined || !isSubscribed || !extendsReading(unowned, group, range, stored ?? start))
+      return undefined
+    return this.#propose(group, topicId, filter, [{ queue: queue.queue, start, end }])
   }
 
-  /** Records the unowned messages of a queue that these groups have pulled and committed. */
+  /** Records the committed pulls that `pulled` could not: those before a subscription, and those behind a stored offset. */
   async recordPulls(queue: QueueView, groups: readonly GroupView[]): Promise<void> {
     const { unowned } = queue
     const runs = this.#runs.get(queue)
@@ -110,4 +121,17 @@ export class SubscriptionUses {
   ): Promise<void> {
     await this.#options.log.propose(encodeCommand({ type: 'noteUse', groupId, topicId, filter, pulled }))
   }
+}
+
+/** Whether a pull adds to a group's reading of unowned messages, and lies wholly ahead of the group's stored offset. */
+function extendsReading(
+  unowned: UnownedView,
+  { id }: GroupView,
+  { start, end }: OffsetRange,
+  stored: number,
+): boolean {
+  if (start >= end || stored > start || stored >= unowned.end || end <= unowned.start) return false
+  const known = unowned.readings.get(id)
+  if (known?.end !== undefined && known.start <= start && start <= known.end) return end > known.end
+  return start < unowned.end
 }

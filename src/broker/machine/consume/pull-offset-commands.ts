@@ -35,10 +35,9 @@ export function commitPullOffset(state: MachineState, group: Group, queue: Queue
   const count = presentCount(queue, group.pullOffsets.get(queue.queue)?.offset ?? offset, offset)
   if (count > 0) group.consumed.add(state.now, count, 0)
   endUnread(state, group, queue, offset, 'acknowledged')
+  queue.unowned?.commit(state.rows, group.id, group.pullOffsets.get(queue.queue)?.offset, offset)
   storePullOffset(state, group, queue.queue, offset)
   state.subscriptions.markUsed(group.subscriptions.byTopicId.get(queue.topicId), state.now)
-  // A cursor follows a classic offset, and only the leader knows whether the client has pulled what it commits.
-  if (queue.unowned?.readings.get(group.id)?.end === undefined) queue.unowned?.forget(state.rows, group.id)
 }
 
 /** Stores an offset that is in range. */

@@ -21,7 +21,7 @@ export type ReaderId = number
 /** The offsets that one reader has passed in sequence, with its subscription's present filter. */
 export interface Reading {
   readonly start: QueueOffset
-  /** `undefined` for a cursor or a forward, whose position is the end. */
+  /** `undefined` for a cursor or a forward, whose position is the end. Pulls count only up to the stored offset. */
   readonly end: QueueOffset | undefined
   readonly isAfterReset: boolean
 }
@@ -68,6 +68,17 @@ export class Unowned extends Row implements UnownedView {
       end = Math.max(end, known.end) as QueueOffset
     }
     this.readings.set(reader, { start, end, isAfterReset: false })
+    rows.touch(this)
+  }
+
+  /** A group moves its stored offset. A move past its pulls is a seek, which consumes none of the uncommitted ones. */
+  commit(rows: RowTracker, reader: ReaderId, from: QueueOffset | undefined, to: QueueOffset): void {
+    const known = this.readings.get(reader)
+    // A cursor follows a classic offset, whether or not the client has pulled what it commits.
+    if (known?.end === undefined) return this.forget(rows, reader)
+    const end = Math.max(known.start, from ?? 0) as QueueOffset
+    if (to <= known.end || end >= known.end) return
+    this.readings.set(reader, { ...known, end })
     rows.touch(this)
   }
 

@@ -44,7 +44,7 @@ export interface NoteUse {
   readonly groupId: GroupId
   readonly topicId: TopicId
   readonly filter: FilterText
-  /** Unowned messages (`retention/unowned.ts`) that the group has pulled with this filter, and has committed. */
+  /** Unowned messages (`retention/unowned.ts`) that the group has pulled with this filter. */
   readonly pulled: readonly (OffsetRange & { readonly queue: QueueNumber })[]
 }
 
