@@ -6,6 +6,7 @@ import { utf8 } from '../../../src/base/bytes.ts'
 import type { PolicyUpdate } from '../../../src/broker/catalog/policy-update.ts'
 import { inspectGroup } from '../../../src/health/diagnosis/inspect-group.ts'
 import { skipMessage } from '../../../src/broker/consume/skip-message.ts'
+import { declareSubscription } from '../../../src/broker/subscription/declare-subscription.ts'
 import { ForwardAdmin } from '../../../src/broker/forward/forward-admin.ts'
 import {
   MESSAGE_TYPE_DELAY,
@@ -113,6 +114,15 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
     ({ admin }, scratch) => admin.updateGroup({ name: scratch.group(), ...policyOf(scratch) }),
   ],
   deleteGroup: [1, ({ admin }, scratch) => admin.deleteGroup(scratch.group())],
+  declareSubscription: [
+    2,
+    ({ broker }, scratch) => {
+      const start = scratch.prng.pick(['default', 'earliest', 'latest', 'time'])
+      const startTimeMs = start === 'time' ? broker.now() - scratch.prng.below(30_000) : 0
+      const names = { group: scratch.group(), topic: scratch.anyTopic(), user: '' }
+      return declareSubscription(broker, { ...names, start, startTimeMs, mayCreateGroup: true })
+    },
+  ],
   leaveTopic: [1, ({ admin }, scratch) => admin.leaveTopic(scratch.group(), scratch.anyTopic())],
   describe: [1, async ({ admin }, scratch) => [admin.listGroups(), admin.describeTopic(scratch.anyTopic())]],
   reset: [

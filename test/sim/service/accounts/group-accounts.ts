@@ -9,6 +9,7 @@ import { skipGap } from '../../../../src/base/gaps.ts'
 import type { Group } from '../../../../src/broker/machine/catalog/groups.ts'
 import { attemptOf } from '../../../../src/broker/machine/consume/delivery-number.ts'
 import { WAITING_ATTEMPTS_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import type { SubscribeGroup } from '../../../../src/broker/machine/subscription/subscription-commands.ts'
 import type { Cluster } from '../cluster.ts'
 import type { ClientRequests } from './client-requests.ts'
 import { dischargeOf, hasExpired, isHidden, resetTarget } from './rules.ts'
@@ -23,6 +24,8 @@ interface GroupAccount {
   readonly createdAfter: number
   /** A send that the leader took before this time raced with the creation. */
   readonly createdMs: number
+  /** The topics in which the subscription may start later than its group. */
+  readonly ownStarts: Set<string>
   countedLost: number
 }
 
@@ -50,6 +53,7 @@ export class GroupAccounts {
           debts: new Map(),
           createdAfter: this.#serial,
           createdMs: machine.now + machine.setBackMs,
+          ownStarts: new Set(),
           countedLost: 0,
         })
     this.#serial = appended.at(-1)?.serial ?? this.#serial
@@ -72,17 +76,29 @@ export class GroupAccounts {
   }
 
   #openDebts(step: Step, group: Group, account: GroupAccount): void {
-    for (const positions of [group.consumers, group.pullOffsets]) {
-      for (const number of positions.keys()) {
+    const { command, machine } = step
+    if (command.type === 'subscribe' && command.group === group.name && hasOwnStart(command, group))
+      account.ownStarts.add(command.topic)
+    const subscribed = Array.from(
+      group.subscriptions.byTopicId.keys(),
+      (id) => machine.topicById(id)?.queues ?? [],
+    )
+    for (const numbers of [group.consumers.keys(), group.pullOffsets.keys(), ...subscribed]) {
+      for (const number of numbers) {
         const known = account.debts.get(number)
         // The offsets of gRPC pull consumers are independent of the position that the first receive creates.
         if (
           known !== undefined &&
-          !(known.isPulled && group.classic === undefined && group.consumers.has(number))
+          !(
+            known.isPulled &&
+            group.classic === undefined &&
+            group.consumers.has(number) &&
+            group.pullOffsets.has(number)
+          )
         )
           continue
         const queue = this.#queues.get(number)
-        if (queue === undefined) continue
+        if (queue === undefined || cursorOf(group, queue) === undefined) continue
         const source = step.machine.amqp.byGroup.get(group.id)?.fields.source
         const cursor = Math.min(cursorOf(group, queue) ?? 0, latestStart(step, group, account, queue))
         account.debts.set(number, {
@@ -221,21 +237,33 @@ function isKept({ machine }: Step, group: Group | undefined, { queue, isPulled }
   )
 }
 
+/** A subscription that has never read is owed the messages from its start on. */
 function cursorOf(
-  { consumers, pullOffsets }: Group,
-  { queue, minOffset, gaps }: QueueAccount,
+  { consumers, pullOffsets, subscriptions }: Group,
+  { queue, queueId, topicId, minOffset, gaps }: QueueAccount,
 ): number | undefined {
-  const cursor = consumers.get(queue)?.cursor ?? pullOffsets.get(queue)?.offset
+  const cursor =
+    consumers.get(queue)?.cursor ??
+    pullOffsets.get(queue)?.offset ??
+    subscriptions.byTopicId.get(topicId)?.startIn({ queue, queueId })
   return cursor === undefined ? undefined : skipGap(gaps, Math.max(cursor, minOffset))
+}
+
+/** An operator can declare any start, and an established classic group starts at the end of a topic that it adds. */
+function hasOwnStart({ use }: SubscribeGroup, { classic, start, subscriptions }: Group): boolean {
+  return (
+    use === 'none' || (classic !== undefined && start.from === 'default' && subscriptions.all().length > 1)
+  )
 }
 
 /** A group that does not start at a time is owed every retained message that arrived after its creation. */
 function latestStart(
   { machine }: Step,
   { start }: Group,
-  { createdAfter, createdMs }: GroupAccount,
+  { createdAfter, createdMs, ownStarts }: GroupAccount,
   queue: QueueAccount,
 ): number {
+  if (ownStarts.has(queue.topic)) return queue.nextOffset
   if (start.from === 'earliest') return queue.minOffset
   let offset = queue.nextOffset
   if (start.from === 'time' || machine.level < 15) return offset
