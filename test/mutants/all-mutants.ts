@@ -6,6 +6,7 @@ import { DIRECTED_MUTANTS } from './directed-mutants.ts'
 import { DRAIN_MUTANTS } from './drain-mutants.ts'
 import { FENCE_MUTANTS } from './fence-mutants.ts'
 import { INDEX_MUTANTS } from './index-mutants.ts'
+import { KEEPING_MUTANTS } from './keeping-mutants.ts'
 import type { Mutant } from './mutant.ts'
 import { NODE_MUTANTS } from './node-mutants.ts'
 import { OPERATOR_MUTANTS } from './operator-mutants.ts'
@@ -26,6 +27,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSERVATION_MUTANTS,
   ...SITE_MUTANTS,
   ...YEAR_MUTANTS,
+  ...KEEPING_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...REJOIN_MUTANTS,
 ]

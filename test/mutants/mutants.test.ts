@@ -50,9 +50,19 @@ describe('the mutants', () => {
     expect(new Set(MUTANTS.map(({ bug }) => bug)).size).toBe(MUTANTS.length)
   })
 
-  test('cover the core, node, service, site, year and operator rings', () => {
+  test('cover the core, node, service, site, year, keeping and operator rings', () => {
     const rings = new Set(MUTANTS.flatMap(({ simulated }) => simulated ?? []))
-    expect([...rings]).toEqual(['log', 'node', 'broker', 'directed', 'service', 'sites', 'year', 'operator'])
+    expect([...rings]).toEqual([
+      'log',
+      'node',
+      'broker',
+      'directed',
+      'service',
+      'sites',
+      'year',
+      'keeping',
+      'operator',
+    ])
   })
 
   test('are known to those tests alone that exist', () => {

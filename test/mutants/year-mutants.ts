@@ -10,15 +10,15 @@ export const YEAR_MUTANTS: readonly Mutant[] = [
   ),
   reverted(
     'lets a default group skip what a topic kept for it',
-    'broker/machine/catalog/start-reading.ts',
-    'isKept ? keptFrom : undefined',
-    'keptFrom < 0 ? keptFrom : undefined',
+    'broker/machine/catalog/topic-start.ts',
+    'isKept ? firstKept(queue) : undefined',
+    'queue.keptFrom < 0 ? firstKept(queue) : undefined',
   ),
   reverted(
     'starts a default group differently in each queue after a purge',
-    'broker/machine/catalog/start-reading.ts',
-    '(isWhole ? minOffset :',
-    '(isWhole || minOffset === 0 ? minOffset :',
+    'broker/machine/catalog/topic-start.ts',
+    '(isWhole ? queue.minOffset :',
+    '(isWhole || queue.minOffset === 0 ? queue.minOffset :',
   ),
   reverted(
     'does not count a forward as a reader',
