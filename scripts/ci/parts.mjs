@@ -77,6 +77,7 @@ function sampledSimulations() {
   return [
     ...lane('service simulator', [simulation('sim-service', `${BACKGROUND_SIM} --ring service --seeds 5`, SAMPLE_SECONDS_MAX)]),
     simulation('sim-year', `${BACKGROUND_SIM} --ring year --first 2 --seeds 3`, SAMPLE_SECONDS_MAX),
+    simulation('sim-keeping', `${BACKGROUND_SIM} --ring keeping --seeds 14`, SAMPLE_SECONDS_MAX),
     simulation('sim-operator', `${IDLE_SIM} --ring operator --depth 1 --seeds 20 --site-depth 4 --site-seeds 10`, SAMPLE_SECONDS_MAX),
     simulation('sim', `${IDLE_SIM} --seeds 24`, SAMPLE_SECONDS_MAX),
     simulation('sim-ledger', `${IDLE_SIM} --short --ring core --machine ledger --seeds 40`, SAMPLE_SECONDS_MAX),
@@ -95,6 +96,7 @@ function simulations() {
     simulation('sim-machines', 'PROPERTY_SEED=$FIRST_SEED MACHINE_SECONDS=750 MACHINE_SEEDS=100 nice -n 19 npx vitest run test/sim/machines'),
     simulation('sim-sites', `${timed(1200)} --ring sites --seeds 50`),
     simulation('sim-year', `${timed(2700)} --ring year --seeds 15`),
+    simulation('sim-keeping', `${timed(600)} --ring keeping --seeds 100`),
     simulation('sim-network', `${timed(600)} --ring network --seeds 10`),
     simulation('sim-operator', `${timed(600)} --ring operator --depth 2 --seeds 125 --site-depth 0 --site-seeds 0`),
     simulation('sim-operator-sites', `${timed(180)} --ring operator --depth 0 --seeds 0 --site-depth 6 --site-seeds 250`),

@@ -18,7 +18,7 @@ export const PROOFS: Readonly<Record<string, readonly string[]>> = {
   JMS: ['sim-service', 'jepsen-protocols', 'jms', 'programs'],
   Ledgers: ['sim-ledger', 'jepsen', 'integration'],
   'Retention and full disks': ['sim-service', 'jepsen', 'jepsen-space', 'integration'],
-  'Kept messages': ['sim-year', 'soak', 'integration', 'upgrade'],
+  'Kept messages': ['sim-year', 'sim-keeping', 'soak', 'integration', 'upgrade'],
   'Backup and restore': ['sim-service', 'jepsen', 'jepsen-restores', 'procedures', 'object-storage'],
   'Several broker groups': ['sim-service', 'jepsen-groups', 'interop-groups'],
   'A second site': ['sim-sites', 'sim-operator-sites', 'jepsen-switches', 'jepsen-failovers', 'integration'],
