@@ -2,13 +2,11 @@
 import { isUtf8 } from 'node:buffer'
 import type { Command } from 'commander'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
-import { GROUP_NAME, isName } from '../../base/text/request-rules.ts'
 import { NAME_PROPERTY } from '../../broker/api/mqtt.ts'
 import { type Delivery, MessagingClient } from '../../client/messaging.ts'
 import type { StoredMessage } from '../../rpc/generated/query-types.ts'
-import { withGroupHint, withTopicHint, openAdmin, openQuietAdmin } from '../clients/admin-calls.ts'
+import { withGroupHint, withTopicHint, openAdmin } from '../clients/admin-calls.ts'
 import { pollTopic } from '../consumers/topic-tail.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks, indentFurtherLines } from '../output/control-characters.ts'
@@ -40,29 +38,18 @@ export function addConsumeCommand(program: Command): void {
     .description('receive and print messages, for testing')
     .option('-g, --group <GROUP>', 'consumer group, created automatically by default; without it, only look')
     .option('-n, --number <N>', 'exit after N messages', whole(1, Number.MAX_SAFE_INTEGER))
-    .option('--no-ack', 'do not acknowledge, so that the messages are redelivered; create no group')
+    .option('--no-ack', 'do not acknowledge, so that the messages are redelivered to the group')
     .addHelpText('before', EXAMPLES)
     .action(consume)
 }
 
 async function consume(topic: string, options: ConsumeOptions): Promise<void> {
   const { group, ack } = options
-  const looks = group === undefined || (!ack && (await canLookInstead(topic, group, options)))
   const stop = new AbortController()
   process.once('SIGINT', () => stop.abort())
-  await (looks ? look(topic, options, stop.signal) : receive(topic, group, options, stop.signal))
-}
-
-/** Whether a receive would create the group, and the user may browse the topic. The receive reports any other error. */
-async function canLookInstead(topic: string, group: string, options: CommonOptions): Promise<boolean> {
-  using admin = openQuietAdmin(options)
-  const [ofGroup, ofTopic] = await Promise.allSettled([
-    admin.call('DescribeGroup', { name: group }),
-    admin.call('DescribeTopic', { name: topic }),
-  ])
-  const error: unknown = ofGroup.status === 'rejected' && ofGroup.reason
-  const isMissing = error instanceof BrokerError && error.code === 'GROUP_NOT_FOUND'
-  return isMissing && isName(GROUP_NAME, group) && ofTopic.status === 'fulfilled'
+  if (group === undefined) return look(topic, options, stop.signal)
+  await receive(topic, group, options, stop.signal)
+  if (!ack) note(`Group ${group} is still subscribed to ${topic}. To look without subscribing, omit -g.`)
 }
 
 async function look(topic: string, options: ConsumeOptions, signal: AbortSignal): Promise<void> {

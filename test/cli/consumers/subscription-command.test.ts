@@ -77,7 +77,7 @@ test('delete shows its effect first, and deletes only when confirmed', async () 
   expect([world.machine.subscriptions.count, world.machine.counts.groups]).toEqual([0, 1])
 })
 
-test.each(['', ' -g peek --no-ack'])(
+test.each(['', ' --no-ack'])(
   '"consume t%s" shows messages, and writes nothing to the log',
   async (flags) => {
     const { appliedIndex } = world.machine
@@ -88,6 +88,6 @@ test.each(['', ' -g peek --no-ack'])(
   },
 )
 
-test('consume --no-ack still receives for a group that exists', async () => {
-  await expect(run('consume t -g g --no-ack')).rejects.toThrow('a receive')
+test.each(['g', 'missing'])('consume --no-ack with group %s is a real receive', async (group) => {
+  await expect(run(`consume t -g ${group} --no-ack`)).rejects.toThrow('a receive')
 })
