@@ -135,12 +135,24 @@ export class Keeping {
   }
 
   /** Wildcards, forwards and other protocols do not decide a destination's kind, but show that no queue consumer need come. */
-  #hasOnlyOtherReaders({ topic: { name, destination }, groups, forwards }: KeepingReaders): boolean {
+  #hasOnlyOtherReaders({ topic, groups, forwards }: KeepingReaders): boolean {
+    const { name, destination } = topic
     if (destination !== DESTINATION_KINDS.undecided) return false
-    if (forwards.length > 0 || groups.some((group) => group.name !== queueGroupName(name))) return true
+    if (
+      forwards.length > 0 ||
+      groups.some((group) => group.name !== queueGroupName(name) && this.#hasRead(group, topic))
+    )
+      return true
     for (const { wildcard, connection } of this.#view.amqp.byFeed.get(WILDCARD_FEED) ?? [])
       if (wildcard?.matches(name) === true && !this.#isBarred(connection.fields.user, name)) return true
     return false
+  }
+
+  /** False for a subscription without a position, such as a declared one or one from a deleted topic of the same name. */
+  #hasRead(group: GroupView, { id, queues }: TopicView): boolean {
+    if (this.#view.level < SUBSCRIPTIONS_LEVEL || (group.topics.includes(id) && !group.isPulled(id)))
+      return true
+    return queues.some((queue) => this.#view.pullOffset(group.id, queue) !== undefined)
   }
 }
 
