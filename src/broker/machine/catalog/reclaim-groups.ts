@@ -1,10 +1,11 @@
 /** Deletes automatic groups (`automatic-groups.ts`) that are idle and hold no member, no position and no message. */
 import type { ReclaimGroups, Reply } from '../commands.ts'
 import type { MachineState } from '../state.ts'
+import type { SubscriptionFields } from '../subscription/subscriptions.ts'
 import { OWN_TOPIC_PREFIXES } from './automatic-groups.ts'
 import { deleteGroup, deleteTopic } from './catalog-commands.ts'
 import type { Group } from './groups.ts'
-import type { Topic } from './topics.ts'
+import { isDeadLetterTopic, type Topic } from './topics.ts'
 
 export function reclaimGroups(state: MachineState, { idleMs, groupIds }: ReclaimGroups): Reply {
   for (const id of groupIds) {
@@ -26,14 +27,28 @@ export function isAbandoned(state: MachineState, group: Group, usedBy: number): 
   if (state.deletedTopics.hasGroup(group.id)) return false
   const own = ownTopics(state, group)
   for (const { fields } of group.subscriptions.all()) {
-    const neverHadTopic = fields.topicId === 0 && fields.offsets === undefined
-    if (!neverHadTopic && !own.some(({ id }) => id === fields.topicId)) return false
+    if (countsAsPosition(state, group, fields) && !own.some(({ id }) => id === fields.topicId)) return false
   }
   const ownQueues = own.flatMap(({ queues }) => queues)
   for (const positions of [group.consumers, group.pullOffsets]) {
     for (const queue of positions.keys()) if (!ownQueues.includes(queue)) return false
   }
   return own.every((topic) => isEmpty(state, group, topic) && !isUsedByOthers(state, group, topic))
+}
+
+/**
+ * Heartbeats and pulls subscribe even if the client never commits. Such a subscription saves its group only if a topic may keep
+ * messages for it, or else programs with random group names would fill the catalog.
+ */
+function countsAsPosition(
+  { topics }: MachineState,
+  { classic }: Group,
+  { topicId, offsets, start, usedAt }: SubscriptionFields,
+): boolean {
+  const topic = topics.byId.get(topicId)
+  if (topic === undefined) return offsets !== undefined && classic?.isClassic !== true
+  const isDeclaredOrCopied = usedAt === 0 || start.from !== 'default'
+  return isDeclaredOrCopied || topic.keepUnconsumed || isDeadLetterTopic(topic.name)
 }
 
 function ownTopics({ topics }: MachineState, group: Group): Topic[] {
