@@ -64,7 +64,13 @@ export async function consumedUnowned(
   return ends.filter((range) => range.start < range.end)
 }
 
-/** The messages from a queue's `keptFrom` to `end` that are not unowned and match no reader's filter. */
+/** The last result of `countUnmatched` for each queue. A round continues it if the marks were held back. */
+const unmatchedCounts = new WeakMap<QueueView, Interval & { readonly count: number }>()
+
+/**
+ * The messages from a queue's `keptFrom` to `end` that are not unowned and match no reader's filter. The count decides nothing,
+ * so an equal tag hash is a match, which saves reading every consumed message again.
+ */
 export async function countUnmatched(
   options: SearchOptions,
   { topic, groups, forwards }: TopicReaders,
@@ -78,10 +84,14 @@ export async function countUnmatched(
     if (filter === undefined || filter === ALL_MESSAGES) return 0
     filters.push(filter)
   }
-  let count = 0
-  for (const range of presentRanges(queue, Math.max(queue.keptFrom, queue.unowned?.end ?? 0), end))
+  const start = Math.max(queue.keptFrom, queue.unowned?.end ?? 0)
+  const known = unmatchedCounts.get(queue)
+  const isKnown = known?.start === start && known.end <= end
+  let count = isKnown ? known.count : 0
+  for (const range of presentRanges(queue, isKnown ? known.end : start, end))
     for (let offset = range.start; offset < range.end; offset++)
-      if (!(await matchesAny(options, queue, offset, filters))) count++
+      if (!(await matchesAny(options, queue, offset, filters, 'byHash'))) count++
+  unmatchedCounts.set(queue, { start, end: Math.max(start, end), count })
   return count
 }
 
@@ -125,11 +135,13 @@ async function matchesAny(
   { queue }: QueueView,
   at: number,
   filters: readonly MessageFilter[],
+  tags: 'exact' | 'byHash' = 'exact',
 ): Promise<boolean> {
   const offset = queueOffset(at)
   await reader.pace(filters.length)
   const pointer = await reader.pointer(queue, offset)
   const candidates = pointer === undefined ? [] : filters.filter((filter) => filter.mayMatch(pointer.tagHash))
+  if (tags === 'byHash' && candidates.some(({ readsMessage }) => !readsMessage)) return true
   const stored = candidates.length === 0 ? undefined : await reader.read(queue, offset, pointer)
   if (stored === undefined) return false
   const parsed = new ParsedMessage()
