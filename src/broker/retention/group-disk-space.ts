@@ -269,3 +269,8 @@ function noRoom(low: readonly NodeId[], known: ReadonlyMap<NodeId, DiskSpace>): 
   })
   return `no majority of the members has room: ${disks.join(', ')}`
 }
+
+/** The rejection handler for a write that its caller can do without. */
+export function ignoreDiskFull(error: unknown): void {
+  if (!(error instanceof BrokerError) || error.code !== 'DISK_FULL') throw error
+}

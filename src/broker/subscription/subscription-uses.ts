@@ -14,6 +14,7 @@ import {
 } from '../machine/subscription/subscription-commands.ts'
 import type { SubscriptionView } from '../machine/subscription/subscriptions.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import { ignoreDiskFull } from '../retention/group-disk-space.ts'
 
 /** An empty poll is recorded this often. `apply` records the uses that move a position. */
 const IDLE_USE_MS = 3_600_000
@@ -119,7 +120,11 @@ export class SubscriptionUses {
     filter: FilterText,
     pulled: NoteUse['pulled'],
   ): Promise<void> {
-    await this.#options.log.propose(encodeCommand({ type: 'noteUse', groupId, topicId, filter, pulled }))
+    const proposed = this.#options.log.propose(
+      encodeCommand({ type: 'noteUse', groupId, topicId, filter, pulled }),
+    )
+    // A full disk must stop no pull and no release. `recordPulls` repeats the note in a later round.
+    await (pulled.length > 0 ? proposed.catch(ignoreDiskFull) : proposed)
   }
 }
 
