@@ -22,9 +22,12 @@ const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   'CHECKPOINT_TOPIC',
 ])
 
+/** The group under which mqadmin and the dashboard read messages. */
+export const TOOLS_GROUP = 'TOOLS_CONSUMER'
+
 /** The consumer groups that every RocketMQ broker creates for itself and its tools. */
 const BUILT_IN_GROUPS: ReadonlySet<string> = new Set([
-  'TOOLS_CONSUMER',
+  TOOLS_GROUP,
   'SCHEDULE_CONSUMER',
   'FILTERSRV_CONSUMER',
   '__MONITOR_CONSUMER',

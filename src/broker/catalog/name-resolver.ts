@@ -37,12 +37,14 @@ import {
 } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
+import { type GroupDiskSpace, ignoreDiskFull } from '../retention/group-disk-space.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 import { recordedStartOf, subscriptionStart } from '../subscription/subscription-start.ts'
 
 export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'now'> {
   /** Creates an unknown group at its first contact. */
   readonly settings: Pick<GroupSettings, 'isOn'>
+  readonly space: Pick<GroupDiskSpace, 'refusalOf'>
   readonly peers: () => ConsumerGroupPeers | undefined
   /** The error for a creation that exceeds a share of the user. */
   readonly creationRefusal?: (user: string, creation: Creation) => BrokerError | undefined
@@ -52,6 +54,8 @@ export interface NameResolverOptions extends Pick<BrokerContext, 'view' | 'log' 
 export interface FirstUse {
   /** The client's wish, which only a group without a start policy follows. */
   readonly startsAtOldest?: boolean | undefined
+  /** The classic consumer announces the topic together with others. */
+  readonly hasOtherTopics?: boolean
   readonly clientId?: string | undefined
   /** The user whose share pays. The default is the user in `clientId`. */
   readonly user?: string | undefined
@@ -112,7 +116,7 @@ export class NameResolver {
 
   /**
    * Ensures that a group that pulls has a subscription with a fixed start. The topic may be in another broker group, or be
-   * created later. Throws as `contact`.
+   * created later. Throws as `contact`, except that a full disk leaves the record to a later call.
    */
   async subscribe(name: string, topicName: string, first: FirstUse): Promise<void> {
     const { view } = this.#options
@@ -126,7 +130,7 @@ export class NameResolver {
           isName(TOPIC_NAME, topicName) &&
           group.subscriptions.dormant.size < DELETED_TOPICS_PER_GROUP_MAX
         : known?.fields.offsets === undefined
-    if (isNeeded) await this.#record(name, topicName, 'pull', first)
+    if (isNeeded) await this.#record(name, topicName, 'pull', first).catch(ignoreDiskFull)
   }
 
   /** Creates a subscription that no consumer has used yet. Throws as `contact`. */
@@ -188,12 +192,19 @@ export class NameResolver {
       const created = await this.#propose({ ...definition, name })
       if (view.group(name) === undefined) expectReply(created, 'group')
     }
-    const start = { ...subscriptionStart(view, name, topicName ?? '', found, askedAt), ...first.start }
+    const start = {
+      ...subscriptionStart(view, name, topicName ?? '', found, askedAt, first.hasOtherTopics),
+      ...first.start,
+    }
     const isOldest = first.startsAtOldest === true && start.policy.from === 'default'
     const fixed = view.group(name)?.subscriptions.byTopicId.get(topic?.id ?? 0)?.fields.offsets
     const offsets = isOldest
       ? await this.#startOffsets(topic, { ...start, policy: { from: 'earliest' } })
       : (fixed ?? (await this.#startOffsets(topic, start)))
+    const contact = this.#contactCommand(name, topic, offsets, start)
+    // `subscribe` may use the disk's last reserve only for a copy from another broker group.
+    const refusal = this.#options.space.refusalOf(encodeCommand(contact))
+    if (refusal !== null) throw refusal
     const command: Command =
       topicName !== undefined && this.#isRecorded(name, topicName)
         ? {
@@ -206,7 +217,7 @@ export class NameResolver {
             use,
             filter,
           }
-        : this.#contactCommand(name, topic, offsets, start)
+        : contact
     expectReply(await this.#propose(command), 'group')
     const group = view.group(name)
     if (group === undefined) throw new BrokerError('GROUP_NOT_FOUND', groupMissing(name))

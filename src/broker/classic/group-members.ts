@@ -2,8 +2,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId, checkInteger, checkText } from '../../base/text/request-rules.ts'
+import { TOOLS_GROUP } from '../../base/text/system-names.ts'
 import type { LeaseTerms } from '../lease/leases.ts'
-import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
+import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import { CLASSIC_SUBSCRIPTIONS_MAX } from '../machine/classic/classic-group.ts'
 import { supersedes } from '../machine/classic/membership.ts'
 import type { GroupId } from '../machine/commands.ts'
@@ -40,18 +41,18 @@ export class GroupMembers {
     await renew()
   }
 
-  /** Records the subscriptions of a registered member. Broadcasting consumers keep their own offsets, and are owed nothing. */
+  /** Records the subscriptions of a registered member. Broadcasting consumers and tools commit nothing, and are owed nothing. */
   async subscribe(
     name: string,
     member: ClassicMember,
     subscriptions: readonly ClassicSubscription[],
     user: string | undefined,
   ): Promise<void> {
-    if (member.isBroadcasting) return
+    if (member.isBroadcasting || name === TOOLS_GROUP) return
     const startsAtOldest = member.consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET'
-    await Promise.all(
-      subscriptions.map(({ topic }) => this.#context.names.subscribe(name, topic, { startsAtOldest, user })),
-    )
+    const hasOtherTopics = subscriptions.filter(({ topic }) => !isRetryTopic(topic)).length > 1
+    const first = { startsAtOldest, hasOtherTopics, user }
+    await Promise.all(subscriptions.map(({ topic }) => this.#context.names.subscribe(name, topic, first)))
   }
 
   async unregister(name: string, clientId: string): Promise<void> {

@@ -40,7 +40,13 @@ export interface PeerStart {
 
 export const PEER_START: Layout<PeerStart> = struct({ from: choice(START_KINDS), ms: U64 })
 
+/** A broker group was silent when this start was chosen (`clusterStart`), so the start binds no other broker group. */
+export function isUnknownStart({ from, time }: SubscriptionStart): boolean {
+  return from === 'default' && time === 0
+}
+
 export function startForPeer({ from, time }: SubscriptionStart, now: Millis): PeerStart {
+  if (isUnknownStart({ from, time })) return { from, ms: Number.MAX_SAFE_INTEGER }
   return { from, ms: from === 'time' ? time : Math.max(0, Math.ceil(now - time)) }
 }
 

@@ -5,7 +5,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { TOPIC_SUBSCRIPTIONS_MAX } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
-import { startFromPeer } from '../consume/cluster-start.ts'
+import { type ConsumerGroupPeers, isUnknownStart, startFromPeer } from '../consume/cluster-start.ts'
 import { startOffset } from '../consume/group-start.ts'
 import type { BrokerContext } from '../context.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
@@ -13,7 +13,7 @@ import { encodeCommand } from '../machine/codec/command-encode.ts'
 import type { Command } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ownerGroupOf } from '../machine/retention/owner-group.ts'
-import type { SubscribeGroup } from '../machine/subscription/subscription-commands.ts'
+import type { SubscribeGroup, SubscriptionStart } from '../machine/subscription/subscription-commands.ts'
 import type { TopicView } from '../machine/view.ts'
 import { DELETION_FENCE_MS, isFenced } from './deletion-fence.ts'
 import {
@@ -25,7 +25,7 @@ import {
   type SubscriptionCopy,
   type SubscriptionSource,
 } from './shared-subscriptions.ts'
-import { groupStartOf } from './subscription-start.ts'
+import { groupStartOf, recordedStartOf, subscriptionStart } from './subscription-start.ts'
 
 const TOPICS_AT_ONCE = 8
 /** A topic that is younger than this may still be on its way to the other broker groups. */
@@ -37,6 +37,7 @@ export interface PeerSubscriptionsOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now'> {
   readonly own: SharedSubscriptions
   readonly source: SubscriptionSource
+  readonly groupPeers: () => ConsumerGroupPeers | undefined
 }
 
 interface Answer {
@@ -157,7 +158,7 @@ export class PeerSubscriptions {
     const offered = topicStart(view, topic)
     const stores: Promise<void>[] = []
     for (const { group, definition, filter, ...copy } of copies) {
-      const start = startFromPeer(copy.start, askedAt)
+      const start = await this.#knownStart(group, topic, startFromPeer(copy.start, askedAt))
       const offsets: SubscribeGroup['offsets'][number][] = []
       await reader.pace(ITEM_UNITS * topic.queues.length)
       for (const queue of topic.queues.flatMap((number) => view.queue(number) ?? []))
@@ -177,6 +178,20 @@ export class PeerSubscriptions {
       stores.push(this.#store(command, definition).catch((error: unknown) => this.#failed(error)))
     }
     await Promise.all(stores)
+  }
+
+  /** Replaces an unknown start with the one that a first use in this broker group would get. */
+  async #knownStart(
+    group: string,
+    { name }: TopicView,
+    copied: SubscriptionStart,
+  ): Promise<SubscriptionStart> {
+    const { view, groupPeers, now } = this.#options
+    const [peers, askedAt] = [groupPeers(), now()]
+    if (peers === undefined || !isUnknownStart(copied)) return copied
+    const found = await peers.copiesOf(group, name)
+    if (found.copies.every(({ subscription }) => subscription === undefined)) return copied
+    return recordedStartOf(subscriptionStart(view, group, name, found, askedAt), askedAt)
   }
 
   /** No user's share pays for a copy: the original was admitted. */

@@ -4,6 +4,7 @@ import {
   type ClusterStart,
   type PeerCopies,
   clusterStart,
+  isUnknownStart,
   readingMsOf,
   startFromPeer,
 } from '../consume/cluster-start.ts'
@@ -20,7 +21,7 @@ const ESTABLISHED_CONSUMER_MS = 10_000
 
 /**
  * The start that this or another broker group has recorded, or else the one that the group's policy gives. `askedAt` is the
- * log time just before the peers were asked.
+ * log time just before the peers were asked. `hasOtherTopics` is as in `FirstUse`.
  */
 export function subscriptionStart(
   view: MachineView,
@@ -28,11 +29,13 @@ export function subscriptionStart(
   topic: string,
   peers: PeerCopies,
   askedAt: Millis,
+  hasOtherTopics = soleMemberHasOtherTopics(view.group(name), topic),
 ): ClusterStart {
   const group = view.group(name)
   const byPolicy = clusterStart(group, peers, askedAt)
   const [copied] = peers.copies
     .flatMap(({ subscription }) => (subscription === undefined ? [] : [startFromPeer(subscription, askedAt)]))
+    .filter((start) => !isUnknownStart(start))
     // An operator's policy in this broker group outranks the default that another one has applied.
     .filter(({ from }) => from !== 'default' || byPolicy.policy.from === 'default')
     .sort((one, other) => one.time - other.time)
@@ -47,8 +50,8 @@ export function subscriptionStart(
   const mayStartNow =
     byPolicy.policy.from === 'default' &&
     peers.isComplete &&
-    !peers.copies.some(({ readsTopic }) => readsTopic)
-  return mayStartNow && isEstablished(group, topic, peers, askedAt)
+    !peers.copies.some(({ readsTopic, subscription }) => readsTopic || subscription !== undefined)
+  return mayStartNow && isEstablished(group, hasOtherTopics, peers, askedAt)
     ? { ...byPolicy, readFrom: askedAt }
     : byPolicy
 }
@@ -65,14 +68,17 @@ export function recordedStartOf({ policy, readFrom }: GroupStart, now: Millis): 
 /** As in RocketMQ, an established classic group does not get the history of a topic that it adds. */
 function isEstablished(
   group: GroupView | undefined,
-  topic: string,
+  hasOtherTopics: boolean,
   { copies }: PeerCopies,
   now: Millis,
 ): boolean {
   if (group?.classic?.hasClusteringMembers !== true) return false
   const readingMs = Math.max(readingMsOf(group, now), ...copies.map((copy) => copy.readingMs ?? 0))
-  const hasOtherTopics = group.classic.subscriptions.some(
-    (one) => one.topic !== topic && !isRetryTopic(one.topic),
-  )
   return readingMs >= (hasOtherTopics ? ESTABLISHED_CONSUMER_MS : ESTABLISHED_MS)
+}
+
+/** The state merges the topics of several members, so it shows only those of a sole one. */
+function soleMemberHasOtherTopics(group: GroupView | undefined, topic: string): boolean {
+  const { members = [], subscriptions = [] } = group?.classic ?? {}
+  return members.length === 1 && subscriptions.some((one) => one.topic !== topic && !isRetryTopic(one.topic))
 }

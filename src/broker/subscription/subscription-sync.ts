@@ -6,6 +6,7 @@ import { rethrowInvariant } from '../../base/assert.ts'
 import { getOrAdd } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { Aborter } from '../../base/signal.ts'
+import type { ConsumerGroupPeers } from '../consume/cluster-start.ts'
 import type { BrokerContext } from '../context.ts'
 import type { DirectoryWatch } from '../groups/directory-watch.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
@@ -27,6 +28,7 @@ export type SubscriptionSources = (brokerGroup: string) => SubscriptionSource
 export interface SubscriptionSyncOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now'> {
   readonly directory: Pick<DirectoryWatch, 'rejoinReason'>
+  readonly groupPeers: () => ConsumerGroupPeers | undefined
   readonly sources: () => SubscriptionSources | undefined
 }
 

@@ -44,6 +44,7 @@ export function wireOperations(parts: Earlier): OperationParts {
   const names = new NameResolver({
     ...context,
     settings,
+    space: parts.groupSpace,
     peers: () => options.host.groupPeers(),
     creationRefusal: (user, creation) => options.host.creationRefusal?.({ user, peerAddress: '' }, creation),
   })

@@ -46,6 +46,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
   const sync = new SubscriptionSync({
     ...context,
     directory: parts.brokerGroups,
+    groupPeers: () => options.host.groupPeers(),
     sources: () => options.host.subscriptionsAt,
   })
   const retention = jobs.add(

@@ -1,5 +1,5 @@
 /** The rule of keeping on a whole broker: no reader's start position or filter ends a message for another. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { queueLag } from '../../../src/broker/consume/group-lags.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
@@ -261,5 +261,85 @@ test.each([
     await world.heartbeat('c', topics)
     await world.send([message('t', 'after', '', world.sim.broker.now())])
     expect(await world.run(world.sim.broker.classic.startOffset('c', PLACE))).toBe(offset)
+  },
+)
+
+test('a second consumer with a topic of its own gets what was sent since the creation of its group', async () => {
+  const world = await start({ keeps: false, options: {} })
+  await world.create('c', 'default')
+  await world.send(['a', 'b', 'c'].map((body) => message('t', body, '', world.sim.broker.now())))
+  await world.propose({ type: 'purge', queues: [{ queue: QUEUE, minOffset: 1 }] })
+  await world.heartbeat('c', ['fill'])
+  await world.sim.run(11_000, 1_000)
+  await world.heartbeat('c', ['t'], { clientId: 'second' })
+  expect(await world.run(world.sim.broker.classic.startOffset('c', PLACE))).toBe(1)
+})
+
+test('the heartbeat of a tool leaves no subscription', async () => {
+  const world = await start()
+  await world.heartbeat('TOOLS_CONSUMER', ['t'], { consumeType: 'CONSUME_ACTIVELY' })
+  expect(world.machine.subscriptions.count).toBe(0)
+})
+
+test('counting the unmatched messages of tag filters reads no message', async () => {
+  const world = await start({ options: {} })
+  await world.consume({ filter: tag('paid') })
+  await world.sim.send('t', numbered('paid', 100), 'paid')
+  await world.sim.send('t', ['other'], 'other')
+  await world.consume({ filter: tag('paid') })
+  const read = vi.spyOn(world.sim.broker.reader, 'read')
+  await world.retain()
+  expect([world.machine.unmatched(1), read.mock.calls.length]).toEqual([1, 0])
+})
+
+describe('on a disk whose reserve is exhausted', () => {
+  const diskReserveBytes = 1 << 23
+  const exhaust = async ({ sim }) => {
+    sim.disk.capacityBytes = sim.disk.usedBytes + diskReserveBytes / 8 - 1
+    await sim.run(3_000, 1_000)
+  }
+
+  test('a pull that cannot be recorded is served, and stops no release', async () => {
+    const world = await start({ options: { diskReserveBytes } })
+    await world.sim.send('t', PAID)
+    await world.commit('c', (await world.pullAs('c', 0, ALL_MESSAGES, 3)).nextOffset)
+    await exhaust(world)
+    await world.retain()
+    expect(world.machine.queue(QUEUE).keptFrom).toBe(3)
+    expect((await world.pullAs('c', 3)).messages).toHaveLength(3)
+  })
+
+  test('clients add no group and no subscription', async () => {
+    const world = await start({ options: { diskReserveBytes } })
+    await world.heartbeat('c', [])
+    await world.propose({ type: 'setProtocol', groupId: world.machine.group('c').id, isClassic: true })
+    await exhaust(world)
+    await expect(world.consume({ group: 'new' })).rejects.toMatchObject({ code: 'DISK_FULL' })
+    await world.pullAs('c', 0)
+    expect([world.machine.group('new'), world.machine.subscriptions.count]).toEqual([undefined, 0])
+  })
+})
+
+test.each([
+  ['has never committed', false, () => undefined, true],
+  ['is owed kept messages', true, () => undefined, false],
+  [
+    'has pulled a topic that was then deleted',
+    false,
+    async (world) => {
+      await world.commit('c', 0)
+      await world.propose({ type: 'deleteTopic', name: 't' })
+    },
+    true,
+  ],
+])(
+  'an idle automatic group that %s is reclaimed unless that loses messages',
+  async (_name, keeps, use, isReclaimed) => {
+    const world = await start({ keeps })
+    await world.heartbeat('c', ['t'])
+    await use(world)
+    await world.run(world.sim.broker.classic.unregister('c', 'c'))
+    await world.propose({ type: 'reclaimGroups', idleMs: 0, groupIds: [world.machine.group('c').id] })
+    expect(world.machine.group('c') === undefined).toBe(isReclaimed)
   },
 )

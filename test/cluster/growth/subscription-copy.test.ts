@@ -2,7 +2,9 @@
 import { expect, test, vi } from 'vitest'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
-import { MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
+import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
+import { encodeCommand, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
 import { numbered } from '../../broker/support/retention-world.ts'
 import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
@@ -47,8 +49,8 @@ function groupOf(world: World, name: string) {
           ),
         ),
       ),
-    consume: async (group) => {
-      const received = await run(sim().receive({ group }))
+    consume: async (group, request = {}) => {
+      const received = await run(sim().receive({ group, ...request }))
       const receipts = received.map(({ receipt }) => receipt)
       if (receipts.length > 0)
         await run(sim().broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts }))
@@ -226,4 +228,42 @@ test('a drain waits only for what is owed, and the subscriptions of a removed gr
   await b.declare('last')
   await world.finish(admin.remove({ group: 'b', force: false, dryRun: false }, NEVER))
   expect(a.subscribers()).toEqual(['daily', 'last', 'late'])
+})
+
+test.each([
+  ['its first receive', 0],
+  ['a copy', ROUND_MS],
+])('a group that was down at a first use replays no history after %s', async (_, waitMs) => {
+  const { world, a, b, pass } = await start()
+  await world.finish(b.sim().admin.updateTopic({ name: 't', keepUnconsumed: false }))
+  await b.send(['deleted', 'old'])
+  const queues = [{ queue: b.view().topic('t').queues[0], minOffset: 1 }]
+  await world.finish(b.sim().broker.log.propose(encodeCommand({ type: 'purge', queues })))
+  await pass(1_000)
+  const peers = (answer) => () => ({ isJoined: true, copiesOf: () => Promise.resolve(answer()) })
+  a.sim().host.groupPeers = peers(() => ({ copies: [], isComplete: false }))
+  b.sim().host.groupPeers = peers(() => ({
+    copies: [localCopy(a.view(), 'late', 't', a.sim().broker.now())],
+    isComplete: true,
+  }))
+  await a.consume('late')
+  await b.send(['new'])
+  await pass(waitMs)
+  expect(await b.consume('late')).toEqual(['new'])
+})
+
+test('the rounds that a silent group holds back evaluate a filter once for each message', async () => {
+  const { world, b, pass } = await start()
+  const filter = parseFilter('sql', "TAGS = 'paid'")
+  await b.consume('daily', { filter })
+  world.down.add('a')
+  await b.send(numbered('m', 50))
+  await b.consume('daily', { filter })
+  await pass(ROUND_MS)
+  const read = vi.spyOn(b.sim().broker.reader, 'read')
+  await pass(2 * ROUND_MS)
+  expect(read.mock.calls.length).toBeLessThan(50)
+  world.down.clear()
+  await pass(2 * ROUND_MS)
+  expect(b.view().unmatched(b.view().topic('t').id)).toBe(50)
 })

@@ -1,6 +1,9 @@
 /** Derives the subscriptions of a state from below `SUBSCRIPTIONS_LEVEL`. Every message that was kept stays kept. */
 import type { Millis } from '../../../base/brand.ts'
+import { TOOLS_GROUP } from '../../../base/text/system-names.ts'
 import type { Group } from '../catalog/groups.ts'
+import { RETRY_PREFIX } from '../catalog/topics.ts'
+import { subscribesTo } from '../classic/subscriptions.ts'
 import { beforeNewReader } from '../retention/first-reader.ts'
 import { keepingViewOf } from '../retention/keeping.ts'
 import { isOwnRetryTopic } from '../retention/owner-group.ts'
@@ -18,7 +21,8 @@ export function deriveSubscriptions(state: MachineState): void {
   }
   // No topic kept messages for the remaining readers, so each of them may be its topic's first.
   for (const group of groups) {
-    const names = [...group.topics.map((id) => topics.byId.get(id)?.name ?? ''), ...announcedTopics(group)]
+    const announced = mayCommit(group) ? announcedTopics(group) : []
+    const names = [...group.topics.map((id) => topics.byId.get(id)?.name ?? ''), ...announced]
     for (const name of names) derive(state, group, name, true)
     for (const name of state.amqp.reserves(group.name) ? [] : deletedTopics.namesOf(group.id)) {
       derive(state, group, name, true)
@@ -30,6 +34,16 @@ export function deriveSubscriptions(state: MachineState): void {
     deletedTopics.forgetGroup(group.id)
   }
   state.rows.requestDrain()
+}
+
+/** A stopped group may have been broadcasting, unless it has a position or has announced its retry topic. */
+function mayCommit({ name, classic, subscriptions }: Group): boolean {
+  if (name === TOOLS_GROUP) return false
+  return (
+    classic?.hasClusteringMembers === true ||
+    subscriptions.size > 0 ||
+    subscribesTo(classic, RETRY_PREFIX + name)
+  )
 }
 
 /** The real times are unknown. The subscription counts as old, and as used just now. */

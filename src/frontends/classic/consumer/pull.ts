@@ -2,6 +2,7 @@
 import { asBrokerError } from '../../../base/health/defects.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { POLLING_MS_MAX, RECEIVE_BYTES_MAX } from '../../../base/limits.ts'
+import { TOOLS_GROUP } from '../../../base/text/system-names.ts'
 import type { ClassicPullResult, ClassicSubscription } from '../../../broker/api/classic.ts'
 import type { QueueName } from '../../../broker/api/delivery.ts'
 import type { MessageFilter } from '../../../broker/api/messages.ts'
@@ -32,8 +33,6 @@ export const PULL_MESSAGES_MAX = 1024
 /** After a rebalance, a client pulls with a new subscription version just before its heartbeat announces it. */
 const HEARTBEAT_WAIT_MS = 2_000
 const HEARTBEAT_CHECK_MS = 25
-/** The group under which mqadmin and the dashboard read messages. */
-const TOOLS_GROUP = 'TOOLS_CONSUMER'
 
 export function pullHandlers(context: ConsumerContext): Handler[] {
   const pulls = new Pulls(context)

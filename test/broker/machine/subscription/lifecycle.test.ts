@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { DESTINATION_KINDS } from '../../../../src/base/attributes/topic.ts'
 import { DELETED_TOPICS_PER_GROUP_MAX } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
@@ -105,3 +106,39 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('the upgrade of random state %i releases not
   expect(trimEnds().filter((end, at) => end > before[at])).toEqual([])
   expect(machine.faults()).toEqual([])
 })
+
+test.each([
+  ['a stopped broadcasting group', 'c', ['orders'], false],
+  ['the group of the tools', 'TOOLS_CONSUMER', ['orders', '%RETRY%TOOLS_CONSUMER'], false],
+  ['a stopped clustering group', 'c', ['orders', '%RETRY%c'], true],
+])('the upgrade subscribes %s only if it can commit', (name, group, topics, isSubscribed) => {
+  const scene = new KeepingScene({ level: SUBSCRIPTIONS_LEVEL - 1 })
+  const { groupId } = scene.one({ type: 'contact', group, topicId: null, timeOffsets: [] })
+  const settings = { address: 'h:1', language: 'JAVA', version: 1, consumeType: 'a', consumeFromWhere: 'b' }
+  // Any pull that precedes its heartbeat makes a group classic.
+  scene.one({ type: 'setProtocol', groupId, isClassic: true })
+  scene.one({
+    type: 'joinGroup',
+    groupId,
+    member: { ...settings, clientId: 'pod', isBroadcasting: name.includes('broadcasting') },
+    subscriptions: topics.map((topic) => ({ topic, expressionType: 'TAG', expression: '*', version: 1 })),
+  })
+  scene.one({ type: 'leaveGroup', groupId, clientId: 'pod' })
+  scene.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL })
+  expect(scene.machine.subscriptions.find(groupId, 'orders') !== undefined).toBe(isSubscribed)
+})
+
+test.each([SUBSCRIPTIONS_LEVEL - 1, SUBSCRIPTIONS_LEVEL])(
+  'an undecided destination from level %i keeps its messages until another subscription reads it',
+  (level) => {
+    const scene = new KeepingScene({ level })
+    scene.one({ type: 'deleteTopic', name: 'orders' })
+    scene.one({ ...createTopic('orders'), destination: DESTINATION_KINDS.undecided })
+    scene.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL })
+    const keeps = () =>
+      scene.machine.releaseCheck(() => false).keeping.of(scene.machine.topic('orders')) !== undefined
+    expect(keeps()).toBe(true)
+    scene.one(subscribe({ group: 'shop', topicId: 2, use: 'receive' }))
+    expect(keeps()).toBe(false)
+  },
+)
