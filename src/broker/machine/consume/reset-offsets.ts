@@ -72,7 +72,8 @@ function placesOf(
     const queue = state.topics.queueOfTopic(number)
     const isRead = group.consumers.has(number) || group.pullOffsets.has(number)
     const isClassic = group.classic?.isClassic === true
-    if (queue !== undefined && (isRead || isClassic)) places.set(queue, offset)
+    if (queue !== undefined && (isRead || isClassic || isOwedWithoutCursor(group, queue)))
+      places.set(queue, offset)
   }
   return [...places].map(([queue, asked]) => ({ queue, offset: nearestInside(queue, asked), asked }))
 }
@@ -88,7 +89,7 @@ export function resetPullOffset(state: MachineState, group: Group, queue: Queue,
   // Classic consumers do not read the retry topics of gRPC consumers.
   const isPulled =
     group.isPulled(queue.topicId) && !isRetryTopic(state.topics.byId.get(queue.topicId)?.name ?? '')
-  if (!isPulled && !group.pullOffsets.has(queue.queue)) return
+  if (!isPulled && !group.pullOffsets.has(queue.queue) && !isOwedWithoutCursor(group, queue)) return
   endUnread(state, group, queue, offset, 'skipped')
   storePullOffset(
     state,
@@ -97,6 +98,11 @@ export function resetPullOffset(state: MachineState, group: Group, queue: Queue,
     offset,
     isClassic && hasClusteringMembers ? 'pending' : undefined,
   )
+}
+
+/** A subscription covers every queue of its topic, also those in which its pulling clients have stored no offset. */
+function isOwedWithoutCursor({ subscriptions, consumers }: Group, queue: Queue): boolean {
+  return subscriptions.byTopicId.has(queue.topicId) && !consumers.has(queue.queue) && !isLiteQueue(queue)
 }
 
 function placeNow(group: Group, { queue }: Queue): QueuePlace {

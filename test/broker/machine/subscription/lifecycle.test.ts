@@ -142,3 +142,13 @@ test.each([SUBSCRIPTIONS_LEVEL - 1, SUBSCRIPTIONS_LEVEL])(
     expect(keeps()).toBe(false)
   },
 )
+
+test('a reset moves a subscription in a queue in which its group has no position', () => {
+  const scene = new KeepingScene()
+  scene.send(9)
+  scene.one(subscribe({ offsets: [0], use: 'pull' }))
+  const queues = [{ queue: 1, offset: 9 }]
+  const request = new Uint8Array(16).fill(7)
+  expect(scene.one({ type: 'resetOffsets', request, groupId: 2, queues })).toMatchObject({ queues })
+  expect(scene.machine.balance(2)).toMatchObject({ waiting: 0, skipped: 9 })
+})
