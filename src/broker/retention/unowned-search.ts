@@ -52,7 +52,8 @@ export async function consumedUnowned(
     front = Math.min(passed, range?.end ?? front + 1)
   }
   let back: number = end
-  while (passed === end && back > front) {
+  const backMin = passed === end ? front : end
+  while (back > backMin) {
     const range = unfiltered.find((one) => contains(one, back - 1))
     if (range === undefined && !(await isEnded(back - 1))) break
     back = Math.max(front, range?.start ?? back - 1)
