@@ -109,3 +109,16 @@ test('a kind that the leader derived does not replace that of a newer retention'
   await world.propose({ type: 'updateTopic', ...unchanged, retentionKind: RETENTION_KINDS.bestEffort })
   expect(world.machine.topic('t')?.retentionKind).toBe(RETENTION_KINDS.guaranteed)
 })
+
+test('lowering a best-effort retention refuses no send, even if it stays above retention.hours', async () => {
+  const world = await RetentionWorld.start({ retention: RETENTION })
+  await setRetention(world, 48)
+  await send(world, 20)
+  await lowerOnline(world)
+  const change = { name: 't', retentionMs: 36 * HOUR_MS }
+  const preview = new SettingsOperations(world.sim.broker).previewKeeping([], change)
+  expect.soft(await world.sim.finish(preview)).toEqual([])
+  await setRetention(world, 36)
+  await world.retain()
+  await send(world, 1)
+})

@@ -180,7 +180,8 @@ export class CatalogAdmin {
     }
     const retentionKind =
       retentionMs && this.#view.level >= RETENTION_KIND_LEVEL
-        ? update.retentionKind || retentionKindOf(retentionMs, this.#retention.hours * HOUR_MS)
+        ? update.retentionKind ||
+          retentionKindOf(retentionMs, this.#retention.hours * HOUR_MS, this.#view.topic(name))
         : null
     const tagged = {
       ...taggedIn(TOPIC_RULES, { ...update, ...unknown, retentionKind }),

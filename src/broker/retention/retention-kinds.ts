@@ -7,8 +7,10 @@ import type { TopicView } from '../machine/view.ts'
 
 const TOPICS_PER_ROUND = 1_024
 
-/** The kind of a retention that is set now. */
-export function retentionKindOf(retentionMs: number, logRetentionMs: number): number {
+/** The kind of a retention that is set now. Lowering a best-effort one guarantees nothing, so that it refuses no sends. */
+export function retentionKindOf(retentionMs: number, logRetentionMs: number, before?: TopicView): number {
+  if (before !== undefined && isBestEffort(before) && retentionMs < before.retentionMs)
+    return RETENTION_KINDS.bestEffort
   return retentionMs > logRetentionMs ? RETENTION_KINDS.guaranteed : RETENTION_KINDS.bestEffort
 }
 

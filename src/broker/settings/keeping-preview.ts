@@ -1,7 +1,7 @@
 /** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
 import { queueOffset, millis } from '../../base/brand.ts'
 import { countOutside, presentCount, withGap } from '../../base/gaps.ts'
-import { RETENTION_KINDS } from '../../base/attributes/topic.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -12,6 +12,7 @@ import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Keepers } from '../retention/keepers.ts'
 import type { KeptMessages } from '../retention/kept-messages.ts'
+import { retentionKindOf } from '../retention/retention-kinds.ts'
 import type { QuotaOwner } from '../retention/quota-account.ts'
 
 /** The attributes of a topic that decide what it keeps. An absent one stays as it is. */
@@ -50,7 +51,7 @@ export async function previewKeeping(
   const { machine, retention, room, settings, diskGuard } = broker
   const { hours, bytes } = settings.retention
   if (change === undefined && next.hours === hours && next.bytes === bytes) return []
-  const view = change === undefined ? machine : withTopic(machine, change)
+  const view = change === undefined ? machine : withTopic(machine, change, next.hours * HOUR_MS)
   const counts = await countMessages(broker, view, next)
   const { keptBytes } = retention.under({ view, config: next })
   await retention.keptBytes.measure()
@@ -143,12 +144,19 @@ function readersByTopic(view: MachineView): Map<TopicId, GroupView[]> {
 }
 
 /** The state as it would be after a change to one topic. */
-function withTopic(view: MachineView, { name, retentionMs, keepUnconsumed }: TopicKeeping): MachineView {
+function withTopic(
+  view: MachineView,
+  { name, retentionMs, keepUnconsumed }: TopicKeeping,
+  logRetentionMs: number,
+): MachineView {
   const changed = <Found extends TopicView | undefined>(topic: Found): Found =>
     topic?.name === name
       ? overlay<Found & TopicView>(topic, {
           retentionMs: retentionMs ?? topic.retentionMs,
-          retentionKind: retentionMs === undefined ? topic.retentionKind : RETENTION_KINDS.none,
+          retentionKind:
+            retentionMs === undefined
+              ? topic.retentionKind
+              : retentionKindOf(retentionMs, logRetentionMs, topic),
           keepUnconsumed: keepUnconsumed ?? topic.keepUnconsumed,
         })
       : topic
