@@ -18,6 +18,8 @@ export interface LimitProgress {
   readonly floor: number
   /** The floor that the limit asks for, as far as lagging members allow. */
   readonly dueFloor: number
+  /** `retention.bytes`; infinite without that key. */
+  readonly limitBytes: number
   /** The size that the log may have, with what lagging members and compactions add. */
   readonly allowedBytes: number
   readonly toleranceBytes: number
@@ -76,6 +78,7 @@ export class LogLimit {
     return {
       floor,
       dueFloor,
+      limitBytes: bytes,
       allowedBytes: bytesMax + target - dueFloor,
       toleranceBytes: segmentBytes + EXCESS_SHARE * bytes,
       excessBytesMax: copiesMuch ? segmentBytes + EXCESS_SHARE_MAX * bytes : Number.POSITIVE_INFINITY,

@@ -46,6 +46,8 @@ export class SendPacer {
    * so that the change refuses no sender. It starts with the process, because each election would otherwise raise it.
    */
   #baseBytes: number
+  /** The limit to which `#baseBytes` belongs. */
+  #limitBytes: number
   /** The sizes of the log at which delays begin, and at which sends are refused. */
   #bound: { readonly slowBytes: number; readonly fullBytes: number } | undefined
   #wasPacing = false
@@ -53,6 +55,7 @@ export class SendPacer {
   constructor(options: SendPacerOptions) {
     this.#options = options
     this.#baseBytes = options.logBytes()
+    this.#limitBytes = options.progress().limitBytes
     this.#checks = repeat(options.clock, CHECK_EVERY_MS, () => this.#check())
   }
 
@@ -87,7 +90,10 @@ export class SendPacer {
   }
 
   start(): void {
-    this.#limitTo(this.#options.progress())
+    const progress = this.#options.progress()
+    // Another leader lowered the limit, and the log may still be shrinking to it.
+    if (progress.limitBytes < this.#limitBytes) this.#baseBytes = this.#options.logBytes()
+    this.#limitTo(progress)
     this.#checks.start()
   }
 
@@ -126,9 +132,10 @@ export class SendPacer {
     return delay
   }
 
-  #limitTo({ allowedBytes, excessBytesMax }: LimitProgress): void {
+  #limitTo({ limitBytes, allowedBytes, excessBytesMax }: LimitProgress): void {
     const baseBytes = Math.max(allowedBytes, Math.min(this.#baseBytes, this.#options.logBytes()))
     this.#baseBytes = baseBytes
+    this.#limitBytes = limitBytes
     this.#bound = Number.isFinite(excessBytesMax)
       ? { slowBytes: baseBytes + SLOW_SHARE * excessBytesMax, fullBytes: baseBytes + excessBytesMax }
       : undefined

@@ -76,3 +76,23 @@ test('the bound follows the log down to a lowered limit, and an election does no
   }
   expect([529, 530, 300, 329, 330, 50, 129, 130].filter(isRefusedAt)).toEqual([530, 330, 130])
 })
+
+test('a member that is elected while the log shrinks to a lowered limit refuses no sender', () => {
+  const progress = { floor: 0, dueFloor: 0, toleranceBytes: 10, excessBytesMax: 30 }
+  let [limitBytes, logBytes] = [500, 0]
+  const pacer = new SendPacer({
+    ...EMPTY_LOG,
+    progress: () => ({ ...progress, limitBytes, allowedBytes: limitBytes }),
+    logBytes: () => logBytes,
+    clock: new ManualClock(),
+    logger: new QuietLogger(),
+  })
+  logBytes = 500
+  limitBytes = 100
+  pacer.start()
+  expect(pacer.isPacing).toBe(false)
+  logBytes = 530
+  pacer.stop()
+  pacer.start()
+  expect(pacer.isRefusing).toBe(true)
+})
