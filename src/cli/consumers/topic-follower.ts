@@ -32,6 +32,8 @@ export class TopicFollower {
   readonly #options: FollowerOptions
   /** The next offset to read, by `keyOf`. */
   readonly #offsets = new Map<string, number>()
+  /** Each queue's minimum at its last poll. An offset below it is that of a held message, not of a new deletion. */
+  readonly #minOffsets = new Map<string, number>()
   /** The broker groups that have had the topic. The name is empty outside a cluster. */
   readonly #started = new Set<string>()
   #createdMs = Number.POSITIVE_INFINITY
@@ -68,7 +70,11 @@ export class TopicFollower {
     let deleted = 0
     for (const queue of answered) {
       const key = keyOf(queue)
-      deleted += Math.max(0, queue.minOffset - this.#offsetIn(queue))
+      deleted += Math.max(
+        0,
+        queue.minOffset - Math.max(this.#offsetIn(queue), this.#minOffsets.get(key) ?? 0),
+      )
+      this.#minOffsets.set(key, queue.minOffset)
       this.#offsets.set(key, unread.get(key) ?? Math.max(queue.nextOffset, read.get(key) ?? 0))
     }
     return { messages, deleted, missing, hasMore: answered.some((queue) => unread.has(keyOf(queue))) }
@@ -82,7 +88,10 @@ export class TopicFollower {
   /** The creation time is the earliest of all broker groups, so it is compared only if all have the topic. */
   #forgetIfRecreated({ summary, queues }: TopicDescription): void {
     if (summary === null || groupsOf(queues).size < this.#started.size) return
-    if (summary.createdMs > this.#createdMs) this.#offsets.clear()
+    if (summary.createdMs > this.#createdMs) {
+      this.#offsets.clear()
+      this.#minOffsets.clear()
+    }
     this.#createdMs = summary.createdMs
   }
 
@@ -96,11 +105,13 @@ export class TopicFollower {
         beginMs === undefined ? undefined : await browse({ beginMs, brokerGroups, messagesMax: 1 })
       const offsets = new Map(first?.next.map((one) => [keyOf(one), one.offset]))
       for (const one of first?.messages ?? []) offsets.set(keyOf(one), one.queueOffset)
-      for (const queue of queues.filter(({ brokerGroup = '' }) => brokerGroup === group))
+      for (const queue of queues.filter(({ brokerGroup = '' }) => brokerGroup === group)) {
+        this.#minOffsets.set(keyOf(queue), queue.minOffset)
         this.#offsets.set(
           keyOf(queue),
           Math.min(queue.nextOffset, offsets.get(keyOf(queue)) ?? queue.nextOffset),
         )
+      }
       this.#started.add(group)
     }
   }
