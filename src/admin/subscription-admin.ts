@@ -6,6 +6,7 @@ import {
   backlogAfterDeletion,
   type Declaration,
   declareSubscription,
+  failuresKeptBy,
   requireNoJmsGroup,
   requireSubscription,
   requireSubscriptionsLevel,
@@ -147,7 +148,8 @@ export class SubscriptionAdmin {
       readers === undefined ? {} : backlogAfterDeletion(view, readers, group)
     const inUse = summary.inUse || this.#broker.receivers.isWaiting(group.id, subscription.fields.topicId)
     const released = Math.max(0, summary.backlog - keptForOthers - keptForNext)
-    return { subscription: { ...summary, inUse }, released, keptForOthers, keptForNext }
+    const releasedFailures = failuresKeptBy(view, keeping, group, subscription.fields.topicId)
+    return { subscription: { ...summary, inUse }, released, keptForOthers, keptForNext, releasedFailures }
   }
 
   /** Iterates over copies, because the listing yields to the event loop. */

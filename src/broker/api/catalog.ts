@@ -66,7 +66,7 @@ export { retryTopicName } from '../machine/consume/retry-topics.ts'
 export { missingOwner, settingChangesFault } from '../machine/settings/change-settings.ts'
 export type { GroupSettings } from '../settings/group-settings.ts'
 export { SettingsOperations, unconfirmed } from '../settings/settings-operations.ts'
-export { awaitingFirstReader, backlogAfterDeletion } from '../subscription/backlog-owners.ts'
+export { awaitingFirstReader, backlogAfterDeletion, failuresKeptBy } from '../subscription/backlog-owners.ts'
 export { type Declaration, declareSubscription } from '../subscription/declare-subscription.ts'
 export {
   requireNoJmsGroup,

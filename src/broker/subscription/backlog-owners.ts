@@ -4,7 +4,14 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { queueBacklog } from '../consume/group-lags.ts'
 import { countFrom } from '../consume/unconsumed.ts'
 import type { MachineView } from '../machine/machine-view.ts'
-import { type KeepingReaders, positionsOf, undeliveredFrom } from '../machine/retention/keeping.ts'
+import type { TopicId } from '../machine/primitives.ts'
+import {
+  type Keeping,
+  type KeepingReaders,
+  positionsOf,
+  undeliveredFrom,
+} from '../machine/retention/keeping.ts'
+import { ownerGroupOf } from '../machine/retention/owner-group.ts'
 import type { GroupView, QueueView } from '../machine/view.ts'
 
 /** Offsets `[start, end)`. */
@@ -51,6 +58,30 @@ export function backlogAfterDeletion(
     }
   }
   return { keptForOthers, keptForNext }
+}
+
+/** The dead letters and retries of a group that are kept only because it subscribes to this topic. */
+export function failuresKeptBy(
+  view: MachineView,
+  keeping: Keeping,
+  group: GroupView,
+  topicId: TopicId,
+): number {
+  for (const id of group.subscriptions.byTopicId.keys())
+    if (id !== topicId && view.topicById(id)?.keepUnconsumed === true) return 0
+  let count = 0
+  for (const topic of view.topics()) {
+    const readers = ownerGroupOf(topic.name) === group.name ? keeping.of(topic) : undefined
+    if (readers?.payer !== topicId || topic.keepUnconsumed) continue
+    for (const queue of queuesOf(view, readers)) {
+      const owedFrom = queueOffset(undeliveredFrom(view, readers, queue))
+      const { start = 0, end = 0 } = queue.unowned ?? {}
+      count +=
+        countFrom(view, queue, owedFrom, readers.groups) +
+        countIn(view, queue, start, Math.min(end, owedFrom))
+    }
+  }
+  return count
 }
 
 /** The disjoint ranges that wait for a first reader: the unowned one and, without a reader, all that the queue keeps. */

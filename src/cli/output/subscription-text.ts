@@ -66,6 +66,7 @@ export function deletionText({
   released,
   keptForOthers,
   keptForNext,
+  releasedFailures,
 }: SubscriptionDescription): string {
   if (subscription === null) return ''
   const { group, topic, backlog, inUse } = subscription
@@ -76,6 +77,9 @@ export function deletionText({
       : []),
     ...(keptForOthers > 0 ? [`  keeps ${keptForOthers} for other subscriptions or forwards`] : []),
     ...(keptForNext > 0 ? [`  keeps ${keptForNext} for the next subscription that consumes them`] : []),
+    ...(releasedFailures > 0
+      ? [`The group's dead letters and retries that retention may then delete: ${releasedFailures}.`]
+      : []),
     ...(inUse
       ? [
           'Warning: its consumers are running, or have just run. Their next read creates the subscription again.',

@@ -98,6 +98,7 @@ export async function describeSubscription(
     released: sumOf(parts, (value) => value.released),
     keptForOthers: sumOf(parts, (value) => value.keptForOthers),
     keptForNext: sumOf(parts, (value) => value.keptForNext),
+    releasedFailures: sumOf(parts, (value) => value.releasedFailures),
     coverage: coverageOf(answers),
   }
 }

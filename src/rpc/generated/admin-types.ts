@@ -783,6 +783,8 @@ export interface SubscriptionDescription {
   readonly keptForOthers: number
   /** These messages would wait for a first reader. */
   readonly keptForNext: number
+  /** The group's dead letters and retries that only this subscription keeps. They are not part of the backlog. */
+  readonly releasedFailures: number
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
 }

@@ -1,6 +1,7 @@
 /** The commands about subscriptions, against a simulated broker whose topic `t` keeps three unconsumed messages. */
 import { Command } from 'commander'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { parseTagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
 import { addSubscriptionCommand } from '../../../src/cli/consumers/subscription-command.ts'
 import { addConsumeCommand } from '../../../src/cli/messages/consume-command.ts'
@@ -10,6 +11,7 @@ import { MessagingClient } from '../../../src/client/messaging.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import { RetentionWorld } from '../../broker/support/retention-world.ts'
 import { type SimAdmin, simAdmin } from '../../support/sim-admin.ts'
+import { requestKey } from '../../support/sim-broker.ts'
 import { SimFacade } from '../../support/sim-facade.ts'
 
 let world: RetentionWorld
@@ -77,17 +79,48 @@ test('delete shows its effect first, and deletes only when confirmed', async () 
   expect([world.machine.subscriptions.count, world.machine.counts.groups]).toEqual([0, 1])
 })
 
-test.each(['', ' --no-ack'])(
-  '"consume t%s" shows messages, and writes nothing to the log',
-  async (flags) => {
-    const { appliedIndex } = world.machine
-    expect(await run(`consume t -n 2${flags}`)).toMatch(
-      /queue 0 offset 0.*\none\nqueue 0 offset 1.*\ntwo\n2 messages shown/,
-    )
-    expect(world.machine.appliedIndex).toBe(appliedIndex)
-  },
-)
+test.each(['', ' --no-ack'])('"consume t%s" shows messages, and writes nothing to the log', async (flags) => {
+  const { appliedIndex } = world.machine
+  expect(await run(`consume t -n 2${flags}`)).toMatch(
+    /queue 0 offset 0.*\none\nqueue 0 offset 1.*\ntwo\n2 messages shown/,
+  )
+  expect(world.machine.appliedIndex).toBe(appliedIndex)
+})
 
 test.each(['g', 'missing'])('consume --no-ack with group %s is a real receive', async (group) => {
   await expect(run(`consume t -g ${group} --no-ack`)).rejects.toThrow('a receive')
+})
+
+test('delete counts the dead letters that only this subscription keeps', async () => {
+  const { sim } = world
+  for (const { receipt } of await sim.finish(sim.receive())) {
+    const request = { requestKey: requestKey(), clientId: 'client', group: 'g', topic: 't', messageId: '' }
+    await sim.finish(sim.broker.deadLetters.forward({ ...request, receipt }))
+  }
+  expect(await run('subscription delete g t --dry-run')).toMatch(/dead letters.*: 3\./)
+  await run('subscription create g fill')
+  expect(await run('subscription delete g fill --dry-run')).not.toContain('dead letters')
+  await sim.finish(sim.admin.updateTopic({ name: 'fill', keepUnconsumed: true }))
+  expect(await run('subscription delete g t --dry-run')).not.toContain('dead letters')
+})
+
+test('looking at a held message below the first offset warns of no deletion', async () => {
+  const { sim } = world
+  await world.consume()
+  await sim.send('t', ['held', 'acknowledged'])
+  await world.ack((await sim.finish(sim.receive())).slice(1))
+  await sim.finish(sim.admin.updateTopic({ name: 't', retentionMs: 1_000 }))
+  await world.retain()
+  expect(world.machine.queue(1)?.minOffset).toBe(5)
+  expect(await run('consume t -n 1')).toMatch(/^queue 0 offset 3.*\nheld\n/)
+})
+
+test('topic describe counts the messages that matched no subscription', async () => {
+  await run('subscription create ns%red t --from latest')
+  await world.sim.send('t', ['four', 'five'], 'blue')
+  await world.consume({ group: 'ns%red', filter: parseTagFilter('red') })
+  await world.retain()
+  expect(await run('topic describe t')).toMatch(
+    /first reader: 3\.\n.*no subscription.*: 2\.[^]*\nns%red +t +0 /,
+  )
 })

@@ -30,6 +30,7 @@ export const t = strings({
     released: 'Released to retention',
     keptForOthers: 'Kept for other readers',
     keptForNext: 'Kept for the next subscription',
+    releasedFailures: 'Dead letters and retries no longer kept',
     running: 'Its consumers are running, or have just run. Their next read creates the subscription again.',
   },
   zh: {
@@ -58,6 +59,7 @@ export const t = strings({
     released: '释放给保留策略',
     keptForOthers: '为其他读取方保留',
     keptForNext: '为下一个订阅保留',
+    releasedFailures: '不再保留的死信和重试消息',
     running: '它的消费者正在运行或刚刚运行过，下一次读取会重新创建该订阅。',
   },
 })

@@ -132,6 +132,7 @@ async function remove({ group, topic }: Names): Promise<boolean> {
             [t.released, formatNumber(preview.released)],
             [t.keptForOthers, formatNumber(preview.keptForOthers)],
             [t.keptForNext, formatNumber(preview.keptForNext)],
+            [t.releasedFailures, formatNumber(preview.releasedFailures)],
           ]}
         />
       )}
