@@ -17,7 +17,7 @@ import { isLedgerReply } from '../../../src/broker/machine/ledger/commands.ts'
 import type { MemberClock } from '../member-clock.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
-import { turnUnitsOf } from './settings.ts'
+import { DISK_RESERVE_BYTES, turnUnitsOf } from './settings.ts'
 
 /** The name of every kind of command that a log can hold. */
 export const KIND_NAMES: ReadonlyMap<number, string> = new Map(
@@ -150,7 +150,12 @@ export class Watchdog {
       this.#failures.set(job, [...(this.#failures.get(job) ?? []), cluster.nowMs])
     const sinceMs = cluster.nowMs - FAULT_WINDOW_MS
     if (directory.isCorrupt) return
+    // The log may exceed its size limit by the copies of a compaction, which can fill a small disk outside a declared fault.
+    const isFilledByCopies =
+      this.compactedEnds.size > 1 &&
+      directory.disk.capacityBytes - directory.disk.usedBytes < DISK_RESERVE_BYTES
     await cluster.sleep(FAULT_WINDOW_MS)
+    if (isFilledByCopies && error instanceof BrokerError && error.code === 'DISK_FULL') return
     assert(!cluster.isFaultFreeSince(sinceMs), 'no job fails without a fault', {
       id,
       name: job.name,
