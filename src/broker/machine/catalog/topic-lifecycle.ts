@@ -8,7 +8,7 @@ import { removeSubscription, resumeSubscriptions, suspendSubscription } from '..
 import type { Group } from './groups.ts'
 import { endConsumer } from '../consume/claim-ownership.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
-import { endLitePositions, endLiteTopic } from '../lite/lite-cursors.ts'
+import { endLitePositions, endLiteTopic, liteTopicsOfGroup } from '../lite/lite-cursors.ts'
 import { forgetAllMoved } from '../retention/move-up.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
 import type { MachineState } from '../state.ts'
@@ -91,6 +91,9 @@ function forgetPositions(state: MachineState, group: Group, topic: Topic): void 
     forgetPullOffset(state, group, queue)
     group.consumers.delete(queue)
   }
+  // A reset gives a classic group offsets in lite topics from which it has never received.
+  if (state.level >= SUBSCRIPTIONS_LEVEL && topic.messageType === MESSAGE_TYPE_LITE)
+    for (const { queue } of liteTopicsOfGroup(state, group, topic)) forgetPullOffset(state, group, queue)
   if (!group.topics.includes(topic.id)) return
   group.topics = group.topics.filter((id) => id !== topic.id)
   group.startTimes.delete(topic.id)

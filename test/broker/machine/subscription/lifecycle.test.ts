@@ -9,6 +9,7 @@ import { filterText, NO_FILTER } from '../../../../src/broker/machine/subscripti
 import { AnyCommands } from '../support/any-command.ts'
 import { Harness } from '../support/harness.ts'
 import { KeepingScene } from '../support/keeping-scene.ts'
+import { LiteScene } from '../support/lite-scene.ts'
 
 const subscribe = (fields) => ({
   type: 'subscribe',
@@ -151,4 +152,15 @@ test('a reset moves a subscription in a queue in which its group has no position
   const request = new Uint8Array(16).fill(7)
   expect(scene.one({ type: 'resetOffsets', request, groupId: 2, queues })).toMatchObject({ queues })
   expect(scene.machine.balance(2)).toMatchObject({ waiting: 0, skipped: 9 })
+})
+
+test('a deleted subscription leaves no stored offset in a lite topic', () => {
+  const scene = new LiteScene()
+  scene.one({ type: 'activate', level: SUBSCRIPTIONS_LEVEL })
+  scene.open(['a'])
+  const [topic, queue] = [scene.machine.topicById(1).name, scene.queueOf('a')]
+  const { groupId } = scene.one(subscribe({ topic }))
+  scene.one({ type: 'updateOffset', request: new Uint8Array(16).fill(7), groupId, queue, offset: 0 })
+  scene.one({ type: 'leaveTopic', group: 'new', topic })
+  expect(scene.machine.faults()).toEqual([])
 })
