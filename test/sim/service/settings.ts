@@ -56,8 +56,8 @@ export type ServiceFault =
   | KeepingFeature
   | NetworkFeature
 
-/** Small enough that a run fills dozens of segments, and large enough for one command of moved messages. */
-export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 100_000, writeBytesMax: 200_000 }
+/** Small enough that a run fills dozens of segments, and large enough for one command of moved messages beside sends. */
+export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 130_000, writeBytesMax: 200_000 }
 
 /** The default election timeout, 450 to 900 ms, in a third as many ticks. */
 export const RAFT_TIMES = { tickMs: 75, heartbeatTicks: 2, electionTicksMin: 6, electionTicksMax: 12 }
