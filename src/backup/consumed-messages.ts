@@ -38,7 +38,7 @@ export function consumptionOf(
     .filter((group) => isFinished(state, group, place.queue, place.offset))
     .map(({ name }) => name)
   const unowned = state.view.queue(place.queue)?.unowned
-  if (unowned !== undefined && unowned.start <= place.offset && place.offset < unowned.end)
+  if (unowned?.ranges.some(({ start, end }) => start <= place.offset && place.offset < end) === true)
     return { consumed: false, consumedBy }
   const { isMqtt, isAddressed } = headerOf(stored)
   // The subscribers of an addressed message may be in another broker group.

@@ -194,6 +194,7 @@ test.each([
     const world = await filled(attributes, 5)
     const received = await world.sim.finish(world.sim.receive({ messagesMax: 2 }))
     await world.ack(received.slice(0, 1))
+    await world.sim.finish(world.sim.broker.retention.deleteExpired())
     expect(await preview(world.sim, to)).toMatchObject([
       { topic: 't', releasedMessages: released, unconsumedMessages: 4, overrunBytes: 0 },
     ])

@@ -1,9 +1,10 @@
 /** Counts the messages that each topic of this broker group keeps, consumed or not. */
 import { queueOffset } from '../../base/brand.ts'
-import { startOfNewest } from '../../base/gaps.ts'
+import { startOfNewest, presentCount } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { countFrom } from '../consume/unconsumed.ts'
 import type { BrokerContext } from '../context.ts'
+import { releasedAmong } from '../machine/retention/unowned.ts'
 import { entryTimeOf } from '../queue/offset-by-time.ts'
 import type { Keepers } from '../retention/keepers.ts'
 import type { KeptMessages } from '../retention/kept-messages.ts'
@@ -42,6 +43,7 @@ async function keptIn({ view, reader, kept }: KeptSource, keepers: Keepers): Pro
       messages +=
         countFrom(view, queue, start, groups ?? []) -
         countFrom(view, queue, queueOffset(unkept.start), groups ?? [])
+    for (const range of releasedAmong(queue, start)) messages -= presentCount(queue, range.start, range.end)
     if (longerMs === 0 || start >= queue.nextOffset) continue
     const newestMs = await entryTimeOf(reader, number, queueOffset(startOfNewest(queue, 1)))
     untilMs = Math.max(untilMs, (newestMs ?? view.now) + longerMs)

@@ -15,6 +15,7 @@ import type { BrokerContext } from '../context.ts'
 import { expiryIn } from '../delivery/verdict.ts'
 import type { QueueNumber, QueuePlace, TopicId } from '../machine/commands.ts'
 import { BLOCK_OFFSETS, blockOf } from '../machine/queue/queue-bytes.ts'
+import { releasedAmong } from '../machine/retention/unowned.ts'
 import type { QueueView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { IsBarred } from '../machine/retention/keeping.ts'
@@ -83,7 +84,7 @@ export class KeptMessages {
   /** As `trimLimit`, for the messages behind the unowned range; `undefined` if no such range holds them back. */
   async gapLimit(keepers: Keepers, queue: QueueView): Promise<TrimmedQueue | undefined> {
     const { unowned, keptFrom: from } = queue
-    if (!keepers.isForAll || unowned === undefined || from < unowned.end) return undefined
+    if (!keepers.isForAll || unowned === undefined || from < (unowned.ranges[0]?.end ?? 0)) return undefined
     const { end, reason } = await this.#endedFrom(queue, from, 1)
     const minOffset = queueOffset(
       end > from ? Math.max(from, Math.min(end, await this.#youngFrom(keepers, queue))) : from,
@@ -178,7 +179,10 @@ export class KeptMessages {
       const owedFrom = queueOffset(unkept?.end ?? from)
       bytes += (await this.#bytesFrom(queue, owedFrom)) + (await this.#heldBytes(known, number, owedFrom))
       if (unkept !== undefined)
-        bytes += (await this.#bytesBetween(queue, from, queueOffset(unkept.start))) + view.uncutBytes(number)
+        bytes +=
+          (await this.#bytesBetween(queue, from, queueOffset(unkept.start), 1)) + view.uncutBytes(number)
+      for (const [at, { start, end }] of releasedAmong(queue, from).entries())
+        bytes -= await this.#bytesBetween(queue, queueOffset(start), queueOffset(end), 3 + 2 * at)
     }
     return bytes
   }
@@ -219,15 +223,15 @@ export class KeptMessages {
     return laterBytes + (await this.#measure(queue, { start, end }, 0))
   }
 
-  /** Reads only the pages of the first and the last block. */
-  async #bytesBetween(queue: QueueView, start: QueueOffset, end: QueueOffset): Promise<number> {
+  /** Reads only the pages of the first and the last block. It uses `slot` and the next slot of `#measure`. */
+  async #bytesBetween(queue: QueueView, start: QueueOffset, end: QueueOffset, slot: number): Promise<number> {
     const { view } = this.#options
     const first = view.blockAt(queue.queue, start)
-    if (end <= first.end) return this.#measure(queue, { start, end }, 1)
+    if (end <= first.end) return this.#measure(queue, { start, end }, slot)
     const lastStart = blockOf(end) * BLOCK_OFFSETS
     const between = first.laterBytes - view.blockAt(queue.queue, queueOffset(lastStart - 1)).laterBytes
-    const head = await this.#measure(queue, { start, end: first.end }, 1)
-    return head + between + (await this.#measure(queue, { start: lastStart, end }, 2))
+    const head = await this.#measure(queue, { start, end: first.end }, slot)
+    return head + between + (await this.#measure(queue, { start: lastStart, end }, slot + 1))
   }
 
   /** The size of a range by its pointers. `slot` selects one of the queue's cached results. */

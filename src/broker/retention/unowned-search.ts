@@ -11,6 +11,7 @@ import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { OffsetRange } from '../machine/primitives.ts'
 import { type TopicReaders, finishedByAll } from '../machine/retention/keeping.ts'
+import { releasedAmong } from '../machine/retention/unowned.ts'
 import { type FilterText, NO_FILTER } from '../machine/subscription/subscription-commands.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import type { KeptMessages } from './kept-messages.ts'
@@ -37,7 +38,11 @@ export async function consumedUnowned(
   const passed = Math.min(end, finishedByAll(view, readers, queue))
   const consumed = consumedRanges(view, readers, queue)
   // These ranges end without a read.
-  const unfiltered = [...consumed.filter(({ filter }) => filter === ALL_MESSAGES), ...queue.gaps]
+  const unfiltered = [
+    ...consumed.filter(({ filter }) => filter === ALL_MESSAGES),
+    ...queue.gaps,
+    ...releasedAmong(queue),
+  ]
   const isEnded = async (offset: number): Promise<boolean> => {
     const filters = consumed.filter((range) => contains(range, offset)).map(({ filter }) => filter)
     return (

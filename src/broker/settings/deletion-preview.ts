@@ -1,6 +1,6 @@
 /** Computes, on the leader, what retention would delete after a change of settings. It runs retention's own rules. */
 import { millis, type Millis } from '../../base/brand.ts'
-import { presentCount } from '../../base/gaps.ts'
+import { presentCount, rangesOutside } from '../../base/gaps.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
@@ -65,7 +65,12 @@ function countMessages(
       if (start === undefined) continue
       const source = view.queue(queue)
       count += presentCount(source, start, end)
-      count += presentCount(source, Math.max(start, end, source?.unowned?.end ?? gapEnd), gapEnd)
+      for (const range of rangesOutside(
+        source?.unowned?.ranges ?? [],
+        Math.max(start, end, source?.unowned?.start ?? gapEnd),
+        gapEnd,
+      ))
+        count += presentCount(source, range.start, range.end)
     }
     return count
   }

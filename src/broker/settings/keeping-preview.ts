@@ -8,6 +8,7 @@ import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
 import type { TopicId } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
+import { releasedAmong } from '../machine/retention/unowned.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Keepers } from '../retention/keepers.ts'
@@ -101,11 +102,15 @@ async function countMessages(
       const heldFrom = unread - (next.keepers?.groups === undefined ? heldBy(machine, queue, groups) : 0)
       const from = old.keepers?.groups === undefined ? start : Math.min(start, heldFrom)
       const unkept = old.keepers && (await before.unkeptAfter(old.keepers, queue, queueOffset(start)))
-      const countFrom = (offset: number): number =>
-        countOutside(unkept === undefined ? queue.gaps : withGap(queue.gaps, unkept), offset, end)
+      const gone = [...releasedAmong(queue), ...(unkept === undefined ? [] : [unkept])].reduce(
+        withGap,
+        queue.gaps,
+      )
+      const countFrom = (offset: number): number => countOutside(gone, offset, end)
       sum.releasedMessages += countFrom(from)
       const unownedEnd = Math.min(end, heldFrom, queue.unowned?.end ?? 0)
-      sum.unconsumedMessages += presentCount(queue, from, unownedEnd) + countFrom(Math.max(from, heldFrom))
+      sum.unconsumedMessages +=
+        countOutside(gone, Math.max(from, queue.minOffset), unownedEnd) + countFrom(Math.max(from, heldFrom))
       const longerMs = next.keepers?.longerMs ?? 0
       if (longerMs <= (old.keepers?.longerMs ?? 0)) continue
       const covered = await offsetByTime(broker.reader, queue, millis(Math.max(0, now - longerMs)))

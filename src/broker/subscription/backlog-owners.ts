@@ -75,20 +75,19 @@ export function failuresKeptBy(
     if (readers?.payer !== topicId || topic.keepUnconsumed) continue
     for (const queue of queuesOf(view, readers)) {
       const owedFrom = queueOffset(undeliveredFrom(view, readers, queue))
-      const { start = 0, end = 0 } = queue.unowned ?? {}
-      count +=
-        countFrom(view, queue, owedFrom, readers.groups) +
-        countIn(view, queue, start, Math.min(end, owedFrom))
+      count += countFrom(view, queue, owedFrom, readers.groups)
+      for (const { start, end } of queue.unowned?.ranges ?? [])
+        count += countIn(view, queue, start, Math.min(end, owedFrom))
     }
   }
   return count
 }
 
-/** The disjoint ranges that wait for a first reader: the unowned one and, without a reader, all that the queue keeps. */
+/** The disjoint ranges that wait for a first reader: the unowned ones and, without a reader, all that the queue keeps. */
 function awaitingRanges(view: MachineView, readers: KeepingReaders, queue: QueueView): Range[] {
   if (!readers.isForAll) return []
   const { unowned, keptFrom, nextOffset } = queue
-  const ranges: Range[] = unowned === undefined ? [] : [unowned]
+  const ranges: Range[] = [...(unowned?.ranges ?? [])]
   if (hasReader(view, readers, queue)) return ranges
   return [
     ...ranges.map(({ start, end }) => ({ start, end: Math.min(end, keptFrom) })),

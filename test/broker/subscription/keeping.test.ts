@@ -343,3 +343,22 @@ test.each([
     expect(world.machine.group('c') === undefined).toBe(isReclaimed)
   },
 )
+
+test('released history stays released when the only group is created again', async () => {
+  const world = await start()
+  for (const round of [1, 2, 3]) {
+    await world.sim.send('t', [`early${round}`])
+    await world.create('monitor', 'latest')
+    await world.declare('monitor')
+    await world.sim.send('t', numbered(`history${round}`, 20))
+    await world.consume({ group: 'monitor' })
+    await world.run(world.sim.broker.retention.deleteExpired())
+    if (round < 3) await world.run(world.sim.admin.deleteGroup('monitor'))
+  }
+  expect(world.sim.broker.retention.keptBytes.total).toBe(3 * message('t', 'early1').bytes)
+  await world.restart(OPTIONS)
+  await world.age()
+  expect(await world.consume()).toEqual(['early1', 'early2', 'early3'])
+  await world.age()
+  expect(world.left()).toBe(0)
+})

@@ -11,7 +11,7 @@ test.each([
   'repeated $code among the groups $names advises "cluster join" $count times',
   async ({ names, code, count }) => {
     using call = vi.spyOn(FailoverClient.prototype, 'call')
-    call.mockResolvedValue({ groups: names.map((name) => ({ group: { name } })) })
+    call.mockResolvedValue({ groups: names.map((name) => ({ group: { name }, error: '' })) })
     const failure = new BrokerError(code, 'failed')
     const notes: string[] = []
     const note = (text: string): void => {

@@ -4,7 +4,15 @@
  * A gap never contains a message that a group holds, because a reset to before the gap could not return it to the queue.
  */
 import { assert } from '../../../base/assert.ts'
-import { isInGap, presentCount, rangesOutside, skipGap, withGap, type Interval } from '../../../base/gaps.ts'
+import {
+  isInGap,
+  presentCount,
+  rangesOutside,
+  skipGap,
+  withGap,
+  type Interval,
+  countOutside,
+} from '../../../base/gaps.ts'
 import { QUEUE_GAPS_MAX, QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import { endMessages, firstUnread, setCursor } from '../consume/balance.ts'
 import { lanesOf } from '../consume/held-messages.ts'
@@ -22,13 +30,13 @@ export interface GapPlan {
   readonly blockedFrom: number
 }
 
-/** Which messages between the unowned range and `end` can become gaps. Visits the claims and lanes of every group. */
+/** Which messages between the first unowned range and `end` can become gaps. Visits the claims and lanes of every group. */
 export function planGaps(state: MachineState, queue: Queue | undefined, end: number): GapPlan {
-  const start = queue?.unowned?.end ?? end
+  const start = queue?.unowned?.ranges[0]?.end ?? end
   if (queue === undefined || presentCount(queue, start, end) === 0) return { ranges: [], blockedFrom: end }
   let { gaps } = queue
   let blockedFrom = end
-  const excluded = [...gaps]
+  const excluded = [...gaps, ...(queue.unowned?.ranges ?? [])]
   for (const consumer of consumersOf(state, queue)) {
     for (const { offset } of consumer.inFlight.values())
       if (offset >= start && offset < end) excluded.push({ start: offset, end: offset + 1 })
@@ -75,7 +83,10 @@ export function cutGaps(
 
 function cut(state: MachineState, queue: Queue, range: Interval, reason: UnconsumedEnd): void {
   const { start, end } = range
-  assert(start >= (queue.unowned?.end ?? Infinity), 'a gap is cut behind the unowned messages')
+  assert(
+    countOutside(queue.unowned?.ranges ?? [range], start, end) === end - start,
+    'a gap has no unowned message',
+  )
   if (reason === 'lost') countDeleted(state, queue, range)
   for (const group of state.groups.byId.values())
     endMessages(

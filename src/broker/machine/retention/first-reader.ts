@@ -1,12 +1,12 @@
 /** Marks what a topic keeps as unowned (`unowned.ts`) when its first reader appears. */
-import type { QueueOffset } from '../../../base/brand.ts'
+import { type Interval, presentCount, withGap } from '../../../base/gaps.ts'
 import { type Topic, isDeadLetterTopic, isRetryTopic } from '../catalog/topics.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import type { LiteTopic } from '../lite/lite-topics.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
 import { Keeping, keepingViewOf } from './keeping.ts'
-import { Unowned } from './unowned.ts'
+import { Unowned, UNOWNED_RANGES_MAX, releasedAmong } from './unowned.ts'
 
 /**
  * Call it before a subscription or a forward is added. JMS wildcards do not count as earlier readers, because only the leader
@@ -35,12 +35,18 @@ function keepsForFirstReader(state: MachineState, topic: Topic): boolean {
   )
 }
 
-/** An earlier range that nobody has consumed grows to the end of the queue. */
+/** Beyond the limit of ranges, the fewest possible released messages become unowned again. */
 function markUnowned({ rows }: MachineState, queue: Queue): void {
   const { keptFrom: start, nextOffset: end } = queue
   if (start === end) return
-  queue.unowned ??= new Unowned(queue.queue, { start, end })
-  queue.unowned.start = Math.min(queue.unowned.start, start) as QueueOffset
-  queue.unowned.end = end
-  rows.touch(queue.unowned)
+  const unowned = (queue.unowned ??= new Unowned(queue.queue, []))
+  unowned.ranges = withGap(unowned.ranges, { start, end })
+  if (unowned.ranges.length > UNOWNED_RANGES_MAX) {
+    const countOf = (range: Interval): number => presentCount(queue, range.start, range.end)
+    const smallest = releasedAmong(queue).reduce((one, other) =>
+      countOf(other) < countOf(one) ? other : one,
+    )
+    unowned.ranges = withGap(unowned.ranges, smallest)
+  }
+  rows.touch(unowned)
 }

@@ -9,7 +9,8 @@
  */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { BytesError, type Writer } from '../../../base/bytes.ts'
-import { FLAG, U32, decoded, list32, optional, struct } from '../../../base/encoding/layout.ts'
+import { FLAG, U32, decoded, list32, optional, struct, U64 } from '../../../base/encoding/layout.ts'
+import { type Interval, rangesOutside } from '../../../base/gaps.ts'
 import { OFFSET } from '../codec/fields.ts'
 import type { OffsetRange, QueueNumber } from '../primitives.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
@@ -26,13 +27,17 @@ export interface Reading {
   readonly isAfterReset: boolean
 }
 
+/** Each period without a reader can add a range. The messages between two ranges were released. */
+export const UNOWNED_RANGES_MAX = 16
+
+/** `start` and `end` enclose all ranges. */
 export interface UnownedView extends OffsetRange {
+  readonly ranges: readonly Interval[]
   readonly readings: ReadonlyMap<ReaderId, Reading>
 }
 
 const FIELDS = struct({
-  start: OFFSET,
-  end: OFFSET,
+  ranges: list32(struct({ start: U64, end: U64 })),
   readings: list32(
     struct({ isForward: FLAG, id: U32, start: OFFSET, end: optional(OFFSET), isAfterReset: FLAG }),
   ),
@@ -41,15 +46,22 @@ const FIELDS = struct({
 /** Rule: minOffset <= start < end <= nextOffset. */
 export class Unowned extends Row implements UnownedView {
   readonly queue: QueueNumber
-  start: QueueOffset
-  end: QueueOffset
+  /** Rule: there is at least one, they ascend, and no two touch. */
+  ranges: readonly Interval[]
   readonly readings = new Map<ReaderId, Reading>()
 
-  constructor(queue: QueueNumber, { start, end }: OffsetRange) {
+  constructor(queue: QueueNumber, ranges: readonly Interval[]) {
     super()
     this.queue = queue
-    this.start = start
-    this.end = end
+    this.ranges = ranges
+  }
+
+  get start(): QueueOffset {
+    return (this.ranges[0]?.start ?? 0) as QueueOffset
+  }
+
+  get end(): QueueOffset {
+    return (this.ranges.at(-1)?.end ?? 0) as QueueOffset
   }
 
   /** A reader's cursor begins at `start`, or jumps there. */
@@ -87,7 +99,7 @@ export class Unowned extends Row implements UnownedView {
   }
 
   override sizeHint(): number {
-    return 27 + 23 * this.readings.size
+    return 15 + 16 * this.ranges.length + 23 * this.readings.size
   }
 
   override writeKey(into: Writer): void {
@@ -98,8 +110,18 @@ export class Unowned extends Row implements UnownedView {
     const readings = [...this.readings]
       .sort(([one], [other]) => one - other)
       .map(([reader, reading]) => ({ isForward: reader < 0, id: Math.abs(reader), ...reading }))
-    FIELDS.write(into.uint8(ROW_VERSION), { start: this.start, end: this.end, readings })
+    FIELDS.write(into.uint8(ROW_VERSION), { ranges: this.ranges, readings })
   }
+}
+
+/** The offsets between a queue's unowned ranges, from `start` on. */
+export function releasedAmong(
+  { unowned }: { readonly unowned?: UnownedView | undefined },
+  start = 0,
+): Interval[] {
+  return unowned === undefined
+    ? []
+    : rangesOutside(unowned.ranges, Math.max(start, unowned.start), unowned.end)
 }
 
 interface UnownedHolder {
@@ -110,9 +132,10 @@ interface UnownedHolder {
 export function narrowUnowned(rows: RowTracker, queue: UnownedHolder, start: number, end: number): void {
   const { unowned } = queue
   if (unowned === undefined || (start <= unowned.start && end >= unowned.end)) return
-  unowned.start = Math.max(start, unowned.start) as QueueOffset
-  unowned.end = Math.min(end, unowned.end) as QueueOffset
-  if (unowned.start < unowned.end) return rows.touch(unowned)
+  unowned.ranges = unowned.ranges
+    .map((range) => ({ start: Math.max(start, range.start), end: Math.min(end, range.end) }))
+    .filter((range) => range.start < range.end)
+  if (unowned.ranges.length > 0) return rows.touch(unowned)
   queue.unowned = undefined
   // The queue may get another range before the deletion is written.
   rows.expectKeysAgain()
@@ -128,7 +151,7 @@ export function restoreUnowned(
   const [number, fields] = [decoded(U32, key, 2), decoded(FIELDS, value, 1)]
   const queue = queues.get(number)
   if (queue === undefined) throw new BytesError('unowned messages refer to a missing queue')
-  queue.unowned = new Unowned(number, fields)
+  queue.unowned = new Unowned(number, fields.ranges)
   for (const { isForward, id, ...reading } of fields.readings)
     queue.unowned.readings.set(isForward ? -id : id, reading)
   rows.restore(queue.unowned, key, value)
