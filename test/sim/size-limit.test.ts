@@ -279,3 +279,13 @@ test('a lower limit refuses no sender while the log shrinks to it', async () => 
   await setLimit(sim, 24 * SCALE)
   expect((await sendFor(sim, 5_000)).segments).toBeGreaterThan(BOUND_SEGMENTS)
 })
+
+test('a limit below the size of a segment slows no sender while there is no segment to delete', async () => {
+  const retention = { ...RETENTION, bytes: SEGMENT_BYTES / 16 }
+  const { sim } = await RetentionWorld.start({ ...OPTIONS, retention })
+  await keep(sim)
+  await sim.send('t', [large(64)])
+  await sim.run(12_000, 1_000)
+  for (let count = 0; count < 15; count++) await sim.send('fill', [large(16)])
+  expect([sim.broker.retention.limit.progress.dueFloor, sim.broker.pacer.isPacing]).toEqual([0, false])
+})

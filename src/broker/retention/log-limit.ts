@@ -79,7 +79,8 @@ export class LogLimit {
       floor,
       dueFloor,
       limitBytes: bytes,
-      allowedBytes: bytesMax + target - dueFloor,
+      // The newest segment stays under any limit.
+      allowedBytes: Math.max(bytesMax, segmentBytes) + target - dueFloor,
       toleranceBytes: segmentBytes + EXCESS_SHARE * bytes,
       excessBytesMax: copiesMuch ? segmentBytes + EXCESS_SHARE_MAX * bytes : Number.POSITIVE_INFINITY,
     }
