@@ -200,7 +200,10 @@ export class PeerSubscriptions {
     const { group, topic } = command
     const propose = async (one: Command): Promise<void> => {
       if (isFenced(view, group, topic))
-        throw new BrokerError('BUSY', 'it still has a subscription that was just deleted here')
+        throw new BrokerError(
+          'BUSY',
+          'it still has a subscription that was just deleted here: repeat that "subscription delete" or "group delete", or the subscription returns',
+        )
       expectReply((await log.propose(encodeCommand(one))).reply, 'group')
     }
     if (view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX)

@@ -1,4 +1,5 @@
 /** Describes a subscription from the replicated state, on any member. */
+import { presentCount, rangesOutside } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import { queueBacklog } from '../consume/group-lags.ts'
 import { WILDCARD_FEED } from '../machine/amqp/amqp-rows.ts'
@@ -26,6 +27,7 @@ export interface SubscriptionSummary {
   readonly inFlight: number
   readonly kept: boolean
   readonly dormant: boolean
+  readonly releasedEarlier: number
 }
 
 export function subscriptionSummary(
@@ -35,11 +37,16 @@ export function subscriptionSummary(
 ): SubscriptionSummary {
   const { topicId, start, createdAt, usedAt } = subscription.fields
   const topic = view.topicById(topicId)
-  let [ready, inFlight] = [0, 0]
+  const kept = topic !== undefined && keeping.of(topic)?.groups.includes(group) === true
+  let [ready, inFlight, releasedEarlier] = [0, 0, 0]
   for (const queue of topic === undefined ? [] : allQueuesOf(view, topic)) {
     const backlog = queueBacklog(view, group.id, queue)
     ready += backlog?.ready ?? 0
     inFlight += backlog?.inFlight ?? 0
+    const source = view.queue(queue)
+    if (!kept || backlog === undefined || source === undefined) continue
+    for (const range of rangesOutside(source.unowned?.ranges ?? [], backlog.next, source.keptFrom))
+      releasedEarlier += presentCount(source, range.start, range.end)
   }
   return {
     group: group.name,
@@ -52,7 +59,8 @@ export function subscriptionSummary(
     inUse: (usedAt > 0 && now - usedAt < RECENT_USE_MS) || hasConnectedConsumer(view, group, subscription),
     backlog: ready + inFlight,
     inFlight,
-    kept: topic !== undefined && keeping.of(topic)?.groups.includes(group) === true,
+    kept,
+    releasedEarlier,
     dormant: topic === undefined,
   }
 }

@@ -1,6 +1,8 @@
 /** `subscription create|list|describe|delete`: which consumer groups read which topics. */
 import type { Command } from 'commander'
+import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
+import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import type { SubscriptionDescription } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withTopicHint } from '../clients/admin-calls.ts'
@@ -83,6 +85,12 @@ async function list(options: ListOptions): Promise<void> {
   const page = await withAdmin(options, (client) =>
     client.call('ListSubscriptions', { group, topic, ...pageOf(options) }),
   )
+  if (topic !== '' && page.subscriptions.length === 0 && options.json !== true)
+    await withAdmin(options, (client) =>
+      withTopicHint(client, topic, () =>
+        unless(['FORBIDDEN'], client.call('DescribeTopic', { name: topic })),
+      ),
+    )
   print(options, page, ({ subscriptions }) =>
     subscriptions.length > 0
       ? subscriptionTable(subscriptions)
@@ -106,11 +114,23 @@ async function remove(group: string, topic: string, options: DeleteOptions): Pro
     note(
       preview === undefined ? 'The backlog cannot be shown without Get on the group.' : deletionText(preview),
     )
-  if (options.yes !== true && !(await confirmDeletion(`the subscription of ${group} to ${topic}`))) return
+  if (options.yes !== true) {
+    if (!(await confirmDeletion(`the subscription of ${group} to ${topic}`))) return
+    if (preview?.released === 0) requireNothingReleased(await descriptionOf(group, topic, options))
+  }
   await withAdmin(options, (client) => client.call('DeleteSubscription', { group, topic }))
   // A preview that lacked a broker group has set the exit code, but the deletion has reached them all.
   process.exitCode = undefined
   print(options, { deleted: true, ...preview }, () => `Deleted the subscription of ${group} to ${topic}.`)
+}
+
+/** Messages can arrive while the question waits. A count that was already above 0 may grow, or a busy topic could never be left. */
+function requireNothingReleased({ released }: SubscriptionDescription): void {
+  if (released === 0) return
+  throw new BrokerError(
+    'CONDITION_FAILED',
+    `the deletion would now release ${countText(released, 'message')}, so nothing was deleted; repeat the command`,
+  )
 }
 
 function descriptionOf(

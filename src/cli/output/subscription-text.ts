@@ -19,7 +19,11 @@ export function subscriptionTable(subscriptions: readonly SubscriptionSummary[])
       { head: 'GROUP', worth: 9, cell: (one) => one.group },
       { head: 'TOPIC', worth: 9, cell: (one) => (one.dormant ? `${one.topic} (missing)` : one.topic) },
       { head: 'BACKLOG', worth: 8, right: true, cell: (one) => String(one.backlog) },
-      { head: 'KEPT', worth: 6, cell: (one) => (one.kept ? 'yes' : 'no') },
+      {
+        head: 'KEPT',
+        worth: 6,
+        cell: (one) => (one.releasedEarlier > 0 ? 'partly' : one.kept ? 'yes' : 'no'),
+      },
       { head: 'LAST USED', worth: 7, cell: useText },
       { head: 'START', worth: 3, cell: (one) => one.start },
       { head: 'FILTER', worth: 5, cell: (one) => filterText(one, FILTER_CELL_LENGTH_MAX) },
@@ -76,7 +80,9 @@ export function deletionText({
       ? ['Deleting its subscription:', `  releases ${released}, which retention may then delete`]
       : []),
     ...(keptForOthers > 0 ? [`  keeps ${keptForOthers} for other subscriptions or forwards`] : []),
-    ...(keptForNext > 0 ? [`  keeps ${keptForNext} for the next subscription that consumes them`] : []),
+    ...(keptForNext > 0
+      ? [`  keeps up to ${keptForNext} for the next subscription: those that no other group has consumed`]
+      : []),
     ...(releasedFailures > 0
       ? [`The group's dead letters and retries that retention may then delete: ${releasedFailures}.`]
       : []),
@@ -88,8 +94,10 @@ export function deletionText({
   ].join('\n')
 }
 
-function keepingText({ topic, kept, dormant }: SubscriptionSummary): string {
+function keepingText({ topic, kept, dormant, releasedEarlier }: SubscriptionSummary): string {
   if (dormant) return 'The topic does not exist. The subscription resumes when the topic is created.'
+  if (releasedEarlier > 0)
+    return `The topic keeps unconsumed messages, but ${releasedEarlier} of them were released earlier, so retention can delete those first.`
   if (kept) return 'The topic keeps the backlog until the group has consumed it.'
   return `The topic does not keep unconsumed messages, so retention can delete them first. To keep them: ${cliCommand()} topic update ${shellWord(topic)} --keep-unconsumed`
 }

@@ -47,7 +47,7 @@ export async function createSubscription(
   const warnings = [
     ...results.failed.map(
       ({ group }) =>
-        `broker group ${group} is unavailable, so its messages are not counted; it copies the subscription when it returns`,
+        `broker group ${group} is unavailable, so its messages are not counted; it copies the subscription when it returns, unless it still has an earlier one`,
     ),
     ...elsewhere.failed.map(
       ({ group, error }) => `the consumer group was not created in broker group ${group} (${error.message})`,
@@ -129,6 +129,7 @@ function mergeSummaries(copies: Copies<SubscriptionSummary>): SubscriptionSummar
     inUse: values.some(({ inUse }) => inUse),
     backlog: sumOf(copies, (value) => value.backlog),
     inFlight: sumOf(copies, (value) => value.inFlight),
+    releasedEarlier: sumOf(copies, (value) => value.releasedEarlier),
     kept: values.some(({ kept }) => kept) && values.every(({ kept, dormant }) => kept || dormant),
     dormant: values.every(({ dormant }) => dormant),
   }

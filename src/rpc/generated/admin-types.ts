@@ -745,6 +745,8 @@ export interface SubscriptionSummary {
   readonly kept: boolean
   /** The topic does not exist. The subscription resumes when a topic of that name is created. */
   readonly dormant: boolean
+  /** With `kept`: the part of the backlog that is not kept, because it was released before the subscription started or was reset. */
+  readonly releasedEarlier: number
 }
 
 export interface ListSubscriptionsRequest {
@@ -781,7 +783,7 @@ export interface SubscriptionDescription {
   readonly released: number
   /** Another subscription or a forward is owed these messages. */
   readonly keptForOthers: number
-  /** These messages would wait for a first reader. */
+  /** These messages would wait for a first reader, except any that another group has consumed. */
   readonly keptForNext: number
   /** The group's dead letters and retries that only this subscription keeps. They are not part of the backlog. */
   readonly releasedFailures: number

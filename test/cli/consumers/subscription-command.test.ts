@@ -6,6 +6,7 @@ import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
 import { addSubscriptionCommand } from '../../../src/cli/consumers/subscription-command.ts'
 import { addConsumeCommand } from '../../../src/cli/messages/consume-command.ts'
 import { addTopicCommand } from '../../../src/cli/topics/topic-command.ts'
+import * as confirmation from '../../../src/cli/input/confirmation.ts'
 import { FailoverClient } from '../../../src/client/failover-client.ts'
 import { MessagingClient } from '../../../src/client/messaging.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
@@ -68,7 +69,7 @@ test('create says what is owed and kept, and the lists and descriptions show the
 test('delete shows its effect first, and deletes only when confirmed', async () => {
   await world.sim.finish(world.sim.receive())
   expect(await run('subscription delete g t --dry-run')).toMatch(
-    /not consumed 3 messages[^]*releases 0[^]*keeps 3 for the next[^]*consumers are running/,
+    /not consumed 3 messages[^]*releases 0[^]*keeps up to 3 for the next[^]*consumers are running/,
   )
   await expect(run('subscription delete g t')).rejects.toThrow('--yes')
   expect(world.machine.subscriptions.count).toBe(1)
@@ -123,4 +124,34 @@ test('topic describe counts the messages that matched no subscription', async ()
   expect(await run('topic describe t')).toMatch(
     /first reader: 3\.\n.*no subscription.*: 2\.[^]*\nns%red +t +0 /,
   )
+})
+
+test('create does not promise to keep messages that were released before it', async () => {
+  await world.consume()
+  await world.retain()
+  await world.sim.send('t', ['four'])
+  expect(await run('subscription create late t --from earliest')).toMatch(
+    /owed 4 messages[^]*3 of them were released earlier/,
+  )
+  expect(await run('subscription describe g t')).not.toContain('released earlier')
+})
+
+test('delete refuses a confirmation that was given for a deletion that released nothing', async () => {
+  await run('subscription create late t --from latest')
+  await world.consume()
+  const call = vi.mocked(FailoverClient.prototype.call)
+  const serve = call.getMockImplementation()
+  call.mockImplementationOnce(async (...args) => {
+    const preview = await serve(...args)
+    await world.sim.send('t', ['four'])
+    await world.consume()
+    return preview
+  })
+  vi.spyOn(confirmation, 'confirmDeletion').mockResolvedValue(true)
+  await expect(run('subscription delete late t')).rejects.toThrow('would now release 1 message')
+  expect(world.machine.subscriptions.count).toBe(2)
+})
+
+test('list names a topic that does not exist', async () => {
+  await expect(run('subscription list --topic tt')).rejects.toThrow('does not exist')
 })

@@ -13,7 +13,8 @@ function catalog(queueCount: number) {
   const view = {
     appliedIndex: 1,
     reads: 0,
-    groups: () => [{ id: 1, name: 'g', topics: [1] }],
+    groups: () => [{ id: 1, name: 'g', topics: [1], subscriptions: { byTopicId: new Map() } }],
+    topic: () => undefined,
     topicById: (id: number) => (id === 1 ? { queues } : undefined),
     pullQueues: () => [0],
     pullOffset: () => undefined,
