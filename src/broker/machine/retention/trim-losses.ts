@@ -37,7 +37,6 @@ export function countDeleted(state: MachineState, queue: Queue, { start, end }: 
  * counts missed messages by the offsets that it passes, which would include a former gap.
  */
 export function passForwards(state: MachineState, queue: Queue, { start, end }: Interval): void {
-  if (state.lite.byQueue.has(queue.queue)) return
   for (const forward of state.forwards.all) {
     const place = forward.place(queue.queue)
     if (forward.from !== queue.topicId || place >= end) continue
