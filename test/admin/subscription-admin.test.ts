@@ -1,6 +1,7 @@
 /** The calls for subscriptions, on a simulated broker whose topic `t` keeps unconsumed messages. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { queueGroupName } from '../../src/base/amqp/names.ts'
+import { BrokerError } from '../../src/base/errors.ts'
 import { consumedOffset } from '../../src/frontends/classic/admin/rates.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
 import { World } from '../auth/support/world.ts'
@@ -172,4 +173,17 @@ test('the descriptions of a group show a subscription that has never received at
   expect(
     (await call('ListSubscription', request, 'apache.rocketmq.v2.Admin')).subscriptionInfo,
   ).toMatchObject([request])
+})
+
+test('the deletion of a dormant subscription succeeds although its first reply is lost', async () => {
+  const { world, sim, call } = await start()
+  await call('CreateSubscription')
+  await sim.finish(sim.admin.deleteTopic('t'))
+  const leave = sim.admin.leaveTopic.bind(sim.admin)
+  vi.spyOn(sim.admin, 'leaveTopic').mockImplementationOnce(async (group, topic) => {
+    await leave(group, topic)
+    throw new BrokerError('NOT_LEADER', 'the leadership has ended', { outcome: 'unknown' })
+  })
+  await call('DeleteSubscription')
+  expect(world.machine.subscriptions.count).toBe(0)
 })

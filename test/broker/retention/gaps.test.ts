@@ -289,3 +289,23 @@ test('consumed messages that no gap can take count toward the quota until the he
   await expire(sim)
   expect([machine.queue(QUEUE).gaps, machine.uncutBytes(QUEUE)]).toEqual([[{ start: 40, end: 360 }], 0])
 })
+
+test('a JMS topic subscriber counts the messages of a gap as skipped', async () => {
+  const world = await AmqpWorld.start(OPTIONS)
+  const { sim } = world
+  await sim.finish(sim.admin.createTopic('q', 1, 1))
+  const subscriber = await world.attach({ mode: 'topic' })
+  await world.send(subscriber.connection, OLD)
+  await sim.run(2_000, 1_000)
+  await keep(sim, 'q')
+  await watch(sim, { topic: 'q' })
+  await world.send(subscriber.connection, numbered('seen', 20))
+  await watch(sim, { topic: 'q' })
+  // Each batch renews the lease of the subscriber's connection.
+  for (let round = 0; round < 11; round++) {
+    await sim.run(5_000, 1_000)
+    await world.submit()
+  }
+  await world.send(subscriber.connection, NEW)
+  expect(await world.scan(subscriber)).toMatchObject({ bodies: ALL, skipped: 20 })
+})

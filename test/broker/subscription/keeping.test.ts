@@ -5,6 +5,7 @@ import { queueLag } from '../../../src/broker/consume/group-lags.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import { groupRequest, LONG_TICKS, message, requestKey } from '../../support/sim-broker.ts'
+import { AmqpWorld, settleOf } from '../support/amqp-world.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 
 const OPTIONS = { retention: { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 } }
@@ -359,6 +360,32 @@ test('released history stays released when the only group is created again', asy
   await world.restart(OPTIONS)
   await world.age()
   expect(await world.consume()).toEqual(['early1', 'early2', 'early3'])
+  await world.age()
+  expect(world.left()).toBe(0)
+})
+
+test('a hold from the last round charges nothing to a topic that now keeps only for a JMS subscription', async () => {
+  const world = await AmqpWorld.start()
+  const { sim } = world
+  const subscription = { name: 's', isDurable: true, isGlobal: true }
+  const consumer = await world.attach({ mode: 'subscription', subscription })
+  await sim.finish(sim.broker.names.declare('lagging', sim.broker.machine.topic('q'), {}))
+  await world.send(consumer.connection, PAID)
+  await world.submit(settleOf(consumer, (await world.drain(consumer)).receipts))
+  vi.spyOn(sim.broker.subscriptionSync, 'holdOn').mockReturnValue('a broker group is silent')
+  await sim.run(25_000, 1_000)
+  expect([sim.broker.machine.queue(QUEUE).keptFrom, sim.broker.retention.keptBytes.total]).toEqual([0, 0])
+})
+
+test('unowned messages that one group has consumed stay while another has them in flight', async () => {
+  const world = await start()
+  await world.sim.send('t', PAID)
+  const received = await world.run(world.sim.receive({ group: 'slow', invisibleMs: HOUR_MS }))
+  await world.ack(received.slice(0, 2))
+  await world.consume()
+  await world.age()
+  expect(world.machine.queue(QUEUE).unowned).toMatchObject({ start: 2, end: 6 })
+  await world.ack(received.slice(2))
   await world.age()
   expect(world.left()).toBe(0)
 })

@@ -2,6 +2,7 @@
 import { Command } from 'commander'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { parseTagFilter } from '../../../src/broker/filter/tag-filter.ts'
+import { storedName } from '../../../src/base/text/display-names.ts'
 import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
 import { addSubscriptionCommand } from '../../../src/cli/consumers/subscription-command.ts'
 import { addConsumeCommand } from '../../../src/cli/messages/consume-command.ts'
@@ -154,4 +155,16 @@ test('delete refuses a confirmation that was given for a deletion that released 
 
 test('list names a topic that does not exist', async () => {
   await expect(run('subscription list --topic tt')).rejects.toThrow('does not exist')
+})
+
+test('create gives the name that RocketMQ clients must use for a new group', async () => {
+  const group = storedName('shop.billing')
+  expect(await run(`subscription create ${group} t`)).toContain(`must use the name ${group}`)
+  expect(await run(`subscription create ${group} fill`)).not.toContain('must use')
+})
+
+test('delete --json shows its effect before it asks for a confirmation', async () => {
+  await run('subscription create g t')
+  await expect(run('subscription delete g t --json')).rejects.toThrow('--yes')
+  expect(vi.spyOn(process.stderr, 'write').mock.calls.join()).toContain('not consumed 3 messages')
 })

@@ -1,5 +1,7 @@
 /** A subscription reaches every broker group of its topic, and no group releases a message that it may owe. */
 import { expect, test, vi } from 'vitest'
+import { TOPIC_SUBSCRIPTIONS_MAX } from '../../../src/base/limits.ts'
+import { ITEM_UNITS } from '../../../src/base/scheduler.ts'
 import { HOUR_MS } from '../../../src/base/units.ts'
 import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
@@ -266,4 +268,44 @@ test('the rounds that a silent group holds back evaluate a filter once for each 
   world.down.clear()
   await pass(2 * ROUND_MS)
   expect(b.view().unmatched(b.view().topic('t').id)).toBe(50)
+})
+
+test('a group catches up although the other gains a subscription between two replies', async () => {
+  const { world, a, b } = await start()
+  await a.declare('first')
+  const { names, subscriptionSync } = a.sim().broker
+  const { own } = subscriptionSync
+  const read = own.subscribers.bind(own)
+  vi.spyOn(own, 'subscribers').mockImplementationOnce(async (topic) => {
+    await names.declare('second', a.view().topic('t'), {})
+    return read(topic)
+  })
+  await world.finish(b.sim().broker.subscriptionSync.catchUpWith(['a']))
+  expect(b.subscribers()).toEqual(['first', 'second'])
+})
+
+test('at the limit of subscriptions a group copies none, says why, and lists them only once', async () => {
+  const { world, a, b } = await start()
+  await a.declare('weekly')
+  const catchUp = () => world.finish(b.sim().broker.subscriptionSync.catchUpWith(['a']))
+  const listings = vi.spyOn(a.sim().broker.subscriptionSync.own, 'subscribers')
+  const count = vi.spyOn(b.view().subscriptions, 'count', 'get').mockReturnValue(TOPIC_SUBSCRIPTIONS_MAX)
+  await expect(catchUp()).rejects.toThrow(`at most ${TOPIC_SUBSCRIPTIONS_MAX} subscriptions`)
+  expect(b.subscribers()).toEqual([])
+  count.mockReturnValue(TOPIC_SUBSCRIPTIONS_MAX - 1)
+  await catchUp()
+  expect([b.subscribers(), listings.mock.calls.length]).toEqual([['weekly'], 1])
+})
+
+test('comparing the subscribers of a topic is paced, even if none is missing', async () => {
+  const { world, a, b } = await start()
+  const { reader, subscriptionSync } = b.sim().broker
+  const catchUp = () => world.finish(subscriptionSync.catchUpWith(['a']))
+  for (const group of ['x', 'y', 'z']) await a.declare(group)
+  await catchUp()
+  await b.declare('local')
+  await catchUp()
+  const pace = vi.spyOn(reader, 'pace')
+  await catchUp()
+  expect(pace).toHaveBeenCalledWith(ITEM_UNITS + 3)
 })

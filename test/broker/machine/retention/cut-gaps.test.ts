@@ -1,6 +1,6 @@
 import { presentCount, presentRanges, startOfNewest } from '../../../../src/base/gaps.ts'
 import { expect, test } from 'vitest'
-import { QUEUE_GAPS_MAX, QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
+import { BULK_STEP_COST_MAX, QUEUE_GAPS_MAX, QUEUE_PAGE_POINTERS } from '../../../../src/base/limits.ts'
 import { Prng } from '../../../../src/base/prng.ts'
 import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import { pageOf } from '../../../../src/broker/machine/queue/consume-queue.ts'
@@ -267,4 +267,54 @@ test.each(range(1, 9))('seed %i: a queue with gaps equals an array of its offset
   }
   await restart()
   measure()
+})
+
+test('a reader that starts at the end of the unowned messages takes no room in their row', () => {
+  const scene = new GapScene()
+  const early = scene.join('early')
+  expect([...scene.queue.unowned.readings.keys()]).toEqual([early])
+})
+
+test('a size that was measured before a cut is discarded', () => {
+  const scene = new GapScene()
+  const { headSizes } = scene.machine
+  const bytesIn = ({ start, end }): number =>
+    presentRanges(scene.queue, start, end)
+      .flatMap((part) => range(part.start, part.end))
+      .reduce((sum, offset) => sum + sizeAt(offset), 0)
+  scene.pass(960)
+  scene.cut(100)
+  const stale = headSizes.next()
+  const bytes = bytesIn(stale)
+  scene.cut(205)
+  stale.measured(bytes)
+  for (let head = headSizes.next(); head; head = headSizes.next()) head.measured(bytesIn(head))
+  expect(scene.machine.storedBytes(1)).toBe(bytesIn({ start: 0, end: 1_000 }))
+})
+
+test('the moved rows that a gap deletes count toward the cost of a step', () => {
+  const scene = new GapScene()
+  const count = BULK_STEP_COST_MAX + 100
+  scene.pass(count)
+  const stored = storedMessage(1)
+  for (const offset of range(40, 40 + count))
+    scene.one({ type: 'moveUp', items: [{ queue: 1, offset, position: 1, stored }] })
+  expect([scene.cut(), scene.queue.moved.size]).toEqual([2, 0])
+})
+
+test('expired messages join no gap while a reset is in progress', () => {
+  const scene = new GapScene()
+  const expired = { ended: { from: 70, reason: 'expired' } }
+  scene.pass(30, range(50, 70))
+  scene.append(10)
+  Object.assign(stateOf(scene.machine), { bulkStepCostMax: 4 })
+  const queues = [{ queue: 1, offset: 50 }]
+  scene.one({ type: 'resetOffsets', request: requestKey(1_000), groupId: scene.monitor, queues })
+  expect(scene.machine.bulkOperation).toBeDefined()
+  scene.cut(80, expired)
+  expect(presentCount(scene.queue, 70)).toBe(10)
+  scene.bulkStep()
+  scene.cut(80, expired)
+  scene.finishBulk()
+  expect(presentCount(scene.queue, 50)).toBe(30)
 })

@@ -164,3 +164,37 @@ test('a deleted subscription leaves no stored offset in a lite topic', () => {
   scene.one({ type: 'leaveTopic', group: 'new', topic })
   expect(scene.machine.faults()).toEqual([])
 })
+
+test('the first receive of a declared subscription reports what was deleted since its start', () => {
+  const scene = new KeepingScene({ keeps: false })
+  scene.send(9)
+  scene.one(subscribe({ offsets: [2] }))
+  scene.trim(5)
+  scene.one(subscribe({ offsets: [2], use: 'receive' }))
+  expect(scene.machine.missed(2, 1)).toBe(3)
+})
+
+test.each([
+  [1, 3],
+  [6, 6],
+])('a contact whose start time is at offset %i begins at the retained offset %i', (offset, cursor) => {
+  const scene = new KeepingScene({ keeps: false })
+  scene.send(9)
+  scene.trim(3)
+  scene.one({ type: 'contact', group: 'new', topicId: 1, timeOffsets: [offset], startedAt: 1 })
+  expect([scene.machine.consumer(2, 1).cursor, scene.machine.missed(2, 1)]).toEqual([cursor, 0])
+})
+
+test.each([
+  ['past', 5, []],
+  ['future', 2 ** 50, undefined],
+])(
+  'a start time in the %s gets offsets in a re-created topic only if it has passed',
+  (_name, time, offsets) => {
+    const scene = new KeepingScene()
+    scene.one(subscribe({ start: { from: 'time', time }, offsets: [0] }))
+    scene.one({ type: 'deleteTopic', name: 'orders' })
+    scene.one(createTopic('orders'))
+    expect(scene.machine.subscriptions.find(2, 'orders').fields.offsets).toEqual(offsets)
+  },
+)
