@@ -297,15 +297,19 @@ export class Scene {
   }
 
   /** Repeats a command while the broker groups reconnect after a fault. */
-  async #admin<Response>(name: string, request: object): Promise<Response> {
+  async #admin(name: string, request: object): Promise<void> {
     const { cluster } = this
-    for (const endMs = cluster.nowMs + LIMIT_MS; ; await cluster.sleep(RETRY_MS)) {
+    const endMs = cluster.nowMs + LIMIT_MS
+    for (let isRepeat = false; ; isRepeat = true) {
       try {
         return await this.first.rpc('Admin', name, request)
       } catch (error) {
-        if (!(error instanceof BrokerError) || error.code !== 'INCOMPLETE' || cluster.nowMs > endMs)
-          throw error
+        const code = error instanceof BrokerError ? error.code : undefined
+        // The broker group that a deletion has missed may never have copied the subscription.
+        if (isRepeat && name === 'DeleteSubscription' && code === 'GROUP_NOT_FOUND') return
+        if (code !== 'INCOMPLETE' || cluster.nowMs > endMs) throw error
       }
+      await cluster.sleep(RETRY_MS)
     }
   }
 }
