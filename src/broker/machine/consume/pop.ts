@@ -128,9 +128,10 @@ function partHolds(state: MachineState, consumer: Consumer, part: ClaimPart): bo
   const { start, end, offsets, again } = part
   if (consumer.cursor !== start || end < start || end > consumer.queue.nextOffset) return false
   if (consumer.inFlight.size + offsets.length > IN_FLIGHT_PER_GROUP_QUEUE_MAX) return false
+  const { gaps } = consumer.queue
   let from: number = start
   for (const offset of offsets) {
-    if (offset < from || offset >= end || isInGap(consumer.queue.gaps, offset)) return false
+    if (offset < from || offset >= end || (gaps.length > 0 && isInGap(gaps, offset))) return false
     from = offset + 1
   }
   for (const offset of again) {
