@@ -4,7 +4,7 @@
  */
 import { HTTP_CLIENT_ID, splitClientId } from '../../base/access/client-id.ts'
 import type { Creation } from '../../base/access/creation.ts'
-import { assert } from '../../base/assert.ts'
+import { assert, rethrowInvariant } from '../../base/assert.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import {
@@ -66,6 +66,8 @@ export interface FirstUse {
 
 export class NameResolver {
   readonly #options: NameResolverOptions
+  /** The first uses in progress. A consumer can start with hundreds of polls. */
+  readonly #firstUses = new Map<string, Promise<GroupView>>()
 
   constructor(options: NameResolverOptions) {
     this.#options = options
@@ -111,7 +113,8 @@ export class NameResolver {
     this.#requireUnreserved(name)
     const known = this.#options.view.group(name)
     if (known !== undefined && (topic === null || known.topics.includes(topic.id))) return known
-    return this.#record(name, topic?.name, 'receive', first)
+    if (topic === null) return this.#record(name, undefined, 'receive', first)
+    return this.#recordOnce(name, topic.name, 'receive', first)
   }
 
   /**
@@ -130,7 +133,7 @@ export class NameResolver {
           isName(TOPIC_NAME, topicName) &&
           group.subscriptions.dormant.size < DELETED_TOPICS_PER_GROUP_MAX
         : known?.fields.offsets === undefined
-    if (isNeeded) await this.#record(name, topicName, 'pull', first).catch(ignoreDiskFull)
+    if (isNeeded) await this.#recordOnce(name, topicName, 'pull', first).catch(ignoreDiskFull)
   }
 
   /** Creates a subscription that no consumer has used yet. Throws as `contact`. */
@@ -164,6 +167,23 @@ export class NameResolver {
       await this.#copiesOf(name, topic.name),
       askedAt,
     )
+  }
+
+  /** Joins an equal call of `#record` that is in progress. */
+  async #recordOnce(
+    name: string,
+    topic: string,
+    use: SubscribeGroup['use'],
+    first: FirstUse,
+  ): Promise<GroupView> {
+    const key = `${use} ${first.startsAtOldest === true} ${topic} ${name}`
+    const running = this.#firstUses.get(key)
+    // Another caller's refusal may concern only its user, so this caller then tries for itself.
+    const group = running && (await running.catch(rethrowInvariant))
+    if (group) return group
+    const recording = this.#record(name, topic, use, first)
+    this.#firstUses.set(key, recording)
+    return recording.finally(() => this.#firstUses.delete(key))
   }
 
   /** Creates what is missing of the group, its subscription and, for a receive, its cursors. */

@@ -86,7 +86,10 @@ test('an offset that the group keeps itself is set, and shown with its lag', asy
   const name = { topic: 't', queueId: 0 }
   const update = { requestKey: requestKey(), group: 'puller', offset: 2, ...name }
   await sim.finish(sim.broker.queueReads.updateOffset(update))
-  expect(await reset('earliest', 0, undefined, { group: 'puller' })).toEqual([{ queueId: 0, offset: 0 }])
+  expect(await reset('earliest', 0, undefined, { group: 'puller' })).toEqual([
+    { queueId: 0, offset: 0 },
+    { queueId: 1, offset: 0 },
+  ])
   expect(await sim.finish(sim.broker.queueReads.getOffset('puller', name))).toBe(0)
   expect(sim.admin.describeGroup('puller').queues).toMatchObject([
     { topic: 't', queueId: 0, storedOffset: 0, lag: 2, committed: 0, missed: 0 },

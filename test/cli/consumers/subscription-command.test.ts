@@ -140,7 +140,7 @@ test('create does not promise to keep messages that were released before it', as
 test('delete refuses a confirmation that was given for a deletion that released nothing', async () => {
   await run('subscription create late t --from latest')
   await world.consume()
-  const call = vi.mocked(FailoverClient.prototype.call)
+  const call = vi.spyOn(FailoverClient.prototype, 'call')
   const serve = call.getMockImplementation()
   call.mockImplementationOnce(async (...args) => {
     const preview = await serve(...args)
