@@ -87,10 +87,9 @@ async function keepDeadLetters(group: string): Promise<void> {
   await aging.consume(`%DLQ%${group}`, `${group}-audit`, 2)
 }
 
-test('a dead letter is kept until one of its readers has consumed it', async () => {
-  const unread = LETTERS.slice(6)
-  expect(await aging.drain('%DLQ%shipping', 'shipping-audit', unread.length)).toEqual(unread)
-  expect(await aging.drain('%DLQ%shipping', 'shipping-alerts', unread.length)).toEqual(unread)
+test('a dead letter is kept until all of its readers have consumed it', async () => {
+  expect(await aging.drain('%DLQ%shipping', 'shipping-audit', 8)).toEqual(LETTERS.slice(2))
+  expect(await aging.drain('%DLQ%shipping', 'shipping-alerts', 4)).toEqual(LETTERS.slice(6))
 })
 
 test('a dead letter topic with --keep-unconsumed waits for all of its readers', async () => {

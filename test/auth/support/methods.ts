@@ -150,7 +150,12 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['DescribeHistory', 'superUser', { index: 1 }],
       ['FindOrigins', 'superUser', { name: 't', origins: [{ position: 1, check: 1 }] }],
       ['PrepareReaders', 'superUser', { readers: [{ group: 'g', topic: 't' }] }],
-      ['Resend', 'superUser', { name: 't', items: [{ position: 1, check: 1, bytes: Buffer.of(1) }] }, 'BAD_REQUEST'],
+      [
+        'Resend',
+        'superUser',
+        { name: 't', items: [{ position: 1, check: 1, bytes: Buffer.of(1) }] },
+        'BAD_REQUEST',
+      ],
       ['ResendRecalls', 'superUser', { sends: [{ position: 1, check: 1 }] }],
       ['RestoreMessages', 'superUser', { name: 't', session: 's', sequence: 1 }],
       ['PlanCompaction', ['Update Cluster:*'], {}],

@@ -50,12 +50,7 @@ function checkRecordedFilter({ rows }: MachineState, { group, queue }: Consumer)
 }
 
 /** Advances a cursor for a receive. The caller claims or parks `taken` of the passed messages, or ends them itself. */
-export function advanceCursor(
-  state: MachineState,
-  consumer: Consumer,
-  to: QueueOffset,
-  taken: number,
-): void {
+export function advanceCursor(state: MachineState, consumer: Consumer, to: QueueOffset, taken: number): void {
   if (to === consumer.cursor) return
   const { gaps } = consumer.queue
   const end = skipGap(gaps, to)

@@ -6,7 +6,6 @@ import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
 import type { GroupId, TopicId } from '../commands.ts'
 import type { MachineState } from '../state.ts'
 import type { EstimatedBudget, PendingOwner } from '../view.ts'
-import { TABLE_SUBSCRIPTION, TABLE_UNMATCHED, TABLE_UNOWNED } from './tables.ts'
 import type * as ledgerTables from '../ledger/tables.ts'
 import type * as tables from './tables.ts'
 
