@@ -171,15 +171,6 @@ test('a read-only user sees what the policy allows, and cannot create, send or d
   })
 })
 
-test('a list is marked as partial while a broker group is down', async () => {
-  await admin('CreateTopic', { name: 'survivor' })
-  await app.cluster.joined.group(1).member(1).signal('SIGKILL')
-  const page = await open('#/topics?q=surv')
-  await page.getByText('Broker group broker-b did not answer').waitFor()
-  expect(await page.locator('tbody tr').allInnerTexts()).toEqual([expect.stringContaining('survivor')])
-  await screenshot(page, 'topics-partial')
-})
-
 test("a user creates a subscription on a topic's page, and deletes it on the group's page after a preview", async () => {
   await admin('CreateTopic', { name: 'invoices', queueCount: 1 })
   const page = await open('#/topics/invoices?tab=subscriptions')
@@ -197,4 +188,13 @@ test("a user creates a subscription on a topic's page, and deletes it on the gro
   await screenshot(page, 'subscription-delete')
   await submit(page, 'Delete')
   await page.getByText('No subscriptions').waitFor()
+})
+
+test('a list is marked as partial while a broker group is down', async () => {
+  await admin('CreateTopic', { name: 'survivor' })
+  await app.cluster.joined.group(1).member(1).signal('SIGKILL')
+  const page = await open('#/topics?q=surv')
+  await page.getByText('Broker group broker-b did not answer').waitFor()
+  expect(await page.locator('tbody tr').allInnerTexts()).toEqual([expect.stringContaining('survivor')])
+  await screenshot(page, 'topics-partial')
 })

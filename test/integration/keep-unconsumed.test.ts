@@ -83,8 +83,8 @@ async function keepDeadLetters(group: string): Promise<void> {
   await createKeepingTopic(`${group}-in`)
   await aging.send(`${group}-in`, LETTERS)
   await aging.deadLetter(`${group}-in`, group, LETTERS.length)
-  await aging.consume(`%DLQ%${group}`, `${group}-alerts`, 6)
   await aging.consume(`%DLQ%${group}`, `${group}-audit`, 2)
+  await aging.consume(`%DLQ%${group}`, `${group}-alerts`, 6)
 }
 
 test('a dead letter is kept until all of its readers have consumed it', async () => {

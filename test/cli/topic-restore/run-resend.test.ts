@@ -23,7 +23,9 @@ test('a resend fails only if a reader has missed a shared delayed message, until
   using call = vi.spyOn(FailoverClient.prototype, 'call')
   const resendTo = ({ cluster }: Site, options = {}): Promise<void> => {
     call.mockImplementation(async (name, request) =>
-      name === 'List' ? { groups: [{ group: { name: 'a' } }] } : cluster.call('Storage', name, request),
+      name === 'List'
+        ? { groups: [{ group: { name: 'a' }, error: '' }] }
+        : cluster.call('Storage', name, request),
     )
     return runResend(path, undefined, { addresses: ['unused.invalid:1'], ...options })
   }

@@ -122,6 +122,7 @@ export class GroupAccounts {
     const cursor = group && this.#queues.has(queue.queue) ? cursorOf(group, queue) : undefined
     const heldCount = consumer === undefined ? 0 : consumer.inFlight.size + consumer.parked
     debt.isPulled = consumer === undefined
+    debt.hadPosition ||= consumer !== undefined || group?.pullOffsets.has(queue.queue) === true
     const { keptFrom = 0 } = debt
     debt.keptFrom = step.machine.queue(queue.queue)?.keptFrom
     const now = step.machine.timeWithLeader

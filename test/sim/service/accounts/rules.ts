@@ -59,9 +59,16 @@ export function dischargeOf(step: Step, debt: Debt, copy: Copy, requests: Client
 }
 
 /** Whether the command may delete a group's position in a queue. */
-export function endsDebt(step: Step, { groupId, group, queue, source }: Debt): boolean {
+export function endsDebt(step: Step, { groupId, group, queue, source, hadPosition }: Debt): boolean {
   const { machine, command } = step
   if (deletesTopic(step, queue.topic)) return true
+  // The manual lets an abandoned group go if it has no position, and the topic keeps nothing for it.
+  if (
+    command.type === 'reclaimGroups' &&
+    hadPosition !== true &&
+    machine.topic(queue.topic)?.keepUnconsumed === false
+  )
+    return true
   if (command.type === 'deleteGroup' && command.name === group) return true
   if (command.type === 'leaveTopic' && command.group === group)
     return [queue.topic, RETRY_TOPIC.exec(queue.topic)?.groups?.['origin']].includes(command.topic)

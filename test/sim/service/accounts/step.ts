@@ -50,6 +50,8 @@ export interface Step {
 
 /** What one queue owes one consumer group: the offsets in `held`, and all from `cursor` on. */
 export interface Debt {
+  /** The group has had a cursor or a stored offset in the queue. */
+  hadPosition?: boolean
   /** The offsets that have ended for the group. A reset makes them owed again, but kept only from `keptFrom` on. */
   readonly ended: Set<number>
   /** The queue's release mark after the last command. */
