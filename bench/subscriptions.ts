@@ -46,25 +46,25 @@ function searchMs(): number {
   return median(Array.from({ length: ROUNDS }, () => msOf(() => keepersByTopic(machine, 1, () => false))))
 }
 
-apply([{ type: 'activate', level: SUBSCRIPTIONS_LEVEL - 1 }])
-for (let at = 0; at < TOPICS; at++) {
-  const name = `topic-${at}`
-  apply([
-    { type: 'createTopic', name, messageType: 1, queueCount: QUEUES },
-    {
-      type: 'updateTopic',
-      name,
-      queueCount: null,
-      permission: null,
-      retentionMs: null,
-      keepUnconsumed: true,
-    },
-  ])
+/** The first contact of a new group with a keeping topic. */
+function firstContactMs(prefix: string): number {
+  const groups = Array.from({ length: ROUNDS }, (_, at) => `${prefix}-${at}`)
+  return median(
+    groups.map((group) => msOf(() => apply([{ type: 'contact', group, topicId: 1, timeOffsets: [] }]))),
+  )
 }
+
+apply([{ type: 'activate', level: SUBSCRIPTIONS_LEVEL - 1 }])
+const names = Array.from({ length: TOPICS }, (_, at) => `topic-${at}`)
+apply(names.map((name) => ({ type: 'createTopic', name, messageType: 1, queueCount: QUEUES })))
 for (let at = 0; at < GROUPS; at++) {
   const topicIds = Array.from({ length: TOPICS_PER_GROUP }, (_, next) => 1 + ((at + next) % TOPICS))
   apply(topicIds.map((topicId) => ({ type: 'contact', group: `group-${at}`, topicId, timeOffsets: [] })))
 }
+// The topics start to keep messages last: at this level, each first contact with a keeping topic visits every group.
+const unchanged = { queueCount: null, permission: null, retentionMs: null }
+apply(names.map((name) => ({ type: 'updateTopic', name, ...unchanged, keepUnconsumed: true })))
+const inferredContactMs = firstContactMs('before')
 machine.drain()
 const before = { heap: heapBytes(), budget: machine.catalogBytes(), searchMs: searchMs() }
 const upgradeMs = msOf(() => apply([{ type: 'activate', level: SUBSCRIPTIONS_LEVEL }]))
@@ -80,4 +80,5 @@ printFigures({
   'heap against cursors alone': after.heap / before.heap,
   'search for readers, ms': after.searchMs,
   'search against inference': after.searchMs / before.searchMs,
+  'first contact, speed against inference': inferredContactMs / firstContactMs('after'),
 })
