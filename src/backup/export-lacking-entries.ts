@@ -1,4 +1,4 @@
-/** Exports the ledger entries of a stopped member's state that follow the shared history and have not been resent. */
+/** Exports the ledger entries of a stopped member's state that follow the last one that the cluster has too, and have not been resent. */
 import type { LedgerView } from '../broker/api/ledger.ts'
 import { entryOrigin } from '../broker/api/resend.ts'
 import type { DirectoryState } from './directory-state.ts'
@@ -33,11 +33,12 @@ export async function exportLackingEntries(
 async function exportLedger(
   state: DirectoryState,
   ledger: LedgerView,
-  { group, write, cluster, shared }: ExportTarget,
+  { group, write, cluster, shared, skipsDeleted }: ExportTarget,
 ): Promise<LedgerCounts> {
   const { name, retention, firstIndex } = ledger
   const running = await cluster.ledger(name)
-  const common = await lastCommon(state, ledger, running, shared)
+  const skipped = skipsDeleted ? shared : { endPosition: state.startPosition, endMs: 0 }
+  const common = await lastCommon(state, ledger, running, skipped)
   const present = Math.max(0, common.index + 1 - firstIndex)
   const counts = { ledger: name, missing: 0, present, unreadable: 0, needsCreation: false }
   for await (const batch of batchesOf(savedEntries(state, ledger, common.index + 1), ({ size }) => size)) {

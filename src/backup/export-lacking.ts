@@ -1,5 +1,5 @@
 /**
- * Exports the messages of a stopped member's state that are outside the shared history and have not been resent.
+ * Exports the messages of a stopped member's state that the cluster never had or has deleted, and that have not been resent.
  *
  * A retry, a dead letter and an entry of an MQTT feed are not messages of their own: each marks its original as unconsumed.
  * Only if the topic no longer has the original is the message exported from there, under the topic that it was sent to.
@@ -14,7 +14,6 @@ import {
   holdsOldMessages,
   isDeadLetterTopic,
   MESSAGE_TYPE_DELAY,
-  MESSAGE_TYPE_NORMAL,
   retryTopicName,
 } from '../broker/api/catalog.ts'
 import { originTokenOf, queueToken } from '../broker/api/classic.ts'
@@ -23,24 +22,19 @@ import { isHomeGroup } from '../broker/api/holders.ts'
 import { topicOf } from '../broker/api/messages.ts'
 import { relayBacklog } from '../broker/api/mqtt.ts'
 import { headerOf } from '../broker/api/queries.ts'
-import { type Origin, originText, type OwedReader } from '../broker/api/resend.ts'
+import { type Origin, originText, type OwedReader, sendOf } from '../broker/api/resend.ts'
 import type { TopicView } from '../broker/api/state.ts'
 import { type Consumption, consumptionOf, owedToMqtt, readersOf, UNCONSUMED } from './consumed-messages.ts'
 import type { DirectoryState } from './directory-state.ts'
 import { batchesOf } from './export-batches.ts'
 import { type ExportTarget, recalledAmong } from './export-target.ts'
-import { creationOf, type MessageFields, messageLine, outlivesRecall } from './exported-line.ts'
+import { creationOf, messageLine, outlivesRecall } from './exported-line.ts'
 import { OwedReaders } from './owed-readers.ts'
 import { type Extent, identityOf, type Provenance } from './saved-log.ts'
 import { type SavedPointer, savedPointers } from './saved-topic.ts'
 
 /** The keys of the scratch store, which no row of the tables has. */
 const [OWED_START, OWED_END] = ['~owed/', '~owed0']
-const DELETED_TOPIC: MessageFields['creation'] = {
-  messageType: MESSAGE_TYPE_NORMAL,
-  queueCount: 1,
-  destination: 0,
-}
 
 /** A message that a consumer had not finished, although its own queue does not say so. */
 const OWED = z.object({
@@ -104,6 +98,8 @@ interface Found extends Read, Consumption {
   readonly otherTopics: readonly string[]
   readonly mayBeInFeed: boolean
   readonly relayed?: true
+  /** Also true in doubt. */
+  readonly wasDelayedAtFork?: boolean
 }
 
 const PLAIN = {
@@ -128,7 +124,7 @@ class Exporter {
     this.#readers = new OwedReaders(state.view)
   }
 
-  /** The messages whose positions do not prove them shared. */
+  /** The messages that the cluster may lack. */
   async *unshared(): AsyncGenerator<Found> {
     const topics = [...this.#state.view.topics()]
     for (const topic of topics.filter(({ name }) => holdsOldMessages(name))) yield* this.#ofHolder(topic)
@@ -157,7 +153,7 @@ class Exporter {
       if (isResent[at] === true || recalled.has(found)) counts.present++
       else if (found.isShared === true || (await this.#isHeld(found))) {
         counts.present++
-        if (!isExpired && (found.isShared === true || found.kind === 'delayed'))
+        if (!isExpired && (found.isShared === true || found.wasDelayedAtFork === true))
           await this.#writeShared(found, counts)
       } else if (isExpired) counts.expired++
       else await this.#write(found, counts)
@@ -177,7 +173,7 @@ class Exporter {
         continue
       if (!wasSentWithTimeToLive(stored) || expiryInTopic(name, stored) !== Number.POSITIVE_INFINITY)
         await this.#noteOwed(saved, read, [name])
-      else if (this.#isShared(read) && !this.#mayHaveEnteredLater(saved)) this.#countShared(saved, topic)
+      else if (this.#isSkipped(read) && !this.#mayHaveEnteredLater(saved)) this.#countShared(saved, topic)
       else {
         const otherTopics = [name, retryTopicName(ownerOf(name), topicOf(stored) ?? '')]
         yield { ...PLAIN, ...read, topic, holders: [topic], otherTopics, mayBeInFeed: false }
@@ -206,6 +202,8 @@ class Exporter {
         topic: topic.name,
         queueId,
         kind: place === undefined ? 'delayed' : 'queued',
+        wasDelayedAtFork:
+          place === undefined || (this.#mayHaveEnteredLater(saved) && sendOf(read.stored) !== undefined),
         holders,
         mayBeInFeed:
           owed.length > 0 || place === undefined || relayBacklog(view.mqtt) > 0 || !isHomeGroup(view),
@@ -222,7 +220,9 @@ class Exporter {
         const { holders, ...located } = OWED.parse(JSON.parse(utf8Text(value)))
         const read = await this.#read(located, undefined)
         const topic = read && (topicOf(read.stored) ?? holders[0])
-        if (read === undefined || topic === undefined || this.#isShared(read)) continue
+        if (read === undefined || topic === undefined) continue
+        // The cluster cannot be asked whether an MQTT feed still holds a message.
+        if (holders.length === 0 ? this.#isShared(read) : this.#isSkipped(read)) continue
         const relayed = isInCluster && holders.length === 0 && headerOf(read.stored).isAddressed === true
         yield { ...PLAIN, ...read, topic, holders, otherTopics: holders, ...(relayed && { relayed }) }
       }
@@ -246,12 +246,12 @@ class Exporter {
     const isLate = this.#mayHaveEnteredLater(saved)
     const mayBeOwed =
       (isLate || saved.place === undefined) && this.#readers.mayHaveNewer(topic, this.#target.shared.endMs)
-    if (!isLate && this.#isShared({ firstPosition: saved.order || saved.pointer.position })) {
+    if (!isLate && this.#isSkipped({ firstPosition: saved.order || saved.pointer.position })) {
       const delayed = mayBeOwed ? await this.#read(saved, undefined) : undefined
       return delayed === undefined ? 'shared' : { ...delayed, isShared: true }
     }
     const read = await this.#read(saved, topic)
-    if (read === undefined || !this.#isShared(read)) return read
+    if (read === undefined || !this.#isSkipped(read)) return read
     if (isLate && headerOf(read.stored).messageType !== MESSAGE_TYPE_DELAY) return read
     return mayBeOwed ? { ...read, isShared: true } : 'shared'
   }
@@ -272,6 +272,11 @@ class Exporter {
     return firstPosition < this.#target.shared.endPosition
   }
 
+  /** Whether the message is left out even if the cluster has deleted it. */
+  #isSkipped(read: Provenance): boolean {
+    return this.#target.skipsDeleted ? this.#isShared(read) : read.firstPosition < this.#state.startPosition
+  }
+
   #mayHaveEnteredLater({ sinceSeconds }: SavedPointer): boolean {
     return sinceSeconds > 0 && sinceSeconds >= Math.floor(this.#target.shared.endMs / 1000)
   }
@@ -282,11 +287,14 @@ class Exporter {
   }
 
   /** Whether the cluster makes this copy itself: it runs the same forward, and has the source message or gets it from this export. */
-  #willBeForwarded({ forwarded }: Read): boolean {
+  #willBeForwarded(read: Read): boolean {
+    const { forwarded } = read
     if (forwarded === undefined) return false
     const { view } = this.#state
     const own = [...view.forwards()].find(({ from, to }) => from === forwarded.from && to === forwarded.to)
     const [from, to] = [forwarded.from, forwarded.to].map((id) => view.topicById(id)?.name)
+    // The cluster has already made a shared copy, and may have deleted it.
+    if (this.#isShared(read)) return false
     return (
       this.#target.cluster.forwards.some(
         (one) => one.from === from && one.to === to && one.startedAtMs === own?.startedAt,
@@ -303,13 +311,19 @@ class Exporter {
   async #write(found: Found, counts: TopicCounts): Promise<void> {
     const { topic, queueId, stored, origin, transaction, kind, holders, consumed, consumedBy, relayed } =
       found
-    const { group, write } = this.#target
+    const { group, cluster, write } = this.#target
     const { view } = this.#state
-    const saved = view.topic(topic)
-    const creation = saved === undefined ? DELETED_TOPIC : creationOf(saved)
+    const creation = creationOf(view.topic(topic))
+    const hasEqual = (await cluster.hasEqual?.(topic, stored)) === true || undefined
     const deadLetterOf = holders.filter(isDeadLetterTopic).map(ownerOf)
     const fields = { group, topic, origin, transaction, queueId, undecided: kind === 'undecided', creation }
-    const marks = { relayed, consumed, consumedBy, ...(deadLetterOf.length > 0 && { deadLetterOf }) }
+    const marks = {
+      relayed,
+      hasEqual,
+      consumed,
+      consumedBy,
+      ...(deadLetterOf.length > 0 && { deadLetterOf }),
+    }
     await write(messageLine({ ...fields, ...marks, owedTo: this.#owedTo(found) }, Buffer.from(stored), view))
     counts.missing++
     if (kind !== 'queued') counts[kind]++

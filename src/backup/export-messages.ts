@@ -10,13 +10,16 @@ import { holdsOldMessages } from '../broker/api/catalog.ts'
 import { readRestorePoint } from '../broker/api/classic.ts'
 import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.ts'
 import type { LedgerId, LedgersView, LedgerView } from '../broker/api/ledger.ts'
-import { entryOrigin, originText, sendOf } from '../broker/api/resend.ts'
+import { topicOf } from '../broker/api/messages.ts'
+import { headerOf } from '../broker/api/queries.ts'
+import { entryOrigin, originText, type OwedReader, sendOf } from '../broker/api/resend.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
 import { type OfflineLog, openOfflineLog } from '../dledger/log/offline-log.ts'
 import { readFully } from '../store/read-fully.ts'
 import { type SavedFolder, verifiedTables } from './backup-save.ts'
+import { owedToMqtt } from './consumed-messages.ts'
 import {
   creationOf,
   type EntryFields,
@@ -27,10 +30,10 @@ import {
   NO_ENTRY,
   recallLine,
 } from './exported-line.ts'
-import { OwedReaders } from './owed-readers.ts'
+import { OwedReaders, subscribedIn } from './owed-readers.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedEntries } from './saved-ledger.ts'
-import { type Extent, identityOf, SavedLog } from './saved-log.ts'
+import { type Extent, identityOf, type Provenance, SavedLog } from './saved-log.ts'
 import { savedPointers } from './saved-topic.ts'
 
 const BATCH_BYTES = 1024 * 1024
@@ -52,7 +55,7 @@ type Timer = NonNullable<ReturnType<typeof readTimer>>
 type Write = (chunks: readonly Uint8Array[]) => Promise<void>
 
 interface Found {
-  readonly fields: MessageFields | EntryFields
+  readonly fields: MessageFields | EntryFields | 'relayed'
   /** The position with which a moved message entered its queue. */
   readonly order?: number
   /** The message was delayed or undecided. */
@@ -166,12 +169,18 @@ async function collectHeld(
   { start, forkedAtMs }: { readonly start: number; readonly forkedAtMs: number },
   found: Collector,
 ): Promise<void> {
+  // A relayed message is in an MQTT feed, and in no topic.
+  const relayed = new Map<number, Extent>()
+  if (view.brokerGroups.groups.size > 1)
+    for await (const { pointer, order } of owedToMqtt({ view, kv }))
+      if ((order || pointer.position) >= start) relayed.set(order || pointer.position, pointer)
   for (const topic of view.topics()) {
     if (holdsOldMessages(topic.name)) continue
     for await (const { pointer, queueId, timerId, order, sinceSeconds } of savedPointers(
       { view, kv },
       topic,
     )) {
+      relayed.delete(order || pointer.position)
       if (pointer.position >= start)
         found.accepted(topic.id, queueId, pointer.position, pointer.size, timerId, order)
       else if (timerId !== undefined || sinceSeconds >= Math.max(1, Math.floor(forkedAtMs / 1000)))
@@ -179,6 +188,8 @@ async function collectHeld(
       await found.flush()
     }
   }
+  for (const [order, { position, size }] of [...relayed].sort(([a], [b]) => a - b))
+    found.relayed(position, size, order)
 }
 
 /** A moved entry has a new position, but keeps its time. */
@@ -281,6 +292,8 @@ class Collector implements MachineObserver {
   readonly #readers: OwedReaders
   /** The recalls of the shared history, if the state at the fork is known. */
   #sharedRecalls: ReadonlySet<string> = new Set()
+  /** False for every reader if the state at the fork is not known. */
+  #wasSubscribedAtFork: (reader: OwedReader) => boolean = () => false
   #isObserving = false
 
   constructor({ machine, last, log, saved }: Sources, group: string, afterIndex: number, write: Write) {
@@ -295,8 +308,10 @@ class Collector implements MachineObserver {
   }
 
   observes(index: number): boolean {
-    if (index === this.#afterIndex + 1)
+    if (index === this.#afterIndex + 1) {
       this.#sharedRecalls = new Set(Array.from(this.#machine.recalled.all(), originText))
+      this.#wasSubscribedAtFork = subscribedIn(this.#machine)
+    }
     this.#isObserving = index > this.#afterIndex
     return this.#isObserving
   }
@@ -350,6 +365,10 @@ class Collector implements MachineObserver {
     else this.#delayed.set(timerId, found)
   }
 
+  relayed(position: number, size: number, order = 0): void {
+    this.#ready.push({ fields: 'relayed', position, size, order })
+  }
+
   timerRecalled(timerId: number): void {
     this.#delayed.delete(timerId)
   }
@@ -393,6 +412,7 @@ class Collector implements MachineObserver {
     bytes: Buffer,
   ): Promise<Uint8Array | undefined> {
     const provenance = await this.#saved.provenance({ position: order || position, size })
+    if (fields === 'relayed') return this.#relayedLine(bytes, provenance)
     if ('ledger' in fields)
       return entryLine(
         { ...fields, origin: provenance.resent ?? entryOrigin(fields.ledger, fields, bytes) },
@@ -404,6 +424,18 @@ class Collector implements MachineObserver {
     ]
     const owedTo = this.#readers.newerAmong(readers, forkedAtMs ?? 0)
     if (forkedAtMs !== undefined && (owedTo.length === 0 || sendOf(bytes) === undefined)) return undefined
+    return messageLine({ ...fields, ...identityOf(bytes, provenance), owedTo }, bytes, this.#last)
+  }
+
+  /** A subscription from before the fork needs no line, because the source relays the message again or has it in its own file. */
+  #relayedLine(bytes: Buffer, provenance: Provenance): Uint8Array | undefined {
+    const topic = topicOf(bytes)
+    if (topic === undefined || headerOf(bytes).isAddressed !== true) return undefined
+    const subscribers = this.#readers.subscribersOf(bytes, false)
+    if (subscribers.every(this.#wasSubscribedAtFork)) return undefined
+    const creation = creationOf(this.#last.topic(topic))
+    const fields = { group: this.#group, topic, queueId: 0, undecided: false, creation, relayed: true }
+    const owedTo = [...subscribers, this.#readers.ofOtherGroups()]
     return messageLine({ ...fields, ...identityOf(bytes, provenance), owedTo }, bytes, this.#last)
   }
 

@@ -17,6 +17,8 @@ export interface ComparedCluster {
     topic: string,
     message: { readonly origin: Origin; readonly stored: Uint8Array; readonly relayed?: true },
   ): Promise<boolean>
+  /** Only for a cluster that compares content: whether `holds` was asked for several messages with this content. */
+  hasEqual?(topic: string, stored: Uint8Array): Promise<boolean>
   /** `name` is that of a topic or ledger. Each call takes one batch. */
   wereResent(name: string, origins: readonly Origin[]): Promise<boolean[]>
   wereRecalled(sends: readonly Origin[]): Promise<boolean[]>
@@ -28,6 +30,8 @@ export interface ExportTarget {
   readonly group: string
   readonly cluster: ComparedCluster
   readonly shared: SharedHistory
+  /** Leaves out what the cluster has deleted from the shared history. */
+  readonly skipsDeleted: boolean
   /** Holds a row for each retry, dead letter and undelivered MQTT message, because they may not fit in memory. */
   readonly scratch: Kv
   readonly nowMs: number

@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { BrokerError } from '../base/errors.ts'
 import { LEDGER_ENTRY_BYTES_MAX } from '../base/limits.ts'
+import { MESSAGE_TYPE_NORMAL } from '../broker/api/catalog.ts'
 import { messageIdOf } from '../broker/api/messages.ts'
 import { headerOf, requireWellFormed } from '../broker/api/queries.ts'
 import { CHECK_END, type Origin, sendOf } from '../broker/api/resend.ts'
@@ -44,6 +45,8 @@ const MESSAGE = z.object({
   outlivesRecall: flag.optional(),
   /** The message's history was below `ORIGINS_LEVEL`, so an earlier resend may have left no record. */
   predatesOrigins: flag.optional(),
+  /** Only from `data export` below `ORIGINS_LEVEL`: an earlier message of the topic has the same id, born time and content. */
+  hasEqual: flag.optional(),
   owedTo: z
     .array(
       z.object({
@@ -87,12 +90,10 @@ interface Marks {
 
 export const NO_ENTRY: EntryPlace = { index: 0, appendedAtMs: 0 }
 
-export function creationOf({
-  messageType,
-  destination,
-  jmsPriority,
-  queueCount,
-}: TopicView): MessageFields['creation'] {
+/** A topic that the state lacks gets the default settings. */
+export function creationOf(topic: TopicView | undefined): MessageFields['creation'] {
+  if (topic === undefined) return { messageType: MESSAGE_TYPE_NORMAL, queueCount: 1, destination: 0 }
+  const { messageType, destination, jmsPriority, queueCount } = topic
   return { messageType, destination, queueCount: jmsPriority ? 1 : queueCount }
 }
 

@@ -1,4 +1,4 @@
-/** Finds how much of a stopped member's log a running broker group shares. Only a proof counts, because the shared part is not exported. */
+/** Finds how much of a stopped member's log a running broker group shares. Only a proof counts, because the shared part may be left out. */
 import { type History, historyCheckOf } from '../broker/api/resend.ts'
 import { timesOf } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES } from '../dledger/log/files/record-codec.ts'

@@ -64,9 +64,9 @@ test('the messages that a restore lost are exported from the set-aside data and 
   ])
 
   await online('topic purge orders --yes')
-  await online(`data export ${path} --output ${file}`)
+  await online(`data export ${path} --output ${file} --skip-deleted`)
   expect(readFileSync(file, 'utf8')).toBe('')
-  await online(`data export ${path} --output ${file} --include-deleted`)
+  await online(`data export ${path} --output ${file}`)
   expect(JSON.parse(readFileSync(file, 'utf8')).preview).toBe('saved')
   expect(await online(`produce --resend ${file}`)).toContain('Sent 1 message')
 

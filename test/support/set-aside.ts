@@ -34,7 +34,13 @@ export interface SimExport extends StateCounts {
 
 /** By default, the cluster has no message. */
 export function exportOf(
-  source: { disk: SimDisk; kv: SimKv | undefined; limits: Omit<LogShape, 'segmentBytes'>; nowMs?: number },
+  source: {
+    disk: SimDisk
+    kv: SimKv | undefined
+    limits: Omit<LogShape, 'segmentBytes'>
+    nowMs?: number
+    skipsDeleted?: boolean
+  },
   cluster: Pick<RunningCluster, keyof typeof EMPTY_CLUSTER> = EMPTY_CLUSTER,
 ): Promise<SimExport> {
   const own = { disk: source.disk.copy(), kv: source.kv?.copy(), spareKv: new SimKv() }
@@ -47,6 +53,7 @@ export function exportOf(
         group: 'a',
         cluster,
         shared: await sharedHistory(state, cluster.histories()),
+        skipsDeleted: source.skipsDeleted === true,
         scratch: new SimKv(),
         nowMs: source.nowMs ?? 0,
         write,

@@ -11,6 +11,8 @@ export interface MachineObserver {
   stored(topicId: TopicId, messageType: number, bytes: number): void
   /** A producer's message entered a queue or, with `timerId`, began its delay. A half message is reported at its commit. */
   accepted?(topicId: TopicId, queueId: number, position: number, size: number, timerId?: number): void
+  /** The home group passed another broker group's message on to MQTT subscribers. */
+  relayed?(position: number, size: number): void
   timerRecalled?(timerId: number): void
   timerAdded(topicId: TopicId, delayMs: number): void
   timerFired(topicId: TopicId): void

@@ -39,8 +39,8 @@ export function addDataCommand(program: Command): void {
     .requiredOption('-o, --output <FILE>', 'the file to write, for "produce --resend"')
     .option('--overwrite', 'replace the file if it exists and is not empty')
     .option(
-      '--include-deleted',
-      'also save the messages that the cluster once had, and has consumed or deleted',
+      '--skip-deleted',
+      'from format level 17: leave out the messages that the cluster once had, and has consumed or deleted',
     )
     .option(
       '--into <GROUP>',

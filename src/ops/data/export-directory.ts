@@ -37,8 +37,8 @@ export interface ExportRequest {
   readonly directory: string
   readonly output: string
   readonly overwrite?: boolean | undefined
-  /** Also lists what the cluster has deleted from the shared history. */
-  readonly includeDeleted?: boolean | undefined
+  /** Leaves out what the cluster has deleted from the shared history. */
+  readonly skipDeleted?: boolean | undefined
   /** The broker group that is to get the messages. Default: the one with the directory's name, or else the first. */
   readonly into?: string | undefined
   /** The parent of the temporary directory. */
@@ -105,13 +105,22 @@ export async function exportDirectory(
     )
     if (cluster.warning !== undefined) io.note(`warning: ${cluster.warning}`)
     return await withDirectoryState(source, async (state) => {
-      const shared = await sharedHistory(state, request.includeDeleted === true ? [] : cluster.histories())
+      const shared = await sharedHistory(state, cluster.histories())
+      const skipsDeleted = request.skipDeleted === true
       const {
         topics: counts,
         ledgers,
         recalls,
       } = await writeWhole(output, async (write) => {
-        const all = await exportState(state, { group, cluster, shared, scratch, nowMs: Date.now(), write })
+        const all = await exportState(state, {
+          group,
+          cluster,
+          shared,
+          skipsDeleted,
+          scratch,
+          nowMs: Date.now(),
+          write,
+        })
         // A member in another container, or one that has started meanwhile, shows only by its writes.
         if ((await (await DirectoryView.open(path)).logStamp()) !== logStamp)
           refuseRunning(`The log in ${path} changed during the export`)

@@ -1,12 +1,13 @@
 /** What only the files of versions 1 and 2, and clusters below `ORIGINS_LEVEL`, need. In doubt, a message is stored twice. */
 import { randomUUID } from 'node:crypto'
-import type { ExportedEntry, ExportedMessage } from '../../backup/exported-line.ts'
+import type { ExportedEntry, ExportedMessage, WithOrigin } from '../../backup/exported-line.ts'
 import type { AskHistory } from '../../backup/shared-history.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { LEDGER_KEYS_MS } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { unless } from '../../base/tasks/unless.ts'
-import { liteTopicOf } from '../../broker/api/messages.ts'
+import { hasBornTime, liteTopicOf } from '../../broker/api/messages.ts'
 import { fingerprintOf, headerOf } from '../../broker/api/queries.ts'
 import {
   checkOf,
@@ -23,6 +24,8 @@ import { ORIGINS_LEVEL } from '../../broker/machine/levels.ts'
 import { LEDGER_CALL } from './cluster-ledger.ts'
 import { type ClusterLink, RunningCluster, STORAGE_CALL } from './running-cluster.ts'
 
+type Appended = Origin & Pick<ResendItem, 'bytes'>
+
 /** An old line of a message has no log position. Its store time stands in, and equal lines of one file are numbered. */
 export async function legacyOriginOf(line: ExportedMessage | ExportedEntry, scratch: Kv): Promise<Origin> {
   if ('ledger' in line) return entryOrigin(line.ledger, line, line.body)
@@ -36,7 +39,7 @@ export async function legacyOriginOf(line: ExportedMessage | ExportedEntry, scra
 /** A cluster that can neither compare logs nor remember resends. */
 export class LegacyCluster extends RunningCluster {
   override readonly warning =
-    `the cluster is below format level ${ORIGINS_LEVEL}, so a resend of ledger entries or of classic or AMQP messages cannot be repeated or continued. To avoid that, upgrade every member first`
+    `the cluster is below format level ${ORIGINS_LEVEL}, so a message counts as present if its topic holds one with the same id, born time and content, and a resend of ledger entries can be repeated only for ${LEDGER_KEYS_MS / 60_000} minutes. To avoid that, upgrade every member first`
   readonly #isExport: boolean
 
   constructor(link: ClusterLink, isExport: boolean) {
@@ -50,24 +53,62 @@ export class LegacyCluster extends RunningCluster {
 
   /**
    * An export leaves out the first message with an id, a born time and a content that the topic holds, and lists any equal one. A
-   * resend cannot know which of several equal messages a line is, so it leaves out only a send that has no equals.
+   * resend cannot know which of several equal messages a line is, so it leaves out only a send that has no equals. A relayed copy
+   * equals its original, which may have missed the subscribers.
    */
-  override async holds(topic: string, { stored }: { readonly stored: Uint8Array }): Promise<boolean> {
+  override async holds(
+    topic: string,
+    { stored, relayed }: Pick<ExportedMessage, 'stored' | 'relayed'>,
+  ): Promise<boolean> {
+    if (relayed === true) return false
     if (!this.#isExport) return this.holdsSend(topic, stored)
-    const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
-    if ((await this.link.scratch.get(key)) === undefined) return false
-    await this.link.scratch.batch([{ key, value: null }])
-    return true
+    return (await this.add(equalsOf(topic, stored), 1)) === 1 && (await this.holdsEqual(topic, stored))
   }
 
-  override async wereResent(_name: string, origins: readonly Origin[]): Promise<boolean[]> {
-    return origins.map(() => false)
+  async hasEqual(topic: string, stored: Uint8Array): Promise<boolean> {
+    return (await this.add(equalsOf(topic, stored), 0)) > 1
+  }
+
+  /** Counts a line of the file for `holdsSend`. Concatenated files repeat origins. */
+  async countLine({ topic, stored, origin, hasEqual }: WithOrigin<ExportedMessage>): Promise<void> {
+    if ((await this.add(`line/${topic}/${originText(origin)}`, 1)) === 1)
+      await this.add(equalsOf(topic, stored), hasEqual === true ? 2 : 1)
+  }
+
+  /** Adds to a counter in the scratch store, and returns its value. */
+  async add(counter: string, amount: number): Promise<number> {
+    const key = utf8(`~count/${counter}`)
+    const sum = Number(utf8Text((await this.link.scratch.get(key)) ?? new Uint8Array())) + amount
+    if (amount !== 0) await this.link.scratch.batch([{ key, value: utf8(String(sum)) }])
+    return sum
+  }
+
+  /** Knows only the ledger entries that `recognizeAppend` has found. */
+  override wereResent(name: string, origins: readonly Origin[]): Promise<boolean[]> {
+    return Promise.all(
+      origins.map(async (one) => (await this.add(`appended/${name}/${originText(one)}`, 0)) > 0),
+    )
+  }
+
+  /** Asks a ledger whether it knows the idempotency key of this batch. It must have had an entry, so that the condition stores nothing. */
+  async recognizeAppend(ledger: string, items: readonly Appended[]): Promise<void> {
+    const request = { ...appendOf(ledger, items), expectedLastIndex: 0 }
+    const reply = await this.link.retry(() =>
+      unless(['CONDITION_FAILED'], this.link.ledgers.call('Append', request, LEDGER_CALL)),
+    )
+    if (reply !== undefined)
+      for (const item of items) await this.add(`appended/${ledger}/${originText(item)}`, 1)
   }
 
   /** Whether the topic holds an equal message that may or may not be a copy of this one. */
   async holdsUnproven(topic: string, stored: Uint8Array): Promise<boolean> {
-    const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
-    return (await this.link.scratch.get(key)) !== undefined && !(await this.holdsSend(topic, stored))
+    return (await this.holdsEqual(topic, stored)) && !(await this.holdsSend(topic, stored))
+  }
+
+  /** The id, born time and content also name a classic or AMQP send, if the lost history had no other message with them. */
+  protected override async holdsSend(topic: string, stored: Uint8Array): Promise<boolean> {
+    const isUnique = hasBornTime(stored) && (await this.add(equalsOf(topic, stored), 0)) === 1
+    return isUnique ? this.holdsEqual(topic, stored) : super.holdsSend(topic, stored)
   }
 
   /** Only an existing reader is ready. */
@@ -115,29 +156,29 @@ export class LegacyCluster extends RunningCluster {
     )
   }
 
-  override async store(group: string, { name, isLedger, items: all }: ResendBatch): Promise<number> {
-    const { scratch, retry } = this.link
+  override async store(
+    group: string,
+    { name, isLedger, items: all }: ResendBatch,
+    isRelayed = false,
+  ): Promise<number> {
+    const isResent = await this.wereResent(name, all)
     const items: ResendItem[] = []
     // Concatenated files repeat origins.
-    for (const item of all) {
-      const key = utf8(`~stored/${name}/${originText(item)}`)
-      if ((await scratch.get(key)) !== undefined) continue
-      await scratch.batch([{ key, value: Uint8Array.of(1) }])
-      items.push(item)
-    }
+    for (const [at, item] of all.entries())
+      if (isResent[at] !== true && (await this.add(`stored/${name}/${originText(item)}`, 1)) === 1)
+        items.push(item)
     if (items.length === 0) return 0
     let attempts = 0
-    return retry(() => {
+    return this.link.retry(() => {
       // The failed attempt may have stored some of the items.
       const isRetry = attempts++ > 0
       if (isRetry) this.forgetScans()
-      return isLedger ? this.#append(name, items) : this.#restore(group, name, items, isRetry)
+      return isLedger ? this.#append(name, items) : this.#restore(group, name, items, isRetry && !isRelayed)
     })
   }
 
   async #append(ledger: string, items: readonly ResendItem[]): Promise<number> {
-    const idempotencyKey = `resend/${checkOf(items.map(originText).join())}`
-    const request = { ledger, entries: items.map(({ bytes }) => bytes), idempotencyKey }
+    const request = appendOf(ledger, items)
     return (await this.link.ledgers.call('Append', request, LEDGER_CALL)).repeated ? 0 : items.length
   }
 
@@ -145,7 +186,7 @@ export class LegacyCluster extends RunningCluster {
     group: string,
     name: string,
     items: readonly ResendItem[],
-    isRetry: boolean,
+    skipsHeld: boolean,
   ): Promise<number> {
     const { storage } = this.link
     const session = { name, session: randomUUID(), brokerGroups: this.scopeOf(group) }
@@ -153,8 +194,8 @@ export class LegacyCluster extends RunningCluster {
     await storage.call('ScanTopic', session, STORAGE_CALL)
     const batches = new Map<string, { queueId: number; liteTopic: string; messages: Uint8Array[] }>()
     for (const { queueId, bytes } of items) {
-      if (await this.holdsSend(name, bytes)) continue
-      if (isRetry && (await this.holdsUnproven(name, bytes)))
+      if (skipsHeld && (await this.holdsSend(name, bytes))) continue
+      if (skipsHeld && (await this.holdsUnproven(name, bytes)))
         throw new BrokerError(
           'ILLEGAL_OPERATION',
           `an interrupted batch may be stored in topic "${name}": export again, and resend the new file`,
@@ -174,4 +215,17 @@ export class LegacyCluster extends RunningCluster {
       )
     return items.length
   }
+}
+
+function appendOf(
+  ledger: string,
+  items: readonly Appended[],
+): { ledger: string; entries: Uint8Array[]; idempotencyKey: string } {
+  const idempotencyKey = `resend/${checkOf(items.map(originText).join())}`
+  return { ledger, entries: items.map(({ bytes }) => bytes), idempotencyKey }
+}
+
+/** The counter of the topic's messages with this id, born time and content. */
+function equalsOf(topic: string, stored: Uint8Array): string {
+  return `equals/${topic}/${fingerprintOf(stored)}`
 }

@@ -98,10 +98,15 @@ export class MessageResend {
     return missing
   }
 
-  /** Also marks the originals of an earlier run, which may have been interrupted before this step. */
+  /**
+   * Marks the originals that were held back until the operator confirmed their readers, also in an interrupted run. Any other original
+   * may have missed the subscribers of a reverted home group, which keeps its cluster id.
+   */
   async #markRelays(name: string, lines: readonly Line[], route: (line: Line) => Holder): Promise<void> {
     const originals = lines.filter(
-      ({ relayed, owedTo = [] }) => relayed !== true && owedTo.some(({ otherGroups }) => otherGroups),
+      ({ relayed, owedTo = [] }) =>
+        relayed !== true &&
+        owedTo.some(({ otherGroups }) => otherGroups && !this.#cluster.continues(otherGroups)),
     )
     const isResent = await this.#cluster.wereResent(
       name,
@@ -123,7 +128,11 @@ export class MessageResend {
   ): Promise<void> {
     for (const target of new Set(routed.map(({ holder }) => holder))) {
       const items = routed.flatMap(({ line, holder }) => (holder === target ? itemOf(line, holder) : []))
-      const count = await this.#cluster.store(target.group, { name, isLedger: false, items })
+      const count = await this.#cluster.store(
+        target.group,
+        { name, isLedger: false, items },
+        routed[0]?.line.relayed,
+      )
       this.counts.sent += count
       this.counts.present += items.length - count
     }

@@ -2,7 +2,7 @@
  * `produce --resend`: sends a file of `data export` or `site return`. The three commands keep this contract:
  *
  * 1. A message or ledger entry is identified by its origin: its history, and its position there. Equal bytes or ids prove nothing.
- * 2. An export lists what is outside the history that the copy shares with the cluster, and has not been resent. The members of one
+ * 2. An export lists what the cluster never had or has deleted, unless it has been resent. The members of one
  *    history give the same origins.
  * 3. A resend stores each origin once, in the order of the file, however it is repeated, interrupted, split or concatenated, and even
  *    if the cluster has deleted the first copy.
@@ -19,7 +19,7 @@ import type { CoverageListener } from '../clients/admin-client.ts'
 import type { Operator } from '../operator.ts'
 import { LegacyCluster } from './legacy.ts'
 import { openCluster, withClients } from './open-cluster.ts'
-import { refusePossibleRepeat } from './possible-repeat.ts'
+import { recognizeRepeat } from './possible-repeat.ts'
 import type { UnservedReader } from './reader-check.ts'
 import { type AppendCounts, requireLedger, resendEntries } from './resend-entries.ts'
 import { createMissing, MessageResend } from './resend-messages.ts'
@@ -96,7 +96,7 @@ export async function resendFile(
   const ledgerEntries = { appended: 0, present: 0 }
   // Without a record a repeat can store duplicates, so the usual causes of a repeat are found before anything is stored.
   if (cluster instanceof LegacyCluster) {
-    if (!allowsDuplicates) await refusePossibleRepeat(cluster, file)
+    if (!allowsDuplicates) await recognizeRepeat(cluster, file)
     for (const part of file.ledgers.values()) await requireLedger(cluster, part, createsTopics)
     const trial = new MessageResend(cluster, nowMs, skipsAbsentReaders)
     await trial.send(file, true)

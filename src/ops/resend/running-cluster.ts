@@ -138,7 +138,7 @@ export class RunningCluster implements ComparedCluster {
   }
 
   /** Returns the number of items that were new. */
-  async store(group: string, batch: ResendBatch): Promise<number> {
+  async store(group: string, batch: ResendBatch, _isRelayed = false): Promise<number> {
     return (await this.call(group, 'Resend', batch)).count
   }
 
@@ -154,6 +154,10 @@ export class RunningCluster implements ComparedCluster {
   protected async holdsSend(topic: string, stored: Uint8Array): Promise<boolean> {
     const { isClassic, isAmqp } = headerOf(stored)
     if (isClassic === true || isAmqp === true || !hasBornTime(stored)) return false
+    return this.holdsEqual(topic, stored)
+  }
+
+  protected async holdsEqual(topic: string, stored: Uint8Array): Promise<boolean> {
     const key = utf8((await this.scanned(topic, false)) + fingerprintOf(stored))
     return (await this.link.scratch.get(key)) !== undefined
   }

@@ -19,8 +19,8 @@ const nameOf = (line: string): string | undefined => JSON.parse(line).topic ?? J
 const previews = (lines: readonly string[]): string[] => lines.map((line) => JSON.parse(line).preview)
 const bodiesOf = (writes: readonly Write[], name: string): string[] =>
   writes.flatMap(([kind, body]) => (kind === (name === 'copies' ? 'forwarded' : name) ? body : []))
-const exported = async (from: Site, to: Site): Promise<string[]> =>
-  (await to.cluster.export(copyOf(from.sim))).lines
+const exported = async (from: Site, to: Site, skipsDeleted = false): Promise<string[]> =>
+  (await to.cluster.export({ ...copyOf(from.sim), skipsDeleted })).lines
 
 /** One write of each kind, and `extra` of random kinds. */
 async function writeSome(site: Site, prng: Prng, extra: number): Promise<Write[]> {
@@ -70,6 +70,7 @@ async function checkContract(seed: number): Promise<void> {
   const files = [
     (await active.cluster.export(lagging)).lines,
     await exported(old, active),
+    await exported(old, active, true),
     await linesAfter(copyOf(old.sim), fork),
   ]
   for (const [at, lines] of files.entries())
@@ -113,7 +114,7 @@ async function checkContract(seed: number): Promise<void> {
     sent: 0,
     ledgerEntries: { appended: 0 },
   })
-  expect(await exported(old, restarted)).toEqual([])
+  expect(await exported(old, restarted, true)).toEqual([])
 }
 
 test('every lost message and entry returns once, in order, to every reader', async () => {
@@ -158,7 +159,7 @@ test('a fork that retention has deleted from the log of the cluster still ends t
   for (const kind of ['plain', 'ledger']) await old.write(kind, 'lost')
   await active.purge('ledger')
   await active.turnOver()
-  expect(previews(await exported(old, active))).toEqual(['lost', 'lost'])
+  expect(previews(await exported(old, active, true))).toEqual(['lost', 'lost'])
 })
 
 test('after a second disaster, the first file and the export of its copies store each origin once', async () => {
@@ -297,6 +298,7 @@ test.each([
     if (dueIn !== 'neither history') await old.fire()
     if (isLate) await active.fire()
     const lines = await linesNow()
+    expect(await exported(old, active, true)).toEqual(await exported(old, active))
     for (const createdGroups of [['newer'], []]) {
       const result = await active.cluster.resend(lines)
       const unserved = isLate ? [{ group: 'newer', isShared: true, count: 1 }] : []

@@ -2,8 +2,12 @@
 import { expect, test } from 'vitest'
 import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { LEDGER_KEYS_MS, RESEND_ITEMS_MAX } from '../../../src/base/limits.ts'
 import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
+import { classicSend } from '../../frontends/classic/message/classic-messages.ts'
+import { requestKey } from '../../support/sim-broker.ts'
 import { copyOf } from '../../support/sim-resend.ts'
 import { Site } from './site.ts'
 
@@ -74,16 +78,25 @@ test('sends that were resent below level 17 are recognized, also after the upgra
     expect(await upgraded.cluster.resend(file)).toMatchObject({ sent: 0, present: 4 })
 })
 
-test('below level 17, an equal JMS message does not stand for a lost one', async () => {
-  const [old, active] = await forked(16)
-  await old.write('jms', 'a')
-  const [line] = await exported(old, active)
-  const twin = JSON.stringify({ ...JSON.parse(line), origin: { position: 1, check: 1 } })
-  await active.cluster.resend([line])
-  await expect(active.cluster.resend([twin])).rejects.toThrow('--allow-duplicates')
-  await active.cluster.resend([twin], { allowsDuplicates: true })
-  expect(await active.held('jms')).toEqual(['a', 'a'])
-})
+test.each(['shared', 'resent'])(
+  'below level 17, an equal message that was %s does not stand for a lost one',
+  async (how) => {
+    const sendClassic = ({ sim }: Site) => {
+      const fields = { topic: 'plain', queueId: 0, requestKey: requestKey(), nowMs: sim.broker.storeTime() }
+      return sim.finish(sim.broker.classic.send(storeMessages(classicSend({}, fields))))
+    }
+    const old = await Site.start(atLevel(16))
+    if (how === 'shared') await sendClassic(old)
+    const active = await old.branch()
+    for (const _ of how === 'shared' ? [1] : [1, 2]) await sendClassic(old)
+    const lines = await exported(old, active)
+    await active.cluster.resend(lines.slice(0, -1))
+    for (const file of [lines, lines.slice(-1)])
+      await expect(active.cluster.resend(file)).rejects.toThrow('--allow-duplicates')
+    await active.cluster.resend(lines.slice(-1), { allowsDuplicates: true })
+    expect(await active.held('plain')).toEqual(['body', 'body'])
+  },
+)
 
 test('below level 17, the concatenated files of two members are stored once', async () => {
   const [old, active] = await forked(16)
@@ -122,20 +135,35 @@ test('below level 17, a resend that asks for a repeat has stored nothing', async
   for (const name of ['plain', 'mqtt', 'jms', 'ledger']) expect(await active.held(name)).toEqual(['a'])
 })
 
-test.each(['jms', 'ledger'])(
-  'below level 17, a repeat for %s is refused before anything is stored',
-  async (name) => {
+test('below level 17, an interrupted resend can be repeated', async () => {
+  const [old, active] = await forked(16)
+  for (const body of ['a', 'a', 'b']) await old.write('jms', body)
+  const entries = Array.from({ length: RESEND_ITEMS_MAX }, () => Buffer.from('a'))
+  await old.cluster.call('Ledger', 'Append', { ledger: 'ledger', entries })
+  await old.write('ledger', 'b')
+  const lines = await exported(old, active)
+  for (const end of [1, -1, lines.length]) await active.cluster.resend(lines.slice(0, end))
+  expect(await active.cluster.resend(lines)).toMatchObject({ sent: 0, ledgerEntries: { appended: 0 } })
+  expect(await active.held('jms')).toEqual(['a', 'a', 'b'])
+  expect(active.sim.ledgers.ledger('ledger').entries).toBe(RESEND_ITEMS_MAX + 1)
+})
+
+test.each(['a client', 'a forgotten resend'])(
+  'below level 17, equal ledger entries of %s stop a resend before anything is stored',
+  async (source) => {
     const old = await Site.start(atLevel(16))
-    await old.write(name, 'b')
-    const active = await old.branch()
+    await old.write('ledger', 'b')
+    const earlier = await old.branch()
     await send(old, 'plain', { messageId: 'A' })
-    for (const body of ['a', 'a', 'b']) await old.write(name, body)
-    const lines = await exported(old, active)
-    await active.cluster.resend(lines.slice(1, 3))
-    await expect(active.cluster.resend(lines)).rejects.toThrow(`"${name}" holds the content of line 2`)
+    for (const body of ['a', 'a', 'b']) await old.write('ledger', body)
+    const lines = await exported(old, earlier)
+    if (source === 'a client') for (const _ of [1, 2]) await earlier.write('ledger', 'a')
+    else await earlier.cluster.resend(lines.slice(1, 3))
+    const active = await earlier.branch({}, 2 * LEDGER_KEYS_MS)
+    await expect(active.cluster.resend(lines)).rejects.toThrow('"ledger" holds the content of line 2')
     expect(await active.held('plain')).toEqual([])
     await active.cluster.resend(lines.toSpliced(1, 2))
-    expect(await active.held(name)).toEqual(['b', 'a', 'a', 'b'])
+    expect(await active.held('ledger')).toEqual(['b', 'a', 'a', 'b'])
   },
 )
 
@@ -148,7 +176,7 @@ test('below level 17, a JMS batch whose reply is lost is not stored again', asyn
     if (name === 'RestoreMessages') throw new BrokerError('TIMEOUT', 'no reply')
     return reply
   }
-  await expect(active.cluster.resend(await exported(old, active))).rejects.toThrow('export again')
+  await active.cluster.resend(await exported(old, active))
   expect([await active.held('jms'), await exported(old, active)]).toEqual([['a'], []])
 })
 
@@ -179,3 +207,36 @@ test('below level 17, a group that is created after a shared message was due sta
     unserved: [{ group: 'newer' }],
   })
 })
+
+test('below level 17, a newer subscriber of a shared message that is due in both histories is listed', async () => {
+  const old = await Site.start(atLevel(16))
+  await old.send('delayed', 'a', 'client', { originMqttTopic: 'delayed/1' })
+  const active = await old.branch()
+  await old.visitMqtt('device', 'delayed/#')
+  for (const site of [old, active]) await site.fire()
+  expect(await active.cluster.resend(await exported(old, active))).toMatchObject({
+    unserved: [{ clientId: 'device', isShared: true }],
+  })
+})
+
+test.each(['purged', 'deleted'])(
+  'an export brings back the shared messages and entries that the cluster has %s',
+  async (how) => {
+    const old = await Site.start()
+    for (const kind of ['plain', 'plain', 'jms', 'fifo', 'forwarded', 'ledger', 'ledger'])
+      await old.write(kind, 'a')
+    await old.sim.run(2_000, 250)
+    const active = await old.branch()
+    expect(await exported(old, active)).toEqual([])
+    await active.purge('copies')
+    for (const name of ['plain', 'jms'])
+      await (how === 'purged' ? active.purge(name) : active.propose({ type: 'deleteTopic', name }))
+    await (how === 'purged'
+      ? active.purge('ledger')
+      : active.cluster.call('Ledger', 'DeleteLedger', { name: 'ledger' }))
+    expect((await active.cluster.export({ ...copyOf(old.sim), skipsDeleted: true })).lines).toEqual([])
+    for (const _ of [1, 2]) await active.cluster.resend(await exported(old, active), { createsTopics: true })
+    for (const name of ['plain', 'ledger']) expect(await active.held(name), name).toEqual(['a', 'a'])
+    for (const name of ['jms', 'fifo', 'copies']) expect(await active.held(name), name).toEqual(['a'])
+  },
+)

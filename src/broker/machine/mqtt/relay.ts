@@ -27,7 +27,9 @@ export function relay(
   if (end <= taken) return
   for (const { offset, stored } of messages) {
     const name = offset < taken ? undefined : addressedName(stored, state.level)
-    if (name !== undefined) fanOut(state, name, origin + stored.byteOffset, stored.byteLength)
+    if (name === undefined) continue
+    fanOut(state, name, origin + stored.byteOffset, stored.byteLength)
+    if (source !== undefined) state.observer?.relayed?.(origin + stored.byteOffset, stored.byteLength)
   }
   if (source === undefined) return relayed(state, end)
   const { fields } = mqtt.cluster

@@ -11,6 +11,7 @@ import { storeMessages } from '../../../../src/frontends/classic/message/store-m
 import { NEVER, World } from '../../../cluster/growth/world.ts'
 import { classicSend } from '../../classic/message/classic-messages.ts'
 import { type ConnectOptions, MqttClient } from '../../../support/mqtt-client.ts'
+import type { SimBrokerOptions } from '../../../support/sim-broker.ts'
 import { ALLOW_ALL } from '../../../support/sim-mqtt.ts'
 
 const STEP_MS = 20
@@ -43,7 +44,11 @@ export class MqttWorld {
     segmentBytes: number | undefined,
     ...names: readonly string[]
   ): Promise<MqttWorld> {
-    const mqtt = new MqttWorld(await World.withSegments(segmentBytes, ...names))
+    return MqttWorld.withOptions({ segmentBytes }, ...names)
+  }
+
+  static async withOptions(options: SimBrokerOptions, ...names: readonly string[]): Promise<MqttWorld> {
+    const mqtt = new MqttWorld(await World.withOptions(() => options, ...names))
     for (const name of names) {
       await mqtt.world.finish(mqtt.world.at(name).sim.admin.createTopic('orders', 0, 4))
       mqtt.open(name)

@@ -109,7 +109,11 @@ export class LostMessages {
     return names.sort().map((name) => {
       this.#readNames.add(name)
       const [, group, clusterId = ''] = /^(\w+)-(.+)-\d+\.jsonl$/.exec(name) ?? []
-      const texts = readFileSync(join(this.directory, name), 'utf8').split('\n').slice(0, -1)
+      // The device subscribes before any fork, so the operator deletes the relayed copies that an export after retention lists in doubt.
+      const texts = readFileSync(join(this.directory, name), 'utf8')
+        .split('\n')
+        .slice(0, -1)
+        .filter((text) => !text.includes('"relayed":true'))
       return {
         cluster:
           this.#world.groups.find((one) => one.group === group) ?? broken('a file names a group', { name }),
