@@ -1,6 +1,6 @@
 /** The CPU time of splitting a send with the WebAssembly kernel, relative to JavaScript alone in the same rounds. */
 import { WireWriter } from '../src/base/encoding/wire-writer.ts'
-import { cutInJavaScript, cutSendRequest } from '../src/frontends/grpc/send/cut-message.ts'
+import { cutInJavaScript, cutSendRequest } from '../src/messaging/send/cut-message.ts'
 import { median, printTable, short } from './report.ts'
 
 const ROUNDS = 15

@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 
-export const KERNEL_MODULE = 'src/frontends/grpc/send/generated/scan-kernel-binary.ts'
-const SOURCE = 'src/frontends/grpc/send/scan-kernel.as'
+export const KERNEL_MODULE = 'src/messaging/send/generated/scan-kernel-binary.ts'
+const SOURCE = 'src/messaging/send/scan-kernel.as'
 const MEMORY_PAGES = 8
 const OPTIONS = {
   optimizeLevel: 3,

@@ -1,5 +1,5 @@
 /** The front end's view of a broker group: where the leader is, and how to call it on another member. */
-import type { CallHead } from './call-head.ts'
+import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 import type { Signal } from '../base/signal.ts'
 
 /** Where this member believes the leader is. `never`: do not wait for one, as when the group rejects this member. */

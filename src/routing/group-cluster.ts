@@ -2,11 +2,11 @@
 import type { NodeId } from '../base/brand.ts'
 import type { Signal } from '../base/signal.ts'
 import type { RoleChange } from '../raft/types.ts'
-import type { CallHead } from './call-head.ts'
+import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 import { ChangeSignal } from './change-signal.ts'
 import type { Cluster, LeaderPlace } from './cluster.ts'
 import type { Calls } from './calls/calls.ts'
-import { CLIENT_CALL } from './client-call.ts'
+import { CLIENT_CALL } from '../frontends/grpc/legacy/client-call.ts'
 
 /** The leadership state of this member's log. */
 interface LogLeadership {

@@ -8,7 +8,7 @@ import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import { NEVER_ABORTED, type Signal } from '../base/signal.ts'
 import type { Admission } from './admission.ts'
-import type { CallHead } from './call-head.ts'
+import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 import type { Cluster } from './cluster.ts'
 import { type Attempts, isRetryable, type RetriedCall, retryAtLeader } from './retry.ts'
 

@@ -72,7 +72,7 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/message/amqp-transfer.ts', 'directed', [
     ['takes an AMQP message with other properties for a repeat', '? crc32(part) : 0', '? 1 : 0'],
   ]),
-  ...mutantsOf('frontends/grpc/send/cut-message.ts', 'directed', [
+  ...mutantsOf('messaging/send/cut-message.ts', 'directed', [
     ['takes a gRPC message with other attributes for a repeat', 'level >= MESSAGE_IDENTITY_LEVEL', 'false'],
   ]),
   ...mutantsOf('frontends/mqtt/session/session.ts', 'directed', [

@@ -1,5 +1,5 @@
 /** Stored messages as the facade makes them out of what a client sends. */
-import { cutSendRequest } from '../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../src/messaging/send/cut-message.ts'
 import type { SystemProperties } from '../../src/rpc/generated/apache-definition.ts'
 import type { SendMessageRequest } from '../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../src/rpc/draft.ts'

@@ -3,9 +3,9 @@ import type { Principal } from '../../auth/principal.ts'
 import { CLIENT_ID_BYTES_MAX } from '../../base/limits.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import type { CallContext } from '../../rpc/service.ts'
-import type { LeaderMethod } from '../../routing/call-head.ts'
+import type { LeaderMethod } from './legacy/call-head.ts'
 import type { CallerIdentity, GroupCallHead } from '../../routing/groups/api.ts'
-import { refuse } from './refusal.ts'
+import { refuse } from '../../messaging/refusal.ts'
 
 const HEADER_CHARACTERS_MAX = 256
 

@@ -8,12 +8,12 @@ import { checkTopic } from '../../base/text/request-rules.ts'
 import { acceptedTypes, autoTopicRefusal, topicMissing } from '../../broker/api/catalog.ts'
 import { Deadline } from '../../routing/deadline.ts'
 import type { GroupCallHead, TopicRoute } from '../../routing/groups/api.ts'
-import type { GroupRouters } from '../../routing/groups/group-routers.ts'
+import type { GroupRouters } from '../../messaging/groups/group-paths.ts'
 import type { RoutedCall } from '../../routing/router.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
-import type { LeaderContext } from './leader-context.ts'
+import type { LeaderContext } from '../../messaging/leader-context.ts'
 import { brokerOf } from './query-route.ts'
-import { OK } from './status.ts'
+import { OK } from '../../messaging/status.ts'
 
 /** The share of the remaining time that an automatic creation may take. The rest is for the lookup after it. */
 const CREATE_SHARE = 0.7

@@ -10,12 +10,12 @@ import type { TopicView } from '../../broker/api/state.ts'
 import { Permission } from '../../rpc/generated/apache-enums.ts'
 import type { QueryAssignmentRequest } from '../../rpc/generated/apache-service.ts'
 import { assignmentRequests, assignmentResponses } from './codecs.ts'
-import type { LeaderContext, LeaderPart } from './leader-context.ts'
+import type { LeaderContext, LeaderPart } from '../../messaging/leader-context.ts'
 import { brokerOf, confirmedTopic } from './query-route.ts'
 import type { GroupCallHead } from '../../routing/groups/api.ts'
 import type { RoutedCall } from '../../routing/router.ts'
-import type { ClusterConsumers } from '../../routing/groups/cluster-consumers.ts'
-import { OK } from './status.ts'
+import type { ClusterConsumers } from '../../messaging/groups/cluster-consumers.ts'
+import { OK } from '../../messaging/status.ts'
 
 /** The queue id that represents all queues. */
 const ALL_QUEUES = -1

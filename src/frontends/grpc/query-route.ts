@@ -9,8 +9,8 @@ import type { MachineView, TopicView } from '../../broker/api/state.ts'
 import type { Broker, Endpoints } from '../../rpc/generated/apache-definition.ts'
 import type { QueryRouteRequest } from '../../rpc/generated/apache-service.ts'
 import { routeRequests, routeResponses } from './codecs.ts'
-import type { LeaderContext, LeaderPart } from './leader-context.ts'
-import { OK } from './status.ts'
+import type { LeaderContext, LeaderPart } from '../../messaging/leader-context.ts'
+import { OK } from '../../messaging/status.ts'
 
 /** The leader side, used only for topics that the client's member does not know. */
 export const queryRoute: LeaderPart = async (context, head, request) => {

@@ -1,12 +1,12 @@
 /** Applies the request scan to apache.rocketmq.v2: the form of its refusals, and the leader's second check. */
 import type { BrokerError } from '../../base/errors.ts'
-import type { LeaderMethod } from '../../routing/call-head.ts'
+import type { LeaderMethod } from './legacy/call-head.ts'
 import { violationOf } from '../../rpc/checks/checked-methods.ts'
 import { RequestScan, TooManyItems } from '../../rpc/checks/request-scan.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { type CallDefinition, shapeOf } from '../../rpc/protos.ts'
 import { METRICS_EXPORT_PATH } from './session/metrics-export.ts'
-import { statusOf } from './status.ts'
+import { statusOf } from '../../messaging/status.ts'
 import { statusReply } from './status-reply.ts'
 
 /** These requests are never decoded: a send is split as raw bytes, and a metrics export is discarded. */

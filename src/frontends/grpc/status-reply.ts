@@ -2,7 +2,7 @@
  * Encodes status-only responses. Every unary response of apache.rocketmq.v2 has its status in field 1, so one encoder
  * serves them all. A streaming response consists of items. Pure.
  */
-import { type ClientStatus, OK } from './status.ts'
+import { type ClientStatus, OK } from '../../messaging/status.ts'
 import { WireWriter, writeMillis } from '../../base/encoding/wire-writer.ts'
 
 /** Encodes a `Status`. */

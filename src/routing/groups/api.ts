@@ -1,7 +1,7 @@
 /** The interfaces through which front ends and administration reach the other broker groups of the cluster. */
 import type { GroupDirectory, Placement } from '../../base/cluster/broker-groups.ts'
 import type { Signal } from '../../base/signal.ts'
-import type { CallHead } from '../call-head.ts'
+import type { CallHead } from '../../frontends/grpc/legacy/call-head.ts'
 import type { Calls } from '../calls/calls.ts'
 import type { Cluster } from '../cluster.ts'
 

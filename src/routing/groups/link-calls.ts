@@ -10,7 +10,7 @@ import { BytesError, Reader, Writer } from '../../base/bytes.ts'
 import type { Call } from '../calls/call.ts'
 import { BYTES } from '../calls/codecs.ts'
 import { readCaller, readText, type WireCaller, writeCaller } from '../calls/envelope.ts'
-import { CLIENT_CALL, type ClientRequest } from '../client-call.ts'
+import { CLIENT_CALL, type ClientRequest } from '../../frontends/grpc/legacy/client-call.ts'
 
 /** A member answers a watch after this time even if nothing has changed. */
 export const WATCH_MS = 30_000

@@ -5,7 +5,7 @@ import type { PullRequest } from '../../../src/broker/consume/offset-operations.
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Request, Result, Source } from '../../../src/broker/machine/amqp/operations.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { mergeSettings } from '../../../src/frontends/grpc/session/settings.ts'
 import { durationMs } from '../../../src/rpc/durations.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'

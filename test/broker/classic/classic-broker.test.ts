@@ -22,7 +22,7 @@ import { sentCount } from '../../../src/broker/machine/dedupe/send-command.ts'
 import { encodeCommand, MESSAGE_TYPE_DELAY, plainPolicy } from '../../../src/broker/machine/index.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { nodeId } from '../../../src/base/brand.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import {
   delayed,

@@ -4,7 +4,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import type { ReceivedMessage } from '../../../src/broker/leader-port.ts'
 import { messageIdOf, topicOf } from '../../../src/broker/queue/stored-field.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 

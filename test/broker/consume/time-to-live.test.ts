@@ -9,7 +9,7 @@ import { ALL_MESSAGES as ALL } from '../../../src/broker/filter/tag-filter.ts'
 import { verdictOf } from '../../../src/broker/delivery/verdict.ts'
 import { retryMessage } from '../../../src/broker/classic/retry-message.ts'
 import { expiresAtOf, TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/facade-world.ts'
 import { requestKey, SimBroker } from '../../support/sim-broker.ts'
 

@@ -9,7 +9,7 @@ import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client
 import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'
-import { statusOf } from '../../../src/frontends/grpc/status.ts'
+import { statusOf } from '../../../src/messaging/status.ts'
 import { OK_REPLY, statusReply } from '../../../src/frontends/grpc/status-reply.ts'
 import { restFrontEnd } from '../../../src/frontends/http/front-end.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'

@@ -6,7 +6,7 @@ import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client
 import { BrokerError } from '../../../src/base/errors.ts'
 import { RECEIVE_BYTES_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
 import { readStoredHeader } from '../../../src/broker/api/messages.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { restHandler } from '../../../src/frontends/http/handler.ts'
 import { grpcPathOf, SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
 import { RequestMeter } from '../../../src/observe/request-meter.ts'

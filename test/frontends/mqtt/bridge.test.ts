@@ -13,7 +13,7 @@ import { encodeSendToQueue, TOPIC_TYPE_MIXED } from '../../../src/broker/machine
 import { addressedName } from '../../../src/broker/machine/mqtt/addressed-name.ts'
 import { MQTT_PART_FIELD, mqttMessageOf } from '../../../src/broker/message/mqtt-message.ts'
 import { deliveredMessage } from '../../../src/frontends/grpc/receive/deliver-message.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
 import { encodeRecord } from '../../../src/frontends/classic/message/record.ts'
 import { type ClassicSend, storeMessages } from '../../../src/frontends/classic/message/store-message.ts'

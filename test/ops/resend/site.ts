@@ -2,7 +2,7 @@
 import { TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
 import { encodeCommand, encodeSendToQueue, parseTransactionId } from '../../../src/broker/machine/index.ts'
 import { headerOf } from '../../../src/broker/restore/restored-message.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { AmqpWorld, settleOf } from '../../broker/support/amqp-world.ts'
 import {

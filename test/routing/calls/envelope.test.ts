@@ -4,7 +4,7 @@ import { DELETE_TOPIC, DESCRIBE_TOPIC, READ_INDEX } from '../../../src/admin/bro
 import { stepsAt } from '../../../src/cluster/growth/steps.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { CLIENT_CALL, type ClientRequest } from '../../../src/routing/client-call.ts'
+import { CLIENT_CALL, type ClientRequest } from '../../../src/frontends/grpc/legacy/client-call.ts'
 import { GROUP_CLIENT_CALL, METHOD_CALL } from '../../../src/routing/groups/link-calls.ts'
 import { testCalls } from '../../support/test-calls.ts'
 

@@ -16,7 +16,7 @@ import {
   MESSAGE_TYPE_TRANSACTION,
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
-import { cutSendRequest } from '../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { storeInParts, storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'

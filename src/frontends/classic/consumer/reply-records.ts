@@ -18,7 +18,7 @@ import {
   REFERENCES,
   type References,
   storedAt,
-} from '../../../routing/follower-deliveries.ts'
+} from '../../../messaging/path/follower-deliveries.ts'
 import type { Call, ReferenceResolver, Reply } from '../api.ts'
 import { bodyOf } from '../codec/command.ts'
 import { textField } from '../codec/fields.ts'

@@ -6,7 +6,7 @@ import { AccessRefusal } from '../../../auth/refusal.ts'
 import { hostOf } from '../../../auth/source-address.ts'
 import type { GroupDirectory } from '../../../base/cluster/broker-groups.ts'
 import { ownedClientId } from '../../../base/access/client-id.ts'
-import type { LeaderMethod } from '../../../routing/call-head.ts'
+import type { LeaderMethod } from '../legacy/call-head.ts'
 import type { GroupCallHead } from '../../../routing/groups/api.ts'
 import type { Resource } from '../../../rpc/generated/apache-definition.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
@@ -22,7 +22,7 @@ import {
   syncLiteRequests,
   updateOffsetRequests,
 } from '../codecs.ts'
-import { refuse } from '../refusal.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 
 /** For each call that can create a topic or group automatically, the permission that the creation requires. */
 const CREATES: Readonly<Partial<Record<LeaderMethod, (request: Uint8Array) => Permission>>> = {

@@ -4,8 +4,8 @@
  */
 import { confirmGroup, isRetryTopic } from '../../../broker/api/catalog.ts'
 import type { MachineView, Receipt } from '../../../broker/api/state.ts'
-import type { CallHead } from '../../../routing/call-head.ts'
-import type { LeaderContext } from '../leader-context.ts'
+import type { CallHead } from '../legacy/call-head.ts'
+import type { LeaderContext } from '../../../messaging/leader-context.ts'
 
 /** Throws GROUP_NOT_FOUND unless the group appears after a read barrier. A deposed leader throws NOT_LEADER. */
 export function requireGroup({ operations, view }: LeaderContext, group: string): Promise<void> {

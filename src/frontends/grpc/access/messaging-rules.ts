@@ -28,10 +28,10 @@ import {
 import { readAckRequest } from '../receive/ack-codec.ts'
 import { ackRefusal } from '../receive/ack-message.ts'
 import { changeRefusal } from '../receive/change-invisible.ts'
-import { sendTopicOf } from '../send/send-outline.ts'
+import { sendTopicOf } from '../../../messaging/send/send-outline.ts'
 import { publishedTopics } from '../session/client-sessions.ts'
 import { METRICS_EXPORT_PATH } from '../session/metrics-export.ts'
-import { type ClientStatus, statusOf } from '../status.ts'
+import { type ClientStatus, statusOf } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'

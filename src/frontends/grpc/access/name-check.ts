@@ -8,8 +8,8 @@ import { NAME_BYTES_MAX } from '../../../base/limits.ts'
 import { checkText, checkTopic } from '../../../base/text/request-rules.ts'
 import type { NameCheck } from '../../../core/front-end.ts'
 import { NAMESPACE_HEADER } from '../namespace/namespaces.ts'
-import { checkNamespace, qualify } from '../namespace/qualified-name.ts'
-import { statusOf } from '../status.ts'
+import { checkNamespace, qualify } from '../../../messaging/namespace/qualified-name.ts'
+import { statusOf } from '../../../messaging/status.ts'
 import { consumes, messagingRules, publishes, refusalStatus } from './messaging-rules.ts'
 
 export function nameCheck(control: AccessControl, isolatesNamespaces: boolean): NameCheck {

@@ -1,7 +1,7 @@
 /** Charges gRPC receives and pulls, and so those of HTTP, to their user and client in the member's `WaitingReceives`. */
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
-import type { CallHead } from '../../../routing/call-head.ts'
+import type { CallHead } from '../legacy/call-head.ts'
 import type { WaitingReceives } from '../../../rpc/limits/waiting-receives.ts'
 
 /** As `WaitingReceives.during`. */

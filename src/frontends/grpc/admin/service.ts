@@ -10,8 +10,8 @@ import type { Broker } from '../../../broker/api/lifecycle.ts'
 import type { Queries } from '../../../broker/api/queries.ts'
 import { PROGRAM_VERSION } from '../../../observe/version.ts'
 import type { Proxy } from '../proxy.ts'
-import { Refusal } from '../refusal.ts'
-import { OK, statusOf } from '../status.ts'
+import { Refusal } from '../../../messaging/refusal.ts'
+import { OK, statusOf } from '../../../messaging/status.ts'
 import type {
   AdminSendMessageRequest,
   ApacheAdminCalls,

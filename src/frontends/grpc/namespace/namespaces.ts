@@ -11,8 +11,8 @@ import {
   GrpcFailure,
   type Method,
 } from '../../../rpc/service.ts'
-import { Refusal } from '../refusal.ts'
-import { statusOf } from '../status.ts'
+import { Refusal } from '../../../messaging/refusal.ts'
+import { statusOf } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
 import { type Layout, METHOD_LAYOUTS, type MethodLayout } from './layouts.ts'
 import { forEachResource, qualifyRequest, restoreResponse, statedNamespace } from './rewrite.ts'

@@ -9,10 +9,10 @@ import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 import { statusBytes } from '../status-reply.ts'
 import type { Field, Layout } from './layouts.ts'
-import { checkNamespace, qualify, unqualify } from './qualified-name.ts'
+import { checkNamespace, qualify, unqualify } from '../../../messaging/namespace/qualified-name.ts'
 
 /** The most fields of one request that are or contain a name. It bounds how much rewriting can grow a request. */
 export const NAME_FIELDS_MAX = 32_768

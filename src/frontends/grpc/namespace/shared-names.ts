@@ -3,7 +3,7 @@
  * member only, and its memory is bounded.
  */
 import type { Clock, Logger } from '../../../base/ports.ts'
-import { NAMESPACE_LENGTH_MAX } from './qualified-name.ts'
+import { NAMESPACE_LENGTH_MAX } from '../../../messaging/namespace/qualified-name.ts'
 
 /** How long a use is remembered. Running clients repeat their route queries and heartbeats at least twice a minute. */
 export const USE_WINDOW_MS = 10 * 60_000

@@ -10,7 +10,7 @@ import { fieldBytes, putBytes, putHead, putRange } from '../../../base/encoding/
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
-import { type ClientStatus, OK } from '../status.ts'
+import { type ClientStatus, OK } from '../../../messaging/status.ts'
 import { statusBytes } from '../status-reply.ts'
 
 const GROUP = 1

@@ -7,9 +7,9 @@ import { Code } from '../../../rpc/generated/apache-enums.ts'
 import { ackRequests, ackResponses, readable } from '../codecs.ts'
 import { invalidHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
-import { refuse } from '../refusal.ts'
-import { commonStatus, OK, type ClientStatus } from '../status.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
+import { refuse } from '../../../messaging/refusal.ts'
+import { commonStatus, OK, type ClientStatus } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
 
 const EXPIRED = invalidHandle('expired')

@@ -4,9 +4,9 @@ import { BrokerError } from '../../../base/errors.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
 import { isReadable, wouldCreateGroup } from '../../../broker/api/catalog.ts'
 import type { Readiness } from '../../../broker/api/delivery.ts'
-import type { CallHead } from '../../../routing/call-head.ts'
+import type { CallHead } from '../legacy/call-head.ts'
 import { receiveRequests } from '../codecs.ts'
-import type { LeaderContext, LeaderPart } from '../leader-context.ts'
+import type { LeaderContext, LeaderPart } from '../../../messaging/leader-context.ts'
 import { type ReceiveParameters, receiveParametersOf } from './receive-message.ts'
 
 /** Indexed by wire value. */

@@ -7,10 +7,10 @@ import { changeRequests, changeResponses, readable } from '../codecs.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import { refuseHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
 import { tooLarge } from './receive-message.ts'
-import { refuse } from '../refusal.ts'
-import { OK, type ClientStatus } from '../status.ts'
+import { refuse } from '../../../messaging/refusal.ts'
+import { OK, type ClientStatus } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
 
 /** Returns the handle to use from now on. Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */

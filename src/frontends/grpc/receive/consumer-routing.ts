@@ -6,13 +6,13 @@ import {
   type GroupCall,
   groupsOf,
   liteOwners,
-} from '../../../routing/groups/cluster-consumers.ts'
+} from '../../../messaging/groups/cluster-consumers.ts'
 import { isRetryable } from '../../../routing/retry.ts'
 import type { RoutedCall } from '../../../routing/router.ts'
 import type { MessageQueue } from '../../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction } from '../../../rpc/generated/apache-enums.ts'
 import * as codecs from '../codecs.ts'
-import { commonStatus, statusOf } from '../status.ts'
+import { commonStatus, statusOf } from '../../../messaging/status.ts'
 import { readAckRequest } from './ack-codec.ts'
 import { ackRefusal } from './ack-message.ts'
 

@@ -1,6 +1,6 @@
 /** Builds the stream items of a receive's messages. */
 import type { ReceivedMessage } from '../../../broker/api/delivery.ts'
-import type { LeaderContext } from '../leader-context.ts'
+import type { LeaderContext } from '../../../messaging/leader-context.ts'
 import { blankHandle, fillHandle } from './issued-handle.ts'
 import { ItemWriter } from './item-writer.ts'
 

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../base/errors.ts'
 import { type MessageFilter, parseFilter } from '../../../broker/api/messages.ts'
 import type { FilterExpression } from '../../../rpc/generated/apache-definition.ts'
 import { Code, FilterType } from '../../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 
 /** An absent expression matches everything. Throws `Refusal` ILLEGAL_FILTER_EXPRESSION. */
 export function filterOf(expression: FilterExpression | null): MessageFilter {

@@ -8,8 +8,8 @@ import { Code } from '../../../rpc/generated/apache-enums.ts'
 import { forwardRequests } from '../codecs.ts'
 import { refuseHandle } from './invalid-handle.ts'
 import { isOfOtherTopic } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
-import { refuse } from '../refusal.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 import { OK_REPLY } from '../status-reply.ts'
 
 /** Throws `Refusal` INVALID_RECEIPT_HANDLE and others. */

@@ -3,8 +3,8 @@
  * only the number and the message into their errors, and applications match on the name.
  */
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
-import type { ClientStatus } from '../status.ts'
+import { refuse } from '../../../messaging/refusal.ts'
+import type { ClientStatus } from '../../../messaging/status.ts'
 
 const CAUSES = {
   unreadable: 'is not readable',

@@ -3,7 +3,7 @@ import { rangeEquals, utf8, utf8Text } from '../../../base/bytes.ts'
 import { withGroup } from '../../../base/cluster/group-handle.ts'
 import { HANDLE_TEXT_BYTES, putReceiptHandle, receiptHandleAt } from '../../../broker/api/delivery.ts'
 import type { Receipt } from '../../../broker/api/state.ts'
-import type { LeaderContext } from '../leader-context.ts'
+import type { LeaderContext } from '../../../messaging/leader-context.ts'
 
 type Issuer = Pick<LeaderContext, 'view' | 'brokerName' | 'deliveryMask'>
 

@@ -18,9 +18,9 @@ import {
 } from '../codecs.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import { requireGroup } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
-import { refuse } from '../refusal.ts'
-import { OK } from '../status.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
+import { refuse } from '../../../messaging/refusal.ts'
+import { OK } from '../../../messaging/status.ts'
 import { OK_REPLY } from '../status-reply.ts'
 
 /** Commits a group's offset in a queue. */

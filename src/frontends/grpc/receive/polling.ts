@@ -13,7 +13,7 @@ import {
   POLLING_MS_MIN,
 } from '../../../base/limits.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 
 /** Half the official clients' request timeout. It is subtracted from the deadline if no polling time is given. */
 const REQUEST_TIMEOUT_HALF_MS = 1500

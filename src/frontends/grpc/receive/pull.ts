@@ -15,7 +15,7 @@ import { Deadline } from '../../../routing/deadline.ts'
 import { pullParametersOf } from './pull-message.ts'
 import type { RequestKeys } from '../../../routing/request-keys.ts'
 import type { Router } from '../../../routing/router.ts'
-import { statusOf } from '../status.ts'
+import { statusOf } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
 
 /** The allowance for the round trip to the leader, in addition to the polling time. */

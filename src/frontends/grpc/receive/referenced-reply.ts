@@ -15,10 +15,10 @@ import {
 } from '../../../base/encoding/layout.ts'
 import type { PulledMessage, ReceivedMessage } from '../../../broker/api/delivery.ts'
 import type { Receipt } from '../../../broker/api/state.ts'
-import type { CallHead } from '../../../routing/call-head.ts'
-import { REFERENCES, type References } from '../../../routing/follower-deliveries.ts'
-import type { LeaderContext } from '../leader-context.ts'
-import { hasCompressedBody } from './plain-bodies.ts'
+import type { CallHead } from '../legacy/call-head.ts'
+import { REFERENCES, type References } from '../../../messaging/path/follower-deliveries.ts'
+import type { LeaderContext } from '../../../messaging/leader-context.ts'
+import { hasCompressedBody } from '../../../messaging/consume/plain-bodies.ts'
 
 type Place = Pick<PulledMessage, 'queueId' | 'offset'>
 type Claim = Pick<ReceivedMessage, 'queueId' | 'attempt' | 'receipt'>

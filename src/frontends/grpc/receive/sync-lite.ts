@@ -12,8 +12,8 @@ import type { OffsetOption } from '../../../rpc/generated/apache-definition.ts'
 import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../../rpc/generated/apache-enums.ts'
 import { syncLiteRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'
-import type { LeaderPart } from '../leader-context.ts'
-import { refuse } from '../refusal.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 import { OK_REPLY } from '../status-reply.ts'
 
 const ACTIONS: ReadonlyMap<number, LiteAction> = new Map([

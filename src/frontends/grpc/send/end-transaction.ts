@@ -7,8 +7,8 @@ import { checkTopic } from '../../../base/text/request-rules.ts'
 import { parseTransactionId } from '../../../broker/api/delivery.ts'
 import { Code, TransactionResolution } from '../../../rpc/generated/apache-enums.ts'
 import { endTransactionRequests } from '../codecs.ts'
-import type { LeaderPart } from '../leader-context.ts'
-import { refuse } from '../refusal.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 import { OK_REPLY } from '../status-reply.ts'
 
 /** Throws `Refusal` and INVALID_TRANSACTION_ID. */

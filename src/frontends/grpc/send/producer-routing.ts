@@ -1,7 +1,7 @@
 /** Routes a producer's call about an earlier send to the broker group that its handle names. */
 import { groupOfHandle } from '../../../base/cluster/group-handle.ts'
 import type { GroupCallHead } from '../../../routing/groups/api.ts'
-import type { GroupRouters } from '../../../routing/groups/group-routers.ts'
+import type { GroupRouters } from '../../../messaging/groups/group-paths.ts'
 import type { RoutedCall } from '../../../routing/router.ts'
 import { endTransactionRequests, recallRequests } from '../codecs.ts'
 

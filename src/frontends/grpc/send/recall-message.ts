@@ -4,10 +4,10 @@ import { groupOfHandle, withoutGroup } from '../../../base/cluster/group-handle.
 import { checkTopic } from '../../../base/text/request-rules.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import { recallRequests, recallResponses } from '../codecs.ts'
-import type { LeaderPart } from '../leader-context.ts'
+import type { LeaderPart } from '../../../messaging/leader-context.ts'
 import { parseRecallHandle } from '../../../broker/api/messages.ts'
-import { refuse } from '../refusal.ts'
-import { OK } from '../status.ts'
+import { refuse } from '../../../messaging/refusal.ts'
+import { OK } from '../../../messaging/status.ts'
 
 /** Returns the message id. Recalling a message again gives the same response. */
 export const recallMessage: LeaderPart = async ({ operations, brokerName }, head, request) => {

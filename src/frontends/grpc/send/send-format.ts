@@ -3,11 +3,11 @@ import { FNV_START, fnv } from '../../../base/encoding/hash64.ts'
 import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
-import type { Send, SendFormat } from '../../../routing/sends/send-combiner.ts'
+import type { Send, SendFormat } from '../../../messaging/send/send-combiner.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { Refusal } from '../refusal.ts'
-import type { Range } from './scan-message.ts'
-import { outlineOf } from './send-outline.ts'
+import { Refusal } from '../../../messaging/refusal.ts'
+import type { Range } from '../../../messaging/send/scan-message.ts'
+import { outlineOf } from '../../../messaging/send/send-outline.ts'
 
 /** Field numbers: `SendMessageRequest.messages`, `Message.topic`, and the status and entries of the response. */
 const MESSAGES = 1

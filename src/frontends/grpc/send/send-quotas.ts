@@ -2,8 +2,8 @@
 import type { Core } from '../../../core/core.ts'
 import type { ClientConnection, Write } from '../../../core/quotas/quota.ts'
 import type { Signal } from '../../../base/signal.ts'
-import { Refusal } from '../refusal.ts'
-import { outlineOf, sendTopicOf } from './send-outline.ts'
+import { Refusal } from '../../../messaging/refusal.ts'
+import { outlineOf, sendTopicOf } from '../../../messaging/send/send-outline.ts'
 
 /** Throws `Refusal` for a request that the leader would refuse as malformed. */
 export function writeOf(

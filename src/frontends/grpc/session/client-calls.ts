@@ -10,7 +10,7 @@ import { type AckOutline, readAckRequest } from '../receive/ack-codec.ts'
 import { readHandleAt } from '../receive/issued-handle.ts'
 import { heartbeatRequests, subscriptions, terminationRequests } from '../codecs.ts'
 import { requireGroup } from '../access/confinement.ts'
-import type { LeaderContext, LeaderPart } from '../leader-context.ts'
+import type { LeaderContext, LeaderPart } from '../../../messaging/leader-context.ts'
 import { OK_REPLY } from '../status-reply.ts'
 
 /** Sets the start position of a consumer's group, unless it is already set. Producers have no group. */

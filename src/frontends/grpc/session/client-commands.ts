@@ -12,7 +12,7 @@ import { CallerAccess } from '../access/caller-access.ts'
 import type { ClientSessions, Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
-import { OK } from '../status.ts'
+import { OK } from '../../../messaging/status.ts'
 import { statusBytes } from '../status-reply.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
 

@@ -6,7 +6,7 @@
  */
 import { utf8 } from '../../../base/bytes.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { refuse } from '../refusal.ts'
+import { refuse } from '../../../messaging/refusal.ts'
 
 const PAIRS_MAX = 32
 const KEY_LENGTH_MAX = 64

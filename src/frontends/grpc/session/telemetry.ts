@@ -24,10 +24,10 @@ import { checkClientProperties } from './client-properties.ts'
 import { ClientSessions, type Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { filterOf } from '../receive/filter-expression.ts'
-import type { ClusterConsumers } from '../../../routing/groups/cluster-consumers.ts'
-import { Refusal, refuse } from '../refusal.ts'
+import type { ClusterConsumers } from '../../../messaging/groups/cluster-consumers.ts'
+import { Refusal, refuse } from '../../../messaging/refusal.ts'
 import { mergeSettings } from './settings.ts'
-import { OK } from '../status.ts'
+import { OK } from '../../../messaging/status.ts'
 
 /** Settings stay in memory as long as their stream, so their size is limited. */
 const SETTINGS_BYTES_MAX = 128 * 1024

@@ -13,7 +13,7 @@ import {
   messageView,
 } from '../../../../src/console/server/views/messages/search.ts'
 import { messageTailView, type TailPage } from '../../../../src/console/server/views/messages/tail.ts'
-import { cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { callsOf, codecOf } from '../../../../src/rpc/protos.ts'
 import { GrpcFailure } from '../../../../src/rpc/service.ts'
 import { type SimAdmin, simAdmin } from '../../../support/sim-admin.ts'

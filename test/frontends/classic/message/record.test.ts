@@ -3,7 +3,7 @@ import { crc32, deflateSync, gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { retryMessage } from '../../../../src/broker/classic/retry-message.ts'
-import { cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { addressBytes, offsetMessageId } from '../../../../src/frontends/classic/message/address.ts'
 import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/frontends/classic/message/format.ts'
 import {

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isolateNamespaces, watchNamespaces } from '../../../../src/frontends/grpc/namespace/namespaces.ts'
-import { qualify, unqualify } from '../../../../src/frontends/grpc/namespace/qualified-name.ts'
+import { qualify, unqualify } from '../../../../src/messaging/namespace/qualified-name.ts'
 import { NAME_FIELDS_MAX } from '../../../../src/frontends/grpc/namespace/rewrite.ts'
 import {
   NAMES_TRACKED_MAX,

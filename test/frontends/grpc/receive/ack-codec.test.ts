@@ -8,7 +8,7 @@ import {
   readAckRequest,
 } from '../../../../src/frontends/grpc/receive/ack-codec.ts'
 import { invalidHandle } from '../../../../src/frontends/grpc/receive/invalid-handle.ts'
-import { commonStatus, OK } from '../../../../src/frontends/grpc/status.ts'
+import { commonStatus, OK } from '../../../../src/messaging/status.ts'
 
 const texts = fc.oneof(fc.string(), fc.constantFrom('\ufeffa', 'ü'.repeat(64), 'x'.repeat(300)))
 const fields = fc.constantFrom(1, 2, 3, 20)

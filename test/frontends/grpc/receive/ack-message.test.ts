@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { ackMessage, ackRefusal } from '../../../../src/frontends/grpc/receive/ack-message.ts'
-import { statusOf } from '../../../../src/frontends/grpc/status.ts'
+import { statusOf } from '../../../../src/messaging/status.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { AckMessageRequest, AckMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { awaitMessages } from '../../../../src/frontends/grpc/receive/await-messages.ts'
-import type { CallHead } from '../../../../src/routing/call-head.ts'
+import type { CallHead } from '../../../../src/frontends/grpc/legacy/call-head.ts'
 import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
 import { numbered, RetentionWorld } from '../../../broker/support/retention-world.ts'
 import { headFor, world } from '../support/facade-world.ts'

@@ -3,7 +3,7 @@ import { millis } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { encodeReceiptHandle, parseReceiptHandle } from '../../../support/receipt-handles.ts'
 import { changeInvisible, changeRefusal } from '../../../../src/frontends/grpc/receive/change-invisible.ts'
-import { statusOf } from '../../../../src/frontends/grpc/status.ts'
+import { statusOf } from '../../../../src/messaging/status.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   ChangeInvisibleDurationRequest,

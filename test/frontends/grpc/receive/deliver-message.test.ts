@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { deliverMessage, receiptHandleOf } from '../../../../src/frontends/grpc/receive/deliver-message.ts'
 import { NO_NEW_MESSAGE } from '../../../../src/frontends/grpc/receive/receive-message.ts'
 import { statusReply } from '../../../../src/frontends/grpc/status-reply.ts'

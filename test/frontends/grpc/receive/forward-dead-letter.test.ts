@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
+import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   ForwardMessageToDeadLetterQueueRequest,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../../src/base/limits.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
+import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
 import {
   Code,
   LiteSubscriptionAction,

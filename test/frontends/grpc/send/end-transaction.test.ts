@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { LogPosition } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import { encodeTransactionId } from '../../../../src/broker/machine/transaction/transaction-id.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
+import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   EndTransactionRequest,

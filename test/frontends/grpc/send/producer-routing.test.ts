@@ -11,7 +11,7 @@ import {
   routeRequests,
   routeResponses,
 } from '../../../../src/frontends/grpc/codecs.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/leader-calls.ts'
+import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
 import { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
 import { Code, MessageType, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'

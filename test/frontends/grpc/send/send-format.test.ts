@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { SEND_FORMAT } from '../../../../src/frontends/grpc/send/send-format.ts'
-import type { Send } from '../../../../src/routing/sends/send-combiner.ts'
+import type { Send } from '../../../../src/messaging/send/send-combiner.ts'
 
 /** Fields of a `SendMessageResponse`, in hex: the status OK, three entries and an unknown field. */
 const STATUS = '0a0408a09c01'

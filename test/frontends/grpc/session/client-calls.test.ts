@@ -7,7 +7,7 @@ import {
   notifyTermination,
   release,
 } from '../../../../src/frontends/grpc/session/client-calls.ts'
-import type { LeaderPart } from '../../../../src/frontends/grpc/leader-context.ts'
+import type { LeaderPart } from '../../../../src/messaging/leader-context.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { GROUP, headFor, v2, world, type World } from '../support/facade-world.ts'
 import { receiptAt } from '../support/receive-world.ts'

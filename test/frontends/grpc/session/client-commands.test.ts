@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { Telemetry } from '../../../../src/frontends/grpc/session/telemetry.ts'
 import type { Settings } from '../../../../src/rpc/generated/apache-definition.ts'
 import { Code, MessageType } from '../../../../src/rpc/generated/apache-enums.ts'

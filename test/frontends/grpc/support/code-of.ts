@@ -1,5 +1,5 @@
 /** The code with which something is refused, for tests. */
-import { statusOf } from '../../../../src/frontends/grpc/status.ts'
+import { statusOf } from '../../../../src/messaging/status.ts'
 
 /** The `Code` of the refusal that `run` throws; 0 when it throws none. */
 export function codeOf(run: () => unknown): number {

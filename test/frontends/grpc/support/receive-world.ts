@@ -2,7 +2,7 @@
 import { millis, queueOffset } from '../../../../src/base/brand.ts'
 import type { ReceivedMessage } from '../../../../src/broker/leader-port.ts'
 import type { Receipt } from '../../../../src/broker/machine/commands.ts'
-import { cutSendRequest } from '../../../../src/frontends/grpc/send/cut-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import type {
   ReceiveMessageRequest,
   ReceiveMessageResponse,

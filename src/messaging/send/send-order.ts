@@ -1,0 +1,115 @@
+/**
+ * Serializes a client's sends to one message group on this member, so that a send that is retried at a new leader is never
+ * overtaken by a later one. The first send of a queue is combined with those directly behind it, so that a pipelining client
+ * is not limited to one message per round trip.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
+import type { Deadline } from '../../routing/deadline.ts'
+import { batchResponses, errorFor, type Send, sendCombined, type SendFormat } from './send-combiner.ts'
+
+interface QueuedSend extends Send {
+  readonly groups: readonly string[]
+  wake: (() => void) | undefined
+}
+
+/** One for each member. */
+export class SendOrder {
+  readonly #format: SendFormat
+  /** The unfinished sends of each message group, in order. Rule: no queue is empty. */
+  readonly #queues = new Map<string, Set<QueuedSend>>()
+
+  constructor(format: SendFormat) {
+    this.#format = format
+  }
+
+  /** The number of message groups with sends in progress. */
+  get groups(): number {
+    return this.#queues.size
+  }
+
+  /**
+   * Sends a well-formed request after all earlier ones of its message groups, or throws `BrokerError` if the deadline expires
+   * first. A combined send that got no response is resent in its own turn with the same message ids. If `resends` is false,
+   * its outcome stays unknown instead, because in a cluster the resend could reach another broker group.
+   */
+  async run(
+    groups: readonly string[],
+    request: Uint8Array,
+    deadline: Deadline,
+    call: (request: Uint8Array) => Promise<Uint8Array>,
+    resends = true,
+  ): Promise<Uint8Array> {
+    const format = this.#format
+    const count = format.countOf(request)
+    const own: QueuedSend = {
+      request,
+      count,
+      groups,
+      storingAttempts: 0,
+      response: undefined,
+      wake: undefined,
+    }
+    for (const group of groups) this.#queues.set(group, (this.#queues.get(group) ?? new Set()).add(own))
+    try {
+      if (!this.#isFirst(own)) await turnOf(own, deadline)
+      if (own.response !== undefined) return own.response
+      if (own.storingAttempts > 0 && !resends) {
+        const message = 'sendMessage: it was sent together with others and not confirmed'
+        throw new BrokerError('TIMEOUT', message, { outcome: 'unknown' })
+      }
+      const sends = this.#combinable(groups[0] ?? '')
+      if (sends.length > 1)
+        await sendCombined(format, sends, async (all) => batchResponses(format, sends, await call(all)))
+      return own.response ?? (await call(request))
+    } catch (error) {
+      throw errorFor(own, error)
+    } finally {
+      this.#leave(own)
+    }
+  }
+
+  #firstOf(group: string): QueuedSend | undefined {
+    return this.#queues.get(group)?.values().next().value
+  }
+
+  #isFirst(send: QueuedSend): boolean {
+    return send.groups.every((group) => this.#firstOf(group) === send)
+  }
+
+  /** The sends at the front of a queue that fit one batch. A send to several message groups is never combined. */
+  #combinable(group: string): QueuedSend[] {
+    const sends: QueuedSend[] = []
+    let bytes = 0
+    let count = 0
+    for (const send of this.#queues.get(group) ?? []) {
+      if (send.groups.length > 1 || send.response !== undefined) break
+      bytes += send.request.byteLength
+      count += send.count
+      if (bytes > ENTRY_BYTES_TARGET || count > BATCH_MESSAGES_MAX) break
+      sends.push(send)
+    }
+    return sends
+  }
+
+  #leave(send: QueuedSend): void {
+    const successors = new Set<QueuedSend>()
+    for (const group of send.groups) {
+      this.#queues.get(group)?.delete(send)
+      const next = this.#firstOf(group)
+      if (next === undefined) this.#queues.delete(group)
+      else successors.add(next)
+    }
+    for (const next of successors) if (this.#isFirst(next)) next.wake?.()
+  }
+}
+
+async function turnOf(send: QueuedSend, deadline: Deadline): Promise<void> {
+  try {
+    await deadline.wait(new Promise<void>((resolve) => (send.wake = resolve)))
+  } catch (error) {
+    if (error !== deadline.over || deadline.over === undefined) throw error
+    const message = 'sendMessage: timed out behind earlier sends of its message group, nothing was done'
+    throw new BrokerError(deadline.over.code, message, { outcome: 'none', cause: error })
+  }
+}
