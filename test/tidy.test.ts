@@ -27,7 +27,7 @@ const BROKER = ['broker', 'broker/machine']
 /** The protocol-independent services of a member. */
 const SERVICES = ['admin', 'health', 'cluster']
 /** What every front end may import. */
-const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', ...SERVICES, 'core']
+const CORE = ['base', 'rpc', 'auth', ...BROKER, 'routing', ...SERVICES, 'messaging', 'core']
 
 /** Each decodes one protocol and calls the layers below. None imports another. */
 const FRONT_ENDS = ['grpc', 'http', 'classic', 'mqtt', 'amqp', 'ledger', 'admin'].map(
@@ -59,7 +59,8 @@ const LAYERS: Layers = {
   admin: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'routing'],
   health: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
   cluster: ['base', 'config', 'rpc', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
-  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', ...SERVICES],
+  messaging: ['base', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', 'cluster'],
+  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', ...SERVICES, 'messaging'],
 
   'frontends/grpc': [...CORE, 'config', 'observe'],
   'frontends/http': [...CORE, 'observe'],
@@ -80,6 +81,7 @@ const LAYERS: Layers = {
     'namesrv',
     'routing',
     ...SERVICES,
+    'messaging',
     'core',
     ...FRONT_ENDS,
     'console/server',

@@ -22,7 +22,7 @@ export function guard(
   const open = new OpenCalls(control.clock)
   return methods.map((method): Method => {
     const rule = rules.get(method.path)
-    if (rule?.requires === 'open') return method
+    if (rule?.requires === 'open' || rule?.requires === 'operation') return method
     const gate = new MethodGate(control, method.path, rule)
     switch (method.type) {
       case 'unary':

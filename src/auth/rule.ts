@@ -10,10 +10,11 @@ import type { AccessRefusal } from './refusal.ts'
 /**
  * Who may call: anyone, any authenticated user, a super user, or a user with all the permissions that the function
  * returns. The function sees each request message of a stream, and is not called for a super user. If it throws, the
- * call is refused as `malformed`.
+ * call is refused as `malformed`. With `operation`, the method calls the messaging service, which decides in place of the guard.
  */
 export type Requirement<Request> =
   | 'open'
+  | 'operation'
   | 'user'
   | 'superUser'
   | ((request: Request) => readonly Permission[])

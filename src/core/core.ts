@@ -1,9 +1,6 @@
 /** The parts of an open member that a front end may use. `member/assemble.ts` builds them. */
 import type { Administration } from '../admin/administration.ts'
 import type { MemberQueries } from '../admin/member-queries.ts'
-import type { Journal } from '../health/monitor/journal.ts'
-import type { MemberFacts } from '../health/status/describe-member.ts'
-import type { Overload } from '../health/status/overload.ts'
 import type { AccessControl } from '../auth/access-control.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerError } from '../base/errors.ts'
@@ -15,17 +12,21 @@ import type { EffectiveValue } from '../config/effective-config.ts'
 import type { KnownMembers } from '../dledger/membership/known-members.ts'
 import type { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { PeerTls } from '../dledger/peers/index.ts'
+import type { Journal } from '../health/monitor/journal.ts'
+import type { MemberFacts } from '../health/status/describe-member.ts'
+import type { Overload } from '../health/status/overload.ts'
+import type { FollowerDeliveries } from '../messaging/path/follower-deliveries.ts'
+import type { Messaging } from '../messaging/service.ts'
 import type { RequestMeter } from '../observe/request-meter.ts'
 import type { Calls } from '../routing/calls/calls.ts'
-import type { FollowerDeliveries } from '../messaging/path/follower-deliveries.ts'
 import type { GroupCluster } from '../routing/group-cluster.ts'
 import type { Links } from '../routing/groups/links.ts'
 import type { TopicRouteCache } from '../routing/groups/topic-routes.ts'
+import type { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 import type { ForwardedCalls } from './forwarded-calls.ts'
 import type { GroupLocator } from './holder/group-locator.ts'
 import type { QuotaExchange } from './quotas/quota-exchange.ts'
 import type { Quotas } from './quotas/quotas.ts'
-import type { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 
 /** A member that reopens, for example after a snapshot transfer, gets a new core and new front ends. */
 export interface Core {
@@ -37,6 +38,8 @@ export interface Core {
   readonly process: MemberProcess
 
   readonly storage: MemberFacts['storage']
+  /** Sends, receives and the other operations of clients. A front end calls the broker itself only for what this lacks. */
+  readonly messaging: Messaging
   readonly broker: Broker
   readonly ledgers: LedgerMachine
   readonly admin: Administration

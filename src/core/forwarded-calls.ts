@@ -17,7 +17,6 @@ export class ForwardedCalls implements LinkServices {
   readonly #ownGroup: string
   readonly #control: AccessControl
   #methods: ReadonlyMap<string, UnaryMethod> | undefined
-  #clientCall: LinkServices['clientCall'] = () => Promise.reject(stillStarting())
 
   constructor(ownGroup: string, control: AccessControl) {
     this.#ownGroup = ownGroup
@@ -28,13 +27,6 @@ export class ForwardedCalls implements LinkServices {
   serveMethods(guarded: readonly Method[]): void {
     this.#methods = new Map(guarded.flatMap((one) => (one.type === 'unary' ? [[one.path, one.handle]] : [])))
   }
-
-  /** Sets the handler of `clientCall`. It must authorize the caller. */
-  serveClientCalls(handle: LinkServices['clientCall']): void {
-    this.#clientCall = handle
-  }
-
-  readonly clientCall: LinkServices['clientCall'] = (...call) => this.#clientCall(...call)
 
   async methodCall(
     group: string,

@@ -2,15 +2,6 @@
 import { Administration } from '../admin/administration.ts'
 import { MemberChanges } from '../admin/member-changes.ts'
 import { MemberQueries } from '../admin/member-queries.ts'
-import type { Journal } from '../health/monitor/journal.ts'
-import { CountLimits } from '../health/status/count-limits.ts'
-import type { MemberFacts } from '../health/status/describe-member.ts'
-import { SetAsideWatch } from '../health/status/set-aside-watch.ts'
-import { DiskForecaster } from '../health/status/disk-forecast.ts'
-import { NameServerFailures } from '../health/status/name-server-failures.ts'
-import { Overload } from '../health/status/overload.ts'
-import { RecoveryPoint } from '../health/status/recovery-point.ts'
-import { registration } from '../health/status/registration.ts'
 import { nodeId, type NodeId } from '../base/brand.ts'
 import { CLIENT_MEMORY_BYTES_DEFAULT } from '../base/limits.ts'
 import { planMemory } from '../base/memory/memory-plan.ts'
@@ -33,28 +24,38 @@ import type { Scrub } from '../dledger/repair/scrub.ts'
 import { membersIn } from '../dledger/replication/commit-observer.ts'
 import { RollbackGuard } from '../dledger/rollback/rollback-guard.ts'
 import type { Rebuilds } from '../dledger/tables/rebuilds.ts'
+import type { Journal } from '../health/monitor/journal.ts'
+import { CountLimits } from '../health/status/count-limits.ts'
+import type { MemberFacts } from '../health/status/describe-member.ts'
+import { DiskForecaster } from '../health/status/disk-forecast.ts'
+import { NameServerFailures } from '../health/status/name-server-failures.ts'
+import { Overload } from '../health/status/overload.ts'
+import { RecoveryPoint } from '../health/status/recovery-point.ts'
+import { registration } from '../health/status/registration.ts'
+import { SetAsideWatch } from '../health/status/set-aside-watch.ts'
+import { FollowerDeliveries } from '../messaging/path/follower-deliveries.ts'
 import { NameServerClients, Registrar } from '../namesrv/client.ts'
 import { RequestMeter } from '../observe/request-meter.ts'
 import type { RoleChange } from '../raft/types.ts'
-import { FollowerDeliveries } from '../messaging/path/follower-deliveries.ts'
 import { GroupCluster } from '../routing/group-cluster.ts'
 import { LiteTakeovers } from '../routing/groups/lite-takeovers.ts'
 import type { PeerLink } from '../routing/peer-link.ts'
 import { ECHO_CALL } from '../routing/replication-calls.ts'
+import { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 import { MemberAccess } from './access.ts'
 import { MemberBrokerGroups } from './broker-groups.ts'
 import { brokerOptions, openRaft } from './broker-options.ts'
 import type { ProcessParts } from './console.ts'
-import { LeaderPriorities } from './leader-priorities.ts'
 import { FrontEnds } from './front-ends.ts'
+import { LeaderPriorities } from './leader-priorities.ts'
 import { MemberMemory } from './memory/member-memory.ts'
+import { openMessaging } from './messaging.ts'
 import type { Monitoring } from './monitoring.ts'
 import type { MemberTls } from './own-certificate.ts'
 import { NODE_PLATFORM, type Platform } from './platform.ts'
 import { shortageOf } from './shortage.ts'
 import { type MemberStorage, openScrub } from './storage.ts'
 import { readVmGeneration } from './vm-generation.ts'
-import { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 
 /** Callbacks to the code that started the member. */
 export interface MemberEvents extends Pick<MemberProcess, 'setLogLevel' | 'effectiveConfig'> {
@@ -345,6 +346,28 @@ export async function assemble(
     throw error
   })
 
+  const deliveries = new FollowerDeliveries({
+    ranges: broker.log.ranges,
+    view: machine,
+    calls,
+    budget: overload.budget,
+    clock,
+  })
+  const messaging = openMessaging({
+    config,
+    broker,
+    admin,
+    access: memberAccess.control,
+    cluster,
+    calls,
+    links,
+    routes,
+    quotas,
+    overload,
+    waitingReceives,
+    deliveries,
+    logger,
+  })
   const { setLogLevel, effectiveConfig } = events
   const parts: MemberParts = {
     config,
@@ -368,13 +391,8 @@ export async function assemble(
     members,
     cluster,
     calls,
-    deliveries: new FollowerDeliveries({
-      ranges: broker.log.ranges,
-      view: machine,
-      calls,
-      budget: overload.budget,
-      clock,
-    }),
+    deliveries,
+    messaging,
     links,
     routes,
     homeGroup,

@@ -217,9 +217,11 @@ class Member implements RunningMember {
 
     // Redirects clients before ending their polls, so that they poll another member next.
     const clientPortClosed = this.#clientPort?.close(CLOSE_GRACE_MS)
+    parts.messaging.endPolls()
     await frontEnds.together((frontEnd) => frontEnd.disconnect?.(CLOSE_GRACE_MS))
     await clientPortClosed
     parts.memberAccess.stop()
+    await parts.messaging.close()
     await frontEnds.inTurn((frontEnd) => frontEnd.close?.())
 
     parts.admin.clients.stop()

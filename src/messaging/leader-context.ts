@@ -1,7 +1,6 @@
-/** The dependencies and the signature of the leader side of client calls. */
+/** What operations work with on the leader. */
 import type { Millis } from '../base/brand.ts'
 import type { Clock } from '../base/ports.ts'
-import type { Signal } from '../base/signal.ts'
 import type {
   DeadLetters,
   DeliveryMask,
@@ -11,10 +10,7 @@ import type {
   Watchers,
 } from '../broker/api/delivery.ts'
 import type { MachineView } from '../broker/api/state.ts'
-import type { Endpoints } from '../rpc/generated/apache-definition.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
-import type { FollowerDeliveries } from './path/follower-deliveries.ts'
-import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 
 /** Created once per member and shared by all calls. Its settings change online, so it must not be copied. */
 export interface LeaderContext {
@@ -25,8 +21,6 @@ export interface LeaderContext {
   readonly lite: Pick<LiteOperations, 'sync'>
   /** Needed only in a cluster. */
   readonly watchers?: Pick<Watchers, 'watch'>
-  /** Lets followers build replies from their own logs. If absent, every reply carries its messages. */
-  readonly deliveries?: Pick<FollowerDeliveries, 'refer'>
   readonly view: MachineView
   readonly clock: Clock
   /** Messages are charged to this budget before they are read from the log. Without it, reads are unlimited. */
@@ -39,21 +33,8 @@ export interface LeaderContext {
   readonly brokerName: string
   /** The maximum delay of a message. */
   readonly delayMsMax: number
-  /** The group's access point, used only for requests that do not state which address the client used. */
-  readonly advertised: () => Endpoints
   /** The delay before a transaction's first check, unless its message specifies one. */
   readonly checkAfterMs: number
   /** Creates a topic on a route query; `null` if automatic topic creation is disabled. */
   readonly createTopic: ((name: string) => Promise<unknown>) | null
 }
-
-/**
- * The leader side of a call. Returns the encoded response messages, and throws `Refusal` or `BrokerError`. The signal
- * aborts when the caller stops waiting.
- */
-export type LeaderPart = (
-  context: LeaderContext,
-  head: CallHead,
-  request: Uint8Array,
-  signal: Signal,
-) => Promise<readonly Uint8Array[]>

@@ -1,18 +1,27 @@
-/** The error for requests that the proxy itself refuses, with the status code for the client. Pure. */
+/** The error for a request that breaks a rule of messaging. Pure. */
+import { BytesError } from '../base/bytes.ts'
+import { BrokerError, type ErrorCode } from '../base/errors.ts'
+import { asBrokerError } from '../base/health/defects.ts'
 
-/** A request that breaks a rule of apache.rocketmq.v2. Becomes a status in the body of the response. */
-export class Refusal extends Error {
+/** Refines the error code with the status that RocketMQ has for the rule, which gRPC and HTTP clients get. */
+export class Refusal extends BrokerError {
   /** A `Code` of apache.rocketmq.v2. */
-  readonly code: number
+  readonly status: number
 
-  constructor(code: number, message: string) {
-    super(message)
+  constructor(status: number, message: string, code: ErrorCode = 'BAD_REQUEST') {
+    super(code, message)
     this.name = 'Refusal'
-    this.code = code
+    this.status = status
   }
 }
 
 /** Throws `Refusal`. */
-export function refuse(code: number, message: string): never {
-  throw new Refusal(code, message)
+export function refuse(status: number, message: string): never {
+  throw new Refusal(status, message)
+}
+
+/** Converts whatever a request has thrown. An unexpected error is reported as a defect. */
+export function requestErrorOf(error: unknown): BrokerError {
+  if (error instanceof BytesError) return new BrokerError('BAD_REQUEST', error.message, { cause: error })
+  return asBrokerError(error)
 }

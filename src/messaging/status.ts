@@ -2,12 +2,10 @@
  * The only mapping from errors to the status in the body of a client's response. The codes are those of
  * `apache.rocketmq.v2.Code`. Pure.
  */
-import { BytesError } from '../base/bytes.ts'
-import { asBrokerError } from '../base/health/defects.ts'
-import { type ErrorCode, clientMessageOf } from '../base/errors.ts'
+import { clientMessageOf, type ErrorCode } from '../base/errors.ts'
 import { Code } from '../rpc/generated/apache-enums.ts'
 import type { NotTakenReason } from '../rpc/service.ts'
-import { Refusal } from './refusal.ts'
+import { Refusal, requestErrorOf } from './refusal.ts'
 
 /** A `Status` of apache.rocketmq.v2. */
 export interface ClientStatus {
@@ -68,11 +66,23 @@ const CODES: Readonly<Record<ErrorCode, number>> = {
  * error is reported as a defect.
  */
 export function statusOf(error: unknown): ClientStatus {
-  if (error instanceof Refusal) return { code: error.code, message: error.message }
-  if (error instanceof BytesError) return { code: Code.BAD_REQUEST, message: error.message }
-  const failure = asBrokerError(error)
+  if (error instanceof Refusal) return { code: error.status, message: error.message }
+  const failure = requestErrorOf(error)
   const code = failure.outcome === 'unknown' ? Code.PROXY_TIMEOUT : CODES[failure.code]
   return { code, message: clientMessageOf(failure) }
+}
+
+/** Errors about a name. The client knows the name without its namespace, so their messages state the namespace. */
+const NAME_ERRORS: ReadonlySet<number> = new Set([
+  Code.TOPIC_NOT_FOUND,
+  Code.CONSUMER_GROUP_NOT_FOUND,
+  Code.ILLEGAL_TOPIC,
+  Code.ILLEGAL_CONSUMER_GROUP,
+])
+
+/** The status as a client of the namespace gets it. */
+export function statusIn(namespace: string, { code, message }: ClientStatus): ClientStatus {
+  return { code, message: NAME_ERRORS.has(code) ? `in namespace "${namespace}": ${message}` : message }
 }
 
 /** The status for a request that the server rejected before handling it, so it certainly had no effect. */

@@ -1,4 +1,4 @@
-/** Owns the proxy's background work, so that no promise floats. */
+/** Owns the messaging service's background work, so that no promise floats. */
 import { asBrokerError } from '../base/health/defects.ts'
 import type { Logger } from '../base/ports.ts'
 

@@ -1,5 +1,4 @@
 /** The front end's view of a broker group: where the leader is, and how to call it on another member. */
-import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 import type { Signal } from '../base/signal.ts'
 
 /** Where this member believes the leader is. `never`: do not wait for one, as when the group rejects this member. */
@@ -17,14 +16,10 @@ export interface Leadership {
   leaderChange(signal: Signal): Promise<void>
 }
 
-/**
- * A broker group for a `Router`. Calls of the gRPC front end are a `CallHead` and bytes; other services supply their
- * own head, request and reply types.
- */
-export interface Cluster<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]>
-  extends Leadership {
+/** A broker group for a `Router`. */
+export interface Cluster<Head, Request, Reply> extends Leadership {
   /**
-   * Runs the call's leader part (`runLeaderCall`) on the leader and returns the bytes of each response message.
+   * Runs the call's leader part on the leader.
    * Throws the leader part's error, or `BrokerError` NOT_LEADER, NO_LEADER, BUSY or CLOSED if forwarding fails; the
    * outcome is `none` only if the request certainly never reached the leader. Aborting the signal also aborts the
    * leader part, and the promise rejects soon afterwards unless a response was already in flight.

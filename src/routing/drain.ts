@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../base/ports.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
-import type { Cluster } from './cluster.ts'
+import type { Leadership } from './cluster.ts'
 
 const FIRST_MS_MIN = 2_000
 /** Clients that reconnect are drained again. The interval doubles up to this limit. */
@@ -14,7 +14,7 @@ const PAUSE_MS_MAX = 60_000
 const LINK_CHECK_MS = 250
 
 export interface DrainOptions {
-  readonly cluster: Pick<Cluster, 'leaderPlace' | 'leaderChange'>
+  readonly cluster: Leadership
   readonly clock: Clock
   /** The longest election timeout. */
   readonly electionMs: number

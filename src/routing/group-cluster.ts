@@ -1,12 +1,10 @@
-/** Implements `Cluster` for a member's own broker group: tracks the leader and forwards calls to it. */
+/** Tracks the leader of a member's own broker group. */
 import type { NodeId } from '../base/brand.ts'
 import type { Signal } from '../base/signal.ts'
 import type { RoleChange } from '../raft/types.ts'
-import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
-import { ChangeSignal } from './change-signal.ts'
-import type { Cluster, LeaderPlace } from './cluster.ts'
 import type { Calls } from './calls/calls.ts'
-import { CLIENT_CALL } from '../frontends/grpc/legacy/client-call.ts'
+import { ChangeSignal } from './change-signal.ts'
+import type { LeaderPlace, Leadership } from './cluster.ts'
 
 /** The leadership state of this member's log. */
 interface LogLeadership {
@@ -17,9 +15,9 @@ interface LogLeadership {
   readonly refusal: string | null
 }
 
-type LeaderCalls = Pick<Calls, 'forward' | 'abandon'>
+type LeaderCalls = Pick<Calls, 'abandon'>
 
-export class GroupCluster implements Cluster {
+export class GroupCluster implements Leadership {
   readonly #ownId: NodeId
   readonly #log: LogLeadership
   readonly #calls: LeaderCalls
@@ -68,9 +66,5 @@ export class GroupCluster implements Cluster {
   /** 0 if none is known. */
   leaderId(): NodeId | 0 {
     return this.#log.role.leader
-  }
-
-  callLeader(head: CallHead, request: Uint8Array, signal: Signal): Promise<readonly Uint8Array[]> {
-    return this.#calls.forward(CLIENT_CALL, { head, request }, { signal })
   }
 }

@@ -1,7 +1,7 @@
 /** Generates the keys that identify retries of one call: a random prefix per process, followed by a counter. */
 import { randomBytes } from 'node:crypto'
-import { REQUEST_KEY_BYTES } from '../frontends/grpc/legacy/call-head.ts'
 
+export const REQUEST_KEY_BYTES = 16
 const COUNTER_BYTES = 6
 const COUNTER_AT = REQUEST_KEY_BYTES - COUNTER_BYTES
 

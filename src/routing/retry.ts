@@ -9,7 +9,7 @@ export interface RetriedCall {
   /** Whether the call is safe to retry after an unknown outcome. */
   readonly repeatable: boolean
   /** Checked between attempts. True fails the call with NO_LEADER and the outcome so far, to try another group. */
-  readonly givesUp?: (mayHaveWorked: boolean) => boolean
+  readonly givesUp?: ((mayHaveWorked: boolean) => boolean) | undefined
 }
 
 /** The attempts of one call. */
@@ -110,7 +110,7 @@ export function isTransientRefusal(error: unknown): error is BrokerError {
 }
 
 /** Gives a refusal the outcome `unknown`, because an earlier attempt may have succeeded. */
-function mayHaveWorked(prefix: string, refusal: BrokerError): BrokerError {
+export function mayHaveWorked(prefix: string, refusal: BrokerError): BrokerError {
   const message = `${prefix}an earlier attempt was not confirmed, and the retry failed: ${refusal.message}`
   return new BrokerError(refusal.code, message, { outcome: 'unknown', cause: refusal })
 }
@@ -134,7 +134,10 @@ function judge(leadership: Leadership, call: RetriedCall, attempts: Attempts<unk
   }
 }
 
-function overdue(leadership: Leadership, attempts: Attempts<unknown>, over: BrokerError): BrokerError {
+type Progress = Pick<Attempts<unknown>, 'prefix' | 'isUnknown'>
+
+/** The error of a call whose deadline is `over`. */
+export function overdue(leadership: Leadership, attempts: Progress, over: BrokerError): BrokerError {
   const nobody = leadership.leaderPlace() === 'nobody'
   const message = attempts.isUnknown
     ? 'the request was not confirmed in time'
@@ -149,7 +152,7 @@ function overdue(leadership: Leadership, attempts: Attempts<unknown>, over: Brok
   )
 }
 
-function failure(attempts: Attempts<unknown>, code: ErrorCode, message: string, cause?: Error): BrokerError {
+function failure(attempts: Progress, code: ErrorCode, message: string, cause?: Error): BrokerError {
   const outcome = attempts.isUnknown ? 'unknown' : 'none'
   return new BrokerError(code, attempts.prefix + message, { outcome, cause })
 }

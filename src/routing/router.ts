@@ -2,22 +2,17 @@
  * Routes calls to the leader and retries them across leader changes. A retry carries the same bytes and request key,
  * so that the leader can deduplicate it.
  */
-import { bufferPool } from '../base/memory/buffer-pool.ts'
-import { asBrokerError } from '../base/health/defects.ts'
 import { BrokerError } from '../base/errors.ts'
+import { asBrokerError } from '../base/health/defects.ts'
+import { bufferPool } from '../base/memory/buffer-pool.ts'
 import type { Clock } from '../base/ports.ts'
 import { NEVER_ABORTED, type Signal } from '../base/signal.ts'
 import type { Admission } from './admission.ts'
-import type { CallHead } from '../frontends/grpc/legacy/call-head.ts'
 import type { Cluster } from './cluster.ts'
 import { type Attempts, isRetryable, type RetriedCall, retryAtLeader } from './retry.ts'
 
 /** Runs a call's leader part on this node. */
-export type RunHere<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> = (
-  head: Head,
-  request: Request,
-  signal: Signal,
-) => Promise<Reply>
+export type RunHere<Head, Request, Reply> = (head: Head, request: Request, signal: Signal) => Promise<Reply>
 
 /** The fields of a call's head that the router reads. */
 export interface RoutedHead {
@@ -28,14 +23,13 @@ interface Sized {
   readonly byteLength: number
 }
 
-export interface RouterOptions<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]> {
+export interface RouterOptions<Head, Request, Reply> {
   readonly cluster: Cluster<Head, Request, Reply>
   readonly runHere: RunHere<Head, Request, Reply>
   readonly clock: Clock
 }
 
-export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = readonly Uint8Array[]>
-  extends RetriedCall {
+export interface RoutedCall<Head, Request, Reply> extends RetriedCall {
   readonly head: Head
   readonly request: Request
   /** Subtracted from the remaining time that is reported to the leader. */
@@ -52,11 +46,7 @@ export interface RoutedCall<Head = CallHead, Request = Uint8Array, Reply = reado
 }
 
 /** Keeps no state for a call after its promise settles, except the memory that `admission` still counts. */
-export class Router<
-  Head extends RoutedHead = CallHead,
-  Request extends Sized = Uint8Array,
-  Reply = readonly Uint8Array[],
-> {
+export class Router<Head extends RoutedHead, Request extends Sized, Reply> {
   readonly #options: RouterOptions<Head, Request, Reply>
 
   constructor(options: RouterOptions<Head, Request, Reply>) {

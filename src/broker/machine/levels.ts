@@ -253,3 +253,5 @@ export const ORIGINS_LEVEL = 17
 export const SUBSCRIPTIONS_LEVEL = 17
 /** A topic records whether its retention outranks the size limit (`RETENTION_KINDS`). */
 export const RETENTION_KIND_LEVEL = 17
+/** Every member serves batches of typed operations (`messaging/path/batch-codec.ts`). */
+export const OPERATIONS_LEVEL = 17

@@ -1,7 +1,6 @@
 /** Forwards ledger calls to the leader over the peer link, and answers forwarded calls there. */
-import type { Call } from '../../routing/calls/call.ts'
+import { type Call, CLIENT_CALL_MS_MAX } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
-import { CLIENT_CALL_MS_MAX } from '../grpc/legacy/client-call.ts'
 import type { Leadership } from '../../routing/cluster.ts'
 import {
   decodeLedgerAnswer,

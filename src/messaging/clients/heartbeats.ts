@@ -3,29 +3,29 @@
  * proves that a client is alive. Reports are rate-limited for each client.
  */
 import type { Clock } from '../../base/ports.ts'
-import type { Caller } from '../../frontends/grpc/caller.ts'
+import type { Client } from '../caller.ts'
 
 const REPORT_INTERVAL_MS = 15_000
 const CLIENTS_MAX = 50_000
 
 export class Heartbeats {
   readonly #clock: Clock
-  readonly #report: (caller: Caller) => void
+  readonly #report: (client: Client) => void
   /** The time of the last report, by client id. */
   #reportedMono = new Map<string, number>()
 
-  constructor(clock: Clock, report: (caller: Caller) => void) {
+  constructor(clock: Clock, report: (client: Client) => void) {
     this.#clock = clock
     this.#report = report
   }
 
-  seen(caller: Caller): void {
+  seen(client: Client): void {
     const now = this.#clock.mono()
-    const last = this.#reportedMono.get(caller.clientId)
+    const last = this.#reportedMono.get(client.clientId)
     if (last !== undefined && now - last < REPORT_INTERVAL_MS) return
     // Clearing the map is rare, and costs only one extra call per client.
     if (this.#reportedMono.size >= CLIENTS_MAX) this.#reportedMono = new Map()
-    this.#reportedMono.set(caller.clientId, now)
-    this.#report(caller)
+    this.#reportedMono.set(client.clientId, now)
+    this.#report(client)
   }
 }

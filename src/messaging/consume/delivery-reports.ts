@@ -3,6 +3,7 @@
  * Reports are delayed and batched, because most messages are acknowledged in the meantime.
  */
 import type { Clock } from '../../base/ports.ts'
+import type { Handle } from './handle.ts'
 
 const REPORT_INTERVAL_MS = 2_000
 /** This many pending handles trigger an immediate flush. */
@@ -10,16 +11,16 @@ const HANDLES_MAX = 4_096
 
 export class DeliveryReports {
   readonly #clock: Clock
-  readonly #report: (handles: readonly string[]) => void
-  #handles: string[] = []
+  readonly #report: (handles: readonly Handle[]) => void
+  #handles: Handle[] = []
   #cancelTimer: (() => void) | null = null
 
-  constructor(clock: Clock, report: (handles: readonly string[]) => void) {
+  constructor(clock: Clock, report: (handles: readonly Handle[]) => void) {
     this.#clock = clock
     this.#report = report
   }
 
-  add(handles: readonly string[]): void {
+  add(handles: readonly Handle[]): void {
     this.#handles.push(...handles)
     if (this.#handles.length >= HANDLES_MAX) this.flush()
     else this.#cancelTimer ??= this.#clock.timer(REPORT_INTERVAL_MS, () => this.flush())

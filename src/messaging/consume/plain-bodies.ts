@@ -1,4 +1,4 @@
-/** Decompresses the bodies of classic producers for a gRPC consumer, within the size of one reply. */
+/** Decompresses the bodies of classic producers for other consumers, within the size of one reply. */
 import { endsReply, fitsReply } from '../../broker/api/delivery.ts'
 import { classicCompressionOf, DecompressionBudget, plainMessage } from '../../broker/api/messages.ts'
 
@@ -23,7 +23,8 @@ export async function withPlainBodies<Message extends WithStored>(
   for (const message of copies) {
     const stored = await plainMessage(message.stored, budget)
     if (!fitsReply(replyBytes, stored.length)) break
-    fitting.push({ ...message, stored })
+    // The log has other bytes at the position, so a follower cannot read these there.
+    fitting.push({ ...message, stored, position: undefined })
     replyBytes += stored.length
     if (endsReply(stored.length) || budget.isSpent) break
   }

@@ -1,18 +1,16 @@
 /** Decides which broker groups of a cluster get a consumer's calls, for any protocol. */
-import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { ownerOf } from '../../base/cluster/placement.ts'
 import { appendTo } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import { checkTopic } from '../../base/text/request-rules.ts'
 import { type GroupPolicy, topicMissing } from '../../broker/api/catalog.ts'
 import type { ConsumerGroupPeers } from '../../broker/api/delivery.ts'
-import type { Deadline } from '../../routing/deadline.ts'
+import type { TopicRoute } from '../../routing/groups/api.ts'
 import { isRetryable } from '../../routing/retry.ts'
-import type { RoutedCall } from '../../routing/router.ts'
-import type { GroupCallHead, TopicRoute } from '../../routing/groups/api.ts'
+import type { Handle } from '../consume/handle.ts'
+import { type CallLimits, type OperationCall, unchanged } from '../path/operation-call.ts'
 import { FanIn } from './fan-in.ts'
-import type { GroupRouters } from './group-paths.ts'
+import type { GroupPaths } from './group-paths.ts'
 import { runLeg } from './leg.ts'
 
 const CLIENTS_MAX = 50_000
@@ -20,12 +18,9 @@ const TOPICS_PER_CLIENT_MAX = 1_024
 const POLICY_MS = 10_000
 const POLICIES_MAX = 10_000
 
-/** A call at one broker group. */
-export type GroupCall<Reply> = (group: string, deadline: Deadline) => Promise<Reply>
-
-/** One for each front end. Use it only once the broker group has joined a cluster. */
+/** Use it only once the broker group has joined a cluster. */
 export class ClusterConsumers {
-  readonly groups: GroupRouters
+  readonly groups: GroupPaths
   readonly fanIn: FanIn
   readonly #clock: Clock
   readonly #peers: ConsumerGroupPeers | undefined
@@ -33,7 +28,7 @@ export class ClusterConsumers {
   readonly #topics = new Map<string, Set<string>>()
   readonly #policies = new Map<string, { readonly policy: GroupPolicy; readonly askedMono: number }>()
 
-  constructor(groups: GroupRouters, clock: Clock, peers: ConsumerGroupPeers | undefined) {
+  constructor(groups: GroupPaths, clock: Clock, peers: ConsumerGroupPeers | undefined) {
     this.groups = groups
     this.fanIn = new FanIn(groups, clock)
     this.#clock = clock
@@ -41,8 +36,7 @@ export class ClusterConsumers {
   }
 
   /** Throws TOPIC_NOT_FOUND. */
-  async routeOf(call: RoutedCall<GroupCallHead>, name: string | undefined): Promise<TopicRoute> {
-    const topic = checkTopic(name)
+  async routeOf(call: CallLimits, topic: string): Promise<TopicRoute> {
     const route = this.groups.routes.cached(topic) ?? (await this.groups.lookUpFor(topic, call))
     if (route === undefined) throw new BrokerError('TOPIC_NOT_FOUND', topicMissing(topic))
     return route
@@ -67,21 +61,15 @@ export class ClusterConsumers {
     this.#topics.delete(clientId)
   }
 
-  /** The broker group that issued a receipt handle. An unknown issuer maps to the local group, which refuses it. */
-  issuerOf(handle: string): string {
-    const group = groupOfHandle(handle)
+  /** The broker group that issued a handle. An unknown issuer maps to the local group, which refuses it. */
+  issuerOf(group: string | undefined): string {
     return group !== undefined && this.groups.has(group) ? group : this.groups.links.ownGroup
   }
 
-  /** Splits the entries of a batch by issuer, keeping their order. */
-  byIssuer<Entry extends { readonly receiptHandle: string }>(
-    entries: readonly Entry[],
-  ): Map<string, Entry[]> {
-    const parts = new Map<string, Entry[]>()
-    for (const entry of entries) {
-      const group = this.issuerOf(entry.receiptHandle)
-      appendTo(parts, group, entry)
-    }
+  /** Splits handles by issuer, keeping their order. */
+  byIssuer<One extends Handle | undefined>(handles: readonly One[]): Map<string, One[]> {
+    const parts = new Map<string, One[]>()
+    for (const handle of handles) appendTo(parts, this.issuerOf(handle?.issuer), handle)
     return parts
   }
 
@@ -102,27 +90,31 @@ export class ClusterConsumers {
     return groups.filter((group) => this.groups.links.isAvailable(group))
   }
 
-  /** Makes one of several parallel calls within `deadline`. Its `BrokerError` is returned. */
-  callOne<Reply>(group: string, deadline: Deadline, call: GroupCall<Reply>): Promise<Reply | BrokerError> {
-    return runLeg(this.#clock, deadline.remainingMs(), deadline.signal, (leg) => call(group, leg))
+  /** Makes a call at one of several groups in parallel. Its `BrokerError` is returned. */
+  callOne<Request, Result, Reply>(
+    group: string,
+    call: OperationCall<Request, Result, Reply>,
+  ): Promise<Reply | BrokerError> {
+    return runLeg(this.#clock, call.deadline.remainingMs(), call.deadline.signal, (deadline) =>
+      this.groups.pathTo(group).call({ ...call, deadline }),
+    )
   }
 
-  /** Returns the replies of the groups that answered. An unreachable group fails the call only if it is required. */
-  async callAll<Reply>(
+  /** Throws the first refusal. An unreachable group fails the call only if it is required, or if no group answers. */
+  async callAll<Request, Reply>(
     groups: readonly string[],
     required: readonly string[],
-    deadline: Deadline,
-    call: GroupCall<Reply>,
-  ): Promise<[Reply, ...Reply[]]> {
+    call: OperationCall<Request, void, Reply>,
+  ): Promise<Reply> {
     const asked = [...new Set([...required, ...this.available(groups)])]
-    const results = await Promise.all(asked.map((group) => this.callOne(group, deadline, call)))
-    const replies: Reply[] = []
+    const results = await Promise.all(
+      asked.map((group) => this.callOne(group, { ...call, encode: unchanged })),
+    )
     for (const [i, result] of results.entries()) {
-      if (!(result instanceof BrokerError)) replies.push(result)
-      else if (required.includes(asked[i] ?? '') || !isRetryable(result)) throw result
+      if (result instanceof BrokerError && (required.includes(asked[i] ?? '') || !isRetryable(result)))
+        throw result
     }
-    const [first, ...others] = replies
-    if (first !== undefined) return [first, ...others]
+    if (results.includes(undefined)) return call.encode(undefined, call.request)
     throw new BrokerError('NO_LEADER', `no answer from broker groups ${groups.join(', ')}`)
   }
 

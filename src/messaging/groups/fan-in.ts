@@ -11,7 +11,7 @@ import type { Readiness } from '../../broker/api/delivery.ts'
 import type { Deadline } from '../../routing/deadline.ts'
 import { isRetryable } from '../../routing/retry.ts'
 import type { TopicRoute } from '../../routing/groups/api.ts'
-import type { GroupRouters } from './group-paths.ts'
+import type { GroupPaths } from './group-paths.ts'
 import { runLeg } from './leg.ts'
 
 /** How long the initial probe waits for a group whose failure has not been detected yet. */
@@ -21,7 +21,7 @@ const CLAIM_WAIT_MS = { first: 25, max: 200 }
 const CLAIM_MS_MAX = 2_500
 const TURNS_MAX = 10_000
 
-/** One client's receive. The front end supplies the two calls that it makes at the leader of a broker group. */
+/** One client's receive, with the two calls that it makes at the leader of a broker group. */
 export interface ClusterReceive<Reply> {
   readonly consumerGroup: string
   readonly topic: string
@@ -32,24 +32,19 @@ export interface ClusterReceive<Reply> {
   readonly deadline: Deadline
   /** Waits at most `waitMs` for work, and claims nothing. Throws `BrokerError`. */
   watch(group: string, waitMs: number, deadline: Deadline): Promise<Readiness>
-  /** Waits at most `waitMs` for messages and claims them. Throws `BrokerError`. */
-  claim(group: string, waitMs: number, deadline: Deadline): Promise<Claim<Reply>>
+  /** Waits at most `waitMs` for messages and claims them; `undefined` if there are none. Throws `BrokerError`. */
+  claim(group: string, waitMs: number, deadline: Deadline): Promise<Reply | undefined>
 }
-
-/** The result of a claim, with the front end's reply to its client. */
-export type Claim<Reply> =
-  | { readonly type: 'messages' | 'refused'; readonly reply: Reply }
-  | { readonly type: 'empty' }
 
 type Receive = Omit<ClusterReceive<never>, 'claim'>
 
 export class FanIn {
-  readonly #groups: GroupRouters
+  readonly #groups: GroupPaths
   readonly #clock: Clock
   /** The group of the latest claim, by consumer group and topic. */
   readonly #turns = new Map<string, string>()
 
-  constructor(groups: GroupRouters, clock: Clock) {
+  constructor(groups: GroupPaths, clock: Clock) {
     this.#groups = groups
     this.#clock = clock
   }
@@ -60,7 +55,7 @@ export class FanIn {
     const key = `${receive.consumerGroup}\0${topic}`
     const excluded = new Set<string>()
     let shards = readableGroups(receive.route)
-    let refusal: Reply | BrokerError | undefined
+    let refusal: BrokerError | undefined
     let waitMs = CLAIM_WAIT_MS.first
     let ready = await this.#probe(receive, key, shards)
     while (deadline.over === undefined) {
@@ -84,15 +79,11 @@ export class FanIn {
         // After a claim that had no effect, as during an election, the group is still watched.
         if (result.outcome === 'unknown' || !isRetryable(result)) excluded.add(group)
         if (!isRetryable(result)) refusal = result
-      } else if (result.type === 'empty') waitMs = Math.min(2 * waitMs, CLAIM_WAIT_MS.max)
-      else if (result.type === 'messages') return result.reply
-      else {
-        excluded.add(group)
-        refusal = result.reply
-      }
+      } else if (result === undefined) waitMs = Math.min(2 * waitMs, CLAIM_WAIT_MS.max)
+      else return result
     }
-    if (refusal instanceof BrokerError) throw refusal
-    return refusal
+    if (refusal !== undefined) throw refusal
+    return undefined
   }
 
   /** The groups that have work now, in round-robin order. Those holding an earlier attempt's messages come first. */

@@ -1,12 +1,13 @@
-/** Routes a front end's calls to the leader of any broker group of the cluster, with one `Router` for each group. */
-import { broken } from '../../base/assert.ts'
+/** The paths to the leaders of all broker groups of the cluster. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
-import { type RoutedCall, Router } from '../../routing/router.ts'
-import type { GroupCallHead, GroupLinks } from '../../routing/groups/api.ts'
+import type { Leadership } from '../../routing/cluster.ts'
+import type { GroupLinks } from '../../routing/groups/api.ts'
 import type { MergedRoute } from '../../routing/groups/topic-routes-merge.ts'
 import type { TopicRouteCache } from '../../routing/groups/topic-routes.ts'
+import type { LeaderPath } from '../path/leader-path.ts'
+import type { CallLimits } from '../path/operation-call.ts'
 
 /** A member's view of the cluster. Present also before its group has joined one. */
 export interface ClusterAccess {
@@ -14,41 +15,47 @@ export interface ClusterAccess {
   readonly routes: Pick<TopicRouteCache, 'cached' | 'lookUp' | 'onChange'>
 }
 
-/** One for each front end. */
-export class GroupRouters {
+export class GroupPaths {
   readonly links: GroupLinks
   readonly routes: ClusterAccess['routes']
-  readonly #own: Router<GroupCallHead>
+  readonly #own: LeaderPath
+  readonly #open: (group: string, leadership: Leadership) => LeaderPath
   readonly #clock: Clock
-  readonly #others = new Map<string, Router<GroupCallHead>>()
+  readonly #others = new Map<string, LeaderPath>()
   #version = -1
 
-  constructor({ links, routes }: ClusterAccess, own: Router<GroupCallHead>, clock: Clock) {
+  constructor(
+    { links, routes }: ClusterAccess,
+    own: LeaderPath,
+    open: (group: string, leadership: Leadership) => LeaderPath,
+    clock: Clock,
+  ) {
     this.links = links
     this.routes = routes
     this.#own = own
+    this.#open = open
     this.#clock = clock
   }
 
-  /** False until the own group joins a cluster. Until then, calls must use only the own router. */
+  /** False until the own group joins a cluster. Until then, calls must use only the own path. */
   get isJoined(): boolean {
     return this.links.directory.groups.size > 0
   }
 
-  /** Whether `routerOf` accepts the name. */
+  /** Whether `pathTo` accepts the name. */
   has(group: string): boolean {
     return group === this.links.ownGroup || this.links.directory.groups.has(group)
   }
 
-  /** The router of a group, the own one included. Throws BAD_REQUEST for a group that is not in the cluster. */
-  routerOf(group: string): Router<GroupCallHead> {
+  /** The path of a group, the own one included. Throws BAD_REQUEST for a group that is not in the cluster. */
+  pathTo(group: string): LeaderPath {
     const { links } = this
     if (group === links.ownGroup) return this.#own
     if (this.#version !== links.directory.version) {
       this.#version = links.directory.version
       this.#others.clear()
     }
-    return this.#others.get(group) ?? this.#open(group)
+    return this.#others.get(group) ?? this.#add(group)
   }
 
   /** The cached route, or the result of a lookup. Throws as `TopicRoutes.lookUp`. */
@@ -59,27 +66,23 @@ export class GroupRouters {
   /** Looks up a route after a pause, within a call's deadline. The call is admitted meanwhile: its bytes are held. */
   async lookUpFor(
     topic: string,
-    { admission, deadline, request }: RoutedCall<GroupCallHead>,
+    { admission, deadline, bytes }: CallLimits,
     pauseMs = 0,
   ): Promise<MergedRoute | undefined> {
-    admission.enter(request.byteLength)
+    admission.enter(bytes)
     try {
       if (pauseMs > 0) await this.#clock.sleep(pauseMs, deadline.signal)
       return await deadline.wait(this.routes.lookUp(topic, deadline.signal))
     } finally {
-      admission.leave(request.byteLength)
+      admission.leave(bytes)
     }
   }
 
-  #open(group: string): Router<GroupCallHead> {
+  #add(group: string): LeaderPath {
     if (!this.has(group))
       throw new BrokerError('BAD_REQUEST', `broker group "${group}" is not in the cluster`)
-    const router = new Router<GroupCallHead>({
-      cluster: this.links.leaderOf(group),
-      clock: this.#clock,
-      runHere: () => broken('the leader of another group is never this member', { group }),
-    })
-    this.#others.set(group, router)
-    return router
+    const path = this.#open(group, this.links.leaderOf(group))
+    this.#others.set(group, path)
+    return path
   }
 }

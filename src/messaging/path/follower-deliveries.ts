@@ -14,8 +14,7 @@ import type { Anchor, AnchoredRanges, CommittedRanges, LogRange } from '../../dl
 import type { Family } from '../../observe/prometheus.ts'
 import type { Call } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
-import { codecOf } from '../../routing/calls/codecs.ts'
-import { CLIENT_CALL } from '../../frontends/grpc/legacy/client-call.ts'
+import { BYTE_LIST, codecOf } from '../../routing/calls/codecs.ts'
 import { Deadline } from '../../routing/deadline.ts'
 
 /** Appends and replies use different connections, so a reply can overtake the entry that it refers to. */
@@ -41,7 +40,7 @@ const FETCH_CALL: Call<References, readonly Uint8Array[]> = {
   name: 'fetchMessages',
   address: { envelope: 'peer', id: 20 },
   request: codecOf(REFERENCES),
-  reply: CLIENT_CALL.reply,
+  reply: BYTE_LIST,
   target: 'leader',
   permission: 'peer',
   repeatable: true,
@@ -96,7 +95,7 @@ export class FollowerDeliveries {
   /**
    * Builds a reply from the stored messages, which are valid only during `build`. The memory is charged to the consumer
    * `group`. Throws BUSY if there is no memory. Any other failure is NO_LEADER with an unknown outcome, like a lost reply:
-   * the router repeats the request under its key, and gets the same messages in a whole reply.
+   * the request is repeated under its key, and gets the same messages in a whole reply.
    */
   async resolve<Reply>(
     references: References,

@@ -4,14 +4,14 @@
  *
  * Pure.
  */
-import { KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
 import { rangeEquals, utf8Text } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
+import { fnv, FNV_START, hash64 } from '../../base/encoding/hash64.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { FNV_START, fnv, hash64 } from '../../base/encoding/hash64.ts'
 import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, DELAY_MS_MAX } from '../../base/limits.ts'
-import { checkTopic } from '../../base/text/request-rules.ts'
 import { smallBytes, smallCopy } from '../../base/memory/small-bytes.ts'
+import { checkTopic } from '../../base/text/request-rules.ts'
 import type { SendRequest } from '../../broker/api/delivery.ts'
 import {
   attributeHashes,
@@ -23,12 +23,11 @@ import {
 } from '../../broker/api/messages.ts'
 import { KEYED_IDENTITY_LEVEL, MESSAGE_IDENTITY_LEVEL, NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 import { Code, MessageType } from '../../rpc/generated/apache-enums.ts'
-import { checkMessage } from './check-message.ts'
 import { refuse } from '../refusal.ts'
+import { statusOf } from '../status.ts'
+import { checkMessage } from './check-message.ts'
 import { loadScanKernel, type ScanKernel } from './scan-kernel.ts'
 import { MessageScan } from './scan-message.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
-import { statusOf } from '../status.ts'
 
 /** The messages of one request, ready to be stored atomically. Their raw bytes are views of the request. */
 export interface CutRequest extends SendRequest {
@@ -47,8 +46,8 @@ export function cutSendRequest(
   delayMsMax = DELAY_MS_MAX,
   checkAfterMs = 0,
   level = NEWEST_LEVEL,
+  isKeyed = false,
 ): CutRequest {
-  const isKeyed = clientId.endsWith(KEYED_CLIENT_ID)
   // A leader of an older version must recognize the retry, and it does not hash the attributes.
   const hashesAttributes = level >= MESSAGE_IDENTITY_LEVEL && !isKeyed
   try {

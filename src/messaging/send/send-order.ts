@@ -6,22 +6,19 @@
 import { BrokerError } from '../../base/errors.ts'
 import { BATCH_MESSAGES_MAX, ENTRY_BYTES_TARGET } from '../../base/limits.ts'
 import type { Deadline } from '../../routing/deadline.ts'
-import { batchResponses, errorFor, type Send, sendCombined, type SendFormat } from './send-combiner.ts'
+import { errorFor, type MergeableSend, sendMerged } from './merged-send.ts'
+import { outlineOf } from './send-outline.ts'
+import type { MessageSend, Stored } from './send-request.ts'
 
-interface QueuedSend extends Send {
+interface QueuedSend extends MergeableSend {
   readonly groups: readonly string[]
   wake: (() => void) | undefined
 }
 
 /** One for each member. */
 export class SendOrder {
-  readonly #format: SendFormat
   /** The unfinished sends of each message group, in order. Rule: no queue is empty. */
   readonly #queues = new Map<string, Set<QueuedSend>>()
-
-  constructor(format: SendFormat) {
-    this.#format = format
-  }
 
   /** The number of message groups with sends in progress. */
   get groups(): number {
@@ -30,38 +27,36 @@ export class SendOrder {
 
   /**
    * Sends a well-formed request after all earlier ones of its message groups, or throws `BrokerError` if the deadline expires
-   * first. A combined send that got no response is resent in its own turn with the same message ids. If `resends` is false,
+   * first. A combined send that got no result is resent in its own turn with the same message ids. If `resends` is false,
    * its outcome stays unknown instead, because in a cluster the resend could reach another broker group.
    */
   async run(
     groups: readonly string[],
-    request: Uint8Array,
+    request: MessageSend,
     deadline: Deadline,
-    call: (request: Uint8Array) => Promise<Uint8Array>,
+    call: (request: MessageSend) => Promise<readonly Stored[]>,
     resends = true,
-  ): Promise<Uint8Array> {
-    const format = this.#format
-    const count = format.countOf(request)
+  ): Promise<readonly Stored[]> {
+    const { count } = outlineOf(request.payload)
     const own: QueuedSend = {
       request,
       count,
       groups,
       storingAttempts: 0,
-      response: undefined,
+      result: undefined,
       wake: undefined,
     }
     for (const group of groups) this.#queues.set(group, (this.#queues.get(group) ?? new Set()).add(own))
     try {
       if (!this.#isFirst(own)) await turnOf(own, deadline)
-      if (own.response !== undefined) return own.response
+      if (own.result !== undefined) return own.result
       if (own.storingAttempts > 0 && !resends) {
         const message = 'sendMessage: it was sent together with others and not confirmed'
         throw new BrokerError('TIMEOUT', message, { outcome: 'unknown' })
       }
       const sends = this.#combinable(groups[0] ?? '')
-      if (sends.length > 1)
-        await sendCombined(format, sends, async (all) => batchResponses(format, sends, await call(all)))
-      return own.response ?? (await call(request))
+      if (sends.length > 1) await sendMerged(sends, call)
+      return own.result ?? (await call(request))
     } catch (error) {
       throw errorFor(own, error)
     } finally {
@@ -83,8 +78,8 @@ export class SendOrder {
     let bytes = 0
     let count = 0
     for (const send of this.#queues.get(group) ?? []) {
-      if (send.groups.length > 1 || send.response !== undefined) break
-      bytes += send.request.byteLength
+      if (send.groups.length > 1 || send.result !== undefined) break
+      bytes += send.request.payload.byteLength
       count += send.count
       if (bytes > ENTRY_BYTES_TARGET || count > BATCH_MESSAGES_MAX) break
       sends.push(send)

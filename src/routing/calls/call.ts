@@ -1,6 +1,10 @@
 /** The definition of a call between members. Each one is a constant in the folder of the feature that owns it. */
+import { POLLING_MS_MAX } from '../../base/limits.ts'
 import type { Codec } from './codecs.ts'
 import type { Address } from './envelope.ts'
+
+/** A forwarded call carries its own deadline. This limit only frees calls that have been abandoned. */
+export const CLIENT_CALL_MS_MAX = POLLING_MS_MAX + 60_000
 
 export interface Call<Request, Reply> {
   /** For error messages. */

@@ -1,6 +1,6 @@
 /** The codecs that calls between members share. */
 import type { ZodType } from 'zod'
-import { BytesError, Reader, utf8, utf8Text } from '../../base/bytes.ts'
+import { BytesError, Reader, utf8, utf8Text, Writer } from '../../base/bytes.ts'
 import { decoded, encoded, type Layout } from '../../base/encoding/layout.ts'
 
 export interface Codec<Value> {
@@ -13,6 +13,17 @@ export interface Codec<Value> {
 export const EMPTY: Codec<void> = { encode: () => [], decode: () => undefined }
 
 export const BYTES: Codec<Uint8Array> = { encode: (bytes) => [bytes], decode: (bytes) => bytes }
+
+/** Each item has a u32 length. */
+export const BYTE_LIST: Codec<readonly Uint8Array[]> = {
+  encode: (items) => items.flatMap((one) => [new Writer(4).uint32(one.byteLength).done(), one]),
+  decode: (bytes) => {
+    const reader = new Reader(bytes)
+    const items: Uint8Array[] = []
+    while (reader.left > 0) items.push(reader.bytes32())
+    return items
+  },
+}
 
 /** UTF-8 without a length. */
 export const TEXT: Codec<string> = { encode: (text) => [utf8(text)], decode: utf8Text }

@@ -1,9 +1,9 @@
 /** The interfaces through which front ends and administration reach the other broker groups of the cluster. */
 import type { GroupDirectory, Placement } from '../../base/cluster/broker-groups.ts'
 import type { Signal } from '../../base/signal.ts'
-import type { CallHead } from '../../frontends/grpc/legacy/call-head.ts'
 import type { Calls } from '../calls/calls.ts'
-import type { Cluster } from '../cluster.ts'
+import type { WireCaller } from '../calls/envelope.ts'
+import type { Leadership } from '../cluster.ts'
 
 /** The caller on whose behalf a call goes to another group, which authorizes it again under its own policies. */
 export interface CallerIdentity {
@@ -15,18 +15,15 @@ export interface CallerIdentity {
   readonly proof?: string | undefined
 }
 
-/** A call head that can cross to another group. Without `identity` it is the member's own call. */
-export interface GroupCallHead extends CallHead {
-  readonly identity?: CallerIdentity | undefined
-}
-
 /** The connections from this member to the other groups. Errors have outcome `none` only if nothing was delivered. */
 export interface GroupLinks {
   readonly ownGroup: string
   readonly directory: GroupDirectory
   readonly calls: Calls
-  /** Reaches another group's leader, for a `Router`. Its place is never `here`. */
-  leaderOf(group: string): Cluster<GroupCallHead>
+  /** Tracks another group's leader. Its place is never `here`. */
+  leaderOf(group: string): Leadership
+  /** The caller of a call to another group. Without `identity` it is this member. */
+  callerOf(identity: CallerIdentity | undefined): WireCaller
   /** False once the group has had no reachable leader for longer than an election takes. Also for the own group. */
   isAvailable(group: string): boolean
   /**

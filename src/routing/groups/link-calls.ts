@@ -5,12 +5,11 @@
  * A report is u64 version, cluster id, u64 term, u8 flags (1 leading, 2 draining), u8 count of members, and for each
  * member u32 id, peer address and client address. Then, unless the sender is older, u8 count and u32 id of exited members.
  */
-import type { GroupMember, GroupState } from '../../base/cluster/broker-groups.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
+import type { GroupMember, GroupState } from '../../base/cluster/broker-groups.ts'
 import type { Call } from '../calls/call.ts'
 import { BYTES } from '../calls/codecs.ts'
 import { readCaller, readText, type WireCaller, writeCaller } from '../calls/envelope.ts'
-import { CLIENT_CALL, type ClientRequest } from '../../frontends/grpc/legacy/client-call.ts'
 
 /** A member answers a watch after this time even if nothing has changed. */
 export const WATCH_MS = 30_000
@@ -62,22 +61,8 @@ export const WATCH_CALL: Call<{ readonly version: number; readonly from: MemberA
   timeoutMs: 2 * WATCH_MS,
 }
 
-/** `CLIENT_CALL` to another group, preceded by the client as the caller. The handler authorizes the client. */
-export const GROUP_CLIENT_CALL: Call<ClientRequest & { readonly caller: WireCaller }, readonly Uint8Array[]> =
-  {
-    ...CLIENT_CALL,
-    name: 'groupClient',
-    address: { envelope: 'cluster', id: 33 },
-    request: {
-      encode: (call) => [writeCaller(call.caller).done(), ...CLIENT_CALL.request.encode(call)],
-      decode: (bytes) => {
-        const reader = new Reader(bytes)
-        const caller = readCaller(reader)
-        const { head, request } = CLIENT_CALL.request.decode(reader.take(reader.left))
-        return { caller, head, request }
-      },
-    },
-  }
+/** The call with which members of 1.0.0 and earlier forward a client's request to another group's leader. */
+export const GROUP_CLIENT_ADDRESS = { envelope: 'cluster', id: 33 } as const
 
 /** Runs a unary method of the client port. Request: caller, path, request. The handler authorizes the caller. */
 export const METHOD_CALL: Call<MethodRequest, Uint8Array> = {

@@ -6,32 +6,18 @@ import type { Signal } from '../../base/signal.ts'
 import { repeat, type Repeater } from '../../base/tasks/repeat.ts'
 import { supersedes } from '../../dledger/membership/cluster-lineage.ts'
 import type { CallOptions, ClusterChannel } from '../../dledger/peers/index.ts'
-import type { CallHead } from '../../frontends/grpc/legacy/call-head.ts'
 import type { Calls, Recipient } from '../calls/calls.ts'
 import type { WireCaller } from '../calls/envelope.ts'
 import { ChangeSignal } from '../change-signal.ts'
-import type { Cluster, Leadership } from '../cluster.ts'
+import type { Leadership } from '../cluster.ts'
 import { Deadline } from '../deadline.ts'
-import type { CallerIdentity, GroupCallHead, GroupLinks, GroupReachability } from './api.ts'
-import {
-  GROUP_CLIENT_CALL,
-  type GroupReport,
-  type MemberAddress,
-  METHOD_CALL,
-  WATCH_CALL,
-} from './link-calls.ts'
+import type { CallerIdentity, GroupLinks, GroupReachability } from './api.ts'
+import { type GroupReport, type MemberAddress, METHOD_CALL, WATCH_CALL } from './link-calls.ts'
 import { IDLE_MS, RemoteGroup } from './remote-group.ts'
 import { ReportServer } from './report-server.ts'
 
 /** The services for callers in other groups. They authorize the caller. */
 export interface LinkServices {
-  clientCall(
-    group: string,
-    caller: WireCaller,
-    head: CallHead,
-    request: Uint8Array,
-    signal: Signal,
-  ): Promise<readonly Uint8Array[]>
   methodCall(
     group: string,
     caller: WireCaller,
@@ -83,9 +69,6 @@ export class Links implements GroupLinks {
       if (version === 0) this.hint(group, [from])
       return this.#reports.watch(version, signal)
     })
-    calls.serve(GROUP_CLIENT_CALL, ({ caller, head, request }, signal, { group }) =>
-      services.clientCall(group, caller, head, request, signal),
-    )
     calls.serve(METHOD_CALL, ({ caller, path, request }, signal, { group }) =>
       services.methodCall(group, caller, path, request, signal),
     )
@@ -161,7 +144,7 @@ export class Links implements GroupLinks {
   }
 
   /** The result stays valid when the group is removed and added again. */
-  leaderOf(group: string): Cluster<GroupCallHead> {
+  leaderOf(group: string): Leadership {
     const remote = (): RemoteGroup | undefined => this.#remote(group)
     return {
       get outage() {
@@ -169,12 +152,6 @@ export class Links implements GroupLinks {
       },
       leaderPlace: () => remote()?.place ?? 'never',
       leaderChange: (signal) => (remote()?.changes ?? this.#ownChanges).next(signal),
-      callLeader: (head, request, signal) =>
-        this.calls.forward(
-          GROUP_CLIENT_CALL,
-          { caller: this.#caller(head.identity), head, request },
-          { group, signal },
-        ),
     }
   }
 
@@ -196,7 +173,7 @@ export class Links implements GroupLinks {
     return this.calls.toMember(
       METHOD_CALL,
       'any',
-      { caller: this.#caller(identity), path, request },
+      { caller: this.callerOf(identity), path, request },
       { group, signal },
     )
   }
@@ -235,7 +212,7 @@ export class Links implements GroupLinks {
     return remote.callMember(to === 'any' ? undefined : to, kind, body, { ...options, timeoutMs })
   }
 
-  #caller(identity: CallerIdentity | undefined): WireCaller {
+  callerOf(identity: CallerIdentity | undefined): WireCaller {
     if (identity === undefined) return this.#options.memberIdentity()
     const { user, address, proof = user === '' ? '' : this.#options.proofOf(user) } = identity
     return { user, address, proof }

@@ -3,8 +3,8 @@
  * leader announces itself. All members are dialed while no leader is known; otherwise only the leader stays connected.
  */
 import { nodeId } from '../../base/brand.ts'
-import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BytesError } from '../../base/bytes.ts'
+import type { KnownGroup } from '../../base/cluster/broker-groups.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { PHRASES } from '../../base/health/event-phrases.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
@@ -16,11 +16,11 @@ import type {
   GroupConnection,
   GroupConnectionEvent,
 } from '../../dledger/peers/index.ts'
+import { frameKindOf, LINK_TO_LEADER } from '../calls/envelope.ts'
+import { ChangeSignal } from '../change-signal.ts'
 import type { LeaderPlace } from '../cluster.ts'
 import type { GroupReachability } from './api.ts'
-import { ChangeSignal } from '../change-signal.ts'
-import { frameKindOf, LINK_TO_LEADER } from '../calls/envelope.ts'
-import { GROUP_CLIENT_CALL, type GroupReport, type MemberAddress, WATCH_CALL } from './link-calls.ts'
+import { GROUP_CLIENT_ADDRESS, type GroupReport, type MemberAddress, WATCH_CALL } from './link-calls.ts'
 
 /** A connection to a member that does not lead is closed after this time without a call. */
 export const IDLE_MS = 10_000
@@ -308,7 +308,7 @@ export class RemoteGroup {
     this.#lastLeader = leader
     if (deposed === undefined || deposed.id === leader.id) return
     const reason = `member ${deposed.id} no longer leads broker group "${this.name}"`
-    for (const kind of [frameKindOf(GROUP_CLIENT_CALL.address, true), LINK_TO_LEADER])
+    for (const kind of [frameKindOf(GROUP_CLIENT_ADDRESS, true), LINK_TO_LEADER])
       deposed.connection.abandonCalls(kind, reason)
   }
 

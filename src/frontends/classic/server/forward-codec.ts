@@ -8,9 +8,9 @@
  * Pure.
  */
 import { Reader, Writer } from '../../../base/bytes.ts'
+import { BrokerError, clientMessageOf, type ErrorCode } from '../../../base/errors.ts'
 import { asBrokerError } from '../../../base/health/defects.ts'
-import { BrokerError, type ErrorCode, clientMessageOf } from '../../../base/errors.ts'
-import { REQUEST_KEY_BYTES } from '../../grpc/legacy/call-head.ts'
+import { REQUEST_KEY_BYTES } from '../../../broker/api/state.ts'
 import { bodyOf, type Command, type Reply, type Request } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, decodeFrame, encodeHead } from '../codec/frame.ts'
 import type { CallFacts } from './call.ts'

@@ -4,19 +4,19 @@
  */
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { nodeId, type NodeId } from '../../../base/brand.ts'
-import { asBrokerError } from '../../../base/health/defects.ts'
 import { BrokerError } from '../../../base/errors.ts'
+import { asBrokerError } from '../../../base/health/defects.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { Signal } from '../../../base/signal.ts'
 import { Admission } from '../../../routing/admission.ts'
-import type { Call } from '../../../routing/calls/call.ts'
+import { type Call, CLIENT_CALL_MS_MAX } from '../../../routing/calls/call.ts'
 import type { Calls } from '../../../routing/calls/calls.ts'
-import { CLIENT_CALL_MS_MAX } from '../../grpc/legacy/client-call.ts'
 import type { Leadership } from '../../../routing/cluster.ts'
 import { Deadline, DeadlineExceeded } from '../../../routing/deadline.ts'
 import { RequestKeys } from '../../../routing/request-keys.ts'
 import { isRetryable } from '../../../routing/retry.ts'
 import { type RoutedHead, Router } from '../../../routing/router.ts'
+import type { WaitingReceives } from '../../../rpc/limits/waiting-receives.ts'
 import type { Members } from '../api.ts'
 import { bodyOf, type Command, commandOf, type Reply, type Request } from '../codec/command.ts'
 import { checkFields } from '../codec/field-rules.ts'
@@ -35,7 +35,6 @@ import {
 import { type HandlerTable, unsupported } from './handler-table.ts'
 import { OrderedLanes } from './ordered-lanes.ts'
 import { outcomeOf } from './status.ts'
-import type { WaitingReceives } from '../../../rpc/limits/waiting-receives.ts'
 
 export interface GroupRequestsOptions {
   readonly ownId: NodeId

@@ -6,7 +6,7 @@ import { type AccessRules, typedRules } from '../../../auth/rule.ts'
 import type { ApacheAdminCalls, SubscriptionInfo } from '../../../rpc/generated/apache-admin-types.ts'
 import type { Resource, Status } from '../../../rpc/generated/apache-definition.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
-import { nameOf } from '../access/messaging-rules.ts'
+import { nameOf } from '../calls/call-codec.ts'
 import { statusReply } from '../status-reply.ts'
 
 type Named = Resource | null | undefined

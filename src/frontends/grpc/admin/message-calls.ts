@@ -10,18 +10,18 @@ import type {
   Queries,
   QueuePlace,
 } from '../../../broker/api/queries.ts'
-import { deliveredMessage } from '../receive/deliver-message.ts'
-import { filterOf } from '../receive/filter-expression.ts'
+import { compileFilter } from '../../../messaging/consume/filter.ts'
+import type { Draft } from '../../../rpc/draft.ts'
+import { durationMs, durationOf } from '../../../rpc/durations.ts'
 import type {
   AdminSendMessageRequest,
   ListMessageRequest,
   ListMessageResponse,
 } from '../../../rpc/generated/apache-admin-types.ts'
 import type { Message } from '../../../rpc/generated/apache-definition.ts'
-import { Encoding, FilterType } from '../../../rpc/generated/apache-enums.ts'
-import type { Draft } from '../../../rpc/draft.ts'
-import { durationMs, durationOf } from '../../../rpc/durations.ts'
+import { Encoding } from '../../../rpc/generated/apache-enums.ts'
 import { codecOf } from '../../../rpc/protos.ts'
+import { deliveredMessage } from '../receive/deliver-message.ts'
 
 const MESSAGES_DEFAULT = 32
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
@@ -53,7 +53,7 @@ export async function listMessages(
   const start: BrowseStart = request.scrollId
     ? { from: 'places', places: placesOf(request.scrollId) }
     : { from: 'time', timeMs: beginMs }
-  const filter = filterOf({ type: FilterType.TAG, expression: request.subscription ?? '*' })
+  const filter = compileFilter({ language: 'tag', expression: request.subscription ?? '*' })
   const queueId =
     request.liteTopic === undefined
       ? (request.queueId ?? null)

@@ -2,16 +2,24 @@
  * Serves RocketMQ's `apache.rocketmq.v2.Admin` on every member. Reads see every write that was acknowledged before
  * them. As the protocol requires, errors are reported in the status of the response.
  */
-import { assert } from '../../../base/assert.ts'
-import type { LogLevel } from '../../../config/config.ts'
+import type { BrokerAdmin } from '../../../admin/broker-admin.ts'
+import { ALL_CLIENTS, type ClientAdmin } from '../../../admin/client-admin.ts'
+import type { QueryAdmin } from '../../../admin/query-admin.ts'
+import type { AccessControl } from '../../../auth/access-control.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
+import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
 import type { Queries } from '../../../broker/api/queries.ts'
-import { PROGRAM_VERSION } from '../../../observe/version.ts'
-import type { Proxy } from '../proxy.ts'
+import type { LogLevel } from '../../../config/config.ts'
+import { PortCaller } from '../../../messaging/port-caller.ts'
 import { Refusal } from '../../../messaging/refusal.ts'
+import { SEND } from '../../../messaging/send/send.ts'
+import type { Messaging } from '../../../messaging/service.ts'
 import { OK, statusOf } from '../../../messaging/status.ts'
+import { PROGRAM_VERSION } from '../../../observe/version.ts'
+import type { Draft } from '../../../rpc/draft.ts'
+import { durationMs } from '../../../rpc/durations.ts'
 import type {
   AdminSendMessageRequest,
   ApacheAdminCalls,
@@ -21,15 +29,8 @@ import type {
 import type { Resource, Status } from '../../../rpc/generated/apache-definition.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
-import type { Draft } from '../../../rpc/draft.ts'
-import { durationMs } from '../../../rpc/durations.ts'
-import { codecOf } from '../../../rpc/protos.ts'
 import type { CallContext, Method } from '../../../rpc/service.ts'
 import { typedService } from '../../../rpc/typed-service.ts'
-import type { BrokerAdmin } from '../../../admin/broker-admin.ts'
-import { type ClientAdmin, ALL_CLIENTS } from '../../../admin/client-admin.ts'
-import type { QueryAdmin } from '../../../admin/query-admin.ts'
-import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import { describeAccumulation, runningInfo, timeSpan } from './group-calls.ts'
 import { listMessages, sendRequestOf } from './message-calls.ts'
 import { clientInfo, describeSubscription, listSubscription } from './subscription-calls.ts'
@@ -47,12 +48,11 @@ interface Answered {
   readonly status: Status | null
 }
 
-const sent = codecOf<Answered>('apache.rocketmq.v2.SendMessageResponse')
-
 export interface ApacheAdminOptions {
   readonly broker: Broker
   readonly brokerAdmin: BrokerAdmin
-  readonly proxy: Proxy
+  readonly messaging: Messaging
+  readonly access?: AccessControl
   readonly queries: Queries
   readonly queryAdmin: QueryAdmin
   readonly clients: ClientAdmin
@@ -200,20 +200,11 @@ export class ApacheAdmin {
   }
 
   async #send(context: CallContext, request: AdminSendMessageRequest): Promise<Draft<object>> {
-    const { proxy, clock, address } = this.#options
-    const send = proxy.methods.find(({ path }) => path.endsWith('/SendMessage'))
-    assert(send?.type === 'unary', 'the gRPC front end serves the unary method')
-    const { bytes, messageId } = sendRequestOf(request, { nowMs: clock.wall(), host: address })
-    const as: CallContext = {
-      peer: context.peer,
-      localAddress: context.localAddress,
-      deadlineMono: context.deadlineMono,
-      signal: context.signal,
-      isTls: context.isTls === true,
-      metadata: (name) => (name === 'x-mq-client-id' ? SENDER : context.metadata(name)),
-    }
-    const { status } = sent.decode(await send.handle(as, Buffer.from(bytes)))
-    return { status, messageId }
+    const { messaging, access, clock, address } = this.#options
+    const { bytes: payload, messageId } = sendRequestOf(request, { nowMs: clock.wall(), host: address })
+    const caller = new PortCaller(access, context, SENDER, payload.byteLength)
+    const send = { payload, isKeyed: false, isBackup: false }
+    return { status: await messaging.call(SEND, caller, send, () => OK).catch(statusOf), messageId }
   }
 }
 

@@ -1,17 +1,17 @@
 /**
- * The metadata that the receiving member forwards to the leader with a client's request bytes. It allows the leader
- * part of a call to run the same way whichever member received the call.
+ * The metadata with which a member of 1.0.0 or earlier forwards a client's request bytes to the leader.
  *
  *   0  u8   version, 1
  *   1  u8   method, plus 0x80 for a confined call
  *   2  16   request key: the same for every attempt of one call
  *  18  u32  remaining milliseconds
- *  22  text client id, language, client version, user agent: each a u16 length and UTF-8
+ *  22  text client id, and three texts that no leader reads: each a u16 length and UTF-8
  *
  * Pure.
  */
-import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
 import { assert } from '../../../base/assert.ts'
+import { BytesError, Reader, Writer } from '../../../base/bytes.ts'
+import { REQUEST_KEY_BYTES } from '../../../broker/api/state.ts'
 
 /**
  * The calls that have a leader part, with their numbers on the wire. The last four are internal. They report a
@@ -44,7 +44,8 @@ export const LEADER_METHODS = {
 
 export type LeaderMethod = keyof typeof LEADER_METHODS
 
-export const REQUEST_KEY_BYTES = 16
+/** The reply to `awaitMessages` is one byte, an index into this list. */
+export const OLD_READINESS = ['idle', 'ready', 'held'] as const
 const VERSION = 1
 /** Only calls of normal users set it. Those exist from format level 6 on, so every member can read it. */
 const CONFINED = 0x80
@@ -57,14 +58,8 @@ export interface CallHead {
   /** The time until the receiving member must respond. For a receive, until its empty response is due. */
   readonly remainingMs: number
   readonly clientId: string
-  /** `x-mq-language` as the client sent it, or empty. The next two fields are likewise copied from headers. */
-  readonly language: string
-  readonly clientVersion: string
-  readonly userAgent: string
   /** The call creates no topic or group automatically, and its receipt handles must be of the topic that it names. */
   readonly isConfined?: boolean
-  /** The call arrived as `REFERENCES_CALL`. The encoded head has no such field, so another broker group cannot set it. */
-  readonly acceptsReferences?: boolean
 }
 
 const methodOf = new Map<number, LeaderMethod>(
@@ -79,9 +74,9 @@ export function encodeCallHead(head: CallHead): Uint8Array {
     .raw(head.requestKey)
     .uint32(Math.min(Math.max(Math.trunc(head.remainingMs), 0), 0xffff_ffff))
     .text16(head.clientId)
-    .text16(head.language)
-    .text16(head.clientVersion)
-    .text16(head.userAgent)
+    .text16('')
+    .text16('')
+    .text16('')
     .done()
 }
 
@@ -97,10 +92,8 @@ export function decodeCallHead(bytes: Uint8Array): CallHead {
     requestKey: new Uint8Array(reader.take(REQUEST_KEY_BYTES)),
     remainingMs: reader.uint32(),
     clientId: reader.text16(),
-    language: reader.text16(),
-    clientVersion: reader.text16(),
-    userAgent: reader.text16(),
   }
+  for (let unread = 0; unread < 3; unread++) reader.text16()
   reader.end()
   return (code & CONFINED) === 0 ? head : { ...head, isConfined: true }
 }

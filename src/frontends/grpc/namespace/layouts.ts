@@ -4,33 +4,22 @@
  *
  * Pure.
  */
-
-/**
- * `topic` and `group` are `Resource` messages, `topicName` is a plain string, and `status` is a `Status`. A `listed`
- * message is an entry of a listing, which is omitted when it names something outside the caller's namespace.
- */
-export type Field = 'topic' | 'group' | 'topicName' | 'status' | Layout
-
-/** The fields of one message that lead to a name. */
-export interface Layout {
-  readonly [field: number]: Field
-  readonly listed?: true
-}
+import type { NameLayout } from '../../../messaging/namespace/name-rewriter.ts'
 
 /** The layouts of a method's request and response. */
 export interface MethodLayout {
-  readonly request: Layout
-  readonly response: Layout
+  readonly request: NameLayout
+  readonly response: NameLayout
 }
 
-const QUEUE: Layout = { 1: 'topic' }
-const MESSAGE: Layout = { 1: 'topic', 3: { 20: { 1: 'topicName' } } }
-const SETTINGS: Layout = { 5: { 1: 'topic' }, 6: { 1: 'group', 2: { 1: 'topic' } } }
-const TELEMETRY: Layout = { 2: SETTINGS, 5: { 1: MESSAGE }, 7: { 2: MESSAGE } }
-const SUBSCRIPTION: Layout = { 1: 'group', 2: 'topic' }
-const BY_TOPIC: Layout = { 1: 'topicName' }
+const QUEUE: NameLayout = { 1: 'topic' }
+const MESSAGE: NameLayout = { 1: 'topic', 3: { 20: { 1: 'topicName' } } }
+const SETTINGS: NameLayout = { 5: { 1: 'topic' }, 6: { 1: 'group', 2: { 1: 'topic' } } }
+const TELEMETRY: NameLayout = { 2: SETTINGS, 5: { 1: MESSAGE }, 7: { 2: MESSAGE } }
+const SUBSCRIPTION: NameLayout = { 1: 'group', 2: 'topic' }
+const BY_TOPIC: NameLayout = { 1: 'topicName' }
 
-function method(path: string, request: Layout, response: Layout = {}): [string, MethodLayout] {
+function method(path: string, request: NameLayout, response: NameLayout = {}): [string, MethodLayout] {
   return [`/apache.rocketmq.v2.${path}`, { request, response: { 1: 'status', ...response } }]
 }
 

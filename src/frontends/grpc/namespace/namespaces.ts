@@ -1,34 +1,84 @@
 /**
- * Namespaces on the client port. With isolation, handlers and access rules see only qualified names, and clients see
+ * Namespaces on the client port. With isolation, the broker and access control see only qualified names, and clients see
  * only their own. Without it, requests pass unchanged and names that two namespaces share are reported.
  */
-import { broken, unreachable } from '../../../base/assert.ts'
+import { broken } from '../../../base/assert.ts'
 import { bufferOf } from '../../../base/bytes.ts'
+import { MESSAGING_PATH } from '../../../messaging/access.ts'
 import {
+  type NameLayout,
+  qualifyRequest,
+  requireNamespace,
+} from '../../../messaging/namespace/name-rewriter.ts'
+import { checkNamespace } from '../../../messaging/namespace/qualified-name.ts'
+import { NAMESPACE_HEADER } from '../../../messaging/port-caller.ts'
+import { Refusal } from '../../../messaging/refusal.ts'
+import { statusOf } from '../../../messaging/status.ts'
+import {
+  type BidiMethod,
   type BidiStream,
   type CallContext,
   GrpcCode,
   GrpcFailure,
   type Method,
+  type ServerStreamMethod,
+  type StreamReply,
+  type UnaryMethod,
 } from '../../../rpc/service.ts'
-import { Refusal } from '../../../messaging/refusal.ts'
-import { statusOf } from '../../../messaging/status.ts'
 import { statusReply } from '../status-reply.ts'
-import { type Layout, METHOD_LAYOUTS, type MethodLayout } from './layouts.ts'
-import { forEachResource, qualifyRequest, restoreResponse, statedNamespace } from './rewrite.ts'
+import { METHOD_LAYOUTS, type MethodLayout } from './layouts.ts'
+import { forEachResource, restoreResponse, statedNamespace } from './rewrite.ts'
 import type { SharedNames } from './shared-names.ts'
-
-export const NAMESPACE_HEADER = 'x-mq-namespace'
 
 /** Every client repeats these calls, so watching them finds its names at no cost to sends and receives. */
 const WATCHED = /\.MessagingService\/(?:QueryRoute|QueryAssignment|Heartbeat)$/
 
-/** Wraps the methods to confine each namespace to its own names. Calls without a namespace pass unchanged. */
+/** A handler that is told the namespace of its call, if the call has one. */
+export type NamespacedHandler<Reply> = (
+  context: CallContext,
+  request: Buffer,
+  namespace?: string,
+) => Promise<Reply>
+
+/** Qualifies the requests that no operation of the messaging service serves: those of Telemetry and of the admin service. */
 export function isolateNamespaces(methods: readonly Method[]): Method[] {
-  return methods.map((method) => {
+  return methods.map((method): Method => {
     const layout = METHOD_LAYOUTS.get(method.path)
-    return layout === undefined ? method : isolated(method, layout)
+    if (layout === undefined) return method
+    if (method.type === 'bidi') {
+      const handle: BidiMethod = (context, stream) =>
+        method.handle(context, isolatedStream(stream, layout, context.metadata(NAMESPACE_HEADER) ?? ''))
+      return { ...method, handle }
+    }
+    if (method.type !== 'unary' || method.path.startsWith(MESSAGING_PATH)) return method
+    const handle = unaryInNamespace(method.path, (context, request, namespace) =>
+      method.handle(
+        context,
+        namespace ? bufferOf(qualifyRequest(request, layout.request, namespace)) : request,
+      ),
+    )
+    return { ...method, handle }
   })
+}
+
+/** Passes the call's namespace to `handle`, and restores the client's names in the response. */
+export function unaryInNamespace(path: string, handle: NamespacedHandler<Uint8Array>): UnaryMethod {
+  return inNamespace(
+    path,
+    handle,
+    (response) => response,
+    (response, restore) => restore(response),
+  )
+}
+
+/** As `unaryInNamespace`. */
+export function streamInNamespace(path: string, handle: NamespacedHandler<StreamReply>): ServerStreamMethod {
+  return inNamespace(
+    path,
+    handle,
+    (response) => ({ items: [response] }),
+    (reply, restore) => ({ ...reply, items: reply.items.map(restore) }),
+  )
 }
 
 /** Wraps the methods to report the names that clients use to `names`. Their behaviour is unchanged. */
@@ -48,66 +98,32 @@ export function watchNamespaces(methods: readonly Method[], names: SharedNames):
 }
 
 /** Some clients omit the header and others omit the namespace of some resources, so either one applies to the call. */
-function namespaceOf(context: CallContext, request: Uint8Array, layout: Layout): string {
+function namespaceOf(context: CallContext, request: Uint8Array, layout: NameLayout): string {
   return context.metadata(NAMESPACE_HEADER) || statedNamespace(request, layout)
 }
 
-function isolated(method: Method, layout: MethodLayout): Method {
-  switch (method.type) {
-    case 'unary':
-      return {
-        ...method,
-        handle: isolatedCall(
-          method.handle,
-          layout,
-          (response) => response,
-          (response, restore) => restore(response),
-        ),
-      }
-    case 'serverStream':
-      return {
-        ...method,
-        handle: isolatedCall(
-          method.handle,
-          layout,
-          (response) => ({ items: [response] }),
-          (reply, restore) => ({ ...reply, items: reply.items.map(restore) }),
-        ),
-      }
-    case 'bidi':
-      return {
-        ...method,
-        handle: (context: CallContext, stream: BidiStream) =>
-          method.handle(context, isolatedStream(stream, layout, context.metadata(NAMESPACE_HEADER) ?? '')),
-      }
-    case 'flow':
-      return broken('no method of apache.rocketmq.v2 has the type flow', { path: method.path })
-    default:
-      return unreachable(method)
-  }
-}
-
-type Handler<Reply> = (context: CallContext, request: Buffer) => Promise<Reply>
-
-function isolatedCall<Reply>(
-  handle: Handler<Reply>,
-  layout: MethodLayout,
-  replyOf: (response: Uint8Array) => Reply,
-  mapReply: (reply: Reply, restore: (response: Uint8Array) => Uint8Array) => Reply,
-): Handler<Reply> {
-  const inNamespace = async (context: CallContext, request: Buffer, namespace: string): Promise<Reply> => {
-    let qualified: Buffer
-    try {
-      qualified = bufferOf(qualifyRequest(request, layout.request, namespace))
-    } catch (error) {
-      return replyOf(statusReply(statusOf(error)))
-    }
-    const reply = await handle(context, qualified)
-    return mapReply(reply, (response) => restoreResponse(response, layout.response, namespace))
-  }
+function inNamespace<Reply>(
+  path: string,
+  handle: NamespacedHandler<Reply>,
+  replyOf: (response: Uint8Array) => NoInfer<Reply>,
+  mapReply: (reply: Reply, restore: (response: Uint8Array) => Uint8Array) => NoInfer<Reply>,
+): NamespacedHandler<Reply> {
+  const layout = METHOD_LAYOUTS.get(path) ?? broken('a method with names has a layout', { path })
+  // The service checks each message of a send while it qualifies them.
+  const isSend = path.endsWith('/SendMessage')
   return (context, request) => {
     const namespace = namespaceOf(context, request, layout.request)
-    return namespace === '' ? handle(context, request) : inNamespace(context, request, namespace)
+    if (namespace === '') return handle(context, request)
+    try {
+      checkNamespace(namespace)
+      if (!isSend)
+        forEachResource(request, layout.request, (_, resource) => requireNamespace(resource, namespace))
+      return handle(context, request, namespace).then((reply) =>
+        mapReply(reply, (response) => restoreResponse(response, layout.response, namespace)),
+      )
+    } catch (error) {
+      return Promise.resolve(replyOf(statusReply(statusOf(error))))
+    }
   }
 }
 
@@ -119,7 +135,7 @@ function isolatedStream(stream: BidiStream, layout: MethodLayout, header: string
       return bufferOf(qualifyRequest(message, layout.request, namespace))
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
-      stream.send(statusReply(error))
+      stream.send(statusReply(statusOf(error)))
       throw new GrpcFailure(GrpcCode.INVALID_ARGUMENT, error.message, { cause: error })
     }
   }

@@ -5,9 +5,8 @@
  *   response  1 status, 2 repeated { 1 message id, 2 receipt handle, 3 status }
  */
 import { bufferOf } from '../../../base/bytes.ts'
-import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { fieldBytes, putBytes, putHead, putRange } from '../../../base/encoding/wire-put.ts'
-import { WireWriter } from '../../../base/encoding/wire-writer.ts'
+import { WIRE_BYTES, WireError, WireReader } from '../../../base/encoding/wire.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { smallBytes } from '../../../base/memory/small-bytes.ts'
 import { type ClientStatus, OK } from '../../../messaging/status.ts'
@@ -114,14 +113,4 @@ function encoded(status: ClientStatus): Uint8Array {
 
 function resultBytes({ idStart, idEnd, handleStart, handleEnd }: AckEntry, status: Uint8Array): number {
   return fieldBytes(idEnd - idStart) + fieldBytes(handleEnd - handleStart) + fieldBytes(status.length)
-}
-
-/** Encodes a request of handles alone, in which a member reports deliveries to the leader. */
-export function handlesRequest(handles: readonly string[]): Uint8Array {
-  const writer = new WireWriter(64 * handles.length)
-  for (const handle of handles) {
-    const start = writer.open(ENTRY)
-    writer.text(2, handle).close(start)
-  }
-  return writer.view()
 }

@@ -1,8 +1,8 @@
-/** Builds the stream item of a single message, and finds the parts of an item. */
+/** Builds the stream item of a single message. */
 import { assert } from '../../../base/assert.ts'
-import { bufferOf, utf8 } from '../../../base/bytes.ts'
-import { WIRE_BYTES, WireReader } from '../../../base/encoding/wire.ts'
-import { type ItemSource, ItemWriter, MESSAGE, RECEIPT_HANDLE, SYSTEM_PROPERTIES } from './item-writer.ts'
+import { utf8 } from '../../../base/bytes.ts'
+import { WireReader } from '../../../base/encoding/wire.ts'
+import { type ItemSource, ItemWriter, MESSAGE } from './item-writer.ts'
 
 /** One message for one consumer. */
 export interface Delivery extends ItemSource {
@@ -24,28 +24,6 @@ export function deliverMessage(delivery: Delivery): Uint8Array {
 export function deliveredMessage(delivery: Delivery): Uint8Array {
   const item = deliverMessage(delivery)
   const reader = new WireReader(item)
-  assert(enter(reader, MESSAGE), 'a delivery item contains a message')
+  assert(reader.next() && reader.field === MESSAGE, 'a delivery item contains a message')
   return item.subarray(reader.valueStart, reader.valueEnd)
-}
-
-/** The receipt handle in an item that delivers a message; `undefined` for other items. */
-export function receiptHandleOf(item: Uint8Array): string | undefined {
-  const reader = new WireReader(item)
-  if (!enter(reader, MESSAGE) || !enter(reader, SYSTEM_PROPERTIES) || !enter(reader, RECEIPT_HANDLE))
-    return undefined
-  return (item instanceof Buffer ? item : bufferOf(item)).toString(
-    undefined,
-    reader.valueStart,
-    reader.valueEnd,
-  )
-}
-
-/** Narrows the reader to the content of a field, which an item has at most once. */
-function enter(reader: WireReader, field: number): boolean {
-  while (reader.next()) {
-    if (reader.field !== field || reader.wireType !== WIRE_BYTES) continue
-    reader.reset(reader.valueStart, reader.valueEnd)
-    return true
-  }
-  return false
 }

@@ -2,11 +2,15 @@
  * Telemetry: responds to settings immediately, whatever the state of the cluster, and keeps the stream open to push
  * changed settings later. Nothing else depends on the stream: a client without one is still served.
  */
+import { BrokerError } from '../../../base/errors.ts'
+import type { Clock } from '../../../base/ports.ts'
 import { checkGroup, checkTopic } from '../../../base/text/request-rules.ts'
 import type { GroupPolicy } from '../../../broker/api/catalog.ts'
 import type { GroupView } from '../../../broker/api/state.ts'
-import { BrokerError } from '../../../base/errors.ts'
-import type { Clock } from '../../../base/ports.ts'
+import { compileFilter } from '../../../messaging/consume/filter.ts'
+import type { ClusterConsumers } from '../../../messaging/groups/cluster-consumers.ts'
+import { Refusal, refuse } from '../../../messaging/refusal.ts'
+import { OK } from '../../../messaging/status.ts'
 import type { Settings, Subscription } from '../../../rpc/generated/apache-definition.ts'
 import { ClientType, Code } from '../../../rpc/generated/apache-enums.ts'
 import type { TelemetryCommand } from '../../../rpc/generated/apache-service.ts'
@@ -19,15 +23,12 @@ import {
 } from '../../../rpc/service.ts'
 import { CallerAccess } from '../access/caller-access.ts'
 import type { Caller } from '../caller.ts'
+import { writtenFilterOf } from '../calls/call-codec.ts'
+import { telemetryCommands } from '../codecs.ts'
 import { ClientCommands } from './client-commands.ts'
 import { checkClientProperties } from './client-properties.ts'
 import { ClientSessions, type Session } from './client-sessions.ts'
-import { telemetryCommands } from '../codecs.ts'
-import { filterOf } from '../receive/filter-expression.ts'
-import type { ClusterConsumers } from '../../../messaging/groups/cluster-consumers.ts'
-import { Refusal, refuse } from '../../../messaging/refusal.ts'
 import { mergeSettings } from './settings.ts'
-import { OK } from '../../../messaging/status.ts'
 
 /** Settings stay in memory as long as their stream, so their size is limited. */
 const SETTINGS_BYTES_MAX = 128 * 1024
@@ -196,7 +197,7 @@ function checkProperties(settings: Settings | undefined, stream: BidiStream): vo
   })
 }
 
-function statusOf({ code, message }: Refusal): Buffer {
+function statusOf({ status: code, message }: Refusal): Buffer {
   return telemetryCommands.encode({ status: { code, message } })
 }
 
@@ -205,7 +206,7 @@ function orInvalid<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (error instanceof Refusal || error instanceof BrokerError) {
+    if (error instanceof BrokerError) {
       throw new GrpcFailure(
         GrpcCode.INVALID_ARGUMENT,
         `process client telemetryCommand failed. ${error.message}`,
@@ -223,7 +224,7 @@ function checked(settings: Settings): Settings {
     checkGroup(subscription.group?.name)
     for (const { topic, expression } of subscription.subscriptions) {
       checkTopic(topic?.name)
-      filterOf(expression)
+      compileFilter(writtenFilterOf(expression))
     }
   } else if (publishing !== undefined) {
     for (const { name } of publishing.topics) if (name.trim() !== '') checkTopic(name)

@@ -1,0 +1,134 @@
+/** The life of a client: its announcement, its heartbeats and its termination. */
+import { onGroup, onTopic, type Permission } from '../../auth/permission.ts'
+import { list, optional, struct, TEXT } from '../../base/encoding/layout.ts'
+import { checkGroup } from '../../base/text/request-rules.ts'
+import { wouldCreateGroup } from '../../broker/api/catalog.ts'
+import { isRetryable } from '../../routing/retry.ts'
+import { groupsOf } from '../groups/cluster-consumers.ts'
+import { NO_RESULT } from '../leader-operation.ts'
+import type { Operation } from '../operation.ts'
+import { callOf, type OperationCall } from '../path/operation-call.ts'
+import { createsGroup, requireGroup } from '../rules.ts'
+
+export interface GroupOfClient {
+  /** `undefined` for a producer. */
+  readonly group: string | undefined
+}
+
+export interface ConsumerContact {
+  readonly group: string
+  readonly topics: readonly string[]
+}
+
+const GROUP_OF_CLIENT = struct<GroupOfClient>({ group: optional(TEXT) })
+
+/** Only proves that the client is alive, as every call does. */
+export const CLIENT_SEEN: Operation<object, void> = {
+  name: 'clientSeen',
+  method: 'Heartbeat',
+  kind: 'single',
+  wire: { id: 16, request: struct({}), result: NO_RESULT },
+  run: () => Promise.resolve(),
+}
+
+/** Sets the start position of a consumer's group in its topics, unless it is already set. */
+export const CONTACT: Operation<ConsumerContact, void> = {
+  name: 'contact',
+  method: 'Telemetry',
+  kind: 'single',
+  wire: { id: 17, request: struct<ConsumerContact>({ group: TEXT, topics: list(TEXT) }), result: NO_RESULT },
+  permissions: ({ group, topics }) => [
+    onGroup(group, 'Sub'),
+    ...topics.map((topic) => onTopic(topic, 'Sub')),
+  ],
+  creates: createsGroup,
+  check: ({ group }) => checkGroup(group),
+
+  async route({ cluster, own }, call) {
+    if (cluster === undefined) return own.call(call)
+    const shards = new Set<string>()
+    for (const topic of call.request.topics) {
+      cluster.reads(call.client.clientId, topic)
+      const route = await cluster.groups.routeOf(topic, call.deadline.signal).catch((error: unknown) => {
+        if (!isRetryable(error)) throw error
+      })
+      for (const group of route ? groupsOf(route) : []) shards.add(group)
+    }
+    await Promise.all([...shards].map((group) => cluster.callOne(group, call)))
+    return call.encode(undefined, call.request)
+  },
+
+  async run(context, { group, topics }, call) {
+    if (wouldCreateGroup(context.view, call, group)) await requireGroup(context, group)
+    await context.operations.contact(group, topics, call.client.clientId)
+  },
+}
+
+/** Goes to the broker groups of the client's topics. */
+export const HEARTBEAT: Operation<GroupOfClient, void> = {
+  name: 'heartbeat',
+  method: 'Heartbeat',
+  kind: 'single',
+  wire: { id: 18, request: GROUP_OF_CLIENT, result: NO_RESULT },
+  permissions: joins,
+  creates: createsGroup,
+  check: ({ group }) => group === undefined || checkGroup(group),
+
+  route: ({ cluster, own }, call) =>
+    evenIfUnreached(call, async () => {
+      if (cluster === undefined || call.request.group === undefined) return own.call(call)
+      const shards = cluster.groupsOfReader(call.client.clientId)
+      if (shards.length > 0) return cluster.callAll(shards, [], call)
+      // Any group may be renewing the client's claims. Unlike a heartbeat, `CLIENT_SEEN` creates no consumer group.
+      const others = cluster
+        .available(cluster.allGroups)
+        .filter((group) => group !== cluster.groups.links.ownGroup)
+      const legs = others.map((group) => cluster.callOne(group, callOf(call, CLIENT_SEEN, {})))
+      const [reply] = await Promise.all([own.call(call), ...legs])
+      return reply
+    }),
+
+  async run(context, { group }, call) {
+    if (group !== undefined) await CONTACT.run(context, { group, topics: [] }, call)
+  },
+}
+
+/** Makes the messages that the client holds visible again. */
+export const TERMINATE: Operation<GroupOfClient, void> = {
+  name: 'notifyTermination',
+  method: 'NotifyClientTermination',
+  kind: 'single',
+  endsSession: true,
+  wire: { id: 19, request: GROUP_OF_CLIENT, result: NO_RESULT },
+  permissions: joins,
+  check: ({ group }) => group && checkGroup(group),
+
+  route: ({ cluster, own }, call) =>
+    evenIfUnreached(call, () => {
+      const shards = cluster?.groupsOfReader(call.client.clientId) ?? []
+      cluster?.forgetReader(call.client.clientId)
+      if (cluster === undefined || call.request.group === undefined) return own.call(call)
+      // A consumer without known topics may have received through another member.
+      return cluster.callAll(shards.length > 0 ? shards : cluster.allGroups, [], call)
+    }),
+
+  run: ({ operations }, { group }, { client }) => operations.terminate(client.clientId, group || null),
+}
+
+/** A producer names no group. Its call affects only its own client id, which belongs to its user. */
+function joins({ group }: GroupOfClient): Permission[] {
+  return group ? [onGroup(group, 'Sub')] : []
+}
+
+/** An error about the leader helps no client here, and some clients abandon a member that returns one. */
+async function evenIfUnreached<Reply>(
+  call: OperationCall<GroupOfClient, void, Reply>,
+  route: () => Promise<Reply>,
+): Promise<Reply> {
+  try {
+    return await route()
+  } catch (error) {
+    if (!isRetryable(error)) throw error
+    return call.encode(undefined, call.request)
+  }
+}

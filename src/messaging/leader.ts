@@ -1,0 +1,121 @@
+/** Runs operations on the leader, for its own clients and for other members. */
+import { BrokerError } from '../base/errors.ts'
+import { BufferLoan } from '../base/memory/buffer-loan.ts'
+import type { Signal } from '../base/signal.ts'
+import type { WireCaller } from '../routing/calls/envelope.ts'
+import type { Leadership } from '../routing/cluster.ts'
+import type { TopicRoutes } from '../routing/groups/api.ts'
+import type { MessagingAccess } from './access.ts'
+import type { Client } from './caller.ts'
+import type { LeaderContext } from './leader-context.ts'
+import type { LeaderCall, LeaderOperation, Usage } from './leader-operation.ts'
+import type { Polls } from './polls.ts'
+import type { QuotaPort } from './quota-port.ts'
+
+export interface LeaderOptions {
+  readonly context: LeaderContext
+  readonly leadership: Leadership
+  readonly polls: Polls
+  readonly access: MessagingAccess | undefined
+  readonly quotas: QuotaPort | undefined
+  readonly routes: Pick<TopicRoutes, 'cached' | 'lookUp'> | undefined
+}
+
+/** A call that another member has forwarded. */
+export interface ForwardedCall extends Pick<LeaderCall, 'requestKey' | 'isConfined' | 'remainingMs'> {
+  readonly clientId: string
+  readonly hasSession: boolean
+  /** Rule: present in a call from another broker group. */
+  readonly caller: WireCaller | undefined
+}
+
+/** Where a forwarded call comes from. */
+export interface Arrival {
+  readonly group: string
+  readonly requestBytes: number
+  readonly signal: Signal
+}
+
+export class Leader {
+  readonly #options: LeaderOptions
+
+  constructor(options: LeaderOptions) {
+    this.#options = options
+  }
+
+  /** Runs an authorized call. The stored messages of its result are valid only during `use`. */
+  async run<Request, Result, Used>(
+    operation: LeaderOperation<Request, Result>,
+    request: Request,
+    call: LeaderCall,
+    use: (result: Result) => Used,
+  ): Promise<Used> {
+    const { context } = this.#options
+    const { client, loan } = call
+    if (client.hasSession && operation.endsSession !== true) context.operations.clientSeen(client.clientId)
+    try {
+      return use(await operation.run(context, request, call))
+    } finally {
+      loan?.end()
+    }
+  }
+
+  /**
+   * The members of one broker group trust each other. A call from another group is authorized again, under this group's
+   * users, and counted against the topic's quotas. Rule: a call from this group starts without an `await`, and so in order.
+   */
+  async serve<Request, Result, Used>(
+    operation: LeaderOperation<Request, Result>,
+    request: Request,
+    forwarded: ForwardedCall,
+    { group, requestBytes, signal }: Arrival,
+    use: (result: Result) => Used,
+  ): Promise<Used> {
+    const { context, access, quotas, polls } = this.#options
+    const client = this.#clientOf(forwarded, group)
+    const isForeign = group !== context.brokerName
+    if (isForeign) {
+      if (operation.method === undefined || forwarded.caller === undefined)
+        throw new BrokerError('FORBIDDEN', `${operation.name} is served only within a broker group`)
+      access?.authorize(operation, client, request)
+    }
+    operation.check?.(request)
+    if (isForeign && quotas?.isAnySet === true && operation.usage !== undefined)
+      await this.#admit(quotas, operation.usage(request), group, signal)
+
+    const isPoll = operation.kind === 'poll'
+    const call: LeaderCall = {
+      client,
+      requestKey: forwarded.requestKey,
+      isConfined:
+        forwarded.isConfined || (isForeign && access?.confines(operation, client, request) === true),
+      remainingMs: forwarded.remainingMs,
+      signal,
+      loan: isPoll ? new BufferLoan() : undefined,
+    }
+    return await (isPoll
+      ? polls.charge(client, requestBytes, () => this.run(operation, request, call, use))
+      : this.run(operation, request, call, use))
+  }
+
+  #clientOf({ clientId, hasSession, caller }: ForwardedCall, group: string): Client {
+    const { context, access } = this.#options
+    if (caller === undefined || access === undefined || access.control.mode === 'off')
+      return { clientId, hasSession, identity: undefined, host: '' }
+    const client = {
+      clientId,
+      hasSession,
+      identity: access.control.recognize({ group, ...caller }),
+      host: caller.address,
+    }
+    return group === context.brokerName ? client : { ...client, via: group }
+  }
+
+  async #admit(quotas: QuotaPort, usage: Usage, from: string, signal: Signal): Promise<void> {
+    const { leadership, routes } = this.#options
+    if (leadership.leaderPlace() !== 'here' || !quotas.limitsTopic(usage.topic)) return
+    const route = routes?.cached(usage.topic) ?? (await routes?.lookUp(usage.topic, signal))
+    const isCharged = route?.shards.some(({ group }) => group === from) === true
+    quotas.admitRouted({ ...usage, user: undefined, connection: undefined }, isCharged)
+  }
+}

@@ -1,0 +1,168 @@
+/** Forwards attempts to a leader on another member, and builds their results from its reply and this member's log. */
+import { broken } from '../../base/assert.ts'
+import { BytesError, Reader } from '../../base/bytes.ts'
+import { appendTo } from '../../base/collections.ts'
+import { encoded, FLAG } from '../../base/encoding/layout.ts'
+import { BrokerError } from '../../base/errors.ts'
+import type { Signal } from '../../base/signal.ts'
+import { OPERATIONS_LEVEL } from '../../broker/machine/levels.ts'
+import type { Calls } from '../../routing/calls/calls.ts'
+import type { GroupLinks } from '../../routing/groups/api.ts'
+import { isRetryable } from '../../routing/retry.ts'
+import { forwardedIdentityOf } from '../caller.ts'
+import type { LeaderContext } from '../leader-context.ts'
+import type { Wire } from '../leader-operation.ts'
+import {
+  attachMessages,
+  type ForwardedResult,
+  GROUP_OPERATIONS_CALL,
+  OPERATIONS_CALL,
+  POLL_LINGER_MS,
+  pushCall,
+  readResult,
+} from './batch-codec.ts'
+import type { FollowerDeliveries, References } from './follower-deliveries.ts'
+import type { Attempt } from './pending-call.ts'
+
+/** A broker group whose leader did not know `GROUP_OPERATIONS_CALL` is asked again after this time. */
+const OLD_LEADER_MS = 10_000
+
+/** Carries attempts to a group's leader, in order, and ends each. If it rejects, those still running fail with its error. */
+export type Transport = (group: string, attempts: readonly Attempt[], signal: Signal) => Promise<void>
+
+export interface ForwardingOptions {
+  readonly context: Pick<LeaderContext, 'view' | 'brokerName' | 'clock'>
+  readonly calls: Pick<Calls, 'forward'>
+  readonly links: Pick<GroupLinks, 'callerOf'> | undefined
+  readonly deliveries: FollowerDeliveries | undefined
+}
+
+export class Forwarding {
+  readonly #options: ForwardingOptions
+  readonly #fallbacks = new Map<object, Transport>()
+  /** By broker group, the time until which its leader is taken to be of an earlier release. */
+  readonly #oldUntilMono = new Map<string, number>()
+
+  constructor(options: ForwardingOptions) {
+    this.#options = options
+  }
+
+  /** Sets how operations reach a leader of an earlier release. An operation without a `wire` always goes that way. */
+  fallBackTo(transport: Transport, operations: readonly object[]): void {
+    for (const operation of operations) this.#fallbacks.set(operation, transport)
+  }
+
+  /** Ends each attempt, soon after `signal` aborts at the latest. */
+  forward(group: string, attempts: readonly Attempt[], signal: Signal): void {
+    const isOld = this.#isOld(group)
+    const parts = new Map<Transport, Attempt[]>()
+    for (const attempt of attempts) {
+      const { operation } = attempt.call
+      const fallback = isOld || operation.wire === undefined ? this.#fallbacks.get(operation) : undefined
+      appendTo(parts, fallback ?? this.#transport, attempt)
+    }
+    for (const [transport, part] of parts) {
+      transport(group, part, signal).catch((error: unknown) => {
+        for (const attempt of part) if (attempt.isRunning) attempt.fail(error)
+      })
+    }
+  }
+
+  #isOld(group: string): boolean {
+    const { view, brokerName, clock } = this.#options.context
+    if (group === brokerName) return view.level < OPERATIONS_LEVEL
+    const untilMono = this.#oldUntilMono.get(group)
+    if (untilMono !== undefined && clock.mono() >= untilMono) this.#oldUntilMono.delete(group)
+    return this.#oldUntilMono.has(group)
+  }
+
+  readonly #transport: Transport = async (group, attempts, signal) => {
+    const { context, calls, deliveries } = this.#options
+    const isOwn = group === context.brokerName
+    const isPoll = attempts[0]?.call.operation.kind === 'poll'
+    const chunks = [encoded(FLAG, isOwn && isPoll && deliveries?.wantsReferences === true)]
+    const sent = attempts.filter((attempt) => this.#push(chunks, attempt, isOwn))
+    let reply: readonly Uint8Array[]
+    try {
+      const batch = { chunks, lingerMs: isPoll ? POLL_LINGER_MS : 0 }
+      reply = await calls.forward(isOwn ? OPERATIONS_CALL : GROUP_OPERATIONS_CALL, batch, { group, signal })
+    } catch (cause) {
+      if (isOwn || !(cause instanceof BrokerError) || cause.code !== 'NOT_IMPLEMENTED') throw cause
+      if (!sent.every(({ call }) => this.#fallbacks.has(call.operation))) throw cause
+      this.#oldUntilMono.set(group, context.clock.mono() + OLD_LEADER_MS)
+      return this.forward(group, sent, signal)
+    }
+
+    const from = new Reader(reply[0] ?? broken('a received reply has a chunk'))
+    for (const attempt of sent) {
+      const read = resultIn(from, attempt)
+      try {
+        if (read instanceof BrokerError) throw read
+        if (read.references === undefined) attempt.complete(read.result)
+        else await this.#completeFromLog(attempt, read.result, read.references, signal)
+      } catch (error) {
+        attempt.fail(error)
+      }
+    }
+  }
+
+  /** Returns false if the call could not be encoded, and has failed. */
+  #push(chunks: Uint8Array[], attempt: Attempt, isOwn: boolean): boolean {
+    const { client, request, requestKey, isConfined } = attempt.call
+    try {
+      const { clientId, hasSession } = client
+      const caller = isOwn ? undefined : this.#options.links?.callerOf(forwardedIdentityOf(client))
+      const head = {
+        requestKey,
+        remainingMs: attempt.remainingMs(),
+        isConfined,
+        clientId,
+        hasSession,
+        caller,
+      }
+      pushCall(chunks, wireOf(attempt), head, request)
+      return true
+    } catch (error) {
+      attempt.fail(error)
+      return false
+    }
+  }
+
+  async #completeFromLog(
+    attempt: Attempt,
+    result: unknown,
+    references: References,
+    signal: Signal,
+  ): Promise<void> {
+    const { context, deliveries = broken('only a member that can read references asks for them') } =
+      this.#options
+    const { group } = attempt.call.request as { readonly group: string }
+    try {
+      await deliveries.resolve(references, group, signal, (stored) => {
+        attachMessages(wireOf(attempt), result, references, stored)
+        attempt.complete(result)
+      })
+    } catch (error) {
+      // A receive that is retried must still find its claims.
+      if (signal.aborted || !isRetryable(error)) attempt.call.onLost?.(result, context.brokerName)
+      throw error
+    }
+  }
+}
+
+function wireOf({ call: { operation } }: Attempt): Wire<unknown, unknown> {
+  return operation.wire ?? broken('a forwarded operation has an encoding', { operation: operation.name })
+}
+
+/** An unreadable reply is like a lost one. */
+function resultIn(from: Reader, attempt: Attempt): ForwardedResult | BrokerError {
+  try {
+    return readResult(from, wireOf(attempt))
+  } catch (cause) {
+    if (!(cause instanceof BytesError)) throw cause
+    throw new BrokerError('CLOSED', `the leader's reply could not be read: ${cause.message}`, {
+      outcome: 'unknown',
+      cause,
+    })
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * The way to one broker group's leader. It gathers the calls that start together into batches. An order key is in at most
+ * one running batch, so a call that is retried at a new leader is never overtaken. Different keys do not wait for each other.
+ */
+import { BrokerError } from '../../base/errors.ts'
+import { CallBatch, type Destination } from './call-batch.ts'
+import type { OperationCall } from './operation-call.ts'
+import { type Attempt, PendingCall } from './pending-call.ts'
+
+/** A batch takes no further call at either limit. */
+const BATCH_CALLS_MAX = 256
+/** Rule: no call reaches the leader together with, and after, one of this size. */
+export const CALL_BATCH_BYTES_MAX = 512 * 1024
+
+const EXPIRED_IN_LANE = new BrokerError(
+  'BUSY',
+  'flow limit: the request expired behind earlier requests of its connection, try again later',
+)
+
+/** The calls of one order key. */
+interface Lane {
+  /** The batch that has the key. */
+  readonly batch: readonly PendingCall[]
+  readonly behind: PendingCall[]
+}
+
+export class LeaderPath {
+  readonly #destination: Destination
+  readonly #lanes = new Map<string, Lane>()
+  readonly #running = new Set<CallBatch>()
+  #gathered: PendingCall[] = []
+  #isClosed = false
+
+  constructor(destination: Destination) {
+    this.#destination = destination
+  }
+
+  /**
+   * Rejects with BUSY if too many calls are in progress, with TIMEOUT or NO_LEADER and the outcome so far at the deadline,
+   * and with any error of the operation that is unrelated to leadership.
+   */
+  call<Request, Result, Reply>(call: OperationCall<Request, Result, Reply>): Promise<Reply> {
+    return new Promise<Reply>((resolve, reject) => {
+      // A batch mixes operations. Each call meets only its own request, result and reply.
+      const untyped = call as Attempt['call']
+      const pending = new PendingCall(
+        untyped,
+        this.#destination.group,
+        resolve as (reply: unknown) => void,
+        reject,
+      )
+      if (call.operation.kind !== 'batched') this.#start([pending])
+      else if (this.#gathered.push(pending) === 1) queueMicrotask(this.#flush)
+    })
+  }
+
+  /** Fails the current and future calls with CLOSED. */
+  close(): void {
+    this.#isClosed = true
+    for (const { deadline } of this.#running) deadline.abandon()
+  }
+
+  readonly #flush = (): void => {
+    const gathered = this.#gathered
+    this.#gathered = []
+    this.#startBatches(gathered)
+  }
+
+  #startBatches(calls: readonly PendingCall[]): void {
+    let batch: PendingCall[] = []
+    let bytes = 0
+    for (const pending of calls) {
+      const { orderKey } = pending.call
+      if (orderKey !== undefined) {
+        const lane = this.#lanes.get(orderKey)
+        if (lane === undefined) this.#lanes.set(orderKey, { batch, behind: [] })
+        else if (lane.batch !== batch) {
+          lane.behind.push(pending)
+          continue
+        }
+      }
+      bytes += pending.call.bytes
+      if (batch.push(pending) < BATCH_CALLS_MAX && bytes < CALL_BATCH_BYTES_MAX) continue
+      this.#start(batch)
+      batch = []
+      bytes = 0
+    }
+    if (batch.length > 0) this.#start(batch)
+  }
+
+  #start(calls: readonly PendingCall[]): void {
+    const batch = new CallBatch(this.#destination, calls)
+    this.#running.add(batch)
+    if (this.#isClosed) batch.deadline.abandon()
+    batch.run(() => {
+      this.#running.delete(batch)
+      if (this.#lanes.size > 0) this.#freeLanes(calls)
+    })
+  }
+
+  #freeLanes(finished: readonly PendingCall[]): void {
+    const nowMono = this.#destination.clock.mono()
+    const next: PendingCall[] = []
+    for (const { call } of finished) {
+      if (call.orderKey === undefined) continue
+      for (const pending of this.#lanes.get(call.orderKey)?.behind ?? []) {
+        if (pending.call.deadline.dueMono > nowMono) next.push(pending)
+        else pending.refuse(EXPIRED_IN_LANE)
+      }
+      this.#lanes.delete(call.orderKey)
+    }
+    this.#startBatches(next)
+  }
+}

@@ -1,0 +1,35 @@
+/** The permissions and checks that several operations share. */
+import { onGroup, onTopic, type Permission } from '../auth/permission.ts'
+import { checkGroup, checkTopic } from '../base/text/request-rules.ts'
+import { confirmGroup } from '../broker/api/catalog.ts'
+import type { LeaderContext } from './leader-context.ts'
+
+export interface GroupOfTopic {
+  readonly topic: string
+  readonly group: string
+}
+
+export function publishesTo({ topic }: { readonly topic: string }): Permission[] {
+  return [onTopic(topic, 'Pub')]
+}
+
+export function consumesFrom({ topic, group }: GroupOfTopic): Permission[] {
+  return [onTopic(topic, 'Sub'), onGroup(group, 'Sub')]
+}
+
+export function createsGroup({ group }: { readonly group: string | undefined }): Permission {
+  return onGroup(group ?? '', 'Create')
+}
+
+export function checkNames({ topic, group }: GroupOfTopic): void {
+  checkTopic(topic)
+  checkGroup(group)
+}
+
+/**
+ * For a confined call that would create the group. The entry member may lag, so the leader decides whether the group exists.
+ * Throws GROUP_NOT_FOUND unless it appears after a read barrier. A deposed leader throws NOT_LEADER.
+ */
+export function requireGroup({ operations, view }: LeaderContext, group: string): Promise<void> {
+  return confirmGroup(view, operations.confirmAbsent(), group)
+}
