@@ -1,0 +1,178 @@
+/** The part of `MachineView` that reads claims, their deadlines and their renewals. */
+import type { Millis, QueueOffset } from '../../../base/brand.ts'
+import { RENEW_MS, RENEW_TOTAL_MS_MAX } from '../../../base/limits.ts'
+import type {
+  ClaimedMessage,
+  ClientHash,
+  Delivery,
+  GroupId,
+  QueueNumber,
+  Receipt,
+  RequestKey,
+} from '../commands.ts'
+import { REQUEST_KINDS } from '../dedupe/request-window.ts'
+import { type Claim, claimsOfBatch, type ClientClaims, type Range } from '../consume/consumer.ts'
+import { dueClaims } from '../consume/due-claims.ts'
+import { heldDelivery, isOfNow, heldUnder } from '../consume/pop.ts'
+import { keyText } from '../state.ts'
+import type { ClaimDetail, ClaimView } from '../view.ts'
+import { ConsumerReads } from './consumer-reads.ts'
+
+export abstract class ClaimReads extends ConsumerReads {
+  /** Messages in flight or waiting for a retry, of all groups. */
+  get inFlightInAll(): number {
+    return this.state.inFlight
+  }
+
+  /** The in-flight count at which a queue stops delivering new messages to the group. Only planners enforce it. */
+  inFlightMax(groupId: GroupId): number {
+    return this.state.inFlightMax(this.state.groups.byId.get(groupId)?.inFlight ?? 0)
+  }
+
+  /** A group's claim on a message, held or not; `undefined` if the message is not in flight. */
+  claimAt(groupId: GroupId, queue: QueueNumber, offset: QueueOffset): ClaimView | undefined {
+    const claim = this.state.groups.consumer(groupId, queue)?.inFlight.get(offset)?.view()
+    return claim && { ...claim, visibleAt: this.inLog(claim.visibleAt) }
+  }
+
+  /** The claims of a group in a queue that have attempts left, held or not, at most `max`. */
+  claimsIn(groupId: GroupId, queue: QueueNumber, max: number): readonly ClaimView[] {
+    const claims: ClaimView[] = []
+    for (const claim of this.state.groups.consumer(groupId, queue)?.inFlight.values() ?? []) {
+      if (claims.length >= max) break
+      if (!claim.exhausted) claims.push({ ...claim.view(), visibleAt: this.inLog(claim.visibleAt) })
+    }
+    return claims
+  }
+
+  /** All claims of a group in a queue, with both of their times in log time. */
+  *claimDetails(groupId: GroupId, queue: QueueNumber): Generator<ClaimDetail> {
+    for (const claim of this.state.groups.consumer(groupId, queue)?.inFlight.values() ?? []) {
+      yield {
+        ...claim.view(),
+        visibleAt: this.inLog(claim.visibleAt),
+        firstClaimedAt: this.inLog(claim.firstClaimedAt),
+        countedAttempts: Math.max(0, claim.attempt - claim.uncounted),
+        laneKey: claim.lane?.key,
+        isBehindInLane: claim.lane !== undefined && claim.lane.open[0] !== claim,
+      }
+    }
+  }
+
+  /** The claims that a request created and still holds. */
+  claimsOfRequest(request: RequestKey): readonly ClaimedMessage[] {
+    return heldUnder(this.state, request)
+  }
+
+  /** Whether a claim with this request key was applied and holds no messages, so that a retry with the key would get none. */
+  isClaimKeyUsedUp(request: RequestKey): boolean {
+    const { requests, timeWithLeader } = this.state
+    return (
+      requests.find(request, REQUEST_KINDS.claim, timeWithLeader) >= 0 &&
+      this.claimsOfRequest(request).length === 0
+    )
+  }
+
+  /**
+   * Claims of a group in a queue that are visible at `now` and have attempts left, oldest deadline first, at
+   * most `max`.
+   */
+  visibleClaims(groupId: GroupId, queue: QueueNumber, now: Millis, max: number): readonly ClaimView[] {
+    const consumer = this.state.groups.consumer(groupId, queue)
+    if (consumer === undefined) return []
+    return dueClaims(consumer.waiting, this.withLeader(now), max).map((claim) => claim.view())
+  }
+
+  /** At most `max` claims that a client currently holds in a group, or in all groups if `ofGroup` is `null`. */
+  heldBy(client: ClientHash, ofGroup: GroupId | null, max: number): readonly Receipt[] {
+    const held: Receipt[] = []
+    for (const batch of this.state.clients.get(keyText(client))?.batches ?? []) {
+      for (const claim of claimsOfBatch(batch)) {
+        if (held.length >= max) return held
+        const { groupId } = claim.consumer
+        if (groupId !== (ofGroup ?? groupId) || claim.visibleAt <= this.state.timeWithLeader) continue
+        const { queue, offset, attempt, visibleAt } = claim.view()
+        held.push({ groupId, queue, offset, attempt, deadline: visibleAt })
+      }
+    }
+    return held
+  }
+
+  /** The earliest `visibleAt` among all claims in flight that is after `after`; `undefined` without one. */
+  nextDeadline(after: Millis): Millis | undefined {
+    const next = this.state.deadlines.next(this.withLeader(after))
+    return next && this.inLog(next)
+  }
+
+  /** False if neither `nextDeadline` nor `hasExhausted` would find a claim, at any time. */
+  get mayHaveDeadlines(): boolean {
+    return !this.state.deadlines.isEmpty || this.state.exhausted.size > 0
+  }
+
+  /**
+   * At most `max` unexpired claims with `autoRenew` whose `visibleAt` is before `time` and can still be extended.
+   * `isAlive` filters by client, so that a dead client's claims do not crowd out those of live ones. A claim qualifies
+   * only after its first renewal, which its node requests on passing it to the client. A claim whose reply was lost
+   * therefore expires and is redelivered.
+   */
+  renewable(
+    time: Millis,
+    max: number,
+    isAlive: (client: Uint8Array) => boolean = () => true,
+  ): readonly ClaimView[] {
+    const claims: ClaimView[] = []
+    const led = this.withLeader(time)
+    for (const client of this.state.clients.values()) {
+      if (claims.length >= max) break
+      if (isAlive(client.hash)) this.#addRenewable(client, led, max, claims)
+    }
+    return claims
+  }
+
+  #addRenewable(client: ClientClaims, time: Millis, max: number, into: ClaimView[]): void {
+    const { renewals } = client
+    const found: (Claim | Range)[] = []
+    while (into.length < max) {
+      const claim = renewals.peek()
+      if (claim === undefined || claim.visibleAt >= time) break
+      renewals.pop()
+      // Drop a claim that has expired, is now managed by the client, or has reached the renewal limit. A redelivery
+      // adds it again.
+      const isIneligible =
+        claim.visibleAt <= this.state.timeWithLeader || !claim.autoRenew || claim.batch?.client !== client
+      if (isIneligible || claim.visibleAt >= claim.firstClaimedAt + RENEW_TOTAL_MS_MAX) continue
+      found.push(claim)
+      const wasHandedOver = claim.visibleAt > claim.firstClaimedAt + RENEW_MS
+      if (wasHandedOver)
+        into.push(
+          ...claim
+            .claims()
+            .slice(0, max - into.length)
+            .map((one) => one.view()),
+        )
+    }
+    for (const claim of found) renewals.push(claim)
+  }
+
+  /** Whether the delivery still holds its message and is renewed automatically. */
+  isRenewed(delivery: Delivery): boolean {
+    return heldDelivery(this.state, delivery)?.autoRenew === true
+  }
+
+  /** Whether the delivery number has the current reset count of its group and queue. */
+  isSinceLastReset(delivery: Delivery): boolean {
+    const consumer = this.state.groups.consumer(delivery.groupId, delivery.queue)
+    return consumer !== undefined && isOfNow(consumer, delivery)
+  }
+
+  /** Claims that have exhausted their attempts and are visible at `now`, at most `max`. */
+  exhausted(now: Millis, max: number): readonly ClaimView[] {
+    return dueClaims(this.state.exhausted, this.withLeader(now), max).map((claim) => claim.view())
+  }
+
+  /** Whether `exhausted` would return any claim. */
+  hasExhausted(now: Millis): boolean {
+    const first = this.state.exhausted.peek()
+    return first !== undefined && first.visibleAt <= this.withLeader(now)
+  }
+}
