@@ -108,7 +108,8 @@ export async function simAdmin(
   const service = new ApacheAdmin({
     broker,
     brokerAdmin: administration.broker,
-    proxy: facade.proxy,
+    messaging: facade.messaging,
+    access,
     queries,
     queryAdmin,
     clients: administration.clients,

@@ -1,33 +1,31 @@
 /** The facade of a group of one member, on the broker of `sim-broker.ts`: calls are bytes in and bytes out. */
-import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
 import type { Clock } from '../../src/base/ports.ts'
 import type { Broker } from '../../src/broker/broker.ts'
-import type { Signal } from '../../src/base/signal.ts'
-import { Proxy } from '../../src/frontends/grpc/proxy.ts'
-import { runLeaderCall } from '../../src/frontends/grpc/legacy/old-followers.ts'
+import { CONFIG_DEFAULTS } from '../../src/config/config.ts'
+import type { Proxy } from '../../src/frontends/grpc/proxy.ts'
 import type { LeaderContext } from '../../src/messaging/leader-context.ts'
+import type { Messaging, MessagingOptions } from '../../src/messaging/service.ts'
 import type { BidiStream, CallContext, Method } from '../../src/rpc/service.ts'
+import { grpcMember } from './grpc-member.ts'
 import { QuietLogger } from './manual-clock.ts'
 import type { SimBroker } from './sim-broker.ts'
 
 export class SimFacade {
+  readonly messaging: Messaging
   readonly proxy: Proxy
   readonly logger = new QuietLogger()
   readonly #sim: SimBroker
   readonly #methods: Map<string, Method>
 
-  constructor(sim: SimBroker) {
+  constructor(sim: SimBroker, options: Partial<MessagingOptions> = {}) {
     this.#sim = sim
-    const context = leaderContextOf(sim)
-    this.proxy = new Proxy({
-      context,
+    const { messaging, proxy } = grpcMember({
+      context: leaderContextOf(sim),
       logger: this.logger,
-      cluster: {
-        leaderPlace: () => 'here',
-        leaderChange: (signal) => aborted(signal),
-        callLeader: (head, request, signal) => runLeaderCall(context, head, request, signal),
-      },
+      ...options,
     })
+    this.messaging = messaging
+    this.proxy = proxy
     this.#methods = new Map(this.proxy.methods.map((method) => [method.path, method]))
   }
 
@@ -78,6 +76,7 @@ export function leaderContextOf({ broker, clock }: { broker: Broker; clock: Cloc
     deadLetters: broker.deadLetters,
     deliveryMask: broker.deliveryMask,
     lite: broker.lite,
+    watchers: broker.receivers.watchers,
     view: broker.machine,
     clock,
     now: () => broker.storeTime(),
@@ -85,13 +84,6 @@ export function leaderContextOf({ broker, clock }: { broker: Broker; clock: Cloc
     brokerName: 'group',
     delayMsMax: CONFIG_DEFAULTS.messages.delayMsMax,
     checkAfterMs: CONFIG_DEFAULTS.transactions.checkAfterMs,
-    advertised: () => ({ scheme: 1, addresses: [{ host: '127.0.0.1', port: 8081 }] }),
     createTopic: null,
   }
-}
-
-function aborted(signal: Signal): Promise<never> {
-  return new Promise((_, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true })
-  })
 }

@@ -5,11 +5,11 @@ import type { Prng } from '../../../src/base/prng.ts'
 import type { Signal } from '../../../src/base/signal.ts'
 import { CallClient } from '../../../src/dledger/peers/call-client.ts'
 import { CallServer } from '../../../src/dledger/peers/call-server.ts'
-import { runLeaderCall } from '../../../src/frontends/grpc/legacy/old-followers.ts'
-import { Proxy } from '../../../src/frontends/grpc/proxy.ts'
+import type { Proxy } from '../../../src/frontends/grpc/proxy.ts'
+import type { Messaging } from '../../../src/messaging/service.ts'
 import { Calls } from '../../../src/routing/calls/calls.ts'
-import { CLIENT_CALL } from '../../../src/frontends/grpc/legacy/client-call.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
+import { grpcMember } from '../../support/grpc-member.ts'
 import { leaderContextOf } from '../../support/sim-facade.ts'
 import type { Cluster } from './cluster.ts'
 import type { ServiceMember } from './member.ts'
@@ -33,6 +33,7 @@ export class FrontEnd {
   readonly #world: FrontEndEnvironment
   readonly #member: ServiceMember
   readonly #context: ReturnType<typeof leaderContextOf>
+  readonly #messaging: Messaging
   readonly #proxy: Proxy
   readonly #registry: Calls['registry']
   readonly #outgoing = new Map<FrontEnd, CallClient>()
@@ -58,13 +59,13 @@ export class FrontEnd {
     })
     const cluster = new GroupCluster(member.id, member.server, calls)
     calls.attach({ own: cluster, budget: { during: (_, work) => work() } })
-    calls.serve(CLIENT_CALL, ({ head, request }, signal) =>
-      runLeaderCall(this.#context, head, request, signal),
-    )
     this.#registry = calls.registry
     member.onLeadership = () => cluster.changed()
     cluster.changed()
-    this.#proxy = new Proxy({ cluster, context: this.#context, logger: world.cluster.loggerOf(member.id) })
+    const logger = world.cluster.loggerOf(member.id)
+    const { messaging, proxy } = grpcMember({ leadership: cluster, calls, context: this.#context, logger })
+    this.#messaging = messaging
+    this.#proxy = proxy
   }
 
   /** Returns the response messages, or none if `signal` has aborted. */
@@ -93,9 +94,9 @@ export class FrontEnd {
     server.requests.stopping()
     await server.handOver(new AbortController().signal)
     this.isListening = false
-    this.#proxy.endPolls()
+    this.#messaging.endPolls()
     await Promise.all(this.#calls)
-    await this.#proxy.close()
+    await this.#messaging.close()
     await service.broker.close()
     this.#world.frontEnds.delete(id)
     for (const end of this.#onExit) end()

@@ -3,7 +3,6 @@
  * and the gRPC front end. They are wired as in `assemble`, which cannot run here because it opens real files and sockets.
  */
 import { BrokerAdmin } from '../../../src/admin/broker-admin.ts'
-import { Overload } from '../../../src/health/status/overload.ts'
 import { AccessControl } from '../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../src/auth/audit-log.ts'
 import type { AccessRules } from '../../../src/auth/rule.ts'
@@ -11,19 +10,22 @@ import type { NodeId } from '../../../src/base/brand.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
 import { planMemory } from '../../../src/base/memory/memory-plan.ts'
 import type { Clock } from '../../../src/base/ports.ts'
-import type { Broker } from '../../../src/broker/broker.ts'
 import type { BrokerHost, BrokerOptions } from '../../../src/broker/broker-options.ts'
+import type { Broker } from '../../../src/broker/broker.ts'
 import { CatalogAdmin } from '../../../src/broker/catalog/catalog-admin.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { QuotaExchange } from '../../../src/core/quotas/quota-exchange.ts'
 import { Quotas } from '../../../src/core/quotas/quotas.ts'
+import { proxyFrontEnd } from '../../../src/frontends/grpc/front-end.ts'
+import { Overload } from '../../../src/health/status/overload.ts'
 import { MemberBrokerGroups } from '../../../src/member/broker-groups.ts'
 import { MemberMemory } from '../../../src/member/memory/member-memory.ts'
 import type { ProcessMemory } from '../../../src/member/memory/process-memory.ts'
-import { proxyFrontEnd } from '../../../src/frontends/grpc/front-end.ts'
-import { Calls } from '../../../src/routing/calls/calls.ts'
+import { openMessaging } from '../../../src/member/messaging.ts'
 import { FollowerDeliveries } from '../../../src/messaging/path/follower-deliveries.ts'
+import { Calls } from '../../../src/routing/calls/calls.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
+import { WaitingReceives } from '../../../src/rpc/limits/waiting-receives.ts'
 import type { Method } from '../../../src/rpc/service.ts'
 import { loneHost, type TestHost } from '../../support/lone-host.ts'
 import type { PeerPort } from './call-network.ts'
@@ -31,7 +33,6 @@ import { type ClassicRead, classicReads } from './classic-reads.ts'
 import type { MemberEnvironment, ServiceMember } from './member.ts'
 import { RAFT_TIMES } from './settings.ts'
 import { stub } from './status.ts'
-import { WaitingReceives } from '../../../src/rpc/limits/waiting-receives.ts'
 
 export interface MemberCore {
   readonly broker: Broker
@@ -135,20 +136,20 @@ export function assembleCore(
     budget: overload.budget,
     clock,
   })
-  const { grpc } = proxyFrontEnd(
-    stub({
-      ...parts,
-      ...adminParts,
-      links,
-      routes,
-      forwarded,
-      deliveries,
-      overload,
-      waitingReceives: new WaitingReceives(planMemory(limitBytes).waitingBytes),
-      quotas,
-      members: { members, hasStandby: () => false },
-    }),
-  )
+  const core = {
+    ...parts,
+    ...adminParts,
+    links,
+    routes,
+    forwarded,
+    deliveries,
+    overload,
+    waitingReceives: new WaitingReceives(planMemory(limitBytes).waitingBytes),
+    quotas,
+    members: { members, hasStandby: () => false },
+  }
+  const messaging = openMessaging(stub(core))
+  const { grpc } = proxyFrontEnd(stub({ ...core, messaging }))
   return {
     broker,
     host,
@@ -157,7 +158,7 @@ export function assembleCore(
     rules: grpc?.rules ?? new Map(),
     quotas,
     deliveries,
-    classicRead: classicReads({ ...parts, deliveries, overload }),
+    classicRead: classicReads({ ...core, messaging }),
     caughtUp,
     leadershipChanged: () => {
       cluster.changed()

@@ -1,18 +1,17 @@
-/** The guarded proxy of a follower in front of a simulated broker: every leader call crosses the wire format of its head. */
+/** The guarded proxy of a follower in front of a simulated broker: every leader call crosses the wire. */
 import { AccessControl } from '../../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../../src/auth/audit-log.ts'
 import { guard } from '../../../../src/auth/guard.ts'
 import type { Action, PolicyEntry, User } from '../../../../src/base/access/access.ts'
 import { messagingRules } from '../../../../src/frontends/grpc/access/messaging-rules.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
-import { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
-import { decodeCallHead, encodeCallHead } from '../../../../src/frontends/grpc/legacy/call-head.ts'
+import type { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
 import { signatureHeaders } from '../../../../src/rpc/client-security.ts'
 import type { CallContext, Method } from '../../../../src/rpc/service.ts'
 import type { Answer } from '../../../integration/calls/caller.ts'
+import { grpcFollower } from '../../../support/grpc-member.ts'
 import { QuietLogger } from '../../../support/manual-clock.ts'
 import { groupRequest, SimBroker } from '../../../support/sim-broker.ts'
-import { callContext, FakeCluster, v2, world } from './facade-world.ts'
+import { callContext, v2, world } from './facade-world.ts'
 import { FakeStream } from './fake-stream.ts'
 
 const PREFIX = '/apache.rocketmq.v2.MessagingService'
@@ -50,10 +49,7 @@ export class AccessWorld {
       audit: new AuditLog(clock, logger),
       settings: { mode: 'enforce' },
     })
-    const cluster = new FakeCluster('elsewhere')
-    cluster.onCall = (head, request, signal) =>
-      runLeaderCall(context, decodeCallHead(encodeCallHead(head)), request, signal)
-    this.proxy = new Proxy({ context, logger, cluster, access: this.control })
+    this.proxy = grpcFollower({ context, logger, access: this.control }).proxy
     const guarded = guard(this.proxy.methods, messagingRules(), this.control)
     this.#methods = new Map(guarded.map((method) => [method.path, method]))
   }

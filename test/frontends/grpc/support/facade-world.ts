@@ -1,8 +1,18 @@
 /** A facade around fakes of its ports: the leader's operations, the machine's view and the way to the leader. */
-import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
-import { DELAY_MS_MAX } from '../../../../src/base/limits.ts'
 import { millis } from '../../../../src/base/brand.ts'
+import { Reader } from '../../../../src/base/bytes.ts'
+import { FLAG } from '../../../../src/base/encoding/layout.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
+import { DELAY_MS_MAX } from '../../../../src/base/limits.ts'
+import type { ForwardRequest } from '../../../../src/broker/consume/dead-letter-operations.ts'
+import type {
+  OffsetOperations,
+  OffsetPolicy,
+  PullRequest,
+  PullResult,
+  QueueName,
+  UpdateOffsetRequest,
+} from '../../../../src/broker/consume/offset-operations.ts'
 import type {
   AckRequest,
   ChangeInvisibleRequest,
@@ -15,23 +25,19 @@ import type {
   SendResult,
 } from '../../../../src/broker/leader-port.ts'
 import type { SyncLiteRequest } from '../../../../src/broker/lite/lite-operations.ts'
-import type { ForwardRequest } from '../../../../src/broker/consume/dead-letter-operations.ts'
-import type {
-  OffsetOperations,
-  OffsetPolicy,
-  PullRequest,
-  PullResult,
-  QueueName,
-  UpdateOffsetRequest,
-} from '../../../../src/broker/consume/offset-operations.ts'
+import { plainPolicy } from '../../../../src/broker/machine/catalog/group-policy.ts'
 import type { ClaimedMessage, Receipt } from '../../../../src/broker/machine/commands.ts'
+import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { MachineView } from '../../../../src/broker/machine/machine-view.ts'
 import type { GroupView, TopicView } from '../../../../src/broker/machine/view.ts'
 import type { CallHead, LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
-import type { Cluster, LeaderPlace } from '../../../../src/routing/cluster.ts'
 import type { LeaderContext } from '../../../../src/messaging/leader-context.ts'
-import type { SendMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
+import { OPERATIONS } from '../../../../src/messaging/operations.ts'
+import { readCall, encodeFailure, encodeResult } from '../../../../src/messaging/path/batch-codec.ts'
+import type { SendOptions } from '../../../../src/routing/calls/calls.ts'
+import type { Cluster, LeaderPlace } from '../../../../src/routing/cluster.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'
+import type { SendMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../../src/rpc/protos.ts'
 import type { CallContext } from '../../../../src/rpc/service.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
@@ -80,6 +86,7 @@ export class FakeView {
         return brokerGroups()
       },
       now: millis(0),
+      level: NEWEST_LEVEL,
       topic: (name: string) => this.topicsByName.get(name),
       topicById: (id: number) => [...this.topicsByName.values()].find((topic) => topic.id === id),
       group: (name: string) => this.groupsByName.get(name),
@@ -228,12 +235,15 @@ export class FakeLite {
   }
 }
 
-/** The test says who leads. Calls to a leader elsewhere go to `onCall` and are kept. */
-export class FakeCluster implements Cluster {
-  readonly calls: { readonly head: CallHead; readonly request: Uint8Array; readonly signal: AbortSignal }[] =
-    []
-  onCall: (head: CallHead, request: Uint8Array, signal: AbortSignal) => Promise<readonly Uint8Array[]> = () =>
+/**
+ * The test says who leads. As the `calls` of a messaging service, it decodes each forwarded operation, keeps it, and answers
+ * with the result of `onCall`. A rejection fails the whole batch.
+ */
+export class FakeCluster implements Cluster<CallHead, unknown, unknown> {
+  readonly calls: { readonly head: CallHead; readonly request: unknown; readonly signal: AbortSignal }[] = []
+  onCall: (head: CallHead, request: unknown, signal: AbortSignal) => Promise<unknown> = () =>
     Promise.reject(new BrokerError('CLOSED', 'no connection'))
+  readonly serve = (): void => undefined
   #place: LeaderPlace
   #waiting: (() => void)[] = []
 
@@ -257,7 +267,26 @@ export class FakeCluster implements Cluster {
     })
   }
 
-  callLeader(head: CallHead, request: Uint8Array, signal: AbortSignal): Promise<readonly Uint8Array[]> {
+  async forward(
+    _call: object,
+    { chunks }: { chunks: Uint8Array[] },
+    { signal }: SendOptions,
+  ): Promise<Uint8Array[]> {
+    const from = new Reader(Buffer.concat(chunks))
+    FLAG.read(from)
+    const results: Promise<Uint8Array>[] = []
+    while (from.left > 0) {
+      const id = from.varint()
+      const { name, wire } = OPERATIONS.find((operation) => operation.wire?.id === id)
+      const { head, request } = readCall(from, wire)
+      const encode = (result: unknown): Uint8Array =>
+        result instanceof BrokerError ? encodeFailure(result) : encodeResult(wire, result, undefined)
+      results.push(this.callLeader({ ...head, method: name }, request, signal).then(encode))
+    }
+    return [Buffer.concat(await Promise.all(results))]
+  }
+
+  callLeader(head: CallHead, request: unknown, signal: AbortSignal): Promise<unknown> {
     this.calls.push({ head, request, signal })
     return this.onCall(head, request, signal)
   }
@@ -293,7 +322,6 @@ export function world(changes: Partial<LeaderContext> = {}): World {
     brokerName: 'broker-0',
     delayMsMax: DELAY_MS_MAX,
     checkAfterMs: 0,
-    advertised: () => ({ scheme: 3, addresses: [{ host: 'mq.example', port: 8081 }] }),
     createTopic: null,
     ...changes,
   }
@@ -306,9 +334,6 @@ export function headFor(method: LeaderMethod, changes: Partial<CallHead> = {}): 
     requestKey: new Uint8Array(16).fill(5),
     remainingMs: 2500,
     clientId: 'host@1@0@abc',
-    language: 'JAVA',
-    clientVersion: '5.2.1',
-    userAgent: '',
     ...changes,
   }
 }
