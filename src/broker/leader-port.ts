@@ -56,6 +56,8 @@ export interface ReceiveRequest {
   readonly autoRenew: boolean
   /** The receiver is a classic consumer, to which the topic has been handed (`consume-modes.ts`). */
   readonly isPop?: boolean
+  /** Several processes may share the client id, as HTTP workers do. */
+  readonly isSessionless?: boolean
   /** Monotonic time at which an empty answer is due. */
   readonly pollUntilMono: number
   /** Aborts when the client is gone. */
@@ -139,7 +141,7 @@ export interface LeaderOperations {
    */
   handedOver(receipts: readonly Receipt[]): Promise<void>
   /** A group's first contact with these topics. Missing topics are skipped. */
-  contact(group: string, topics: readonly string[], clientId: string): Promise<void>
+  contact(group: string, topics: readonly string[], clientId: string, isSessionless?: boolean): Promise<void>
   /** The client is shutting down: its claimed messages become visible. */
   terminate(clientId: string, group: string | null): Promise<void>
   /** Records activity of the client on any member. */

@@ -171,8 +171,12 @@ export class Operations implements LeaderOperations {
     const { protocols, receivers } = this.#options
     const isGrpc = request.isPop !== true
     if (isGrpc && protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
-    const { clientId, filter } = request
-    const group = await this.#names.contact(request.group, topic, { clientId, filter: filter.text })
+    const { clientId, isSessionless, filter } = request
+    const group = await this.#names.contact(request.group, topic, {
+      clientId,
+      isSessionless,
+      filter: filter.text,
+    })
     const noted = this.#options.uses.note(group, topic, filter.text)
     if (noted !== undefined) await noted
     if (isGrpc) protocols.receiveStarted(group.id)
@@ -221,14 +225,19 @@ export class Operations implements LeaderOperations {
     await this.#propose({ type: 'renew', invisibleMs: millis(RENEW_MS), deliveries })
   }
 
-  async contact(group: string, topics: readonly string[], clientId: string): Promise<void> {
+  async contact(
+    group: string,
+    topics: readonly string[],
+    clientId: string,
+    isSessionless = false,
+  ): Promise<void> {
     this.#requireLeading()
     this.clientSeen(clientId)
     const { view } = this.#options
     if (topics.length === 0) await this.#names.contact(group, null)
     for (const name of topics) {
       const topic = view.topic(name)
-      if (topic !== undefined) await this.#names.contact(group, topic, { clientId })
+      if (topic !== undefined) await this.#names.contact(group, topic, { clientId, isSessionless })
     }
   }
 

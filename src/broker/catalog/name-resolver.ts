@@ -2,7 +2,7 @@
  * Resolves topic and group names on the leader. Known names are served from local state, a missing name is reported
  * only after a read barrier, and a group's first contact with a topic is recorded in the log.
  */
-import { HTTP_CLIENT_ID, splitClientId } from '../../base/access/client-id.ts'
+import { splitClientId } from '../../base/access/client-id.ts'
 import type { Creation } from '../../base/access/creation.ts'
 import { assert, rethrowInvariant } from '../../base/assert.ts'
 import { millis, type QueueOffset } from '../../base/brand.ts'
@@ -57,6 +57,8 @@ export interface FirstUse {
   /** The classic consumer announces the topic together with others. */
   readonly hasOtherTopics?: boolean
   readonly clientId?: string | undefined
+  /** As in `ReceiveRequest`. */
+  readonly isSessionless?: boolean | undefined
   /** The user whose share pays. The default is the user in `clientId`. */
   readonly user?: string | undefined
   readonly filter?: FilterText
@@ -207,7 +209,7 @@ export class NameResolver {
     const askedAt = now()
     const found = await this.#copiesOf(name, topicName)
     const definition =
-      found.copies.length > 0 ? definitionIn(found.copies) : fifoDefinition(name, topic, clientId)
+      found.copies.length > 0 ? definitionIn(found.copies) : fifoDefinition(name, topic, first)
     if (definition !== undefined && view.group(name) === undefined) {
       const created = await this.#propose({ ...definition, name })
       if (view.group(name) === undefined) expectReply(created, 'group')
@@ -290,11 +292,11 @@ export class NameResolver {
 }
 
 /**
- * The FIFO group that an HTTP worker creates by receiving from a FIFO topic. RocketMQ's clients keep RocketMQ's default,
+ * The FIFO group that a sessionless worker creates by receiving from a FIFO topic. RocketMQ's clients keep RocketMQ's default,
  * because they take their mode from a group that a heartbeat can create before any topic is known.
  */
-function fifoDefinition(name: string, topic: TopicView | null, clientId: string): CreateGroup | undefined {
-  if (topic?.messageType !== MESSAGE_TYPE_FIFO || !clientId.endsWith(HTTP_CLIENT_ID)) return undefined
+function fifoDefinition(name: string, topic: TopicView | null, first: FirstUse): CreateGroup | undefined {
+  if (topic?.messageType !== MESSAGE_TYPE_FIFO || first.isSessionless !== true) return undefined
   return {
     type: 'createGroup',
     name,

@@ -7,7 +7,6 @@
  * claims of one turn share a log entry. Receivers that are idle when a send enters the log claim its messages in the
  * same entry (`early-claims.ts`). Small claims are throttled (`small-claims.ts`).
  */
-import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
 import { randomBytes } from 'node:crypto'
 import { rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
@@ -100,15 +99,15 @@ export class Receivers {
     return this.#parked + this.watchers.count
   }
 
-  /** The clients with a receive in progress for the group. Pops and HTTP requests name no client. */
+  /** The clients with a receive in progress for the group. Pops and sessionless receives name no client. */
   clientsOf(groupId: GroupId): string[] {
     const waitLists = [...this.#waitLists.all()].filter((waitList) => waitList.groupId === groupId)
     const clients = waitLists.flatMap((waitList) =>
-      [...waitList.waiting].flatMap(({ request }) => (request.isPop === true ? [] : request.clientId)),
+      [...waitList.waiting].flatMap(({ request }) =>
+        request.isPop === true || request.isSessionless === true ? [] : request.clientId,
+      ),
     )
-    return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])].filter(
-      (id) => !id.endsWith(HTTP_CLIENT_ID),
-    )
+    return [...new Set([...clients, ...this.watchers.clientsOf(groupId)])]
   }
 
   /** Whether a receive of a consumer group waits for messages of a topic. */

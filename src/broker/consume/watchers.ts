@@ -42,7 +42,8 @@ export interface WatchersOptions extends Pick<BrokerContext, 'view' | 'reader' |
 }
 
 interface Watcher {
-  readonly clientId: string
+  /** `undefined` for a sessionless receive. */
+  readonly clientId: string | undefined
   readonly receiver: Receiver
   end(result: Readiness | BrokerError): void
 }
@@ -77,7 +78,7 @@ export class Watchers {
   /** The waiting clients of a consumer group. */
   clientsOf(groupId: GroupId): string[] {
     const lists = [...this.#all()].filter((list) => list.groupId === groupId)
-    return lists.flatMap(({ watchers }) => Array.from(watchers, ({ clientId }) => clientId))
+    return lists.flatMap(({ watchers }) => [...watchers].flatMap(({ clientId }) => clientId ?? []))
   }
 
   isWaiting(groupId: GroupId, topicId: TopicId): boolean {
@@ -102,7 +103,7 @@ export class Watchers {
     return new Promise((resolve, reject) => {
       const giveUp = (): void => watcher.end('idle')
       const watcher: Watcher = {
-        clientId: request.clientId,
+        clientId: request.isSessionless === true ? undefined : request.clientId,
         receiver: receiverOf(request),
         end: (result) => {
           if (!this.#remove(list, watcher)) return

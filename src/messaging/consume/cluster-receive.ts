@@ -86,5 +86,6 @@ function becomeReader({ view, operations }: LeaderContext, names: GroupOfTopic, 
   if (topic === undefined || !isReadable(topic) || wouldCreateGroup(view, call, names.group)) return
   // Only a receive takes a group over from classic consumers.
   if (group?.topics.includes(topic.id) === true || group?.classic?.isClassic === true) return
-  operations.contact(names.group, [names.topic], call.client.clientId).catch(rethrowInvariant)
+  const { clientId, hasSession } = call.client
+  operations.contact(names.group, [names.topic], clientId, !hasSession).catch(rethrowInvariant)
 }

@@ -127,7 +127,7 @@ export function checkInvisibleMax(invisibleMs: number): void {
 export function brokerReceiveOf(
   { clock }: LeaderContext,
   { group, topic, filter, messagesMax, invisibleMs, autoRenew }: MessageReceive,
-  { requestKey, client: { clientId }, remainingMs, signal, loan }: LeaderCall,
+  { requestKey, client: { clientId, hasSession }, remainingMs, signal, loan }: LeaderCall,
   memory?: ReplyMemory,
 ): ReceiveRequest {
   const { user } = splitClientId(clientId)
@@ -135,6 +135,7 @@ export function brokerReceiveOf(
   return {
     requestKey,
     clientId,
+    isSessionless: !hasSession,
     user,
     pollUntilMono,
     signal,

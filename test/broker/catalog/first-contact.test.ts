@@ -1,24 +1,27 @@
 /** The consumer group that a first contact or a first receive creates. */
 import { describe, expect, test } from 'vitest'
-import { HTTP_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { MESSAGE_TYPE_FIFO, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/catalog/topics.ts'
 import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { bodyText, SimBroker } from '../../support/sim-broker.ts'
 import { QUEUE, RetentionWorld, SEGMENT_BYTES } from '../support/retention-world.ts'
 
-type Meet = (sim: SimBroker, group: string, topic: string, clientId: string) => Promise<unknown>
+type Meet = (sim: SimBroker, group: string, topic: string, isSessionless: boolean) => Promise<unknown>
 
 describe.each<[string, Meet]>([
-  ['contact', (sim, group, topic, clientId) => sim.broker.operations.contact(group, [topic], clientId)],
-  ['receive', (sim, group, topic, clientId) => sim.receive({ group, topic, clientId })],
+  [
+    'contact',
+    (sim, group, topic, isSessionless) =>
+      sim.broker.operations.contact(group, [topic], 'client', isSessionless),
+  ],
+  ['receive', (sim, group, topic, isSessionless) => sim.receive({ group, topic, isSessionless })],
 ])('a group that a %s creates', (_, meet) => {
-  test('is a FIFO group only for an HTTP worker on a FIFO topic', async () => {
+  test('is a FIFO group only for a sessionless worker on a FIFO topic', async () => {
     const sim = await SimBroker.start()
     await sim.finish(sim.admin.createTopic('fifo', MESSAGE_TYPE_FIFO, 1))
     await sim.finish(sim.admin.createTopic('normal', MESSAGE_TYPE_NORMAL, 1))
-    await sim.finish(meet(sim, 'a', 'fifo', `w${HTTP_CLIENT_ID}`))
-    await sim.finish(meet(sim, 'b', 'normal', `w${HTTP_CLIENT_ID}`))
-    await sim.finish(meet(sim, 'c', 'fifo', 'client'))
+    await sim.finish(meet(sim, 'a', 'fifo', true))
+    await sim.finish(meet(sim, 'b', 'normal', true))
+    await sim.finish(meet(sim, 'c', 'fifo', false))
     expect(['a', 'b', 'c'].map((name) => sim.broker.machine.group(name)?.fifo)).toEqual([true, false, false])
   })
 
@@ -34,7 +37,7 @@ describe.each<[string, Meet]>([
     await sim.send('t', ['old'])
     await world.retain()
     expect(world.machine.queue(QUEUE)).toMatchObject({ minOffset: 1, nextOffset: 2 })
-    expect((await sim.finish(meet(sim, 'late', 't', 'client'))) ?? []).toEqual([])
+    expect((await sim.finish(meet(sim, 'late', 't', false))) ?? []).toEqual([])
     await sim.send('t', ['new'])
     expect((await sim.finish(sim.receive({ group: 'late' }))).map(bodyText)).toEqual(['new'])
   })
