@@ -1,34 +1,13 @@
-/** The guard around methods that stay open: long polls, response streams and bidirectional streams. */
+/** The guard around methods that stay open: response streams and bidirectional streams. */
 import { asBrokerError } from '../base/health/defects.ts'
 import { GrpcFailure } from '../rpc/service.ts'
-import type { BidiMethod, BidiStream, FlowMethod, ServerStreamMethod } from '../rpc/service.ts'
+import type { BidiMethod, BidiStream, FlowMethod } from '../rpc/service.ts'
 import { failureOfRefusal, type MethodGate } from './method-gate.ts'
 import { OpenCall, type OpenCalls } from './open-calls.ts'
 import type { AccessRefusal } from './refusal.ts'
 
 /** After a refusal, the handler of a bidirectional stream gets this long to answer the requests that were allowed. */
 const DRAIN_MS = 2_000
-
-/** A reply that is ready only after a revocation is not delivered, so its messages return to their group. */
-export function guardServerStream(
-  gate: MethodGate,
-  open: OpenCalls,
-  handle: ServerStreamMethod,
-): ServerStreamMethod {
-  const guarded: ServerStreamMethod = async (context, request) => {
-    const call = new OpenCall(gate, context)
-    call.check(request)
-    if (call.refusal !== undefined) return { items: [gate.reply(call.refusal, request)] }
-    const replying = handle(call.context, request)
-    await untilRefused(call, open, replying)
-    call.review()
-    if (call.refusal === undefined) return replying
-    void replying.then((reply) => reply.onLost?.(0), reportDefect)
-    return { items: [gate.reply(call.refusal, request, true)] }
-  }
-  // A long poll ends by itself, so one that began with access control off need not be tracked.
-  return (context, request) => (gate.control.mode === 'off' ? handle : guarded)(context, request)
-}
 
 /** A revocation ends the call even while the handler waits for a client that does not read. */
 export function guardFlow(gate: MethodGate, open: OpenCalls, handle: FlowMethod): FlowMethod {

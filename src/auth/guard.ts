@@ -1,11 +1,11 @@
 /** Puts access control around the methods of a gRPC server. A method without a rule is refused. */
-import { unreachable } from '../base/assert.ts'
+import { broken, unreachable } from '../base/assert.ts'
 import { BrokerError } from '../base/errors.ts'
 import { hideNames } from '../base/access/hidden-names.ts'
 import { type CallContext, GrpcFailure, type Method, type UnaryMethod } from '../rpc/service.ts'
 import { CODE_KEY, OUTCOME_KEY } from '../rpc/status.ts'
 import type { AccessControl } from './access-control.ts'
-import { guardBidi, guardFlow, guardServerStream } from './guard-streams.ts'
+import { guardBidi, guardFlow } from './guard-streams.ts'
 import { MethodGate, type Needs } from './method-gate.ts'
 import { OpenCalls } from './open-calls.ts'
 import { lists } from './permission.ts'
@@ -28,7 +28,7 @@ export function guard(
       case 'unary':
         return { ...method, handle: whenCurrent(gate, guardUnary(gate, method.handle)) }
       case 'serverStream':
-        return { ...method, handle: whenCurrent(gate, guardServerStream(gate, open, method.handle)) }
+        return broken('the messaging service authorizes every long poll', { path: method.path })
       case 'flow':
         return { ...method, handle: whenCurrent(gate, guardFlow(gate, open, method.handle)) }
       case 'bidi':

@@ -1,4 +1,4 @@
-/** Streams and long polls that are open. Each is decided again while it lasts, so that a revocation ends it. */
+/** Streams that are open. Each is decided again while it lasts, so that a revocation ends it. */
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import { Aborter } from '../base/signal.ts'
@@ -145,6 +145,5 @@ function withSignal(context: CallContext, aborter: Aborter): CallContext {
     isTls: context.isTls === true,
     clientCertificate: context.clientCertificate,
     ...(context.connection && { connection: context.connection }),
-    ...(context.onAuthorized && { onAuthorized: context.onAuthorized }),
   }
 }

@@ -5,7 +5,7 @@ import type { AccessRules } from '../auth/rule.ts'
 import type { CheckRelay } from '../broker/api/delivery.ts'
 import type { Family } from '../observe/prometheus.ts'
 import type { CheckOptions } from '../rpc/checks/checked-methods.ts'
-import type { CallContext, HttpService, Method } from '../rpc/service.ts'
+import type { HttpService, Method } from '../rpc/service.ts'
 import type { ServerTls } from '../rpc/transport/port-gate.ts'
 import type { OtherProtocol } from '../rpc/transport/server.ts'
 import type { Core } from './core.ts'
@@ -21,8 +21,8 @@ export interface FrontEnd {
   readonly grpc?: GrpcServices
   /** Serves the connections to the client port that are not HTTP. At most one front end has it. */
   readonly clientPortProtocol?: OtherProtocol | undefined
-  /** Serves plain HTTP on the client port, given the port's guarded methods. At most one front end has it. */
-  readonly http?: (methods: readonly Method[], checkNames?: NameCheck) => HttpService
+  /** Serves plain HTTP on the client port. At most one front end has it. */
+  readonly http?: HttpService
   /** The source for client lists, consumer counts and deletion warnings. `null` if the protocol has no sessions. */
   readonly clients: ClientSource | null
   /** Checks the transactions of its producers, and passes the others to the front ends listed before it. */
@@ -62,8 +62,6 @@ export type FrontEndFacts = Partial<Pick<MemberFacts, 'classic' | 'jobs' | 'secu
 
 /** The member puts the request scan, access control and request metrics in front of the methods. */
 export interface GrpcServices {
-  /** Authorizes a call from its names alone. At most one front end provides this check. */
-  readonly checkNames?: NameCheck
   /** The service names that health and reflection report. */
   readonly names: readonly string[]
   readonly methods: readonly Method[]
@@ -88,14 +86,3 @@ export interface StoppingMember {
   /** Whether the connected voters other than this member are a majority, so that clients have somewhere to go. */
   hasSuccessors(): boolean
 }
-
-/**
- * Decides a send, or a call of a consumer, from its names alone. Returns the RocketMQ status of a refusal, which it has
- * audited. A call that passes still goes through the guard.
- */
-export type NameCheck = (
-  context: CallContext,
-  path: string,
-  topic: string,
-  group: string | undefined,
-) => { readonly code: number; readonly message: string } | undefined

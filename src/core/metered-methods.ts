@@ -34,22 +34,11 @@ const STATUS_TAG = 0x0a
 const CODE_TAG = 0x08
 
 /** Wraps the methods with request metrics, except health checks and reflection. */
-export function metered(
-  methods: readonly Method[],
-  meter: RequestMeter,
-  clock: Clock,
-  protocol: 'grpc' | 'http' = 'grpc',
-): Method[] {
+export function metered(methods: readonly Method[], meter: RequestMeter, clock: Clock): Method[] {
   return methods.map((method) => {
     if (method.type === 'flow' || method.type === 'bidi' || method.path.startsWith('/grpc.')) return method
-    const [service = '', call = ''] = method.path.slice(method.path.lastIndexOf('.') + 1).split('/')
-    const isMessaging = service === 'MessagingService'
-    const processor = isMessaging
-      ? (PROCESSORS[call] ?? 'client_manager')
-      : (SERVICE_PROCESSORS[service] ?? 'admin')
-    const name = (isMessaging ? call : service + call).replaceAll(/(?<=[a-z])(?=[A-Z])/g, '_')
-    const timer = meter.timer({ protocol, name, processor, isLongPolling: processor === 'pull' })
-    const responseOf = isMessaging ? statusOf : (): string => 'OK'
+    const timer = methodTimer(meter, 'grpc', method.path)
+    const responseOf = method.path.includes('.MessagingService/') ? statusOf : (): string => 'OK'
     const refusals = method.notTaken && { notTaken: counted(method.notTaken, timer, responseOf) }
     if (method.type === 'unary') {
       return { ...method, ...refusals, handle: timed(method.handle, timer, clock, responseOf) }
@@ -57,6 +46,22 @@ export function metered(
     const ofStream = ({ items }: StreamReply): string => responseOf(items.find(hasStatus))
     return { ...method, ...refusals, handle: timed(method.handle, timer, clock, ofStream) }
   })
+}
+
+/** The timer of the gRPC method at `path`. The HTTP API reports its operations under the same names. */
+export function methodTimer(meter: RequestMeter, protocol: 'grpc' | 'http', path: string): RequestTimer {
+  const [service = '', call = ''] = path.slice(path.lastIndexOf('.') + 1).split('/')
+  const isMessaging = service === 'MessagingService'
+  const processor = isMessaging
+    ? (PROCESSORS[call] ?? 'client_manager')
+    : (SERVICE_PROCESSORS[service] ?? 'admin')
+  const name = (isMessaging ? call : service + call).replaceAll(/(?<=[a-z])(?=[A-Z])/g, '_')
+  return meter.timer({ protocol, name, processor, isLongPolling: processor === 'pull' })
+}
+
+/** The label of a `Code` of apache.rocketmq.v2. */
+export function statusName(code: number): string {
+  return STATUS_NAMES.get(code) ?? 'UNKNOWN'
 }
 
 function timed<Reply>(
@@ -111,7 +116,7 @@ function statusOf(reply: Uint8Array | undefined): string {
     byte = reply[at++] ?? 0
     code |= (byte & 0x7f) << shift
   }
-  return STATUS_NAMES.get(code) ?? 'UNKNOWN'
+  return statusName(code)
 }
 
 function namesOf(codes: Readonly<Record<string, number>>): ReadonlyMap<number, string> {

@@ -39,10 +39,7 @@ export async function openClientPort(parts: MemberParts): Promise<ClientPort> {
     proxyProtocol: config.proxyProtocol,
     methods: metered(methods, parts.requests, clock),
     otherProtocol: frontEnds.clientPortProtocol(),
-    http: frontEnds.http?.(
-      methods,
-      frontEnds.grpc().find(({ checkNames }) => checkNames !== undefined)?.checkNames,
-    ),
+    http: frontEnds.http,
     admit,
     isEnforcing: () => access.mode === 'enforce',
     budget: overload.budget,

@@ -122,6 +122,7 @@ class Member implements RunningMember {
     const page = metricsPage(parts)
     parts.monitoring.attach({
       methods,
+      messaging: parts.messaging,
       access: parts.access,
       budget: parts.overload.budget,
       metrics: () => page.render(),

@@ -1,6 +1,7 @@
 /** The permissions and checks that several operations share. */
 import { onGroup, onTopic, type Permission } from '../auth/permission.ts'
-import { checkGroup, checkTopic } from '../base/text/request-rules.ts'
+import { NAME_BYTES_MAX } from '../base/limits.ts'
+import { checkGroup, checkText, checkTopic } from '../base/text/request-rules.ts'
 import { confirmGroup } from '../broker/api/catalog.ts'
 import type { LeaderContext } from './leader-context.ts'
 
@@ -19,6 +20,12 @@ export function consumesFrom({ topic, group }: GroupOfTopic): Permission[] {
 
 export function createsGroup({ group }: { readonly group: string | undefined }): Permission {
   return onGroup(group ?? '', 'Create')
+}
+
+/** Bounds the names that reach access control and the audit log. For gRPC, the request scan does so. */
+export function checkNameSizes({ topic, group }: GroupOfTopic): void {
+  checkText('a topic name', topic, NAME_BYTES_MAX, 'ILLEGAL_TOPIC')
+  checkText('a group name', group, NAME_BYTES_MAX, 'ILLEGAL_GROUP')
 }
 
 export function checkNames({ topic, group }: GroupOfTopic): void {

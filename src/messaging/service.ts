@@ -3,8 +3,10 @@
  * to a typed request, and then lets the operation choose its broker groups. `path/` takes it to their leaders.
  */
 import type { AccessControl } from '../auth/access-control.ts'
+import type { Permission } from '../auth/permission.ts'
 import { RECEIVERS_PARKED_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../base/limits.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { checkTopic } from '../base/text/request-rules.ts'
 import type { ConsumerGroupPeers } from '../broker/api/delivery.ts'
 import { Admission } from '../routing/admission.ts'
 import type { Calls } from '../routing/calls/calls.ts'
@@ -33,6 +35,7 @@ import { type Encode, type OperationCall, unchanged } from './path/operation-cal
 import { serveOperations } from './path/serve-operations.ts'
 import { Polls } from './polls.ts'
 import type { QuotaPort } from './quota-port.ts'
+import { checkNameSizes, consumesFrom, type GroupOfTopic, publishesTo } from './rules.ts'
 import { SendPath } from './send/send-path.ts'
 import { Tasks } from './tasks.ts'
 
@@ -200,18 +203,23 @@ export class Messaging {
   }
 
   /**
-   * Refuses a request from its names alone, before its body is read. Throws `BrokerError`. A request that passes is decided
-   * again in `call`.
+   * Refuses a send, or with a `group` a consumer's request, from its names alone, before its body is read. Throws
+   * `BrokerError`. A request that passes is decided again in `call`.
    */
-  screen<Request extends Names>(
-    rule: Pick<Operation<Request, unknown>, 'method' | 'permissions'>,
-    caller: Caller,
-    names: Request,
-  ): void {
+  screen(method: string, caller: Caller, topic: string, group: string | undefined): void {
     const control = this.#access?.control
+    const principal = principalOf(caller)
+    if (control?.mode !== 'enforce' || principal?.isSuper !== false) return
     // A member that is behind may lack a grant, so it waits before it decides.
-    if (control?.mode !== 'enforce' || control.isBehind || principalOf(caller)?.isSuper !== false) return
-    this.#access?.authorize(rule, caller, this.#qualified({}, caller, names))
+    if (control.isBehind || control.checkReady(principal) !== undefined) return
+    // The names are checked in here, so that a malformed one is audited.
+    const permissions = (asked: GroupOfTopic): Permission[] => {
+      const names = this.#qualified({}, caller, asked)
+      if (group === undefined) return publishesTo({ topic: checkTopic(names.topic) })
+      checkNameSizes(asked)
+      return consumesFrom(names)
+    }
+    this.#access?.authorize({ method, permissions }, caller, { topic, group: group ?? '' })
   }
 
   /** Makes the messages visible again, because the reply with these handles was certainly never sent. */

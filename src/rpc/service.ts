@@ -88,18 +88,6 @@ export interface CallContext {
    * No client can set it.
    */
   readonly forwarded?: ForwardedCaller
-  /**
-   * For a caller in this process: the method reports that access control has allowed a receive or a unary call to the
-   * leader. The client id is the owned one, and the names in `request` include the namespace.
-   */
-  readonly onAuthorized?: (
-    caller: {
-      readonly clientId: string
-      readonly userAgent: string
-      readonly principal?: { readonly name: string }
-    },
-    request: Buffer,
-  ) => void
 }
 
 /**
@@ -127,8 +115,6 @@ export interface StreamReply {
    * `onDelivered` and `onLost` is called, once.
    */
   readonly onLost?: (itemsWritten: number) => void
-  /** Returns `onLost` in a form that does not keep `items` in memory, for a caller that writes a copy of them. */
-  readonly detachOnLost?: () => (itemsWritten: number) => void
 }
 
 /** One request, several responses that are written in order with backpressure. */

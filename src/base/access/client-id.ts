@@ -4,9 +4,9 @@
  */
 import { BrokerError } from '../errors.ts'
 
-/** The suffix of the client ids of HTTP requests. Several processes can share such an id, so its liveness is not tracked. */
+/** The suffix of the client ids of HTTP requests. Members of 1.0.0 recognize a client without a session by it. */
 export const HTTP_CLIENT_ID = '<http>'
-/** The id of sends whose message ids are idempotency keys. */
+/** The id of sends whose message ids are idempotency keys. It is part of their identity for deduplication. */
 export const KEYED_CLIENT_ID: string = `<keyed>${HTTP_CLIENT_ID}`
 
 /** `user/id`. A user name has no slash, so the id of one user is never that of another. */

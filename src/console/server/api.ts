@@ -10,6 +10,7 @@
  */
 import type { z } from 'zod'
 import type { ErrorCode, ErrorDetail, Outcome } from '../../base/errors.ts'
+import type { Operation } from '../../messaging/operation.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AccessCalls } from '../../rpc/generated/access-types.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
@@ -89,6 +90,12 @@ export interface Rpc {
     request: RequestOf<Name>,
     signal?: AbortSignal,
   ): AsyncIterable<ResponseOf<Name>>
+  /** Runs an operation of the messaging service whose result holds no stored messages. */
+  perform<Request extends object, Result>(
+    operation: Operation<Request, Result>,
+    request: NoInfer<Request>,
+    requestBytes?: number,
+  ): Promise<Result>
 }
 
 /**

@@ -135,7 +135,7 @@ class Gateway {
       const authorization = this.#authenticate(visit)?.authorization
       const backend = this.#options.backend()
       if (typeof backend === 'string') throw new ApiError(503, 'CLOSED', backend)
-      const rpc = new LocalRpc(backend.methods, {
+      const rpc = new LocalRpc(backend, {
         peer: joinEndpoint(visit.remoteAddress, incoming.socket.remotePort ?? 0),
         localAddress: joinEndpoint(visit.localAddress, incoming.socket.localPort ?? 0),
         deadlineMono,

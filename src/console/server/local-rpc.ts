@@ -1,11 +1,16 @@
-/** Calls the client port's guarded methods in process. Access control sees an ordinary call of the signed-in user. */
+/** Calls the client port's guarded methods and the messaging service in process, as the signed-in user. */
 import { bufferOf } from '../../base/bytes.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { errorOfStatus } from '../../client/status-error.ts'
+import type { Operation } from '../../messaging/operation.ts'
+import { PortCaller } from '../../messaging/port-caller.ts'
+import { statusOf } from '../../messaging/status.ts'
 import { type CallDefinition, callsOf } from '../../rpc/protos.ts'
 import { type CallContext, type FlowMethod, GrpcFailure, type Method } from '../../rpc/service.ts'
 import { brokerErrorOf } from '../../rpc/status.ts'
 import type { CallName, RequestOf, ResponseOf, Rpc } from './api.ts'
 import { encodeExactly } from './json.ts'
+import type { ConsoleBackend } from './options.ts'
 
 const CLIENT_ID = 'dledger-console'
 
@@ -19,11 +24,11 @@ export interface LocalCaller extends Pick<CallContext, 'peer' | 'localAddress' |
 }
 
 export class LocalRpc implements Rpc {
-  readonly #methods: readonly Method[]
+  readonly #backend: ConsoleBackend
   readonly #caller: LocalCaller
 
-  constructor(methods: readonly Method[], caller: LocalCaller) {
-    this.#methods = methods
+  constructor(backend: ConsoleBackend, caller: LocalCaller) {
+    this.#backend = backend
     this.#caller = caller
   }
 
@@ -64,6 +69,24 @@ export class LocalRpc implements Rpc {
     }
   }
 
+  async perform<Request extends object, Result>(
+    operation: Operation<Request, Result>,
+    request: NoInfer<Request>,
+    requestBytes = 0,
+  ): Promise<Result> {
+    const { messaging, access } = this.#backend
+    const call = this.#begin(undefined)
+    try {
+      const caller = new PortCaller(access, call.context, CLIENT_ID, requestBytes)
+      return await messaging.call(operation, caller, request, (result) => result)
+    } catch (error) {
+      // The page gets the error codes that a gRPC client derives from a status.
+      throw errorOfStatus(statusOf(error)) ?? error
+    } finally {
+      call.end()
+    }
+  }
+
   async #unary(
     name: string,
     encode: (call: CallDefinition) => Buffer,
@@ -86,7 +109,7 @@ export class LocalRpc implements Rpc {
     const [service = '', methodName = ''] = name.split('/')
     if (!definitions.has(name)) definitions.set(name, callsOf(service)[methodName])
     const definition = definitions.get(name)
-    const method = this.#methods.find(({ path }) => path === definition?.path)
+    const method = this.#backend.methods.find(({ path }) => path === definition?.path)
     if (method === undefined || definition === undefined) throw notImplemented(name)
     return { method, definition }
   }

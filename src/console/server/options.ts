@@ -1,6 +1,7 @@
 /** What the console needs from its member process. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
+import type { Messaging } from '../../messaging/service.ts'
 import type { ByteBudget } from '../../rpc/limits/byte-budget.ts'
 import type { Method } from '../../rpc/service.ts'
 import type { SessionInfo } from './api.ts'
@@ -10,6 +11,7 @@ import type { ExposurePolicy } from './exposure.ts'
 export interface ConsoleBackend {
   /** The methods of the client port, behind access control. */
   readonly methods: readonly Method[]
+  readonly messaging: Pick<Messaging, 'call'>
   readonly access: AccessControl
   readonly budget: ByteBudget
 }

@@ -1,29 +1,32 @@
 /** Receives, acknowledges and extends. A receipt names no connection, so each request can go to any member. */
-import { isUtf8 } from 'node:buffer'
-import { bufferOf } from '../../base/bytes.ts'
-import { DecompressionBudget, ENCODED_BODY_PROPERTY, gunzipBody } from '../../broker/api/messages.ts'
-import { durationMs, durationOf } from '../../rpc/durations.ts'
-import type { Message, Timestamp } from '../../rpc/generated/apache-definition.ts'
-import { Code, Encoding, FilterType } from '../../rpc/generated/apache-enums.ts'
-import { SMALL_CALL_BYTES_MAX } from '../../rpc/limits/byte-budget.ts'
-import { badRequest, errorOfStatus, HttpError, httpErrorOf, requireOk } from './errors.ts'
+import { FIELD_BYTES_MAX, FILTER_BYTES_MAX } from '../../base/limits.ts'
+import { DecompressionBudget } from '../../broker/api/messages.ts'
+import { ACKNOWLEDGE } from '../../messaging/consume/acknowledge.ts'
+import { EXTEND } from '../../messaging/consume/extend.ts'
+import type { WrittenFilter } from '../../messaging/consume/filter.ts'
+import { type Handle, handleText, parseHandle } from '../../messaging/consume/handle.ts'
+import { handlesOf, type Received } from '../../messaging/consume/receive-request.ts'
+import { RECEIVE } from '../../messaging/consume/receive.ts'
+import { commonStatus, OK, statusOf } from '../../messaging/status.ts'
+import { Code } from '../../rpc/generated/apache-enums.ts'
+import { badRequest, errorOfStatus, HttpError } from './errors.ts'
 import { isEmptyJson, parseJson, parseQuery } from './input.ts'
-import {
-  ackMessage,
-  changeInvisible,
-  receiveMessage,
-  receiveResponses,
-  type RestCall,
-  type RestResult,
-} from './messaging.ts'
-import { ACK, EXTEND, NO_QUERY, RECEIVE_QUERY } from './schemas.ts'
+import { messageJson } from './message-json.ts'
+import type { RestCall, RestResult } from './rest-call.ts'
+import { ACK, EXTEND as EXTEND_BODY, NO_QUERY, RECEIVE_QUERY } from './schemas.ts'
+import { WorkerCall } from './worker-call.ts'
 
 /** A claim must commit within the wait, so a shorter one could miss the messages that are ready. */
 const WAIT_MS_MIN = 500
 /** Each extension is a call of its own, and all clients share the member's limit of waiting calls. */
 const EXTENSIONS_AT_ONCE = 32
-/** The control characters that JSON expands to six bytes each. */
-const BINARY = /[^\t\n\r -\uffff]/
+
+interface Delivered {
+  readonly messages: readonly object[]
+  readonly receipts: readonly string[]
+  /** The handles of `messages`, followed by those of the messages that did not fit. */
+  readonly handles: readonly Handle[]
+}
 
 interface ReceiptResult {
   readonly receipt: string
@@ -36,68 +39,77 @@ export async function receive(call: RestCall): Promise<RestResult> {
   if (!isEmptyJson(call.body)) {
     throw badRequest('a receive takes its parameters in the query, and has no body')
   }
-  const { items, onLost, detachOnLost } = await receiveMessage(call, {
-    group: call.group,
-    messageQueue: { topic: call.topic },
-    filterExpression: {
-      type: sql === undefined ? FilterType.TAG : FilterType.SQL,
-      expression: sql ?? tag ?? '*',
+  const { service, topic, group } = call
+  const filter: WrittenFilter = { language: sql === undefined ? 'tag' : 'sql', expression: sql ?? tag ?? '*' }
+  const invisibleMs = Math.ceil(invisible * 1000)
+  const worker = new WorkerCall(call, call.query.length, filter)
+  const reply = await service.call(RECEIVE, worker.caller, {
+    request: {
+      topic,
+      group,
+      filter,
+      messagesMax: max,
+      invisibleMs,
+      // No session would end the renewal.
+      autoRenew: false,
+      pollMs: Math.max(WAIT_MS_MIN, Math.ceil(wait * 1000)),
+      brokerGroup: '',
+      attemptId: '',
     },
-    batchSize: max,
-    invisibleDuration: durationOf(Math.ceil(invisible * 1000)),
-    longPollingTimeout: durationOf(Math.max(WAIT_MS_MIN, Math.ceil(wait * 1000))),
-    // No session would end the renewal.
-    autoRenew: false,
+    checkSizes: () => worker.checkSizes('a filter', [filter.expression], FILTER_BYTES_MAX),
+    encode: deliveredOf,
+    codeOf: ({ messages }) => (messages.length === 0 ? Code.MESSAGE_NOT_FOUND : Code.OK),
   })
-  const messages: object[] = []
-  const budget = new DecompressionBudget()
-  let bytes = 0
-  for (const [at, item] of items.entries()) {
-    bytes += item.length
-    if (budget.isSpent) {
-      onLost?.(at)
-      break
-    }
-    const { status, message } = receiveResponses.decode(item)
-    if (message !== undefined) messages.push(jsonOf(message, budget))
-    else if (status !== undefined && status.code !== Code.MESSAGE_NOT_FOUND) requireOk(status)
-  }
-  // The byte budget is charged for the JSON alone, so an unread reply must not keep the items too.
-  const release = bytes > SMALL_CALL_BYTES_MAX && detachOnLost !== undefined ? detachOnLost() : onLost
-  // A part of a JSON document is useless, so all its messages are released.
-  return { json: { messages }, onLost: () => release?.(0) }
+  worker.end(
+    reply instanceof HttpError ? undefined : { ended: [], held: reply.receipts, heldMs: invisibleMs },
+  )
+  if (reply instanceof HttpError) throw reply
+  const { messages, handles } = reply
+  service.messaging.release(worker.caller, handles.slice(messages.length))
+  // A part of a JSON document is useless, so all its messages are released. The byte budget is charged for the JSON text
+  // alone, so `onLost` must not keep the messages in memory.
+  const held = handles.slice(0, messages.length)
+  return { json: { messages }, onLost: () => service.messaging.release(worker.caller, held) }
 }
 
 export async function acknowledge(call: RestCall): Promise<RestResult> {
   parseQuery(NO_QUERY, call.query)
   const { receipts } = parseJson(ACK, call.body)
   if (receipts.length === 0) return resultOf([])
-  const { status, entries } = await ackMessage(call, {
-    topic: call.topic,
-    group: call.group,
-    entries: receipts.map((receiptHandle) => ({ receiptHandle })),
+  const { service, topic, group } = call
+  const worker = new WorkerCall(call, call.body.length)
+  const reply = await service.call(ACKNOWLEDGE, worker.caller, {
+    request: { topic, group, handles: receipts.map(parseHandle) },
+    checkSizes: () => worker.checkSizes('a receipt', receipts, FIELD_BYTES_MAX),
+    encode: (failures) => failures.map((failure) => (failure === undefined ? OK : statusOf(failure))),
+    codeOf: (statuses) => commonStatus(statuses).code,
   })
-  if (entries.length === 0) requireOk(status)
-  return resultOf(receipts.map((receipt, at) => ({ receipt, error: errorOfStatus(entries[at]?.status) })))
+  const errors =
+    reply instanceof HttpError
+      ? receipts.map(() => reply)
+      : reply.map((status) => (status === OK ? undefined : errorOfStatus(status)))
+  const ended = receipts.filter((_, at) => errors[at] === undefined)
+  worker.end(ended.length === 0 ? undefined : { ended, held: [], heldMs: 0 })
+  return resultOf(receipts.map((receipt, at) => ({ receipt, error: errors[at] })))
 }
 
 export async function extend(call: RestCall): Promise<RestResult> {
   parseQuery(NO_QUERY, call.query)
-  const { receipts, invisible } = parseJson(EXTEND, call.body)
-  const request = {
-    topic: call.topic,
-    group: call.group,
-    invisibleDuration: durationOf(Math.ceil(invisible * 1000)),
-  }
+  const { receipts, invisible } = parseJson(EXTEND_BODY, call.body)
+  const { service, topic, group } = call
+  const invisibleMs = Math.ceil(invisible * 1000)
   let outage: HttpError | undefined
   const extendOne = async (receipt: string): Promise<ReceiptResult> => {
     if (outage !== undefined) return { receipt, error: outage }
-    try {
-      const { status, receiptHandle } = await changeInvisible(call, { ...request, receiptHandle: receipt })
-      return { receipt: receiptHandle || receipt, error: errorOfStatus(status) }
-    } catch (error) {
-      return { receipt, error: httpErrorOf(error) }
-    }
+    const worker = new WorkerCall(call, receipt.length)
+    const reply = await service.call(EXTEND, worker.caller, {
+      request: { topic, group, handle: parseHandle(receipt), invisibleMs, suspend: false },
+      checkSizes: () => worker.checkSizes('a receipt', [receipt], FIELD_BYTES_MAX),
+      encode: handleText,
+    })
+    const hasFailed = reply instanceof HttpError
+    worker.end(hasFailed ? undefined : { ended: [receipt], held: [reply], heldMs: invisibleMs })
+    return hasFailed ? { receipt, error: reply } : { receipt: reply, error: undefined }
   }
   const results: ReceiptResult[] = []
   for (let at = 0; at < receipts.length; at += EXTENSIONS_AT_ONCE) {
@@ -119,31 +131,16 @@ function resultOf(results: readonly ReceiptResult[]): RestResult {
   return { json: { results } }
 }
 
-function jsonOf(
-  { body, userProperties, systemProperties: system }: Message,
-  budget: DecompressionBudget,
-): object {
-  const plain = system?.bodyEncoding === Encoding.GZIP ? gunzipBody(body, budget) : body
-  const bytes = bufferOf(plain ?? body)
-  const text = isUtf8(bytes) ? bytes.toString() : undefined
-  return {
-    messageId: system?.messageId,
-    receipt: system?.receiptHandle,
-    ...(text === undefined || BINARY.test(text) ? { bodyBase64: bytes.toString('base64') } : { body: text }),
-    tag: system?.tag,
-    keys: system?.keys,
-    properties: plain === undefined ? { ...userProperties, [ENCODED_BODY_PROPERTY]: 'gzip' } : userProperties,
-    attempt: system?.deliveryAttempt,
-    messageGroup: system?.messageGroup,
-    priority: system?.priority,
-    deliverAt: timeOf(system?.deliveryTimestamp),
-    storedAt: timeOf(system?.storeTimestamp),
-    queueId: system?.queueId,
-    offset: String(system?.queueOffset ?? 0),
+/** The reply ends with the message whose decompressed body fills it. */
+function deliveredOf(received: Received): Delivered {
+  const budget = new DecompressionBudget()
+  const messages: object[] = []
+  const receipts: string[] = []
+  for (const message of received.messages) {
+    if (budget.isSpent) break
+    const receipt = handleText({ receipt: message.receipt, issuer: received.issuer })
+    messages.push(messageJson(message, receipt, budget))
+    receipts.push(receipt)
   }
-}
-
-function timeOf(timestamp: Timestamp | undefined): string | undefined {
-  const date = new Date(durationMs(timestamp) ?? Number.NaN)
-  return Number.isNaN(date.getTime()) ? undefined : date.toISOString()
+  return { messages, receipts, handles: handlesOf(received) }
 }

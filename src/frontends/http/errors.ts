@@ -1,7 +1,7 @@
 /** The only mapping from failures to the statuses and error objects of the HTTP API. */
 import type { Outcome } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
-import type { Status } from '../../rpc/generated/apache-definition.ts'
+import type { ClientStatus } from '../../messaging/status.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { GrpcFailure } from '../../rpc/service.ts'
 import { brokerErrorOf } from '../../rpc/status.ts'
@@ -51,15 +51,8 @@ export function badRequest(message: string): HttpError {
   return new HttpError(400, 'BAD_REQUEST', message)
 }
 
-/** `undefined` for success. */
-export function errorOfStatus(status: Status | null | undefined): HttpError | undefined {
-  if (status?.code === Code.OK) return undefined
-  return new HttpError(...(KINDS.get(status?.code ?? -1) ?? UNKNOWN), status?.message ?? 'no status')
-}
-
-export function requireOk(status: Status | null | undefined): void {
-  const error = errorOfStatus(status)
-  if (error !== undefined) throw error
+export function errorOfStatus({ code, message }: ClientStatus): HttpError {
+  return new HttpError(...(KINDS.get(code) ?? UNKNOWN), message)
 }
 
 /** An unexpected error is reported as a defect. */

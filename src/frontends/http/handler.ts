@@ -1,18 +1,19 @@
 /** Routes the requests of the HTTP API, and encodes results and errors as JSON. */
 import { credentialsOf } from '../../auth/credentials.ts'
 import type { Clock } from '../../base/ports.ts'
-import { metered } from '../../core/metered-methods.ts'
-import type { RequestMeter } from '../../observe/request-meter.ts'
-import type { HttpReply, HttpRequest, HttpService, Method } from '../../rpc/service.ts'
+import { notTaken } from '../../messaging/status.ts'
+import type { HttpReply, HttpRequest, HttpService } from '../../rpc/service.ts'
 import { RequestRefused } from '../../rpc/transport/request-refused.ts'
 import { acknowledge, extend, receive } from './consume.ts'
 import { httpErrorOf } from './errors.ts'
-import type { RestCall, RestResult } from './messaging.ts'
 import { OPENAPI } from './openapi.ts'
-import { type Action, grpcPathOf, routeOf, SERVICE_PATH } from './routes.ts'
+import type { RestCall, RestResult } from './rest-call.ts'
+import { type Action, METHODS, routeOf } from './routes.ts'
 import { AccessDenied, checkedRoute, methodsOf, refuseWebPage } from './screen.ts'
 import { sendBatch, sendOne } from './send.ts'
+import type { ServiceCalls } from './service-calls.ts'
 import { RECEIVE_WEIGHT, StartGate } from './start-gate.ts'
+import type { HttpWorkers } from './workers.ts'
 
 const ACTIONS: Readonly<Record<Action, (call: RestCall) => Promise<RestResult>>> = {
   messages: sendOne,
@@ -23,23 +24,36 @@ const ACTIONS: Readonly<Record<Action, (call: RestCall) => Promise<RestResult>>>
 }
 
 export function restHandler(
-  guarded: readonly Method[],
-  meter: RequestMeter,
+  service: ServiceCalls,
+  workers: HttpWorkers,
   clock: Clock,
 ): HttpService['handle'] {
-  const messaging = guarded.filter(({ path }) => path.startsWith(SERVICE_PATH))
-  const methods = new Map(metered(messaging, meter, clock, 'http').map((method) => [method.path, method]))
   const gate = new StartGate()
   return async (request, body) => {
     try {
       if (body instanceof Error) {
-        countRefusal(methods.get(grpcPathOf(request.target)), body)
+        countRefusal(service, request, body)
         // A challenge would make a browser ask for a password.
         refuseWebPage(request)
         throw body
       }
       await gate.wait(userOf(request), routeOf(request.target)?.action === 'receive' ? RECEIVE_WEIGHT : 1)
-      return replyOf(request, 200, await run(methods, request, body, clock.wall()))
+      const route = checkedRoute(request)
+      if (route === undefined) return replyOf(request, 200, { json: OPENAPI })
+      const { action, topic, group, query } = route
+      const { context, forEachHeader } = request
+      const call = {
+        service,
+        workers,
+        context,
+        forEachHeader,
+        topic,
+        group,
+        query,
+        body,
+        nowMs: clock.wall(),
+      }
+      return replyOf(request, 200, await ACTIONS[action](call))
     } catch (thrown) {
       const error = httpErrorOf(thrown)
       return replyOf(request, error.status, { json: { error } })
@@ -57,34 +71,12 @@ function userOf({ context }: HttpRequest): string {
   return 'accessKey' in credentials ? credentials.accessKey : ''
 }
 
-function run(
-  methods: RestCall['methods'],
-  request: HttpRequest,
-  body: Buffer,
-  nowMs: number,
-): RestResult | Promise<RestResult> {
-  const route = checkedRoute(request)
-  if (route === undefined) return { json: OPENAPI }
-  const { context, forEachHeader } = request
-  const topic = { name: route.topic }
-  const group = { name: route.group }
-  return ACTIONS[route.action]({
-    methods,
-    context,
-    forEachHeader,
-    topic,
-    group,
-    query: route.query,
-    body,
-    nowMs,
-  })
-}
-
-function countRefusal(method: Method | undefined, error: Error): void {
-  if (method === undefined || !('notTaken' in method)) return
-  if (error instanceof RequestRefused) method.notTaken?.(error.reason, error.message)
+function countRefusal(service: ServiceCalls, { target }: HttpRequest, error: Error): void {
+  const route = routeOf(target)
+  if (route === undefined || !(error instanceof RequestRefused || error instanceof AccessDenied)) return
   // RocketMQ has one status for wrong credentials and for a missing permission.
-  else if (error instanceof AccessDenied) method.notTaken?.('unauthenticated', error.message)
+  const reason = error instanceof RequestRefused ? error.reason : 'unauthenticated'
+  service.countRefusal(METHODS[route.action], notTaken(reason, error.message).code)
 }
 
 function replyOf({ method, target }: HttpRequest, status: number, { json, onLost }: RestResult): HttpReply {

@@ -1,19 +1,19 @@
-/** The paths of the HTTP API, and the gRPC method behind each. */
+/** The paths of the HTTP API, and the RocketMQ method under which each is admitted, audited and measured. */
+import { MESSAGING_PATH } from '../../messaging/access.ts'
 
-export const SERVICE_PATH = '/apache.rocketmq.v2.MessagingService/'
 export const OPENAPI_PATH = '/v1/openapi.json'
 
-export const GRPC_PATHS = {
-  messages: `${SERVICE_PATH}SendMessage`,
-  batch: `${SERVICE_PATH}SendMessage`,
-  receive: `${SERVICE_PATH}ReceiveMessage`,
-  ack: `${SERVICE_PATH}AckMessage`,
-  extend: `${SERVICE_PATH}ChangeInvisibleDuration`,
+export const METHODS = {
+  messages: 'SendMessage',
+  batch: 'SendMessage',
+  receive: 'ReceiveMessage',
+  ack: 'AckMessage',
+  extend: 'ChangeInvisibleDuration',
 } as const
 const ROUTE =
   /^\/v1\/topics\/([^/?]+)\/(?:(messages|batch)|groups\/([^/?]+)\/(receive|ack|extend))(?:\?(.*))?$/
 
-export type Action = keyof typeof GRPC_PATHS
+export type Action = keyof typeof METHODS
 
 /** The parts of a request target. `routeOf` leaves them percent-encoded. */
 export interface Route {
@@ -39,5 +39,5 @@ function parseRoute(target: string): Route | undefined {
 /** Empty for a target that calls no method. */
 export function grpcPathOf(target: string): string {
   const route = routeOf(target)
-  return route === undefined ? '' : GRPC_PATHS[route.action]
+  return route === undefined ? '' : MESSAGING_PATH + METHODS[route.action]
 }

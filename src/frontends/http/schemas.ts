@@ -1,4 +1,4 @@
-/** The shapes of requests, for validation and for the OpenAPI file. The gRPC methods check the rules of messages. */
+/** The shapes of requests, for validation and for the OpenAPI file. The messaging service checks the rules of messages. */
 import { z } from 'zod'
 import {
   BATCH_MESSAGES_MAX,

@@ -1,22 +1,26 @@
 /** What the URL and the headers of a request decide, before its body is read. */
-import type { NameCheck } from '../../core/front-end.ts'
+import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
+import { statusOf } from '../../messaging/status.ts'
 import type { HttpRequest } from '../../rpc/service.ts'
-import { errorOfStatus, HttpError, httpErrorOf } from './errors.ts'
+import { errorOfStatus, HttpError } from './errors.ts'
 import { percentDecoded } from './input.ts'
-import { GRPC_PATHS, OPENAPI_PATH, type Route, routeOf } from './routes.ts'
+import { METHODS, OPENAPI_PATH, type Route, routeOf } from './routes.ts'
+import type { ServiceCalls } from './service-calls.ts'
 
 /** A refusal by access control, which counts in the metrics of the route's method. */
 export class AccessDenied extends HttpError {}
 
-export function screen(request: HttpRequest, checkNames: NameCheck | undefined): HttpError | undefined {
+export function screen(request: HttpRequest, service: ServiceCalls): HttpError | undefined {
   try {
     const route = checkedRoute(request)
-    const status =
-      route && checkNames?.(request.context, GRPC_PATHS[route.action], route.topic, route.group || undefined)
-    const error = status && errorOfStatus(status)
-    return error?.status === 403 ? new AccessDenied(error.status, error.code, error.message) : error
-  } catch (error) {
-    return httpErrorOf(error)
+    if (route === undefined) return undefined
+    const caller = service.callerOf(request.context, HTTP_CLIENT_ID, 0)
+    service.messaging.screen(METHODS[route.action], caller, route.topic, route.group || undefined)
+    return undefined
+  } catch (thrown) {
+    if (thrown instanceof HttpError) return thrown
+    const error = errorOfStatus(statusOf(thrown))
+    return error.status === 403 ? new AccessDenied(error.status, error.code, error.message) : error
   }
 }
 

@@ -3,15 +3,15 @@ import { randomUUID } from 'node:crypto'
 import type { z } from 'zod'
 import { hostOf } from '../../auth/source-address.ts'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../base/access/client-id.ts'
-import type { Draft } from '../../rpc/draft.ts'
+import { encodeSend, type NewMessage } from '../../messaging/send/encode-send.ts'
+import { SEND } from '../../messaging/send/send.ts'
+import { QUERY_ROUTE } from '../../messaging/topics/query-route.ts'
 import { durationOf } from '../../rpc/durations.ts'
-import type { Message } from '../../rpc/generated/apache-definition.ts'
-import { Code, Encoding, MessageType } from '../../rpc/generated/apache-enums.ts'
-import type { SendMessageResponse } from '../../rpc/generated/apache-service.ts'
-import { badRequest, requireOk } from './errors.ts'
+import { MessageType } from '../../rpc/generated/apache-enums.ts'
+import { badRequest, type HttpError } from './errors.ts'
 import { parse, parseJson, parseQuery } from './input.ts'
 import { keptHeaders } from './kept-headers.ts'
-import { queryRoute, type RestCall, type RestResult, sendMessage } from './messaging.ts'
+import type { RestCall, RestResult } from './rest-call.ts'
 import { BATCH, IDEMPOTENCY_KEY, type MESSAGE, NO_QUERY, SEND_QUERY } from './schemas.ts'
 
 type Fields = z.infer<typeof MESSAGE>
@@ -54,24 +54,35 @@ export async function sendBatch(call: RestCall): Promise<RestResult> {
 }
 
 async function store(call: RestCall, outgoing: readonly Outgoing[], isKeyed: boolean): Promise<object[]> {
+  const { service, context, topic, nowMs } = call
   const clientId = isKeyed ? KEYED_CLIENT_ID : HTTP_CLIENT_ID
-  const send = (): Promise<SendMessageResponse> =>
-    sendMessage(call, { messages: outgoing.map((one) => messageOf(call, one, isKeyed)) }, clientId)
-  let response = await send()
-  if (response.status?.code === Code.TOPIC_NOT_FOUND) {
+  const origin = { bornMs: nowMs, bornHost: hostOf(context.peer), isKeyed }
+  const send = (): Promise<HttpError | undefined> => {
+    const messages = outgoing.map((one) => messageOf(call, one))
+    const request = encodeSend(messages, origin)
+    const caller = service.callerOf(context, clientId, request.payload.byteLength)
+    return service.call(SEND, caller, { request, encode: ignore })
+  }
+  let error = await send()
+  if (error?.code === 'TOPIC_NOT_FOUND') {
     // With `topics.autoCreate`, a route query creates the topic.
-    requireOk((await queryRoute(call, { topic: call.topic })).status)
-    response = await send()
+    const caller = service.callerOf(context, HTTP_CLIENT_ID, topic.length)
+    error =
+      (await service.call(QUERY_ROUTE, caller, { request: { topic }, encode: ignore })) ?? (await send())
   }
   // A zero is a value in a topic of its type, and means "not set" in any other.
   for (const name of ZERO_MAY_BE_UNSET) {
-    if (response.status?.code !== Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE) break
+    if (error?.code !== 'MESSAGE_PROPERTY_CONFLICT_WITH_TYPE') break
     const zeros = outgoing.filter(({ fields }) => fields[name] === 0)
     for (const { fields } of zeros) fields[name] = undefined
-    if (zeros.length > 0) response = await send()
+    if (zeros.length > 0) error = await send()
   }
-  requireOk(response.status)
-  return response.entries.map(({ messageId }) => ({ messageId }))
+  if (error !== undefined) throw error
+  return outgoing.map(({ messageId }) => ({ messageId }))
+}
+
+function ignore(): undefined {
+  return undefined
 }
 
 function keyOf({ context }: RestCall): string | undefined {
@@ -85,11 +96,7 @@ function bodyOf({ body, bodyBase64 }: Fields, at: number): Buffer {
   throw badRequest(`body.messages.${at}: a message has either body or bodyBase64, which cannot be empty`)
 }
 
-function messageOf(
-  { topic, context, nowMs }: RestCall,
-  { fields, body, messageId }: Outgoing,
-  isKeyed: boolean,
-): Draft<Message> {
+function messageOf({ topic, context, nowMs }: RestCall, { fields, body, messageId }: Outgoing): NewMessage {
   const { tag, keys, messageGroup, priority, delay, deliverAt, properties = {} } = fields
   if (properties['traceparent'] === undefined) {
     for (const name of TRACE_HEADERS) {
@@ -110,14 +117,9 @@ function messageOf(
     messageGroup,
     priority: messageType === MessageType.PRIORITY ? priority : undefined,
     deliveryTimestamp: isDelayed ? durationOf(dueMs) : undefined,
-    // This transaction field carries the schedule as given into the deduplication identity. `dueMs` cannot, because a retry of
-    // a relative delay changes it.
-    orphanedTransactionRecoveryDuration: isDelayed && isKeyed ? durationOf(givenMs) : undefined,
-    bodyEncoding: Encoding.IDENTITY,
-    bornTimestamp: durationOf(nowMs),
-    bornHost: hostOf(context.peer),
   }
-  return { topic, userProperties: properties, systemProperties, body }
+  const scheduleMs = isDelayed ? givenMs : undefined
+  return { topic: { name: topic }, userProperties: properties, systemProperties, body, scheduleMs }
 }
 
 function typeOf({ messageGroup, delay, deliverAt, priority }: Fields): number {

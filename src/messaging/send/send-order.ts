@@ -79,6 +79,7 @@ export class SendOrder {
     let count = 0
     for (const send of this.#queues.get(group) ?? []) {
       if (send.groups.length > 1 || send.result !== undefined) break
+      if (send.request.isKeyed !== (sends[0] ?? send).request.isKeyed) break
       bytes += send.request.payload.byteLength
       count += send.count
       if (bytes > ENTRY_BYTES_TARGET || count > BATCH_MESSAGES_MAX) break

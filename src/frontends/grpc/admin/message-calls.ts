@@ -11,23 +11,20 @@ import type {
   QueuePlace,
 } from '../../../broker/api/queries.ts'
 import { compileFilter } from '../../../messaging/consume/filter.ts'
+import type { NewMessage } from '../../../messaging/send/encode-send.ts'
 import type { Draft } from '../../../rpc/draft.ts'
-import { durationMs, durationOf } from '../../../rpc/durations.ts'
+import { durationMs } from '../../../rpc/durations.ts'
 import type {
   AdminSendMessageRequest,
   ListMessageRequest,
   ListMessageResponse,
 } from '../../../rpc/generated/apache-admin-types.ts'
 import type { Message } from '../../../rpc/generated/apache-definition.ts'
-import { Encoding } from '../../../rpc/generated/apache-enums.ts'
 import { codecOf } from '../../../rpc/protos.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
 
 const MESSAGES_DEFAULT = 32
 const messages = codecOf<Message>('apache.rocketmq.v2.Message')
-const sendRequests = codecOf<{ readonly messages: readonly Message[] }>(
-  'apache.rocketmq.v2.SendMessageRequest',
-)
 
 /** Returns one page. Throws TOPIC_NOT_FOUND and BAD_REQUEST. */
 export async function listMessages(
@@ -127,14 +124,10 @@ function placesOf(scrollId: string): readonly QueuePlace[] {
   throw new BrokerError('BAD_REQUEST', 'the scroll id is invalid')
 }
 
-/** Builds a SendMessageRequest with one message. Generates a message id if the sender supplied none. */
-export function sendRequestOf(
-  request: AdminSendMessageRequest,
-  { nowMs, host }: { readonly nowMs: number; readonly host: string },
-): { readonly bytes: Uint8Array; readonly messageId: string } {
+/** Generates a message id if the sender supplied none. */
+export function newMessageOf(request: AdminSendMessageRequest): NewMessage {
   const { topic, tag, key, body, userProperties, systemProperties } = request
-  const messageId = systemProperties?.messageId || `01${randomBytes(16).toString('hex').toUpperCase()}`
-  const message = {
+  return {
     topic,
     userProperties,
     body,
@@ -142,11 +135,7 @@ export function sendRequestOf(
       ...systemProperties,
       ...(tag === undefined ? {} : { tag }),
       keys: [...(systemProperties?.keys ?? []), ...(key === undefined ? [] : [key])],
-      messageId,
-      bodyEncoding: systemProperties?.bodyEncoding || Encoding.IDENTITY,
-      bornTimestamp: durationOf(nowMs),
-      bornHost: host,
+      messageId: systemProperties?.messageId || `01${randomBytes(16).toString('hex').toUpperCase()}`,
     },
   }
-  return { bytes: sendRequests.encode({ messages: [message] }), messageId }
 }

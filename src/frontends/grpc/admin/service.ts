@@ -14,6 +14,7 @@ import type { Queries } from '../../../broker/api/queries.ts'
 import type { LogLevel } from '../../../config/config.ts'
 import { PortCaller } from '../../../messaging/port-caller.ts'
 import { Refusal } from '../../../messaging/refusal.ts'
+import { encodeSend } from '../../../messaging/send/encode-send.ts'
 import { SEND } from '../../../messaging/send/send.ts'
 import type { Messaging } from '../../../messaging/service.ts'
 import { OK, statusOf } from '../../../messaging/status.ts'
@@ -32,7 +33,7 @@ import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { CallContext, Method } from '../../../rpc/service.ts'
 import { typedService } from '../../../rpc/typed-service.ts'
 import { describeAccumulation, runningInfo, timeSpan } from './group-calls.ts'
-import { listMessages, sendRequestOf } from './message-calls.ts'
+import { listMessages, newMessageOf } from './message-calls.ts'
 import { clientInfo, describeSubscription, listSubscription } from './subscription-calls.ts'
 import { describeTopicStatus, topicOf, topicRoute } from './topic-calls.ts'
 import { Traffic } from './traffic.ts'
@@ -201,9 +202,10 @@ export class ApacheAdmin {
 
   async #send(context: CallContext, request: AdminSendMessageRequest): Promise<Draft<object>> {
     const { messaging, access, clock, address } = this.#options
-    const { bytes: payload, messageId } = sendRequestOf(request, { nowMs: clock.wall(), host: address })
-    const caller = new PortCaller(access, context, SENDER, payload.byteLength)
-    const send = { payload, isKeyed: false, isBackup: false }
+    const message = newMessageOf(request)
+    const messageId = message.systemProperties?.messageId
+    const send = encodeSend([message], { bornMs: clock.wall(), bornHost: address })
+    const caller = new PortCaller(access, context, SENDER, send.payload.byteLength)
     return { status: await messaging.call(SEND, caller, send, () => OK).catch(statusOf), messageId }
   }
 }

@@ -1,16 +1,19 @@
-/** Sends one test message through `SendMessage`, and ends its transaction if it has one. */
+/** Sends one test message, and ends its transaction if it has one. */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { z } from 'zod'
 import { unreachable } from '../../../../base/assert.ts'
 import { BrokerError } from '../../../../base/errors.ts'
+import { asBrokerError } from '../../../../base/health/defects.ts'
 import { DELAY_MS_MAX } from '../../../../base/limits.ts'
 import { MessageIds } from '../../../../client/message-id.ts'
-import { errorOfStatus } from '../../../../client/status-error.ts'
+import { encodeSend } from '../../../../messaging/send/encode-send.ts'
+import { END_TRANSACTION } from '../../../../messaging/send/end-transaction.ts'
+import { SEND } from '../../../../messaging/send/send.ts'
 import type { Draft } from '../../../../rpc/draft.ts'
 import { durationOf } from '../../../../rpc/durations.ts'
 import type { SystemProperties } from '../../../../rpc/generated/apache-definition.ts'
-import { Encoding, MessageType, TransactionResolution } from '../../../../rpc/generated/apache-enums.ts'
+import { MessageType } from '../../../../rpc/generated/apache-enums.ts'
 import type { View } from '../../api.ts'
 import { NAME } from './paging.ts'
 
@@ -23,8 +26,8 @@ const DELIVERY = z.discriminatedUnion('type', [
   z.object({ type: z.literal('TRANSACTION'), end: z.enum(['commit', 'rollback', 'open']) }),
 ])
 
-/** `SendMessage` enforces the limits of a message. */
-const SEND = z.object({
+/** The messaging service enforces the limits of a message. */
+const TEST_MESSAGE = z.object({
   topic: NAME,
   body: z.string().min(1),
   tag: z.string().optional(),
@@ -41,43 +44,30 @@ const ids = new MessageIds(randomBytes(6).toString('hex'), process.pid, Date.now
 /** Returns the id of the stored message. */
 export const sendView = {
   name: 'send' as const,
-  request: SEND,
-  async run(rpc, { topic: name, body, tag, keys, properties, delivery }, signal) {
-    const topic = { name }
+  request: TEST_MESSAGE,
+  async run(rpc, { topic, body, tag, keys, properties, delivery }) {
     const messageId = ids.next()
     const bornMs = Date.now()
-    const origin = {
-      bornTimestamp: durationOf(bornMs),
-      bornHost: hostname(),
-      bodyEncoding: Encoding.IDENTITY,
-    }
-    const systemProperties = { messageId, tag, keys, ...origin, ...propertiesOf(delivery, bornMs) }
     const message = {
-      topic,
-      systemProperties,
+      topic: { name: topic },
+      systemProperties: { messageId, tag, keys, ...propertiesOf(delivery, bornMs) },
       userProperties: Object.fromEntries(properties),
       body: Buffer.from(body),
     }
-    const sent = await rpc.call(
-      'apache.rocketmq.v2.MessagingService/SendMessage',
-      { messages: [message] },
-      signal,
-    )
-    const [entry] = sent.entries
-    const refusal = errorOfStatus(entry?.status ?? sent.status)
-    if (refusal !== undefined) throw refusal
+    const send = encodeSend([message], { bornMs, bornHost: hostname() })
+    const [stored] = await rpc.perform(SEND, send, send.payload.byteLength)
     if (delivery.type !== 'TRANSACTION' || delivery.end === 'open') return { messageId }
-    const resolution =
-      delivery.end === 'commit' ? TransactionResolution.COMMIT : TransactionResolution.ROLLBACK
-    const end = { topic, messageId, transactionId: entry?.transactionId, resolution }
-    const failure = errorOfStatus(
-      (await rpc.call('apache.rocketmq.v2.MessagingService/EndTransaction', end, signal)).status,
-    )
-    if (failure === undefined) return { messageId }
-    const text = `half message ${messageId} is stored, but its ${delivery.end} failed: ${failure.message}`
-    throw new BrokerError(failure.code, text, { outcome: 'unknown', cause: failure })
+    try {
+      const transactionId = stored?.transactionId ?? ''
+      await rpc.perform(END_TRANSACTION, { topic, messageId, transactionId, resolution: delivery.end })
+      return { messageId }
+    } catch (error) {
+      const failure = asBrokerError(error)
+      const text = `half message ${messageId} is stored, but its ${delivery.end} failed: ${failure.message}`
+      throw new BrokerError(failure.code, text, { outcome: 'unknown', cause: failure })
+    }
   },
-} satisfies View<z.output<typeof SEND>>
+} satisfies View<z.output<typeof TEST_MESSAGE>>
 
 function propertiesOf(delivery: z.output<typeof DELIVERY>, bornMs: number): Draft<SystemProperties> {
   const messageType = MessageType[delivery.type]
