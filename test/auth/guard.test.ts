@@ -8,18 +8,24 @@ import { PERMISSIONS_PER_STREAM_MAX, REVIEW_EVERY_MS } from '../../src/auth/open
 import { onTopic } from '../../src/auth/permission.ts'
 import type { AccessRule } from '../../src/auth/rule.ts'
 import { BrokerError } from '../../src/base/errors.ts'
+import { receiveOf } from '../../src/frontends/grpc/calls/delivery-calls.ts'
+import { RECEIVE } from '../../src/messaging/consume/receive.ts'
+import { PortCaller } from '../../src/messaging/port-caller.ts'
 import {
   type BidiStream,
   type CallContext,
   GrpcCode,
   GrpcFailure,
   type Method,
-  type StreamReply,
 } from '../../src/rpc/service.ts'
 import { failureOf } from '../../src/rpc/status.ts'
+import { receiveRequest } from '../frontends/grpc/support/access-world.ts'
+import { world as facadeWorld } from '../frontends/grpc/support/facade-world.ts'
+import { receivedOf } from '../frontends/http/support/scripted-api.ts'
+import { grpcMember } from '../support/grpc-member.ts'
 import { settle } from '../support/manual-clock.ts'
-import { World } from './support/world.ts'
 import { until } from '../support/stepped-clock.ts'
+import { World } from './support/world.ts'
 
 const path = '/Service/Method'
 /** The request is the name of a topic. */
@@ -153,25 +159,31 @@ test.each([0, REVIEW_EVERY_MS])(
   'a long poll delivers nothing %i ms after a revocation, and returns its messages',
   async (ms) => {
     const world = new World()
-    world.put('ann', ['Pub Topic:a'])
-    const waiting: { context: CallContext; answer: (reply: StreamReply) => void }[] = []
-    const handle = (context: CallContext): Promise<StreamReply> =>
-      new Promise((answer) => waiting.push({ context, answer }))
-    const polling = guarded<'serverStream'>(
-      world,
-      { type: 'serverStream', path, handle },
-      IN_BODY,
-    )(world.call('ann'), A)
+    world.put('ann', ['All *'])
+    const { context, operations } = facadeWorld({ clock: world.clock })
+    const { messaging } = grpcMember({ context, access: world.control })
+    const { messages } = receivedOf({ body: A })
+    let answer: (claimed: unknown) => void
+    operations.onReceive = () => new Promise((resolve) => (answer = resolve))
+    const request = receiveOf(receiveRequest('a', 'g') as never, 20_000)
+    const caller = new PortCaller(world.control, world.call('ann'), 'client', 0)
+    const polling = messaging.call(RECEIVE, caller, request, () => 'delivered').catch(({ code }) => code)
+    await settle()
     world.put('ann', [])
     world.clock.advance(ms)
-    expect(waiting[0]?.context.signal.aborted).toBe(ms > 0)
-    const lost: number[] = []
-    waiting[0]?.answer({ items: [A], onLost: (written) => void lost.push(written) })
-    expect((await polling).items).toEqual([Buffer.from('denied')])
+    expect(operations.receives[0]?.signal.aborted).toBe(ms > 0)
+    answer(messages)
+    expect(await polling).toBe('FORBIDDEN')
     await settle()
-    expect(lost).toEqual([0])
+    expect(operations.releases).toEqual([[messages[0].receipt]])
   },
 )
+
+test('a long poll that the messaging service does not authorize cannot be served', () => {
+  const poll = { type: 'serverStream', path, handle: async () => ({ items: [] }) } satisfies Method
+  for (const rule of [PUB, undefined])
+    expect(() => guarded(new World(), poll, rule)).toThrow('every long poll')
+})
 
 test('a response stream ends after a revocation although its handler is blocked', async () => {
   const world = new World()

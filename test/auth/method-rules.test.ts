@@ -6,10 +6,13 @@ import { Principal } from '../../src/auth/principal.ts'
 import type { AccessRules } from '../../src/auth/rule.ts'
 import { encodeTransactionId } from '../../src/broker/machine/index.ts'
 import type { TransactionId } from '../../src/broker/machine/transaction/transaction-id.ts'
-import { STANDARD_RULES } from '../../src/member/client-port.ts'
 import { messagingRules } from '../../src/frontends/grpc/access/messaging-rules.ts'
 import { apacheAdminRules } from '../../src/frontends/grpc/admin/access-rules.ts'
+import { STANDARD_RULES } from '../../src/member/client-port.ts'
+import type { UnaryMethod } from '../../src/rpc/service.ts'
+import { world as facadeWorld } from '../frontends/grpc/support/facade-world.ts'
 import { ADMIN_RULES } from '../support/admin-services.ts'
+import { grpcMember } from '../support/grpc-member.ts'
 import { DEFINITIONS, type Definition, methodCases } from './support/methods.ts'
 import { World } from './support/world.ts'
 
@@ -33,9 +36,28 @@ async function isAllowed(
   entries: readonly string[],
 ): Promise<boolean> {
   const requires = rules.get(path)?.requires
+  if (requires === 'operation') return isAllowedByService(path, request, entries)
   if (typeof requires !== 'function') return expect.fail(`${path} asks for no permission`)
   const caller = principalWith(entries)
   return requires(definitionOf(path).requestSerialize(request)).every((one) => caller.may(one))
+}
+
+/** The messaging service audits every refusal. */
+async function isAllowedByService(
+  path: string,
+  request: object,
+  entries: readonly string[],
+): Promise<boolean> {
+  const { context, clock } = facadeWorld()
+  const world = new World(undefined, true, clock)
+  world.put('ann', entries)
+  const { proxy, messaging } = grpcMember({ context, access: world.control })
+  messaging.endPolls()
+  const signed = world.call('ann')
+  const metadata = (name: string) => (name === 'x-mq-client-id' ? 'client' : signed.metadata(name))
+  const handle = proxy.methods.find((method) => method.path === path)?.handle as UnaryMethod
+  await handle({ ...signed, metadata }, definitionOf(path).requestSerialize(request))
+  return world.records.length === 0
 }
 
 function filtered(

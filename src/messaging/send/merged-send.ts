@@ -1,5 +1,5 @@
 /** Stores several sends of one client to one topic as one send, whose payload is the concatenation of theirs. */
-import { broken } from '../../base/assert.ts'
+import { assert, broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { asBrokerError } from '../../base/health/defects.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
@@ -25,7 +25,11 @@ export async function sendMerged(
 ): Promise<void> {
   const { request } = sends[0] ?? broken('a merge has a send')
   const payload = joinInPool(sends)
-  for (const send of sends) send.storingAttempts++
+  let count = 0
+  for (const send of sends) {
+    send.storingAttempts++
+    count += send.count
+  }
   let stored: readonly Stored[]
   try {
     stored = await call({ ...request, payload })
@@ -39,6 +43,7 @@ export async function sendMerged(
   }
   // Only a call without an error has certainly stopped using the bytes.
   bufferPool.release(payload)
+  assert(stored.length === count, 'a merge has a result for each message')
   let at = 0
   let base = 0
   for (const send of sends) {

@@ -18,7 +18,7 @@ function rpcOf(method: Method, signal = new AbortController().signal): LocalRpc 
     deadlineMono: 1,
     authorization: undefined,
   }
-  return new LocalRpc([method], { ...caller, signal })
+  return new LocalRpc({ methods: [method] } as never, { ...caller, signal })
 }
 
 function reading(handle: FlowMethod, signal?: AbortSignal): AsyncIterable<object> {

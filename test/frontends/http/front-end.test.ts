@@ -1,4 +1,4 @@
-/** The HTTP API on a port whose gRPC methods the test supplies, on each of its three transports. */
+/** The HTTP API on a port whose messaging results the test supplies, on each of its three transports. */
 import { once } from 'node:events'
 import { request as http1Request } from 'node:http'
 import { connect } from 'node:http2'
@@ -6,35 +6,19 @@ import { text } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
-import { nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { RequestMeter } from '../../../src/observe/request-meter.ts'
-import { statusOf } from '../../../src/messaging/status.ts'
-import { OK_REPLY, statusReply } from '../../../src/frontends/grpc/status-reply.ts'
-import { restFrontEnd } from '../../../src/frontends/http/front-end.ts'
-import { codecOf } from '../../../src/rpc/protos.ts'
-import { receiveResponses } from '../../../src/frontends/http/messaging.ts'
-import { SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
-import { Encoding } from '../../../src/rpc/generated/apache-enums.ts'
+import { refuse } from '../../../src/messaging/refusal.ts'
+import { Code, Encoding } from '../../../src/rpc/generated/apache-enums.ts'
 import { grpcJsTransport } from '../../../src/rpc/grpc-js/transport.ts'
-import type { Method, ServerStreamMethod, UnaryMethod } from '../../../src/rpc/service.ts'
 import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
 import { budgetOf, clock, keepingLogger, plainSocket, serve, until } from '../../rpc/support/rpc-world.ts'
 import { textOf } from '../../support/tree.ts'
 import { REFERENCE_PATH, withCurrentTables } from './reference.ts'
+import { receivedOf, scriptedApi } from './support/scripted-api.ts'
 
-const sending = (handle: UnaryMethod): Method => ({
-  type: 'unary',
-  path: `${SERVICE_PATH}SendMessage`,
-  handle,
-})
-const receiving = (handle: ServerStreamMethod): Method => ({
-  type: 'serverStream',
-  path: `${SERVICE_PATH}ReceiveMessage`,
-  handle,
-})
-const serviceOf = (...methods: Method[]) =>
-  restFrontEnd({ clock, requests: new RequestMeter(), ownId: nodeId(1) }).http?.(methods)
+const sending = (SendMessage: (request) => unknown) => ({ SendMessage })
+const receiving = (ReceiveMessage: (request, caller) => unknown) => ({ ReceiveMessage })
+const serviceOf = () => scriptedApi({}, clock).http
 
 test('the published OpenAPI file is up to date', () => {
   expect(textOf(REFERENCE_PATH), 'run: npm run generate').toBe(withCurrentTables())
@@ -56,11 +40,12 @@ test('HEAD of the OpenAPI file, as a load balancer sends it, has the headers of 
 })
 
 describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
-  async function setUp(method: Method, options = {}) {
+  async function setUp(answers: object = {}, options = {}) {
+    const { http, lost } = scriptedApi(answers, clock)
     const budget = budgetOf(1_000_000)
     const transport = kind === 'grpc-js' && { transport: grpcJsTransport() }
     const server = await serve([], {
-      http: serviceOf(method),
+      http,
       budget,
       requestBytesMax: 2_000_000,
       ...transport,
@@ -85,20 +70,19 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
       }
       return { request, finish, leave: () => (session ?? request).destroy() }
     }
-    return { server, budget, open }
+    return { server, budget, open, lost }
   }
 
   test('a large body that is sent before the challenge does not close the connection', async () => {
     const logger = keepingLogger()
     const admit = () => new RequestRefused('unauthenticated', 'no credentials')
-    const method = sending(async () => OK_REPLY)
-    const { open } = await setUp(method, { admit, isEnforcing: () => true, logger })
+    const { open } = await setUp({}, { admit, isEnforcing: () => true, logger })
     expect(await open('messages').finish('x'.repeat(1_500_000))).toMatchObject({ status: 401 })
     expect(JSON.stringify(logger.lines)).not.toContain('"exceeded":"bytes"')
   })
 
   test('a path without the version is told where the API is described', async () => {
-    const { open } = await setUp(sending(async () => OK_REPLY))
+    const { open } = await setUp()
     const error = { message: expect.stringContaining('/v1/openapi.json') }
     expect(await open('/topics/t/messages').finish('x')).toMatchObject({ status: 404, error })
   })
@@ -108,15 +92,13 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
     ['NO_LEADER', 'none', 503, '1'],
     ['NO_LEADER', 'unknown', 504, undefined],
   ] as const)('%s with the outcome %s is %i', async (code, outcome, status, retryAfter) => {
-    const { open } = await setUp(
-      sending(async () => statusReply(statusOf(new BrokerError(code, 'why', { outcome })))),
-    )
+    const { open } = await setUp(sending(() => Promise.reject(new BrokerError(code, 'why', { outcome }))))
     expect(await open('messages').finish('x')).toMatchObject({ status, retryAfter, error: { outcome } })
   })
 
   test('a body is charged as it arrives, and an incomplete one is not sent', async () => {
     let sends = 0
-    const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
+    const { open, budget } = await setUp(sending(() => sends++))
     const { request, leave } = open('messages', { 'content-length': 500_000, expect: '100-continue' })
     await once(request, 'continue')
     expect(budget.usedBytes).toBe(0)
@@ -137,20 +119,12 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   })
 
   test('a mistyped path is not found, whatever the size of its body', async () => {
-    const { open } = await setUp(
-      sending(async () => OK_REPLY),
-      { isEnforcing: () => true },
-    )
+    const { open } = await setUp({}, { isEnforcing: () => true })
     expect(await open('message').finish('x'.repeat(500_000))).toMatchObject({ status: 404 })
   })
 
   test('a missing permission is reported instead of 100 Continue', async () => {
-    const checkNames = () => statusOf(new BrokerError('FORBIDDEN', 'why'))
-    const http = restFrontEnd({ clock, requests: new RequestMeter() }).http?.([], checkNames)
-    const { open } = await setUp(
-      sending(async () => OK_REPLY),
-      { http },
-    )
+    const { open } = await setUp({ screen: () => refuse(Code.UNAUTHORIZED, 'why') })
     const { request } = open('batch', { 'content-length': 500_000, expect: '100-continue' })
     const [head] = await Promise.race([once(request, 'response'), once(request, 'continue')])
     expect(head?.statusCode ?? head?.[':status']).toBe(403)
@@ -158,10 +132,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
 
   test('a webhook keeps its content type, its event attributes and the requested headers', async () => {
     const sent = []
-    const requests = codecOf('apache.rocketmq.v2.SendMessageRequest')
-    const { open } = await setUp(
-      sending(async (_, request) => (sent.push(...requests.decode(request).messages), OK_REPLY)),
-    )
+    const { open } = await setUp(sending(({ messages }) => sent.push(...messages)))
     const kept = { 'content-type': 'application/json', 'ce-id': 'e-1', 'x-signature': 'sha256=0a' }
     const headers = {
       ...kept,
@@ -178,10 +149,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
 
   test('a compressed body is bound by the size limit and the memory, and must be whole', async () => {
     const budget = budgetOf(1_000_000)
-    const { open } = await setUp(
-      sending(async () => OK_REPLY),
-      { budget, requestBytesMax: 600_000 },
-    )
+    const { open } = await setUp({}, { budget, requestBytesMax: 600_000 })
     for (const [encoding, body, status, cause] of [
       ['gzip', gzipSync(Buffer.alloc(600_001)), 413, 'after decompression'],
       ['gzip', gzipSync(Buffer.alloc(600_000)), 429, 'memory'],
@@ -203,7 +171,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
 
   test('a body of unknown length is not sent if its caller leaves before its end', async () => {
     let sends = 0
-    const { open, budget } = await setUp(sending(async () => (sends++, OK_REPLY)))
+    const { open, budget } = await setUp(sending(() => sends++))
     const { request, leave } = open('messages')
     request.write('the first half')
     await until(() => budget.usedBytes > 0)
@@ -213,23 +181,24 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   })
 
   test('a batch is sent as keyed if the request or its messages have a key', async () => {
-    const clientIds: unknown[] = []
-    const { open } = await setUp(
-      sending(async (context) => (clientIds.push(context.metadata('x-mq-client-id')), OK_REPLY)),
-    )
+    const sends: unknown[] = []
+    const { open } = await setUp(sending(({ clientId, isKeyed }) => sends.push([clientId, isKeyed])))
     await open('batch').finish('{"messages":[{"body":"x"}]}')
     await open('batch', { 'idempotency-key': 'k' }).finish('{"messages":[{"body":"x"}]}')
     await open('batch').finish('{"messages":[{"body":"x","idempotencyKey":"k"}]}')
-    expect(clientIds).toEqual([HTTP_CLIENT_ID, KEYED_CLIENT_ID, KEYED_CLIENT_ID])
+    expect(sends).toEqual([
+      [HTTP_CLIENT_ID, false],
+      [KEYED_CLIENT_ID, true],
+      [KEYED_CLIENT_ID, true],
+    ])
   })
 
   test('a poll ends when its caller leaves, and releases what it has claimed', async () => {
-    const lost: number[] = []
-    const { open } = await setUp(
-      receiving(async ({ signal }) => {
+    const { open, lost } = await setUp(
+      receiving(async (_, { signal }) => {
         leave()
         await until(() => signal.aborted)
-        return { items: [OK_REPLY], onLost: (written) => lost.push(written) }
+        return receivedOf({ body: Buffer.from('x') })
       }),
     )
     const { request, leave } = open('groups/g/receive')
@@ -239,15 +208,11 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   })
 
   test('a draining port delivers a compressed message as text, keeps its claim and closes', async () => {
-    const lost: number[] = []
     const message = { body: gzipSync('plain'), systemProperties: { bodyEncoding: Encoding.GZIP } }
-    const { open, server } = await setUp(
+    const { open, server, lost } = await setUp(
       receiving(async () => {
         server.startDraining()
-        return {
-          items: [OK_REPLY, receiveResponses.encode({ message })],
-          onLost: (written) => lost.push(written),
-        }
+        return receivedOf(message)
       }),
     )
     expect(await open('groups/g/receive').finish()).toMatchObject({ messages: [{ body: 'plain' }] })

@@ -2,29 +2,28 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { RequestMeter } from '../../../src/observe/request-meter.ts'
-import { OK_REPLY } from '../../../src/frontends/grpc/status-reply.ts'
-import { restHandler } from '../../../src/frontends/http/handler.ts'
-import { receiveResponses } from '../../../src/frontends/http/messaging.ts'
-import { grpcPathOf, SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
+import { grpcPathOf } from '../../../src/frontends/http/routes.ts'
 import {
   STARTS_PER_TURN_MAX,
   StartGate,
   UNSTARTED_REQUESTS_MAX,
 } from '../../../src/frontends/http/start-gate.ts'
 import { ByteBudget, PROGRESS_BYTES, STALLED_MS } from '../../../src/rpc/limits/byte-budget.ts'
-import type { HttpReply, HttpService, Method } from '../../../src/rpc/service.ts'
+import type { HttpReply, HttpService } from '../../../src/rpc/service.ts'
 import { HttpCall } from '../../../src/rpc/transport/http-call.ts'
 import { Http1Connection } from '../../../src/rpc/transport/http1-connection.ts'
 import { budgetOf, clock, keepingLogger, plainSocket, serve, until } from '../../rpc/support/rpc-world.ts'
+import { handleOf, httpRequest, receivedOf, scriptedApi } from './support/scripted-api.ts'
 
-function serviceOf(name = 'SendMessage', handle: Method['handle'] = async () => OK_REPLY): HttpService {
-  const type = name === 'ReceiveMessage' ? 'serverStream' : 'unary'
-  const method = { type, path: SERVICE_PATH + name, handle } as Method
-  return { pathOf: grpcPathOf, handle: restHandler([method], new RequestMeter(), clock) }
+const STORED = { status: 200, messageId: expect.any(String) }
+
+function serviceOf(name = 'SendMessage', answer: (request) => unknown = () => []): HttpService {
+  return scriptedApi({ [name]: answer }, clock).http
 }
 
 function open(action: string, budget: ByteBudget, announcedBytes?: number, service = serviceOf()) {
@@ -55,19 +54,18 @@ test('a body in tiny chunks arrives whole and is charged by its size', async () 
   const budget = budgetOf(100_000)
   const lines = Array.from({ length: 2000 }, (_, at) => `${at}\n`)
   let sent = ''
-  const service = serviceOf('SendMessage', async (_, request) => ((sent = String(request)), OK_REPLY))
+  const service = serviceOf('SendMessage', ({ payload }) => (sent = String(payload)))
   const { call, finish } = open('messages', budget, undefined, service)
   for (const line of lines) call.data(Buffer.from(line))
-  expect(await finish()).toEqual({ status: 200 })
+  expect(await finish()).toEqual(STORED)
   expect(sent.endsWith(lines.join(''))).toBe(true)
   expect(budget.usedBytes).toBe(0)
 })
 
 test('requests from separate reads start together and in order, a bounded number in each turn', async () => {
   const started: number[] = []
-  const service = serviceOf('SendMessage', async (_, request) => {
-    started.push(Number(String(request).split('#').at(-1)))
-    return OK_REPLY
+  const service = serviceOf('SendMessage', ({ payload }) => {
+    started.push(Number(String(payload).split('#').at(-1)))
   })
   for (const count of [STARTS_PER_TURN_MAX + 2, 3]) {
     const numbers = Array.from({ length: count }, (_, at) => at)
@@ -89,24 +87,28 @@ test('requests are refused while too many wait to start', async () => {
   await gate.wait()
 })
 
-test('a large reply keeps only the release that holds no messages', async () => {
-  const lost: string[] = []
-  const service = serviceOf('ReceiveMessage', async () => ({
-    items: [receiveResponses.encode({ message: { body: Buffer.alloc(200_000, 'x') } })],
-    onLost: () => void lost.push('with the items'),
-    detachOnLost: () => (written: number) => void lost.push(`detached, from ${written}`),
-  }))
-  const { finish } = open('groups/g/receive', budgetOf(100_000), undefined, service)
-  expect(await finish()).toMatchObject({ status: 429 })
-  expect(lost).toEqual(['detached, from 0'])
+test('a reply keeps only a release that holds no messages', async () => {
+  setFlagsFromString('--expose-gc')
+  let stored: WeakRef<object> | undefined
+  const ReceiveMessage = () => {
+    const received = receivedOf({ body: Buffer.alloc(200_000, 'x') })
+    stored = new WeakRef(received.messages[0].stored.buffer)
+    return received
+  }
+  const { http, lost } = scriptedApi({ ReceiveMessage }, clock)
+  const { onLost } = await http.handle(httpRequest('groups/g/receive'), Buffer.alloc(0))
+  await setImmediate()
+  runInNewContext('gc')()
+  onLost()
+  expect([stored.deref(), lost]).toEqual([undefined, [0]])
 })
 
 test('large sends in progress leave memory for small calls', async () => {
   const budget = budgetOf(1_000_000)
   const uploads = [1, 2, 3, 4].map(() => open('messages', budget, 200_000))
   const results = uploads.map(({ finish }) => finish('x'.repeat(200_000)))
-  expect(await open('messages', budget).finish('x')).toEqual({ status: 200 })
-  expect(await Promise.all(results)).toContainEqual({ status: 200 })
+  expect(await open('messages', budget).finish('x')).toEqual(STORED)
+  expect(await Promise.all(results)).toContainEqual(STORED)
   expect(budget.usedBytes).toBe(0)
 })
 
@@ -123,13 +125,12 @@ test('with scarce memory, a new upload does not evict one that makes progress', 
   now += STALLED_MS
   call.data(Buffer.alloc(PROGRESS_BYTES / 2 - 1))
   open('messages', budget, 1_000_000).call.data(Buffer.alloc(1_000_000))
-  expect(await finish('x'.repeat(PROGRESS_BYTES))).toEqual({ status: 200 })
+  expect(await finish('x'.repeat(PROGRESS_BYTES))).toEqual(STORED)
 })
 
 test('messages that do not fit into memory are released, and the error says so', async () => {
-  const lost: number[] = []
-  const items = [OK_REPLY, receiveResponses.encode({ message: { body: Buffer.alloc(200_000) } })]
-  const service = serviceOf('ReceiveMessage', async () => ({ items, onLost: (at) => lost.push(at) }))
+  const ReceiveMessage = () => receivedOf({ body: Buffer.alloc(200_000) })
+  const { http: service, lost } = scriptedApi({ ReceiveMessage }, clock)
   expect(await open('groups/g/receive', budgetOf(250_000), 0, service).finish()).toMatchObject({
     status: 429,
     error: { message: expect.stringContaining('clients.memoryBytes') },
@@ -156,7 +157,7 @@ test('an extension of many receipts takes few of the calls that may wait, and en
     waitingMax = Math.max(waitingMax, ++waiting)
     await Promise.resolve()
     waiting--
-    return OK_REPLY
+    return handleOf(1)
   })
   const body = JSON.stringify({ receipts: Array(1000).fill('r'), invisible: 1 })
   const { results } = await open('groups/g/extend', budgetOf(100_000), undefined, service).finish(body)
@@ -193,7 +194,6 @@ test('a draining port answers every pipelined send that it has stored', async ()
     sends++
     await until(() => sends === 3)
     server.startDraining()
-    return OK_REPLY
   })
   await using server = await serve([], { http })
   const { socket, closed } = await plainSocket(server.port)
@@ -206,7 +206,6 @@ test('a client that pipelines without a pause cannot keep a draining connection 
   const http = serviceOf('SendMessage', async () => {
     sends++
     server.startDraining()
-    return OK_REPLY
   })
   await using server = await serve([], { http })
   const { socket, closed } = await plainSocket(server.port)
@@ -229,7 +228,7 @@ test.each([
 
 test('a pipelined send does not overtake one that is being decompressed', async () => {
   let bodies = ''
-  const http = serviceOf('SendMessage', async (_, request) => ((bodies += String(request).at(-1)), OK_REPLY))
+  const http = serviceOf('SendMessage', ({ payload }) => (bodies += String(payload).at(-1)))
   await using server = await serve([], { http })
   const { socket } = await plainSocket(server.port)
   const body = gzipSync('z').toString('latin1')

@@ -1,85 +1,53 @@
-/** How the HTTP API translates requests into gRPC calls, and their responses into JSON. */
+/** How the HTTP API translates requests into operations of the messaging service, and their results into JSON. */
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HTTP_CLIENT_ID, KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { RECEIVE_BYTES_MAX, REQUEST_FIELDS_MAX } from '../../../src/base/limits.ts'
+import {
+  FIELD_BYTES_MAX,
+  FILTER_BYTES_MAX,
+  RECEIVE_BYTES_MAX,
+  REQUEST_FIELDS_MAX,
+} from '../../../src/base/limits.ts'
 import { readStoredHeader } from '../../../src/broker/api/messages.ts'
+import { grpcPathOf } from '../../../src/frontends/http/routes.ts'
+import { MESSAGING_PATH } from '../../../src/messaging/access.ts'
+import { Refusal } from '../../../src/messaging/refusal.ts'
 import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
-import { restHandler } from '../../../src/frontends/http/handler.ts'
-import { grpcPathOf, SERVICE_PATH } from '../../../src/frontends/http/routes.ts'
-import { RequestMeter } from '../../../src/observe/request-meter.ts'
-import { Code, Encoding, FilterType, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
-import { codecOf } from '../../../src/rpc/protos.ts'
+import { Code, Encoding, MessageType } from '../../../src/rpc/generated/apache-enums.ts'
 import { GrpcCode, GrpcFailure } from '../../../src/rpc/service.ts'
 import { RequestRefused } from '../../../src/rpc/transport/request-refused.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { storedOne } from '../classic/message/classic-messages.ts'
+import {
+  handleOf,
+  httpRequest,
+  receiptOf,
+  receivedOf,
+  scriptedApi,
+  seriesOf,
+} from './support/scripted-api.ts'
 
+const WORKER_ID = `10.0.0.7${HTTP_CLIENT_ID}`
 const NOW_SECONDS = 1_700_000_000
-const OK = { code: Code.OK }
-const statusOf = (code: number) => ({ code, message: 'why' })
-const ANSWERS = {
-  SendMessage: ({ messages }) => ({
-    status: OK,
-    entries: messages.map(({ systemProperties }) => ({ messageId: systemProperties.messageId })),
-  }),
-  QueryRoute: () => ({ status: OK }),
-  ReceiveMessage: () => [{ status: statusOf(Code.MESSAGE_NOT_FOUND) }],
-  AckMessage: ({ entries }) => ({ status: OK, entries: entries.map(() => ({ status: OK })) }),
-  ChangeInvisibleDuration: ({ receiptHandle }) => ({ status: OK, receiptHandle: `${receiptHandle}+` }),
-}
+const refusalOf = (code: number) => new Refusal(code, 'why')
+const refusing = (code: number) => () => Promise.reject(refusalOf(code))
 
-/** One request to an API whose methods answer with `answers`. A target without a slash at its start is below topic `t`. */
+/** One request to an API whose service answers with `answers`. */
 async function call(
   target: string,
   body: unknown = '',
   { answers = {}, headers = {}, method = 'POST', clock = new ManualClock() } = {},
 ) {
-  const [calls, lost, refusals] = [[], [], []]
-  const methods = Object.entries({ ...ANSWERS, ...answers }).map(([name, answer]) => {
-    const responses = codecOf(`apache.rocketmq.v2.${name}Response`)
-    const handle = async (context, bytes) => {
-      const request = codecOf(`apache.rocketmq.v2.${name}Request`).decode(Buffer.from(bytes))
-      calls.push({
-        name,
-        clientId: context.metadata('x-mq-client-id'),
-        user: context.metadata('user'),
-        ...request,
-      })
-      const reply = answer(request, calls.length)
-      if (!Array.isArray(reply)) return responses.encode(reply)
-      return { items: reply.map((item) => responses.encode(item)), onLost: (at) => lost.push(at) }
-    }
-    const notTaken = (reason) => (refusals.push([name, reason]), Buffer.alloc(0))
-    return {
-      type: name === 'ReceiveMessage' ? 'serverStream' : 'unary',
-      path: SERVICE_PATH + name,
-      handle,
-      notTaken,
-    }
-  })
-  const context = {
-    peer: '10.0.0.7:4000',
-    signal: new AbortController().signal,
-    metadata: (name) => headers[name],
-  }
+  const { http, calls, lost, requests } = scriptedApi(answers, clock)
   const isRaw = body instanceof Error || Buffer.isBuffer(body)
-  const reply = await restHandler(
-    methods,
-    new RequestMeter(),
-    clock,
-  )(
-    {
-      method,
-      target: target.startsWith('/') ? target : `/v1/topics/t/${target}`,
-      context,
-      forEachHeader: (visit) => Object.entries(headers).map(([name, value]) => visit(name, value)),
-    },
+  const reply = await http.handle(
+    httpRequest(target, headers, method),
     isRaw ? body : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)),
   )
   const json = reply.body.length === 0 ? undefined : JSON.parse(reply.body.toString())
-  return { ...reply, json, calls, lost, refusals, sent: calls[0]?.messages }
+  return { ...reply, json, calls, lost, series: seriesOf(requests), sent: calls[0]?.messages }
 }
 
 async function expectRefused(reply: ReturnType<typeof call>, cause: string, status = 400): Promise<void> {
@@ -90,12 +58,10 @@ async function expectRefused(reply: ReturnType<typeof call>, cause: string, stat
 describe('routing', () => {
   test('names are percent-decoded, also from raw UTF-8, and the caller stays the same', async () => {
     const target = `/v1/topics/a%2Fb/groups/${Buffer.from('é').toString('latin1')}/ack`
-    const { calls } = await call(target, { receipts: ['r'] }, { headers: { user: 'ann' } })
-    expect(calls).toMatchObject([
-      { topic: { name: 'a/b' }, group: { name: 'é' }, user: 'ann', clientId: HTTP_CLIENT_ID },
-    ])
+    const { calls } = await call(target, { receipts: ['r'] })
+    expect(calls).toMatchObject([{ topic: 'a/b', group: 'é', host: '10.0.0.7', clientId: WORKER_ID }])
     await expectRefused(call('/v1/topics/100%/messages', 'x'), 'write % as %25')
-    expect([grpcPathOf(target), grpcPathOf('/v1/x')]).toEqual([`${SERVICE_PATH}AckMessage`, ''])
+    expect([grpcPathOf(target), grpcPathOf('/v1/x')]).toEqual([`${MESSAGING_PATH}AckMessage`, ''])
   })
 
   test('only POST changes state, and only GET and HEAD read the description', async () => {
@@ -121,10 +87,10 @@ describe('routing', () => {
 
   test("a refusal by the port is counted for the route's method, and 401 has a challenge", async () => {
     const refused = new RequestRefused('unauthenticated', 'who?')
-    const { status, headers, refusals } = await call('groups/g/ack', refused)
-    expect([status, refusals]).toEqual([401, [['AckMessage', 'unauthenticated']]])
+    const { status, headers, series } = await call('groups/g/ack', refused)
+    expect([status, series]).toEqual([401, ['http ack_message unauthorized']])
     expect(headers['www-authenticate']).toMatch(/^Basic realm/)
-    expect(await call('/other', refused)).toMatchObject({ status: 401, refusals: [] })
+    expect(await call('/other', refused)).toMatchObject({ status: 401, series: [] })
   })
 
   test.each([
@@ -133,12 +99,17 @@ describe('routing', () => {
     [new BrokerError('NO_LEADER', 'why', { outcome: 'unknown' }), 504, 'unknown'],
     [new GrpcFailure(GrpcCode.UNAVAILABLE, 'why'), 504, 'unknown'],
     [new GrpcFailure(GrpcCode.INVALID_ARGUMENT, 'why'), 503, 'none'],
-  ])('the failure %# of a method keeps its outcome', async (error, status, outcome) => {
+  ])('the failure %# of the service or the port keeps its outcome', async (error, status, outcome) => {
     const SendMessage = () => {
       throw error
     }
-    const reply = await call('messages', 'x', { answers: { SendMessage } })
-    expect(reply).toMatchObject({ status, json: { error: { outcome, message: 'why' } } })
+    const reply = await call('messages', error instanceof GrpcFailure ? error : 'x', {
+      answers: { SendMessage },
+    })
+    expect(reply).toMatchObject({
+      status,
+      json: { error: { outcome, message: expect.stringContaining('why') } },
+    })
   })
 })
 
@@ -161,10 +132,11 @@ describe('a send', () => {
   test('with a key is identified by its delay or delivery time as given, whenever it is retried', async () => {
     const identity = async (query: string, nowMs: number) => {
       const clock = Object.assign(new ManualClock(), { wall: () => nowMs })
-      const { sent } = await call(`messages?${query}`, 'x', { headers: { 'idempotency-key': 'k' }, clock })
-      const request = codecOf('apache.rocketmq.v2.SendMessageRequest').encode({ messages: sent })
-      return readStoredHeader(Buffer.concat(cutSendRequest(request, KEYED_CLIENT_ID, nowMs).messages))
-        .identityB
+      const { calls } = await call(`messages?${query}`, 'x', { headers: { 'idempotency-key': 'k' }, clock })
+      const [{ payload, clientId, isKeyed }] = calls
+      const cut = cutSendRequest(payload, clientId, nowMs, undefined, undefined, undefined, isKeyed)
+      const { identityA, identityB } = readStoredHeader(Buffer.concat(cut.messages))
+      return `${identityA} ${identityB}`
     }
     const queries = [
       'delay=0',
@@ -175,7 +147,14 @@ describe('a send', () => {
     ]
     const at = (nowMs: number) => Promise.all(queries.map((query) => identity(query, nowMs)))
     const first = await at(NOW_SECONDS * 1000)
-    expect(new Set(first).size).toBe(queries.length)
+    // The identities that 1.0.0 computes, so that a retry is recognized across an upgrade.
+    expect(first).toEqual([
+      '1214850110 501285358',
+      '1214850110 931093589',
+      '1214850110 2719094730',
+      '1214850110 2390723101',
+      '1214850110 2235464705',
+    ])
     expect(await at(NOW_SECONDS * 1000 + 1234)).toEqual(first)
   })
 
@@ -221,12 +200,13 @@ describe('a send', () => {
   ])('or another request to %s is refused', (target, cause) => expectRefused(call(target, '{}'), cause))
 
   test('to a missing topic asks for the route, which may create the topic, and is repeated once', async () => {
-    const missing = { status: statusOf(Code.TOPIC_NOT_FOUND) }
-    const SendMessage = (request, count) => (count === 1 ? missing : ANSWERS.SendMessage(request))
+    const missing = refusing(Code.TOPIC_NOT_FOUND)
+    let sends = 0
+    const SendMessage = () => (sends++ === 0 ? missing() : [])
     const created = await call('messages', 'x', { answers: { SendMessage } })
     expect(created.calls.map(({ name }) => name)).toEqual(['SendMessage', 'QueryRoute', 'SendMessage'])
     expect(created.json).toEqual({ messageId: created.sent[0].systemProperties.messageId })
-    const refused = await call('messages', 'x', { answers: { SendMessage, QueryRoute: () => missing } })
+    const refused = await call('messages', 'x', { answers: { SendMessage: missing, QueryRoute: missing } })
     expect([refused.status, refused.json.error.code, refused.calls.length]).toEqual([
       404,
       'TOPIC_NOT_FOUND',
@@ -320,8 +300,8 @@ describe('ordinary spellings', () => {
   test.each(['NORMAL', 'DELAY', 'PRIORITY'])('zeros suit a %s topic', async (type) => {
     const SendMessage = (request) =>
       request.messages[0].systemProperties.messageType === MessageType[type]
-        ? ANSWERS.SendMessage(request)
-        : { status: statusOf(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE) }
+        ? []
+        : Promise.reject(refusalOf(Code.MESSAGE_PROPERTY_CONFLICT_WITH_TYPE))
     expect((await call('batch', one({ delay: 0, priority: 0 }), { answers: { SendMessage } })).status).toBe(
       200,
     )
@@ -329,12 +309,10 @@ describe('ordinary spellings', () => {
 
   test('the requests of a consumer take them too', async () => {
     for (const body of ['{}\n', '\ufeff{ }', 'null', '[]'])
-      expect((await call('groups/g/receive?wait=1m&tag=', body)).calls).toMatchObject([
-        { longPollingTimeout: { seconds: 60 } },
-      ])
+      expect((await call('groups/g/receive?wait=1m&tag=', body)).calls).toMatchObject([{ pollMs: 60_000 }])
     expect((await call('groups/g/ack', { receipts: null })).json).toEqual({ results: [] })
-    expect((await call('groups/g/extend', { receipts: 'r', invisible: '2m' })).calls).toMatchObject([
-      { receiptHandle: 'r', invisibleDuration: { seconds: 120 } },
+    expect((await call('groups/g/extend', { receipts: receiptOf(1), invisible: '2m' })).calls).toMatchObject([
+      { handle: handleOf(1), invisibleMs: 120_000 },
     ])
   })
 
@@ -344,29 +322,26 @@ describe('ordinary spellings', () => {
 
 describe('a receive', () => {
   const delivering = (...messages: object[]) => ({
-    answers: { ReceiveMessage: () => [{ status: OK }, ...messages.map((message) => ({ message }))] },
+    answers: { ReceiveMessage: () => receivedOf(...messages) },
   })
 
   test.each([
     [
       '',
       {
-        batchSize: 1,
-        longPollingTimeout: { seconds: 20 },
-        invisibleDuration: { seconds: 30 },
+        messagesMax: 1,
+        pollMs: 20_000,
+        invisibleMs: 30_000,
         autoRenew: false,
       },
     ],
-    ['', { filterExpression: { type: FilterType.TAG, expression: '*' } }],
-    ['tag=a&max=5', { filterExpression: { type: FilterType.TAG, expression: 'a' }, batchSize: 5 }],
-    ['sql=a>1', { filterExpression: { type: FilterType.SQL, expression: 'a>1' } }],
-    [
-      'wait=0&invisible=10',
-      { longPollingTimeout: { seconds: 0, nanos: 5e8 }, invisibleDuration: { seconds: 10 } },
-    ],
+    ['', { filter: { language: 'tag', expression: '*' } }],
+    ['tag=a&max=5', { filter: { language: 'tag', expression: 'a' }, messagesMax: 5 }],
+    ['sql=a>1', { filter: { language: 'sql', expression: 'a>1' } }],
+    ['wait=0&invisible=10', { pollMs: 500, invisibleMs: 10_000 }],
   ])('passes on the query "%s", and finding nothing is no error', async (query, request) => {
     const reply = await call(`groups/g/receive?${query}`, '{}')
-    expect(reply).toMatchObject({ json: { messages: [] }, calls: [{ ...request, clientId: HTTP_CLIENT_ID }] })
+    expect(reply).toMatchObject({ json: { messages: [] }, calls: [{ ...request, clientId: WORKER_ID }] })
   })
 
   test('with two filters, a body or a time out of range is refused', async () => {
@@ -380,27 +355,21 @@ describe('a receive', () => {
     await expectRefused(call('groups/g/receive?wait=301'), 'query.wait')
   })
 
-  test('fails with the status of the stream', async () => {
-    const ReceiveMessage = () => [{ status: statusOf(Code.UNAUTHORIZED) }]
+  test('fails with the status of its refusal', async () => {
+    const ReceiveMessage = refusing(Code.UNAUTHORIZED)
     expect((await call('groups/g/receive', '', { answers: { ReceiveMessage } })).status).toBe(403)
   })
 
   test('shows the attributes of a message', async () => {
-    const same = { messageId: 'm', tag: 'a', keys: ['k'], messageGroup: 'g', priority: 2, queueId: 3 }
-    const systemProperties = {
-      ...same,
-      receiptHandle: 'r',
-      deliveryAttempt: 4,
-      queueOffset: 5,
-      storeTimestamp: { seconds: 60 },
-    }
-    const message = { body: Buffer.from('é\n'), userProperties: { a: 'b' }, systemProperties }
+    const same = { messageId: 'm', tag: 'a', keys: ['k'], messageGroup: 'g', priority: 2 }
+    const message = { body: Buffer.from('é\n'), userProperties: { a: 'b' }, systemProperties: same }
     expect((await call('groups/g/receive', '', delivering(message))).json.messages).toEqual([
       {
         ...same,
-        receipt: 'r',
+        receipt: receiptOf(0),
+        queueId: 3,
         attempt: 4,
-        offset: '5',
+        offset: '0',
         storedAt: '1970-01-01T00:01:00.000Z',
         body: 'é\n',
         properties: { a: 'b' },
@@ -422,57 +391,92 @@ describe('a receive', () => {
     ])
   })
 
+  test('shows the keys of a classic message without separators, and marks its compressed body', async () => {
+    const stored = storedOne({ KEYS: 'a  b ' }, { sysFlag: 1 })
+    const messages = [{ stored, queueId: 0, offset: 5, attempt: 1, receipt: handleOf(5).receipt }]
+    const { json } = await call('groups/g/receive', '', { answers: { ReceiveMessage: () => ({ messages }) } })
+    expect(json.messages).toMatchObject([
+      { keys: ['a', 'b'], offset: '5', properties: { DLEDGER_BODY_ENCODING: 'zlib' } },
+    ])
+  })
+
   test('releases the messages that follow a full reply of decompressed bodies', async () => {
     const body = gzipSync(Buffer.alloc(RECEIVE_BYTES_MAX / 2, 'x'), { level: 1 })
     const message = { body, systemProperties: { bodyEncoding: Encoding.GZIP } }
     const { json, lost } = await call('groups/g/receive', '', delivering(message, message, message, message))
-    expect([json.messages.length, lost]).toEqual([2, [3]])
+    expect([json.messages.length, lost]).toEqual([2, [2, 3]])
   })
 })
 
 describe('receipts', () => {
-  const INVALID = statusOf(Code.INVALID_RECEIPT_HANDLE)
-  const acking = (status: object, ...statuses: object[]) =>
-    call(
-      'groups/g/ack',
-      { receipts: ['a', 'b'] },
-      {
-        answers: { AckMessage: () => ({ status, entries: statuses.map((one) => ({ status: one })) }) },
-      },
-    )
+  const INVALID = refusalOf(Code.INVALID_RECEIPT_HANDLE)
+  const acking = (AckMessage: () => unknown) =>
+    call('groups/g/ack', { receipts: ['a', 'b'] }, { answers: { AckMessage } })
 
   test('are acknowledged in one call, and none in no call', async () => {
-    const { json, calls } = await call('groups/g/ack', { receipts: ['a', 'b'] })
-    expect(json).toEqual({ results: [{ receipt: 'a' }, { receipt: 'b' }] })
-    expect(calls).toMatchObject([{ entries: [{ receiptHandle: 'a' }, { receiptHandle: 'b' }] }])
+    const { json, calls } = await call('groups/g/ack', { receipts: [receiptOf(1), 'b'] })
+    expect(json).toEqual({ results: [{ receipt: receiptOf(1) }, { receipt: 'b' }] })
+    expect(calls).toMatchObject([{ handles: [handleOf(1), undefined] }])
     expect(await call('groups/g/ack', { receipts: [] })).toMatchObject({ json: { results: [] }, calls: [] })
   })
 
   test('fail one by one, unless all share a failure that is not about a receipt', async () => {
-    const busy = statusOf(Code.TOO_MANY_REQUESTS)
-    const codes = async (...statuses: object[]) =>
-      (await acking(INVALID, ...statuses)).json.results.map(({ error }) => error?.code)
-    expect(await codes(busy, OK)).toEqual(['TOO_MANY_REQUESTS', undefined])
+    const busy = refusalOf(Code.TOO_MANY_REQUESTS)
+    const codes = async (...failures: unknown[]) =>
+      (await acking(() => failures)).json.results.map(({ error }) => error?.code)
+    expect(await codes(busy, undefined)).toEqual(['TOO_MANY_REQUESTS', undefined])
     expect(await codes(INVALID, INVALID)).toEqual(['INVALID_RECEIPT_HANDLE', 'INVALID_RECEIPT_HANDLE'])
-    expect((await acking(INVALID, busy, busy)).status).toBe(429)
-    expect((await acking(statusOf(Code.CONSUMER_GROUP_NOT_FOUND))).status).toBe(404)
+    expect((await acking(() => [busy, busy])).status).toBe(429)
+    expect((await acking(refusing(Code.CONSUMER_GROUP_NOT_FOUND))).status).toBe(404)
   })
 
   test('are replaced by an extension, and invalid ones do not stop it', async () => {
-    const receipts = [...Array(32).fill('old'), ...Array(32).fill('r')]
+    const receipts = [...Array(32).fill('old'), ...Array(32).fill(receiptOf(1))]
     const ChangeInvisibleDuration = (request) =>
-      request.receiptHandle === 'old' ? { status: INVALID } : ANSWERS.ChangeInvisibleDuration(request)
+      request.handle === undefined ? Promise.reject(INVALID) : handleOf(2)
     const { json, calls } = await call(
       'groups/g/extend',
       { receipts, invisible: 12 },
       { answers: { ChangeInvisibleDuration } },
     )
     expect(json.results.map(({ receipt }) => receipt)).toEqual(
-      receipts.map((one) => (one === 'r' ? 'r+' : one)),
+      receipts.map((one) => (one === 'old' ? one : receiptOf(2))),
     )
-    expect(calls).toMatchObject(receipts.map(() => ({ invisibleDuration: { seconds: 12 } })))
+    expect(calls).toMatchObject(receipts.map(() => ({ invisibleMs: 12_000 })))
   })
 })
+
+test.each([
+  [`/v1/topics/${'t'.repeat(256)}/groups/g/receive`, '', {}, 'ILLEGAL_TOPIC'],
+  [`groups/${'g'.repeat(256)}/ack`, { receipts: ['r'] }, {}, 'ILLEGAL_CONSUMER_GROUP'],
+  [`groups/g/receive?tag=${'a'.repeat(FILTER_BYTES_MAX + 1)}`, '', {}, 'BAD_REQUEST'],
+  ['groups/g/ack', { receipts: ['r', 'r'.repeat(FIELD_BYTES_MAX + 1)] }, {}, 'BAD_REQUEST'],
+  ['groups/g/extend', { receipts: ['r'.repeat(FIELD_BYTES_MAX + 1)], invisible: 1 }, {}, 'BAD_REQUEST'],
+  ['groups/g/receive', '', { 'x-mq-worker': 'w'.repeat(512) }, 'REQUEST_HEADER_FIELDS_TOO_LARGE'],
+])(
+  'the oversized text %# is counted, and does not reach the service',
+  async (target, body, headers, code) => {
+    const series = [expect.stringContaining(code.toLowerCase())]
+    expect(await call(target, body, { headers })).toMatchObject({
+      json: { error: { code } },
+      calls: [],
+      series,
+    })
+  },
+)
+
+test.each([
+  ['messages', 'x', 'send_message ok'],
+  ['groups/g/receive', '', 'receive_message message_not_found'],
+  ['groups/g/ack', { receipts: ['a', 'b'] }, 'ack_message multiple_results'],
+  ['groups/g/extend', { receipts: ['a'], invisible: 1 }, 'change_invisible_duration ok'],
+])(
+  'a request to %s is measured under the method and the status of RocketMQ',
+  async (target, body, series) => {
+    const AckMessage = () => [undefined, refusalOf(Code.INVALID_RECEIPT_HANDLE)]
+    expect((await call(target, body, { answers: { AckMessage } })).series).toEqual([`http ${series}`])
+  },
+)
 
 describe('a value that is no spelling of a valid one reaches no method', () => {
   const word = fc.stringMatching(/^[a-z]{0,8}[!?][a-z]{0,8}$/)

@@ -124,7 +124,8 @@ describe('a request', () => {
   test.each([undefined, 'app'])('of user %s with a new trace context is a retry only if keyed', (user) => {
     const identity = (clientId: string, traceparent: string): unknown => {
       const bytes = sendBytes(draftMessage({ userProperties: { traceparent } }))
-      const request = cutSendRequest(bytes, ownedClientId(user, clientId), NOW_MS)
+      const [owned, isKeyed] = [ownedClientId(user, clientId), clientId === KEYED_CLIENT_ID]
+      const request = cutSendRequest(bytes, owned, NOW_MS, undefined, undefined, undefined, isKeyed)
       const header = readStoredHeader(Buffer.concat(request.messages))
       return [header?.identityA, header?.identityB]
     }

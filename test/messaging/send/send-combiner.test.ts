@@ -1,17 +1,16 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { LeaderPath } from '../../../src/messaging/path/leader-path.ts'
+import { Refusal } from '../../../src/messaging/refusal.ts'
 import { SendCombiner } from '../../../src/messaging/send/send-combiner.ts'
-import { SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
-import { statusOf } from '../../../src/messaging/status.ts'
+import type { MessageSend, SendCall } from '../../../src/messaging/send/send-request.ts'
+import { SEND } from '../../../src/messaging/send/send.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
-import { Router } from '../../../src/routing/router.ts'
-import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
+import { fixedLeadership } from '../../support/grpc-member.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
-import { FakeCluster, headFor, sendRequests, v2 } from '../../frontends/grpc/support/facade-world.ts'
-
-const responses = v2<SendMessageResponse>('SendMessageResponse')
-const OK = { code: 20_000, message: 'OK' }
+import { idOf, sendOf, storedOf } from './support/sends.ts'
 
 function requestOf(messageId: string, topic = 't', bodyBytes = 1): Buffer {
   const body = Buffer.alloc(bodyBytes)
@@ -32,43 +31,45 @@ function idsOf(request: Uint8Array): string {
 }
 
 /** A message id is one letter. The leader refuses a request with `x`, and stores any other unless `fault` answers. */
-function setUp(
-  fault: (ids: string) => Promise<Uint8Array> | undefined = () => undefined,
-  callsMax = 1_000,
-  knowsSendEach = false,
-) {
+function setUp(fault: (ids: string) => Promise<never> | undefined = () => undefined, callsMax = 1_000) {
   const clock = new ManualClock()
   const admission = new Admission(callsMax, Number.POSITIVE_INFINITY)
   const calls: string[] = []
-  let offset = 0
-  const store = (ids: string): Uint8Array =>
-    /[x?]/.test(ids)
-      ? responses.encode({ status: { code: 40_002, message: 'refused' } })
-      : responses.encode({
-          status: OK,
-          entries: Array.from(ids, (messageId) => ({ status: OK, messageId, offset: ++offset })),
-        })
-  const runHere = async ({ method }: { method: string }, request: Uint8Array): Promise<Uint8Array[]> => {
-    const ids = idsOf(request)
-    calls.push(method === 'sendEach' ? `each ${ids}` : ids)
-    if (method === 'sendEach') return Array.from(ids, (id) => (id === 'x' ? new Uint8Array() : store(id)))
-    return [await (fault(ids) ?? store(ids))]
+  let offset = 1
+  const run = async (_operation, request: MessageSend, _call, use) => {
+    const ids = idsOf(request.payload)
+    calls.push(ids)
+    await fault(ids)
+    if (/[x?]/.test(ids)) throw new Refusal(40_002, 'refused')
+    offset += ids.length
+    return use(storedOf(request, offset - ids.length))
   }
+  const leadership = fixedLeadership('here')
   const combiner = new SendCombiner(
-    SEND_FORMAT,
-    new Router({ cluster: new FakeCluster('here'), clock, runHere }),
-    () => knowsSendEach,
+    new LeaderPath({ group: 'a', leadership, leader: { run }, forwarding: undefined, clock }),
   )
-  const send = (request: Uint8Array, clientId = 'client', dueMono = 2_500): Promise<string> => {
-    const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
-    const head = headFor('sendMessage', { clientId })
-    return combiner.call({ head, request, deadline: new Deadline(clock, dueMono), ...how }).then(
-      ([reply = new Uint8Array()]) => {
-        const { status, entries } = responses.decode(reply)
-        return `${status?.message} ${entries.map((entry) => `${entry.messageId}${entry.offset}`).join()}`.trim()
-      },
-      (error: BrokerError) => `${error.code} ${error.outcome}`,
-    )
+  const send = (
+    payload: Uint8Array,
+    clientId = 'client',
+    dueMono = 2_500,
+    isKeyed = false,
+  ): Promise<string> => {
+    const call = {
+      operation: SEND,
+      request: sendOf(payload, isKeyed),
+      encode: (stored, request) => `OK ${stored.map((one) => idOf(request, one) + one.offset).join()}`.trim(),
+      client: { clientId },
+      deadline: new Deadline(clock, dueMono),
+      admission,
+      count: 1,
+      bytes: payload.length,
+      reserveMs: 0,
+    } as SendCall<string>
+    return combiner
+      .call(call)
+      .catch((error: BrokerError) =>
+        error instanceof Refusal ? error.message : `${error.code} ${error.outcome}`,
+      )
   }
   const sendAll = (ids: string): Promise<string[]> =>
     Promise.all(Array.from(ids, (id) => send(requestOf(id))))
@@ -82,7 +83,7 @@ test('the sends of one read share a call, and each gets its own result', async (
   expect([calls, admission.count, admission.bytes]).toEqual([['abc', 'd'], 0, 0])
 })
 
-test('only sends of the same client and topic with about the same deadline are merged', async () => {
+test('only sends of the same client, topic and kind of id with about the same deadline are merged', async () => {
   const { calls, send } = setUp()
   await Promise.all([
     send(requestOf('a')),
@@ -91,7 +92,8 @@ test('only sends of the same client and topic with about the same deadline are m
   ])
   await Promise.all([send(requestOf('d')), send(requestOf('e'), 'another client')])
   await Promise.all([send(requestOf('f')), send(requestOf('g'), 'client', 2_600)])
-  expect(calls).toEqual(['ac', 'b', 'd', 'e', 'f', 'g'])
+  await Promise.all([send(requestOf('h')), send(requestOf('i'), 'client', 2_500, true)])
+  expect(calls).toEqual(['ac', 'b', 'd', 'e', 'f', 'g', 'h', 'i'])
 })
 
 test.each([
@@ -106,13 +108,12 @@ test.each([
 })
 
 test.each([
-  ['share a call', 'abc', 'tuv', '111', ['each abc']],
-  ['share no call with another client', 'abc', 'tuv', '112', ['each ab', 'c']],
-  ['share no call with a batch', 'abcd', 'tutv', '1111', ['ac', 'each bd']],
-  ['go alone if a topic has two calls', 'abc', 'tut', '112', ['a', 'b', 'c']],
-  ['are repeated alone if they get no response', 'axb', 'tuv', '111', ['each axb', 'x']],
+  ['are not merged', 'abc', 'tuv', '111', ['a', 'b', 'c']],
+  ['are merged by topic', 'abcd', 'tutv', '1111', ['ac', 'b', 'd']],
+  ['keep their order if a topic has two clients', 'abc', 'tut', '112', ['a', 'b', 'c']],
+  ['are not repeated if one is refused', 'axb', 'tuv', '111', ['a', 'x', 'b']],
 ])('sends to different topics %s', async (_, ids, topics, clients, expected) => {
-  const { admission, calls, send } = setUp(undefined, undefined, true)
+  const { admission, calls, send } = setUp()
   const results = Promise.all(Array.from(ids, (id, at) => send(requestOf(id, topics[at]), clients[at])))
   await settle()
   expect(calls).toEqual(expected)
@@ -143,9 +144,9 @@ test('a merge that is not confirmed in time has an unknown outcome for every sen
 })
 
 test('after a defect, which may have stored the merge, a refusal does not claim that nothing was stored', async () => {
-  const defect = responses.encode({ status: statusOf(new TypeError('defect')) })
+  const defect = new BrokerError('INTERNAL', 'defect')
   const { sendAll } = setUp((ids) =>
-    ids === 'ab' ? Promise.resolve(defect) : Promise.reject(new BrokerError('DISK_FULL', 'full')),
+    ids === 'ab' ? Promise.reject(defect) : Promise.reject(new BrokerError('DISK_FULL', 'full')),
   )
   expect(await sendAll('ab')).toEqual(['DISK_FULL unknown', 'DISK_FULL unknown'])
 })

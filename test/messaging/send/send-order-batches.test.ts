@@ -1,41 +1,34 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { statusOf } from '../../../src/messaging/status.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { Refusal } from '../../../src/messaging/refusal.ts'
 import { SendOrder } from '../../../src/messaging/send/send-order.ts'
-import { SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
+import type { MessageSend, Stored } from '../../../src/messaging/send/send-request.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
-import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
-import { sendRequests, v2 } from '../../frontends/grpc/support/facade-world.ts'
+import { idOf, sendOf, storedOf } from './support/sends.ts'
 
-const responses = v2<SendMessageResponse>('SendMessageResponse')
 const settled = () => new Promise((resolve) => setImmediate(resolve))
 
 const requestOf = (...ids: readonly string[]) =>
   sendRequests.encode({ messages: ids.map((messageId) => ({ systemProperties: { messageId } })) })
-const idsOf = (request: Uint8Array) =>
-  sendRequests.decode(request).messages.map((message) => message.systemProperties?.messageId ?? '')
-const answerOf = (ids: readonly string[]) =>
-  responses.encode({
-    status: { code: 20_000, message: 'OK' },
-    entries: ids.map((messageId) => ({ messageId })),
-  })
-const answered = (answer: Uint8Array) => responses.decode(answer).entries.map(({ messageId }) => messageId)
+const idsOf = (request: MessageSend, stored: readonly Stored[] = storedOf(request)) =>
+  stored.map((one) => idOf(request, one))
 
 /** A leader that takes one call after the other when the test says so. */
 class Leader {
   readonly calls: string[][] = []
   #answer: (how: 'well' | 'refused' | 'defect' | BrokerError) => void = () => undefined
 
-  readonly send = (request: Uint8Array): Promise<Uint8Array> => {
+  readonly send = (request: MessageSend): Promise<Stored[]> => {
     const ids = idsOf(request)
     this.calls.push(ids)
     return new Promise((resolve, reject) => {
       this.#answer = (how) => {
-        if (how === 'well') resolve(answerOf(ids))
-        else if (how === 'refused') resolve(responses.encode({ status: { code: 40_002, message: 'no' } }))
-        else if (how === 'defect') resolve(responses.encode({ status: statusOf(new TypeError('x')) }))
+        if (how === 'well') resolve(storedOf(request))
+        else if (how === 'refused') reject(new Refusal(40_002, 'no'))
+        else if (how === 'defect') reject(new BrokerError('INTERNAL', 'defect'))
         else reject(how)
       }
     })
@@ -51,9 +44,14 @@ class Leader {
 function setUp() {
   const clock = new ManualClock()
   const leader = new Leader()
-  const sends = new SendOrder(SEND_FORMAT)
-  const run = (groups: readonly string[], ids: readonly string[], ms = 1_000): Promise<readonly string[]> =>
-    sends.run(groups, requestOf(...ids), new Deadline(clock, clock.mono() + ms), leader.send).then(answered)
+  const sends = new SendOrder()
+  const run = (groups: readonly string[], ids: readonly string[], ms = 1_000, isKeyed = false) => {
+    const request = sendOf(requestOf(...ids), isKeyed)
+    return sends.run(groups, request, new Deadline(clock, clock.mono() + ms), leader.send).then(
+      (stored) => idsOf(request, stored),
+      (error) => (error instanceof Refusal ? [] : Promise.reject(error)),
+    )
+  }
   return { clock, leader, sends, run }
 }
 
@@ -66,6 +64,13 @@ describe('sends to one message group', () => {
     expect(leader.calls).toEqual([['1'], ['2', '3', '4']])
     expect(await Promise.all(all)).toEqual([['1'], ['2'], ['3', '4']])
     expect(sends.groups).toBe(0)
+  })
+
+  test('do not go together if only some are keyed', async () => {
+    const { leader, run } = setUp()
+    const all = [run(['a'], ['1']), run(['a'], ['2']), run(['a'], ['3'], 1_000, true)]
+    for (const _ of all) await leader.answer()
+    expect(leader.calls).toEqual(await Promise.all(all))
   })
 
   test('are sent alone, in order, when they are refused together', async () => {
@@ -153,18 +158,19 @@ test('whatever is sent, the messages of each group come in the order of their ca
       const { sends } = setUp()
       const clock = new ManualClock()
       const stored: string[] = []
-      const send = async (request: Uint8Array): Promise<Uint8Array> => {
+      const send = async (request: MessageSend): Promise<Stored[]> => {
         await settled()
         stored.push(...idsOf(request))
-        return answerOf(idsOf(request))
+        return storedOf(request)
       }
       const ids = calls.map(({ groups, count }, n) =>
         Array.from({ length: count }, (_, i) => `${groups.join('')}-${n}-${i}`),
       )
-      const answers = calls.map(({ groups }, n) =>
-        sends.run(groups, requestOf(...(ids[n] ?? [])), new Deadline(clock, 1_000), send),
-      )
-      expect((await Promise.all(answers)).map(answered)).toEqual(ids)
+      const answers = calls.map(async ({ groups }, n) => {
+        const request = sendOf(requestOf(...(ids[n] ?? [])))
+        return idsOf(request, await sends.run(groups, request, new Deadline(clock, 1_000), send))
+      })
+      expect(await Promise.all(answers)).toEqual(ids)
       for (const group of ['a', 'b']) {
         const mine = (id: string): boolean => id.split('-')[0]?.includes(group) === true
         expect(stored.filter(mine)).toEqual(ids.flat().filter(mine))

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { Deadline } from '../../../src/routing/deadline.ts'
-import { messageGroupsOf, SEND_FORMAT } from '../../../src/frontends/grpc/send/send-format.ts'
-import { SendOrder } from '../../../src/messaging/send/send-order.ts'
 import { ENTRY_BYTES_TARGET } from '../../../src/base/limits.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
+import { messageGroupsOf } from '../../../src/messaging/send/send-keys.ts'
+import { SendOrder } from '../../../src/messaging/send/send-order.ts'
+import type { Stored } from '../../../src/messaging/send/send-request.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
 import { sendRequests } from '../../frontends/grpc/support/facade-world.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { sendOf } from './support/sends.ts'
 
 /** A send that ends when the test says so. */
 function held(): {
@@ -31,11 +33,15 @@ const settled = () => new Promise((resolve) => setImmediate(resolve))
 
 function setUp() {
   const clock = new ManualClock()
-  const sends = new SendOrder(SEND_FORMAT)
+  const sends = new SendOrder()
   const tooLargeToCombine = sendRequests.encode({ messages: [{ body: Buffer.alloc(ENTRY_BYTES_TARGET) }] })
   const order = {
     run: (groups: readonly string[], deadline: Deadline, send: () => Promise<string>) =>
-      sends.run(groups, tooLargeToCombine, deadline, async () => Buffer.from(await send())).then(String),
+      sends
+        .run(groups, sendOf(tooLargeToCombine), deadline, async () => [
+          { recallHandle: await send() } as Stored,
+        ])
+        .then(([{ recallHandle }]) => recallHandle),
     get groups() {
       return sends.groups
     },

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { isListed } from '../../../../src/admin/client-list.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Rpc, View, ViewRequest, ViewResponse } from '../../../../src/console/server/api.ts'
+import { LocalRpc } from '../../../../src/console/server/local-rpc.ts'
 import { CATALOG_VIEWS } from '../../../../src/console/server/views/catalog.ts'
 import { clientsView } from '../../../../src/console/server/views/catalog/clients.ts'
 import {
@@ -46,6 +47,11 @@ const rpc = {
         throw error instanceof GrpcFailure ? error.cause : error
       })
     return call?.response.decode(Buffer.from(response ?? []))
+  },
+  perform(...call) {
+    const ends = { peer: '127.0.0.1:1', localAddress: '127.0.0.1:2', signal: new AbortController().signal }
+    const caller = { ...ends, authorization: undefined, deadlineMono: sim.clock.mono() + 1_000 }
+    return new LocalRpc({ messaging: facade.messaging } as never, caller).perform(...call)
   },
 } as Rpc
 

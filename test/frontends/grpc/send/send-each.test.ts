@@ -1,90 +1,107 @@
-import { pino } from 'pino'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { BrokerError, type ErrorCode } from '../../../../src/base/errors.ts'
-import { NEVER_ABORTED } from '../../../../src/base/signal.ts'
-import { MULTI_TOPIC_SENDS_LEVEL } from '../../../../src/broker/machine/levels.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
-import { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
+import { NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
+import { fixedLeadership, grpcMember } from '../../../support/grpc-member.ts'
 import { settle } from '../../../support/manual-clock.ts'
+import { testCalls } from '../../../support/test-calls.ts'
 import {
   callContext,
   draftMessage,
-  FakeCluster,
+  headFor,
   sendBytes,
   systemOf,
   v2,
   world,
 } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 
 const responses = v2<SendMessageResponse>('SendMessageResponse')
 
-/**
- * Sends one message to each topic through a follower. A topic and the id of its message are one letter, and `faults` has the
- * result of each attempt to store in a topic.
- */
-async function sendTo(
-  topics: string,
-  faults: Record<string, (ErrorCode | undefined)[]> = {},
-  level = MULTI_TOPIC_SENDS_LEVEL,
-) {
-  const { context, operations, clock } = world()
-  Object.assign(context.view, { level })
-  const store = operations.onSend
-  operations.onSend = (request) => {
+type Faults = Record<string, (ErrorCode | undefined)[]>
+
+/** A topic and the id of its message are one letter. */
+const requestOf = (name: string) =>
+  sendBytes(draftMessage({ topic: { name }, systemProperties: systemOf({ messageId: name }) }))
+
+function resultOf(response: Uint8Array): string | number | undefined {
+  const { status, entries } = responses.decode(response)
+  return entries[0]?.messageId ?? status?.code
+}
+
+/** `faults` has the result of each attempt to store in a topic. */
+function worldWith(faults: Faults) {
+  const at = world()
+  const store = at.operations.onSend
+  at.operations.onSend = (request) => {
     const code = faults[request.topic]?.shift()
     return code === undefined ? store(request) : Promise.reject(new BrokerError(code, 'refused'))
   }
-  const cluster = new FakeCluster('elsewhere')
-  cluster.onCall = (head, request) => runLeaderCall(context, head, request, NEVER_ABORTED)
-  const proxy = new Proxy({ cluster, context, logger: pino({ level: 'silent' }) })
+  return at
+}
+
+/** Sends one message to each topic through a follower. */
+async function sendTo(topics: string, faults: Faults = {}, level = NEWEST_LEVEL) {
+  const { context, operations, clock } = worldWith(faults)
+  Object.assign(context.view, { level })
+  const group = context.brokerName
+  const atLeader = testCalls({ group, clock })
+  grpcMember({ context, calls: atLeader })
+  let forwards = 0
+  const calls = testCalls({ group, clock, id: 2, leader: () => 1, route: () => (forwards++, atLeader) })
+  const { proxy, messaging } = grpcMember({ context, calls, leadership: fixedLeadership('elsewhere') })
   const method = proxy.methods.find(({ path }) => path.endsWith('/SendMessage'))
   if (method?.type !== 'unary') throw new Error('SendMessage is unary')
-  const calls = Array.from(topics, async (name) => {
-    const request = sendBytes(
-      draftMessage({ topic: { name }, systemProperties: systemOf({ messageId: name }) }),
-    )
-    const { status, entries } = responses.decode(
-      await method.handle(callContext(clock.mono() + 3_000), request),
-    )
-    return entries[0]?.messageId ?? status?.code
-  })
+  const sends = Array.from(topics, (name) =>
+    method.handle(callContext(clock.mono() + 3_000), requestOf(name)),
+  )
   await settle()
   clock.advance(100)
-  const results = await Promise.all(calls)
-  expect(proxy.load.calls).toBe(0)
-  return {
-    results,
-    methods: cluster.calls.map(({ head }) => head.method),
-    stored: operations.sends.map(({ topic }) => topic).join(''),
-  }
+  const results = (await Promise.all(sends)).map(resultOf)
+  expect(messaging.load.calls).toBe(0)
+  return { results, forwards, stored: operations.sends.map(({ topic }) => topic).join('') }
 }
 
 test('sends to different topics share a call, and each gets its own result', async () => {
   expect(await sendTo('ab?c', { b: ['TOPIC_NOT_FOUND'] })).toEqual({
     results: ['a', Code.TOPIC_NOT_FOUND, Code.ILLEGAL_TOPIC, 'c'],
-    methods: ['sendEach'],
+    forwards: 1,
     stored: 'abc',
   })
 })
 
 test('they share no call while a member may not know it', async () => {
-  expect((await sendTo('ab', {}, MULTI_TOPIC_SENDS_LEVEL - 1)).methods).toEqual([
-    'sendMessage',
-    'sendMessage',
-  ])
+  expect(await sendTo('ab', {}, 16)).toMatchObject({ results: ['a', 'b'], forwards: 2 })
 })
 
-test('after a transient refusal only the refused send is repeated', async () => {
-  expect(await sendTo('ab', { b: ['BUSY', 'BUSY'] })).toEqual({
+test('a transient refusal concerns only its own send', async () => {
+  expect(await sendTo('ab', { b: ['BUSY'] })).toEqual({
     results: ['a', Code.TOO_MANY_REQUESTS],
-    methods: ['sendEach', 'sendMessage'],
-    stored: 'abb',
+    forwards: 1,
+    stored: 'ab',
   })
 })
 
 test('a send that an earlier attempt stored is not reported as refused', async () => {
-  const { results } = await sendTo('ab', { a: [undefined, 'DISK_FULL', 'DISK_FULL'], b: ['NOT_LEADER'] })
-  expect(results).toEqual([Code.PROXY_TIMEOUT, 'b'])
+  const faults: Faults = { a: [undefined, 'DISK_FULL'], b: ['NOT_LEADER'] }
+  expect(await sendTo('ab', faults)).toMatchObject({ results: ['a', 'b'], stored: 'abb' })
+})
+
+describe('the `sendEach` of an older follower', () => {
+  const sendEach = (topics: string, faults: Faults) =>
+    runLeaderCall(
+      worldWith(faults).context,
+      headFor('sendEach'),
+      Buffer.concat(Array.from(topics, requestOf)),
+    )
+
+  test('gets a response for each send, which is empty after a transient refusal', async () => {
+    const items = await sendEach('abc', { b: ['TOPIC_NOT_FOUND'], c: ['BUSY'] })
+    expect(items.map(resultOf)).toEqual(['a', Code.TOPIC_NOT_FOUND, undefined])
+  })
+
+  test('has an unknown outcome if one send is stored and another must be retried', async () => {
+    await expect(sendEach('ab', { b: ['NOT_LEADER'] })).rejects.toMatchObject({ outcome: 'unknown' })
+  })
 })
