@@ -4,6 +4,7 @@ import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
 import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { Receiver } from './receive-round.ts'
+import type { ReceiverState, WaitListState } from './receiver-states.ts'
 
 /** Closed wait lists whose rotation is remembered. */
 const ROTATIONS_MAX = 10_000
@@ -27,8 +28,7 @@ export interface Waiting {
   caller: Caller | undefined
   /** The key of its claims (`claim-keys.ts`). */
   key: Uint8Array
-  /** A claim for this call is in progress, and its result decides how the call ends. */
-  claiming: boolean
+  state: ReceiverState
   cancelTimer: () => void
   /** The listener on the request's signal. */
   readonly giveUp: () => void
@@ -41,17 +41,16 @@ export interface WaitList {
   readonly waiting: Set<Waiting>
   /** For a LITE topic: the same receivers, indexed by client. */
   readonly lite: LiteLongPolls<Waiting> | undefined
+  /** The queues with a round of claims in progress. */
   readonly busy: Set<QueueNumber>
   rotation: number
-  loading: boolean
+  state: WaitListState
   /** The user of the latest receiver with a filter. A list without one is planned outside the scheduler. */
   owner: Owner | undefined
-  /** Planning waits for the scheduler. */
+  /** The scheduler has a planning pass queued. That is possible in every state, and the pass checks the state. */
   isScheduled: boolean
   /** Consecutive rounds that claimed none of the planned messages. */
   emptyRounds: number
-  /** Planning is briefly suspended. */
-  paused: boolean
   /** Messages that were read for filters, by log position. Kept for one planning pass. */
   fetched: ReadonlyMap<number, Uint8Array>
 }
@@ -82,7 +81,6 @@ export class LongPolls {
       const rotation = this.#rotations.get(key) ?? 0
       const [waiting, busy] = [new Set<Waiting>(), new Set<QueueNumber>()]
       const lite = isLite ? new LiteLongPolls<Waiting>() : undefined
-      const idle = { loading: false, emptyRounds: 0, paused: false, fetched: NOTHING_FETCHED }
       waitList = {
         groupId,
         topicId,
@@ -92,7 +90,9 @@ export class LongPolls {
         rotation,
         owner: undefined,
         isScheduled: false,
-        ...idle,
+        state: 'ready',
+        emptyRounds: 0,
+        fetched: NOTHING_FETCHED,
       }
       this.#waitLists.set(key, waitList)
       const others = this.#byTopic.get(topicId)

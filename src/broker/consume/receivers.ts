@@ -6,9 +6,11 @@
  * A group has at most one round of claims in progress per queue. The receivers of a round are planned together, and all
  * claims of one turn share a log entry. Receivers that are idle when a send enters the log claim its messages in the
  * same entry (`early-claims.ts`). Small claims are throttled (`small-claims.ts`).
+ *
+ * `receiver-states.ts` has the states of a receive and of a wait list, and their transitions.
  */
 import { randomBytes } from 'node:crypto'
-import { rethrowInvariant } from '../../base/assert.ts'
+import { broken, rethrowInvariant } from '../../base/assert.ts'
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
@@ -40,6 +42,7 @@ import { BALANCE_LEVEL, CLAIM_RANGES_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '..
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
+import { illegal, RECEIVER, WAIT_LIST } from './receiver-states.ts'
 import { DROP_REASONS, type DropReason } from '../delivery/verdict.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import { readClaimed } from './read-claimed.ts'
@@ -133,10 +136,10 @@ export class Receivers {
         receiver: receiverOf(request),
         caller: { resolve, reject },
         key: claimKeyOf(this.#options.view, request.requestKey),
-        claiming: false,
+        state: 'idle',
         cancelTimer: () => undefined,
         giveUp: () => {
-          if (!waiting.claiming) this.#end(waitList, waiting, [])
+          if (waiting.state === 'idle') this.#end(waitList, waiting, [])
         },
       }
       this.#setPollTimer(waitList, waiting)
@@ -154,10 +157,10 @@ export class Receivers {
   #setPollTimer(waitList: WaitList, waiting: Waiting): void {
     const { clock } = this.#options
     const endPoll = (): void => {
+      if (waiting.state !== 'idle' && waiting.state !== 'ended') return
       // A poll must not end empty while its messages only wait for their turn.
-      if (!waiting.claiming && (this.#smallClaims.cancel(waitList) || waitList.isScheduled))
-        this.#plan(waitList, true)
-      if (!waiting.claiming) this.#end(waitList, waiting, [])
+      if (this.#smallClaims.cancel(waitList) || waitList.isScheduled) this.#plan(waitList, true)
+      if (waiting.state === 'idle') this.#end(waitList, waiting, [])
     }
     const leftMs = Math.max(0, waiting.request.pollUntilMono - clock.mono())
     waiting.cancelTimer()
@@ -167,18 +170,19 @@ export class Receivers {
   /** A retried receive gets the same messages again, and their invisible time restarts. */
   async #repeat(waitList: WaitList, waiting: Waiting): Promise<void> {
     const { invisibleMs } = waiting.request
-    waiting.claiming = true
     try {
+      waiting.state = RECEIVER.repeat[waiting.state] ?? illegal('repeat', waiting.state)
       const { reply } = await this.#options.log.propose(
         encodeCommand({ type: 'claimRepeat', request: waiting.key, invisibleMs: invisibleMs as Millis }),
       )
-      waiting.claiming = false
       const { messages } = expectReply(reply, 'claimed')
       if (messages.length > 0) void this.#deliver(waitList, waiting, messages, [])
-      else this.#pump(waitList)
+      else {
+        waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
+        this.#pump(waitList)
+      }
     } catch (error) {
-      waiting.claiming = false
-      this.#fail(waitList, waiting, error)
+      this.#failStep(waitList, waiting, error)
     }
   }
 
@@ -206,13 +210,13 @@ export class Receivers {
     const { view } = this.#options
     const { groupId, busy } = waitList
     const topic = view.topicById(waitList.topicId)
-    if (waitList.paused || waitList.loading || pending.bytes > RECEIVE_BYTES_MAX) return []
+    if (waitList.state !== 'ready' || pending.bytes > RECEIVE_BYTES_MAX) return []
     if (topic === undefined || !this.#isUnordered(waitList)) return []
     if (deliveryRefusal(view.groupById(groupId), topic) !== undefined) return []
     const planner = new EarlyClaimPlanner({ view, groupId, topic, pendingCount: pending.count, busy })
     const plans: Planned[] = []
     for (const waiting of waitList.waiting) {
-      if (waiting.claiming) continue
+      if (waiting.state !== 'idle') continue
       if (waiting.receiver.filter !== ALL_MESSAGES) break
       const parts = planner.plan(waiting.receiver.messagesMax)
       if (parts.length === 0) break
@@ -256,11 +260,7 @@ export class Receivers {
   leadershipLost(): void {
     this.watchers.leadershipLost()
     const error = notLeader()
-    for (const waitList of this.#waitLists.all()) {
-      for (const waiting of waitList.waiting) {
-        if (!waiting.claiming) this.#fail(waitList, waiting, error)
-      }
-    }
+    for (const waitList of this.#waitLists.all()) this.#failWaitList(waitList, error)
   }
 
   /** Calls `#plan` now or, for a list with filters, when the scheduler allows it. */
@@ -286,7 +286,7 @@ export class Receivers {
    */
   #plan(waitList: WaitList, isItsTurn: boolean): void {
     const { view, log, reader, matcher } = this.#options
-    if (waitList.waiting.size === 0 || waitList.paused || waitList.loading || !log.leading) return
+    if (waitList.waiting.size === 0 || waitList.state !== 'ready' || !log.leading) return
     if (this.#smallClaims.isDeferred(waitList)) return
     const group = view.groupById(waitList.groupId)
     const topic = view.topicById(waitList.topicId)
@@ -301,7 +301,7 @@ export class Receivers {
       return
     }
     if (group.isPulled(topic.id)) {
-      for (const waiting of waitList.waiting) if (!waiting.claiming) this.#end(waitList, waiting, [])
+      for (const waiting of waitList.waiting) if (waiting.state === 'idle') this.#end(waitList, waiting, [])
       return
     }
     const { busy, fetched } = waitList
@@ -312,7 +312,7 @@ export class Receivers {
     const plans: Planned[] = []
     const missing = new Map<string, Missing>()
     for (const waiting of waitList.lite?.due(round, waitList.waiting) ?? waitList.waiting) {
-      if (waiting.claiming) continue
+      if (waiting.state !== 'idle') continue
       let plan: Planned['plan']
       try {
         plan = planFor(waiting.receiver, waitList.rotation)
@@ -339,18 +339,18 @@ export class Receivers {
 
   /** Reads the data that the plans were missing, then plans again. */
   async #load(waitList: WaitList, missing: readonly Missing[]): Promise<void> {
-    waitList.loading = true
+    waitList.state = WAIT_LIST.load[waitList.state] ?? illegal('load', waitList.state)
     const fetched = new Map<number, Uint8Array>()
     try {
       await Promise.all(missing.map((one) => this.#fetch(one, fetched)))
     } catch (error) {
-      for (const waiting of waitList.waiting) if (!waiting.claiming) this.#fail(waitList, waiting, error)
+      this.#failWaitList(waitList, error)
     }
     this.#inTurn(waitList, () => this.#loaded(waitList, fetched))
   }
 
   #loaded(waitList: WaitList, fetched: WaitList['fetched']): void {
-    waitList.loading = false
+    waitList.state = WAIT_LIST.loaded[waitList.state] ?? illegal('loaded', waitList.state)
     waitList.fetched = fetched
     // Deferring now would discard what was read, and the next turn would read it again.
     this.#plan(waitList, true)
@@ -369,9 +369,12 @@ export class Receivers {
   async #claim(waitList: WaitList, plans: readonly Planned[], isSmall: boolean): Promise<void> {
     if (isSmall) this.#smallClaims.started()
     const queues = new Set(plans.flatMap(({ plan }) => plan.queues))
+    const busyCount = waitList.busy.size + queues.size
     for (const queue of queues) waitList.busy.add(queue)
+    if (waitList.busy.size !== busyCount) broken('a queue has at most one round of claims in progress')
     const changed = await Promise.all(plans.map((planned) => this.#claimOne(waitList, planned)))
-    for (const queue of queues) waitList.busy.delete(queue)
+    for (const queue of queues)
+      if (!waitList.busy.delete(queue)) broken('a queue is busy until its round ends')
     this.#waitLists.closeIfEmpty(waitList)
     waitList.emptyRounds = changed.includes(true) ? 0 : waitList.emptyRounds + 1
     if (waitList.emptyRounds > 1) this.#pause(waitList)
@@ -380,10 +383,10 @@ export class Receivers {
   }
 
   #pause(waitList: WaitList): void {
-    if (waitList.paused) return
-    waitList.paused = true
+    if (waitList.state === 'paused' || waitList.state === 'pausedLoading') return
+    waitList.state = WAIT_LIST.pause[waitList.state] ?? illegal('pause', waitList.state)
     this.#options.clock.timer(EMPTY_CLAIMS_PAUSE_MS, () => {
-      waitList.paused = false
+      waitList.state = WAIT_LIST.resume[waitList.state] ?? illegal('resume', waitList.state)
       this.#pump(waitList)
     })
   }
@@ -392,8 +395,8 @@ export class Receivers {
   async #claimOne(waitList: WaitList, { waiting, plan, early, isCut }: Planned): Promise<boolean> {
     const { request } = waiting
     const hasMessages = plan.chosen.length > 0 || early !== undefined
-    waiting.claiming = true
     try {
+      waiting.state = RECEIVER.claim[waiting.state] ?? illegal('claim', waiting.state)
       const { reply } = await this.#options.log.propose(
         encodeCommand(
           plan.command({
@@ -408,19 +411,18 @@ export class Receivers {
       )
       if (reply.type === 'refused') throw new BrokerError(reply.code, reply.message)
       const claimed = reply.type === 'claimed' ? reply.messages : []
-      waiting.claiming = false
-      if (claimed.length === 0 && hasMessages)
-        waiting.key = claimKeyOf(this.#options.view, request.requestKey)
-      if (isOfEarlierAttempt(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
-      else if (claimed.length > 0 && early !== undefined) this.#handEarly(waitList, waiting, claimed)
-      else if (claimed.length > 0) void this.#deliver(waitList, waiting, claimed, plan.chosen)
-      else if (isCut === true && !this.#isPollEnded(waiting, CUT_SCAN_GRACE_MS))
-        this.#setPollTimer(waitList, waiting)
-      else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
+      if (claimed.length === 0) {
+        waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
+        if (hasMessages) waiting.key = claimKeyOf(this.#options.view, request.requestKey)
+        if (isCut === true && !this.#isPollEnded(waiting, CUT_SCAN_GRACE_MS))
+          this.#setPollTimer(waitList, waiting)
+        else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
+      } else if (isOfEarlierAttempt(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
+      else if (early !== undefined) this.#handEarly(waitList, waiting, claimed)
+      else void this.#deliver(waitList, waiting, claimed, plan.chosen)
       return claimed.length > 0 || plan.chosen.length === 0
     } catch (error) {
-      waiting.claiming = false
-      this.#fail(waitList, waiting, error)
+      this.#failStep(waitList, waiting, error)
       return true
     }
   }
@@ -449,8 +451,8 @@ export class Receivers {
     claimed: readonly ClaimedMessage[],
     chosen: readonly Chosen[],
   ): Promise<void> {
-    waiting.claiming = true
     try {
+      waiting.state = RECEIVER.deliver[waiting.state] ?? illegal('deliver', waiting.state)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       const { memory } = waiting.request
       if (memory !== undefined) await memory.reserve(bytesOf(chosen))
@@ -458,15 +460,14 @@ export class Receivers {
       for (const reason of DROP_REASONS)
         if (drops[reason].length > 0) this.#drop(reason, drops[reason]).catch(rethrowInvariant)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
-      waiting.claiming = false
+      waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
       this.#options.traffic.delivered(waitList.groupId, waitList.topicId, messages)
       if (messages.length === 0) memory?.release()
       if (messages.length > 0 || this.#isPollEnded(waiting)) this.#end(waitList, waiting, messages)
       else this.#pump(waitList)
     } catch (error) {
-      waiting.claiming = false
       this.release(claimed.map((message) => ({ groupId: waitList.groupId, ...message })))
-      this.#fail(waitList, waiting, error)
+      this.#failStep(waitList, waiting, error)
     }
   }
 
@@ -503,26 +504,35 @@ export class Receivers {
   }
 
   #end(waitList: WaitList, waiting: Waiting, messages: readonly ReceivedMessage[]): void {
-    this.#leave(waitList, waiting)?.resolve(messages)
+    this.#leave(waitList, waiting).resolve(messages)
   }
 
   #fail(waitList: WaitList, waiting: Waiting, error: unknown): void {
-    this.#leave(waitList, waiting)?.reject(error)
+    this.#leave(waitList, waiting).reject(error)
   }
 
-  #failWaitList(waitList: WaitList, error: BrokerError): void {
-    for (const waiting of waitList.waiting) if (!waiting.claiming) this.#fail(waitList, waiting, error)
+  /** Fails a receive whose claim, repeat or delivery threw, possibly after that step had finished. */
+  #failStep(waitList: WaitList, waiting: Waiting, error: unknown): void {
+    if (waiting.state === 'ended') return
+    if (waiting.state !== 'idle')
+      waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
+    this.#fail(waitList, waiting, error)
   }
 
-  #leave(waitList: WaitList, waiting: Waiting): Caller | undefined {
-    const { caller } = waiting
-    if (caller === undefined) return undefined
+  #failWaitList(waitList: WaitList, error: unknown): void {
+    for (const waiting of waitList.waiting) if (waiting.state === 'idle') this.#fail(waitList, waiting, error)
+  }
+
+  #leave(waitList: WaitList, waiting: Waiting): Caller {
+    waiting.state = RECEIVER.end[waiting.state] ?? illegal('end', waiting.state)
+    const caller = waiting.caller ?? broken('a receive has its caller until it ends')
     waiting.caller = undefined
     waiting.cancelTimer()
     waiting.request.signal.removeEventListener('abort', waiting.giveUp)
-    waitList.waiting.delete(waiting)
+    if (!waitList.waiting.delete(waiting)) broken('a receive is in its wait list until it ends')
     waitList.lite?.remove(waiting)
     this.#parked--
+    if (this.#parked < waitList.waiting.size) broken('every waiting receive is counted')
     this.#waitLists.closeIfEmpty(waitList)
     return caller
   }

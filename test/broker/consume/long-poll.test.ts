@@ -19,7 +19,7 @@ const receiver: Waiting = {
   receiver: { ...request, client: new Uint8Array(8) },
   caller: undefined,
   key: new Uint8Array(16),
-  claiming: false,
+  state: 'idle',
   cancelTimer: () => undefined,
 }
 
