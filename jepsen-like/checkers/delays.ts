@@ -1,6 +1,6 @@
 /**
- * Checks that no delayed message is delivered before it is due, and that without faults it is delivered soon afterwards
- * (Q10). Also reports the distribution of lateness. Pure.
+ * Checks that no delayed message is delivered before it is due, and that without faults it is delivered soon afterwards.
+ * Also reports the distribution of lateness. Pure.
  */
 import type { HistoryEvent, Operation } from '../history.ts'
 import { windowsOf } from './availability.ts'

@@ -1,5 +1,5 @@
 /**
- * Checks a log with known positions: a queue that is read by offset, or a ledger (Q1 to Q5, Q12, Q13). The positions
+ * Checks a log with known positions: a queue that is read by offset, or a ledger. The positions
  * give the total order, so no search is needed. An acknowledged write is at its position and nowhere else, sequential
  * writes keep their order, and a read misses nothing that was acknowledged before it began. Pure.
  */

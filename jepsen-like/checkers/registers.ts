@@ -1,4 +1,4 @@
-/** Checks that the reads and writes of each register are linearizable (Q14). Pure. */
+/** Checks that the reads and writes of each register are linearizable. Pure. */
 import type { HistoryEvent } from '../history.ts'
 import type { Judgement } from '../verdict.ts'
 import { isLinearizable, type Timed } from './linear.ts'

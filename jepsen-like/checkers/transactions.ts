@@ -1,5 +1,5 @@
 /**
- * Checks transactions (Q8). A half message is delivered only after its commit was requested, never if it is rolled
+ * Checks transactions. A half message is delivered only after its commit was requested, never if it is rolled
  * back, and always if its commit succeeded. `asSends` rewrites transactions as sends, so that the queue checker can
  * verify the resulting messages. Pure.
  */

@@ -261,7 +261,10 @@ export class NameResolver {
     return this.#options.view.level >= SUBSCRIPTIONS_LEVEL && !isOwnRetryTopic(group, topic)
   }
 
-  /** The filters of other protocols consume what they do not match, which the selectors of a JMS queue leave for others. */
+  /**
+   * A gRPC or classic filter discards non-matching messages for its whole group. Other JMS consumers still need them, so JMS
+   * groups are reserved.
+   */
   #requireUnreserved(name: string): void {
     if (this.#options.view.amqp.reserves(name))
       throw new BrokerError(

@@ -1,6 +1,6 @@
 /**
- * `topic create` puts a topic into every broker group, but AMQP consumers read only the home group. The first of them
- * therefore has the other copies deleted, provided that nothing has used them.
+ * `topic create` puts a topic into every broker group, but AMQP consumers read only the home group. When the first AMQP
+ * consumer attaches, the leader deletes the topic's unused copies in other broker groups.
  */
 import type { ConsumerGroupPeers, Withdrawal } from '../consume/cluster-start.ts'
 import { topicsReadBy } from '../consume/group-lags.ts'

@@ -103,7 +103,7 @@ export class WordsWriter {
 }
 
 /** The locations of the words with this hash; `undefined` for a row of an unknown version. */
-export function placesIn(value: Uint8Array, hash: number): MessageLocation[] | undefined {
+export function locationsWithHash(value: Uint8Array, hash: number): MessageLocation[] | undefined {
   if (value[0] !== VERSION) return undefined
   const view = viewOf(value)
   const locations: MessageLocation[] = []
@@ -224,20 +224,21 @@ export function decodeGarbage(value: Uint8Array): number | undefined {
 export const SUMMARY_KEY = Uint8Array.of(SUMMARY)
 
 export interface IndexSummary {
-  readonly reach: number
+  /** The applied index of the member when words were last stored. */
+  readonly indexedUpTo: number
   readonly lastRun: number
   readonly sum: number
 }
 
-export function encodeSummary({ reach, lastRun, sum }: IndexSummary): Uint8Array {
-  return new Writer(21).uint8(VERSION).uint64(reach).uint64(lastRun).uint32(sum).done()
+export function encodeSummary({ indexedUpTo, lastRun, sum }: IndexSummary): Uint8Array {
+  return new Writer(21).uint8(VERSION).uint64(indexedUpTo).uint64(lastRun).uint32(sum).done()
 }
 
 /** `undefined` for a row of an unknown version. */
 export function decodeSummary(value: Uint8Array): IndexSummary | undefined {
   const reader = new Reader(value)
   if (reader.uint8() !== VERSION) return undefined
-  return { reach: reader.uint64(), lastRun: reader.uint64(), sum: reader.uint32() }
+  return { indexedUpTo: reader.uint64(), lastRun: reader.uint64(), sum: reader.uint32() }
 }
 
 function countedDown(run: number): number {

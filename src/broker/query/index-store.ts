@@ -73,7 +73,7 @@ export class IndexStore {
   /** The profiles of runs that an earlier version has deleted. */
   #orphans: number[] = []
   #garbageBytes = 0
-  #summary: IndexSummary = { reach: 0, lastRun: 0, sum: 0 }
+  #summary: IndexSummary = { indexedUpTo: 0, lastRun: 0, sum: 0 }
 
   private constructor(kv: Kv) {
     this.#kv = kv
@@ -88,8 +88,8 @@ export class IndexStore {
   }
 
   /** The applied index of the member when words were last stored. */
-  get reach(): number {
-    return this.#summary.reach
+  get indexedUpTo(): number {
+    return this.#summary.indexedUpTo
   }
 
   /** By number, the oldest first. */
@@ -150,8 +150,8 @@ export class IndexStore {
   async append(words: WordRun, applied: number): Promise<void> {
     const lastRun = this.#summary.lastRun + 1
     const { run, writes } = encoded(lastRun, words.content(), 0)
-    const reach = Math.max(this.#summary.reach, applied)
-    await this.#write(writes, { reach, lastRun, sum: (this.#summary.sum + run.sum) >>> 0 })
+    const indexedUpTo = Math.max(this.#summary.indexedUpTo, applied)
+    await this.#write(writes, { indexedUpTo, lastRun, sum: (this.#summary.sum + run.sum) >>> 0 })
     this.#runs.set(lastRun, run)
   }
 

@@ -58,12 +58,12 @@ export class KeySearch {
    * `runs` yields the candidates of each queue in descending offset order. A result with fewer than `messagesMax` is
    * complete. Throws BUSY if the signal aborts first.
    */
-  async among(
+  async search(
     runs: AsyncIterable<readonly MessageLocation[]>,
     signal: AbortSignal,
   ): Promise<readonly MessageMatch[]> {
     // Queues are indexed in rotation, so newer messages of other queues may follow after the result is full.
-    let beyondEnough = 0
+    let candidatesAfterFull = 0
     for await (const locations of runs) {
       for (const location of locations) {
         if (signal.aborted)
@@ -72,8 +72,8 @@ export class KeySearch {
             'too many messages have this key to search them in time; browse by time',
           )
         await this.#examine(location)
-        if (this.#newest.length === this.#options.messagesMax) beyondEnough++
-        if (beyondEnough >= INDEX_CANDIDATES_MAX) return this.#newest
+        if (this.#newest.length === this.#options.messagesMax) candidatesAfterFull++
+        if (candidatesAfterFull >= INDEX_CANDIDATES_MAX) return this.#newest
       }
     }
     return this.#newest

@@ -26,7 +26,7 @@ import type { QueueView } from '../machine/view.ts'
 import { AppliedMessages, NUMBERS_PER_MESSAGE } from './applied-messages.ts'
 import { backfillRound } from './backfill.ts'
 import { IndexReclaimer } from './index-reclaimer.ts'
-import { placesIn } from './index-rows.ts'
+import { locationsWithHash } from './index-rows.ts'
 import { IndexDamaged, IndexStore, known } from './index-store.ts'
 import type { MessageLocation } from './message-location.ts'
 import { topicHash, WordReader } from './message-words.ts'
@@ -308,7 +308,7 @@ export class MessageIndex {
     if (clock.mono() - this.#openedMono >= RUN_MS && this.#open.size >= runWords / 4) this.#closeRun()
     await this.#storeClosed()
     // While the member replays its log, it lacks queues that the index already has.
-    if (applied() < this.#rows.reach) return
+    if (applied() < this.#rows.indexedUpTo) return
     for (const queue of this.#progress.keys())
       if (view.queue(queue) === undefined) this.#progress.delete(queue)
     this.#reclaiming ??= this.#reclaim(signal).finally(() => (this.#reclaiming = undefined))
@@ -326,7 +326,7 @@ export class MessageIndex {
     } = this.#options
     const store = this.#rows
     const awaitsReplay = (queue: QueueNumber): boolean =>
-      applied() < store.reach && view.queue(queue) === undefined
+      applied() < store.indexedUpTo && view.queue(queue) === undefined
     const isRetained = (queue: QueueNumber, offset: number): boolean =>
       this.retained.has(queue, offset) || awaitsReplay(queue)
     const retainedEnd = (queue: QueueNumber, end: number): number =>
@@ -425,7 +425,7 @@ export class MessageIndex {
       const buffered = [...this.#open.find(hash), ...this.#closed.find(hash)]
       yield buffered.filter((location) => this.#isRetained(location))
       for await (const value of rows.words(hash)) {
-        const locations = known(placesIn(value, hash))
+        const locations = known(locationsWithHash(value, hash))
         if (locations.length > 0) yield locations.filter((location) => this.#isRetained(location))
         scheduler.charge(locations.length)
         if (scheduler.mustWait(QUERIES)) await scheduler.wait(QUERIES)

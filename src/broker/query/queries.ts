@@ -129,14 +129,14 @@ export class Queries {
     const topic = requireTopic(this.#options.view, query.topic)
     await index.caughtUp([...allQueuesOf(view, topic)], signal)
     const messagesMax = countOf(query.messagesMax)
-    const search = new KeySearch({
+    const keySearch = new KeySearch({
       ...query,
       messagesMax,
       view,
       reader,
       read: (location) => this.#read(location),
     })
-    return search.among(index.runsWith(topic.id, wordHash(query.key)), signal)
+    return keySearch.search(index.runsWith(topic.id, wordHash(query.key)), signal)
   }
 
   /** Reads one message at a time, so that the caller controls memory use. Skips deleted messages. */

@@ -124,10 +124,10 @@ export class LogLimit {
   sparingLagging(target: number, floor: number): number {
     const { config, retained, hasSpace } = this.#options
     const { start, segmentBytes } = retained.span
-    const least = Math.max(floor, start)
-    if (target <= least) return least
-    const awayBytes = hasSpace() ? config.awayBytes : 0
-    return floorTarget({ target, least, sharedEnd: retained.sharedEnd, segmentBytes, awayBytes })
+    const floorMin = Math.max(floor, start)
+    if (target <= floorMin) return floorMin
+    const laggingBytesMax = hasSpace() ? config.awayBytes : 0
+    return floorTarget({ target, floorMin, sharedEnd: retained.sharedEnd, segmentBytes, laggingBytesMax })
   }
 
   /** Records copies that are appended at `position`. The state has its own account of those of a compaction. */

@@ -1,4 +1,7 @@
-/** Re-appends half messages that are too far back in the log: below a rising floor, or out of a commit's reach. */
+/**
+ * Re-appends half messages that are too far back in the log: below a rising floor, or so far behind the end of the log that
+ * `apply` answers their commit with `tooFar`.
+ */
 import type { LogPosition, Millis } from '../../base/brand.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import type { Logger } from '../../base/ports.ts'

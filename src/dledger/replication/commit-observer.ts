@@ -37,7 +37,7 @@ export class CommitObserver {
     this.#isChanging = configuration.index > commitIndex
   }
 
-  /** The next step gives the core the recorded doubt. */
+  /** Call this after a doubt term is persisted. The next Raft step receives that term. */
   doubtRaised(): void {
     this.#doubtTerm = this.#options.log.integrity.doubtTerm
   }

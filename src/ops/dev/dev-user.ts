@@ -11,7 +11,7 @@ import { USER_FILE } from './dev-plan.ts'
 
 /** Covers storing the first user and applying it on every member. */
 const FIRST_START_MS_MAX = 30_000
-/** Covers a member that applies the last change of the user again after a restart. */
+/** A restarted member can refuse valid credentials until it has replayed its log. */
 const RESTART_MS_MAX = 5_000
 const RETRY_MS = 100
 

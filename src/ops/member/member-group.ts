@@ -8,7 +8,7 @@ import type { MemberList, MembersCalls } from '../../rpc/generated/members-types
 import { RealClock } from '../../store/real-clock.ts'
 
 const SERVICE = 'dledger.v1.Members'
-/** For each member that is tried: longer than a change may take until it is committed. */
+/** The timeout per member. It exceeds the time that a membership change may take to commit. */
 const CALL_MS = 20_000
 /** Progress is optional, so the new member gets little time to report it. */
 const PROGRESS_CALL_MS = 1_000

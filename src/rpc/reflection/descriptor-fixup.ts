@@ -2,21 +2,25 @@
  * Corrects the loader's FileDescriptorProto so that strict readers accept it. It adds JSON field names and file
  * dependencies, marks optional fields, and names map entries after their fields. All other bytes are unchanged. Source:
  * protobuf's descriptor.proto.
- *
- * Field numbers in addition to those in `descriptor-files.ts`: DescriptorProto 8 oneof; FieldDescriptorProto 1 name,
- * 9 oneof index, 10 JSON name, 17 optional; OneofDescriptorProto 1 name; MessageOptions 7 map entry.
  */
 import { utf8, utf8Text, Writer } from '../../base/bytes.ts'
 import { WIRE_BYTES, WIRE_VARINT, WireReader } from '../../base/encoding/wire.ts'
+
+// The field numbers of FileDescriptorProto, DescriptorProto, FieldDescriptorProto, OneofDescriptorProto and MessageOptions.
+const FILE = { dependency: 3, messageType: 4 } as const
+const MESSAGE = { name: 1, field: 2, nestedType: 3, options: 7, oneof: 8 } as const
+const FIELD = { name: 1, typeName: 6, oneofIndex: 9, jsonName: 10, proto3Optional: 17 } as const
+const ONEOF = { name: 1 } as const
+const OPTIONS = { mapEntry: 7 } as const
 
 /** Returns the corrected file. `needs` are the names of the files that it depends on. */
 export function fixUpFile(bytes: Uint8Array, needs: readonly string[]): Uint8Array {
   const into = new Writer(bytes.byteLength * 2)
   for (const { field, value, raw } of parts(bytes)) {
-    if (field === 4) into.raw(bytesField(4, fixMessage(value)))
+    if (field === FILE.messageType) into.raw(bytesField(FILE.messageType, fixMessage(value)))
     else into.raw(raw)
   }
-  for (const name of needs) into.raw(bytesField(3, utf8(name)))
+  for (const name of needs) into.raw(bytesField(FILE.dependency, utf8(name)))
   return into.done()
 }
 
@@ -25,10 +29,11 @@ function fixMessage(bytes: Uint8Array, name?: string): Uint8Array {
   const entries = entryNames(bytes)
   const into = new Writer(bytes.byteLength * 2)
   for (const { field, value, raw } of parts(bytes)) {
-    if (field === 1 && name !== undefined) into.raw(bytesField(1, utf8(name)))
-    else if (field === 2) into.raw(bytesField(2, fixField(value, oneofs, entries)))
-    else if (field === 3) into.raw(bytesField(3, fixMessage(value, entries.get(textIn(value, 1)))))
-    else if (field !== 8) into.raw(raw)
+    if (field === MESSAGE.name && name !== undefined) into.raw(bytesField(MESSAGE.name, utf8(name)))
+    else if (field === MESSAGE.field) into.raw(bytesField(MESSAGE.field, fixField(value, oneofs, entries)))
+    else if (field === MESSAGE.nestedType)
+      into.raw(bytesField(MESSAGE.nestedType, fixMessage(value, entries.get(textIn(value, MESSAGE.name)))))
+    else if (field !== MESSAGE.oneof) into.raw(raw)
   }
   for (const { raw } of oneofs.toSorted((one, other) => one.place - other.place)) into.raw(raw)
   return into.done()
@@ -44,8 +49,8 @@ interface Oneof {
 }
 
 function oneofsOf(bytes: Uint8Array): readonly Oneof[] {
-  const found = [...parts(bytes)].filter(({ field }) => field === 8)
-  const optional = found.map(({ value }) => textIn(value, 1).startsWith('_'))
+  const found = [...parts(bytes)].filter(({ field }) => field === MESSAGE.oneof)
+  const optional = found.map(({ value }) => textIn(value, ONEOF.name).startsWith('_'))
   const realCount = optional.filter((isOptional) => !isOptional).length
   return found.map(({ raw }, at) => {
     const isOptional = optional[at] === true
@@ -58,18 +63,19 @@ function oneofsOf(bytes: Uint8Array): readonly Oneof[] {
 function entryNames(bytes: Uint8Array): ReadonlyMap<string, string> {
   const maps = new Set<string>()
   for (const { field, value } of parts(bytes))
-    if (field === 3 && isMapEntry(value)) maps.add(textIn(value, 1))
+    if (field === MESSAGE.nestedType && isMapEntry(value)) maps.add(textIn(value, MESSAGE.name))
   const names = new Map<string, string>()
   for (const { field, value } of parts(bytes)) {
-    const type = field === 2 ? lastName(textIn(value, 6)) : ''
-    if (maps.has(type)) names.set(type, `${camel(`_${textIn(value, 1)}`)}Entry`)
+    const type = field === MESSAGE.field ? lastName(textIn(value, FIELD.typeName)) : ''
+    if (maps.has(type)) names.set(type, `${camel(`_${textIn(value, FIELD.name)}`)}Entry`)
   }
   return names
 }
 
 function isMapEntry(bytes: Uint8Array): boolean {
   for (const { field, value } of parts(bytes)) {
-    if (field === 7) for (const option of parts(value)) if (option.field === 7) return true
+    if (field === MESSAGE.options)
+      for (const option of parts(value)) if (option.field === OPTIONS.mapEntry) return true
   }
   return false
 }
@@ -82,16 +88,20 @@ function fixField(
   const into = new Writer(bytes.byteLength + 64)
   let isOptional = false
   for (const { field, value, number, raw } of parts(bytes)) {
-    const entry = field === 6 ? entries.get(lastName(utf8Text(value))) : undefined
-    const oneof = field === 9 ? oneofs[number] : undefined
+    const entry = field === FIELD.typeName ? entries.get(lastName(utf8Text(value))) : undefined
+    const oneof = field === FIELD.oneofIndex ? oneofs[number] : undefined
     if (oneof?.isOptional === true) isOptional = true
-    if (oneof !== undefined) into.uint8((9 << 3) | WIRE_VARINT).uint8(oneof.place)
+    if (oneof !== undefined) into.uint8((FIELD.oneofIndex << 3) | WIRE_VARINT).uint8(oneof.place)
     else if (entry === undefined) into.raw(raw)
-    else into.raw(bytesField(6, utf8(utf8Text(value).replace(/[^.]*$/, entry))))
+    else into.raw(bytesField(FIELD.typeName, utf8(utf8Text(value).replace(/[^.]*$/, entry))))
   }
-  into.raw(bytesField(10, utf8(camel(textIn(bytes, 1)))))
-  // Tag 17 as a varint takes two bytes.
-  if (isOptional) into.uint8(0x88).uint8(0x01).uint8(1)
+  into.raw(bytesField(FIELD.jsonName, utf8(camel(textIn(bytes, FIELD.name)))))
+  // The tag is a varint of two bytes, and the value is true.
+  if (isOptional)
+    into
+      .uint8((FIELD.proto3Optional << 3) | WIRE_VARINT)
+      .uint8(0x01)
+      .uint8(1)
   return into.done()
 }
 

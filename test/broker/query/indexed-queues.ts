@@ -2,7 +2,7 @@
 import type { Kv } from '../../../src/base/ports.ts'
 import { Scheduler } from '../../../src/base/scheduler.ts'
 import { IndexReclaimer } from '../../../src/broker/query/index-reclaimer.ts'
-import { placesIn } from '../../../src/broker/query/index-rows.ts'
+import { locationsWithHash } from '../../../src/broker/query/index-rows.ts'
 import { IndexStore } from '../../../src/broker/query/index-store.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -62,7 +62,7 @@ export class IndexedQueues {
   async find(hash: number): Promise<string[]> {
     const found: string[] = []
     for await (const row of this.store.words(hash)) {
-      for (const { queue, offset } of placesIn(row, hash) ?? [])
+      for (const { queue, offset } of locationsWithHash(row, hash) ?? [])
         if (offset >= (this.minOffsets.get(queue) ?? 0)) found.push(`${queue}:${offset}`)
     }
     return found

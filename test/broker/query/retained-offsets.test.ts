@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { queueToken } from '../../../src/broker/classic/message-token.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
-import { placesIn } from '../../../src/broker/query/index-rows.ts'
+import { locationsWithHash } from '../../../src/broker/query/index-rows.ts'
 import { IndexStore } from '../../../src/broker/query/index-store.ts'
 import { MessageIndex } from '../../../src/broker/query/message-index.ts'
 import { topicHash, wordHash } from '../../../src/broker/query/message-words.ts'
@@ -165,7 +165,7 @@ test('the index drops the words of a gap, and a rebuild and a browse pass it', a
   const hash = topicHash(1, wordHash('key'))
   const offsets: number[] = []
   for await (const row of (await IndexStore.open(kv)).store.words(hash))
-    offsets.push(...(placesIn(row, hash) ?? []).map(({ offset }) => offset))
+    offsets.push(...(locationsWithHash(row, hash) ?? []).map(({ offset }) => offset))
   expect(offsets.filter((offset) => offset < COUNT)).toEqual([1, 0])
 })
 
@@ -181,6 +181,6 @@ test('the index keeps only the words of held messages, and then stops rewriting'
   const hash = topicHash(1, wordHash('key'))
   const offsets: number[] = []
   for await (const row of store.words(hash))
-    offsets.push(...(placesIn(row, hash) ?? []).map(({ offset }) => offset))
+    offsets.push(...(locationsWithHash(row, hash) ?? []).map(({ offset }) => offset))
   expect(offsets.toReversed()).toEqual(HELD)
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { decodeRun, encodeRun, placesIn, rowOf } from '../../../src/broker/query/index-rows.ts'
+import { decodeRun, encodeRun, locationsWithHash, rowOf } from '../../../src/broker/query/index-rows.ts'
 import { WordRun } from '../../../src/broker/query/word-run.ts'
 
 const word = fc.record({
@@ -21,7 +21,7 @@ describe('a run of words', () => {
             each.hash === hash ? [{ queue: each.queue, offset: first + i }] : [],
           )
           expect(run.find(hash)).toEqual(wanted.reverse())
-          expect(row && placesIn(row, hash)).toEqual(wanted)
+          expect(row && locationsWithHash(row, hash)).toEqual(wanted)
         }
         const ends = new Map(words.map(({ queue }, i) => [queue, first + i + 1]))
         expect(decodeRun(encodeRun(content.ends))).toEqual(ends)

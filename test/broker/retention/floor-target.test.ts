@@ -3,8 +3,8 @@ import { floorTarget } from '../../../src/broker/retention/floor-target.ts'
 
 const S = 100
 
-function targetOf(target: number, sharedEnd: number, awayBytes: number, least = 0): number {
-  return floorTarget({ target, least, sharedEnd, segmentBytes: S, awayBytes })
+function targetOf(target: number, sharedEnd: number, laggingBytesMax: number, floorMin = 0): number {
+  return floorTarget({ target, floorMin, sharedEnd, segmentBytes: S, laggingBytesMax })
 }
 
 test('the floor is where retention wants it when every member has what stays', () => {

@@ -1,5 +1,5 @@
 /**
- * Judges the order of messages of one message group (Q6). Each is handed out only when all before it are acknowledged,
+ * Judges the order of messages of one message group. Each is handed out only when all before it are acknowledged,
  * or come before it in the same batch. When one is not acknowledged, delivery begins again there and repeats what came
  * after it, acknowledged or not; what is acknowledged together with all before it never comes again. Keys are
  * `LANE:NUMBER`, numbers count from 0 in the order in which the log took the sends. Pure.

@@ -1,6 +1,6 @@
 /**
- * Judges a history of sends, receives and acks of one topic and one group (Q1, Q2, Q3 and Q9: nothing lost,
- * nothing from nowhere, nothing doubled beyond what redelivery allows). Pure.
+ * Checks a history of sends, receives and acknowledgements of one topic and one group. No acknowledged send is lost, every
+ * received message was sent, and a message is repeated only as redelivery allows. Pure.
  */
 import type { HistoryEvent, Operation, SeenMessage } from './history.ts'
 
@@ -24,7 +24,7 @@ export interface QueueFindings {
 }
 
 export interface QueueRules {
-  /** A message that was received is nobody else's for this long. */
+  /** A received message is invisible to other receives for this long. */
   readonly invisibleMs: number
   /** A run that acknowledged fewer sends says nothing. */
   readonly acknowledgedMin: number
@@ -44,7 +44,7 @@ interface Sends {
 export function checkQueue(history: readonly HistoryEvent[], rules: QueueRules): QueueFindings {
   const operations = new Map<number, Operation>()
   const sends: Sends = { invoked: new Set(), acknowledged: new Set(), failed: new Set(), unknown: 0 }
-  // When the receive began that brought it last: it was claimed then or later, however late the answer came.
+  // By key, the start of the last receive that returned the message. Its claim is no older, however late the reply came.
   const lastSeen = new Map<string, number>()
   const acked = new Map<string, number>()
   const phantom = new Set<string>()
