@@ -179,7 +179,8 @@ export class Receivers {
       if (messages.length > 0) void this.#deliver(waitList, waiting, messages, [])
       else {
         waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
-        this.#pump(waitList)
+        if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
+        else this.#pump(waitList)
       }
     } catch (error) {
       this.#failStep(waitList, waiting, error)

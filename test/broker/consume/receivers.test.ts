@@ -167,3 +167,22 @@ test('only the leader confirms that there is nothing to release', async () => {
   await sim.finish(sim.broker.close())
   await expect(call()).rejects.toMatchObject({ code: 'NOT_LEADER' })
 })
+
+test('a retry that is aborted during its repeat ends, although its messages were acknowledged meanwhile', async () => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', 1, 1))
+  await sim.finish(sim.admin.createGroup(groupRequest('g', 'earliest', 0, 9)))
+  await sim.send('t', ['a'])
+  const key = requestKey()
+  const receipts = (await sim.finish(sim.receive({ requestKey: key }))).map(({ receipt }) => receipt)
+  const acked = sim.broker.operations.ack({ requestKey: requestKey(), clientId: 'client', receipts })
+  const retry = sim.receive({
+    requestKey: key,
+    signal: AbortSignal.abort(),
+    pollUntilMono: sim.clock.mono() + MINUTE_MS,
+  })
+  await sim.finish(acked)
+  await sim.run(1_000)
+  expect(sim.broker.receivers.parked).toBe(0)
+  expect(await retry).toEqual([])
+})
