@@ -61,6 +61,8 @@ export interface TopicCounts {
   expired: number
   /** The messages whose bytes are damaged or missing in the directory. */
   unreadable: number
+  /** The dead letters, redriven or not, that arose after the fork from bytes that the end of a cut log lacks. Absent if there is none. */
+  beforeCut?: number
 }
 
 /** Returns the counts of each topic that has messages in the directory. */
@@ -166,7 +168,10 @@ class Exporter {
     const topic = DEAD_LETTER_PREFIX + ownerOf(name)
     for await (const saved of savedPointers(this.#state, holder)) {
       const read = await this.#read(saved, name)
-      if (read === undefined) continue
+      if (read === undefined) {
+        this.#countBeforeCut(saved, name)
+        continue
+      }
       const { stored } = read
       // A dead letter that every reader has acknowledged can still be redriven.
       if (!isDeadLetterTopic(name) && consumptionOf(this.#state, readers, saved.place, stored).consumed)
@@ -284,6 +289,13 @@ class Exporter {
   /** The end of a cut log does not count what precedes the cut. */
   #countShared({ pointer }: Located, topic: string): void {
     if (pointer.position >= this.#state.startPosition) this.#countsOf(topic).present++
+  }
+
+  /** The cluster had the original. Only the missing bytes would show whether it has expired there. */
+  #countBeforeCut(saved: SavedPointer, holder: string): void {
+    if (saved.pointer.position >= this.#state.startPosition || !this.#mayHaveEnteredLater(saved)) return
+    const counts = this.#countsOf(holder)
+    counts.beforeCut = (counts.beforeCut ?? 0) + 1
   }
 
   /** Whether the cluster makes this copy itself: it runs the same forward, and has the source message or gets it from this export. */

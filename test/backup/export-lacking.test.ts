@@ -6,6 +6,7 @@ import { TOPIC_TYPES } from '../../src/base/attributes/topic.ts'
 import { queueToken } from '../../src/broker/classic/message-token.ts'
 import { encodeCommand, parseTransactionId } from '../../src/broker/machine/index.ts'
 import { headerOf } from '../../src/broker/restore/restored-message.ts'
+import { exportText } from '../../src/cli/data/export-text.ts'
 import { segmentPath } from '../../src/dledger/log/files/segment.ts'
 import { readPage } from '../../src/dledger/snapshot/row-pages.ts'
 import { RowsFile } from '../../src/dledger/snapshot/rows-file.ts'
@@ -276,6 +277,31 @@ test('the end of a cut log has the dead letter of an earlier message with a time
   const source = await stopped(sim)
   await (await source.disk.open('cut.json', { create: true })).write([Buffer.from(JSON.stringify(cut))], 0)
   expect(fields((await exportOf(source)).lines, 'topic')).toEqual([['expires', '%DLQ%g']])
+})
+
+test('the end of a cut log counts the later dead letters whose bytes it lacks', async () => {
+  const sim = await start({ segmentBytes: 1 << 17 })
+  await send(sim, 'dead'.padEnd(16_000), {}, TTL)
+  await consume(sim, 'g', 0, 1)
+  for (let n = 0; n < 10; n++) await send(sim, `${n}`.padEnd(16_000))
+  const cut = { version: 1, keptPosition: sim.log.end, movedPosition: 0, movesCheckpoint: false }
+  await sim.run(25_000, 500)
+  const source = await stopped(sim)
+  await (await source.disk.open('cut.json', { create: true })).write([Buffer.from(JSON.stringify(cut))], 0)
+  source.disk.edit(segmentPath(0), (bytes) => bytes.with(8_000, 0))
+  const { topics } = await exportOf(source)
+  expect(topics).toMatchObject([{ topic: '%DLQ%g', missing: 0, unreadable: 0, beforeCut: 1 }])
+  const result = {
+    output: 'f',
+    group: 'a',
+    messages: 0,
+    recalls: 0,
+    topics,
+    ledgers: [],
+    notCarried: [],
+    warnings: [],
+  }
+  expect(exportText(result, '')).toContain('Left out 1 dead letter ')
 })
 
 test('a message is left out from the millisecond in which it expires', async () => {

@@ -29,7 +29,7 @@ const COLUMNS: readonly Column<TopicCounts>[] = [
 /** `connection` has the flags that reach the cluster, each after a space. */
 export function exportText(result: DirectoryExport, connection: string): string {
   const { output, messages, recalls, topics, ledgers, notCarried } = result
-  const sum = (key: 'consumed' | 'undecided' | 'shared'): number =>
+  const sum = (key: 'consumed' | 'undecided' | 'shared' | 'beforeCut'): number =>
     topics.reduce((all, one) => all + (one[key] ?? 0), 0)
   const create = [...topics, ...ledgers].some(({ needsCreation }) => needsCreation) ? ' --create' : ''
   const entries = ledgers.reduce((all, { missing }) => all + missing, 0)
@@ -47,6 +47,8 @@ export function exportText(result: DirectoryExport, connection: string): string 
     `Wrote ${listText(written)} that the cluster lacks to ${output}.`,
     sum('shared') > 0 &&
       `The file also names the newer readers of ${countText(sum('shared'), 'delayed message')} that the cluster has.`,
+    sum('beforeCut') > 0 &&
+      `Left out ${countText(sum('beforeCut'), 'dead letter')} whose content is older than this copy. The cluster got the originals before the fork, but does not deliver expired ones.`,
     `The file cannot carry ${[...notCarried, NEVER_CARRIED].join('; ')}.`,
     sum('undecided') > 0 &&
       `${countText(sum('undecided'), 'open transaction')} will be left out. Set "undecided" to false in the lines that their producers committed.`,
