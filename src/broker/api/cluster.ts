@@ -13,6 +13,7 @@ export { FILTER_TEXT } from '../machine/subscription/subscriptions.ts'
 export {
   digestOfNames,
   isShared,
+  type Subscriber,
   type SubscriptionCopy,
   type SubscriptionSource,
   type TopicDigests,

@@ -140,7 +140,7 @@ export class NameResolver {
   async declare(name: string, topic: TopicView, first: FirstUse): Promise<void> {
     assert(this.#isRecorded(name, topic.name), 'a declared subscription can be recorded')
     this.#requireUnreserved(name)
-    await this.#record(name, topic.name, 'none', first)
+    await this.#record(name, topic.name, first.start === undefined ? 'none' : 'declare', first)
   }
 
   /** Throws LIMIT_REACHED if a missing subscription, or `cursorCount` cursors, exceed the limit or the share of `user`. */
@@ -217,7 +217,8 @@ export class NameResolver {
       ...first.start,
     }
     const isOldest = first.startsAtOldest === true && start.policy.from === 'default'
-    const fixed = view.group(name)?.subscriptions.byTopicId.get(topic?.id ?? 0)?.fields.offsets
+    const known = view.group(name)?.subscriptions.byTopicId.get(topic?.id ?? 0)
+    const fixed = first.start === undefined ? known?.fields.offsets : undefined
     const offsets = isOldest
       ? await this.#startOffsets(topic, { ...start, policy: { from: 'earliest' } })
       : (fixed ?? (await this.#startOffsets(topic, start)))

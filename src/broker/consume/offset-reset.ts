@@ -15,7 +15,7 @@ import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
 import { startOffset } from './group-start.ts'
 import type { ResetEffect } from '../machine/consume/restart-positions.ts'
-import { RESET_KEEPS_HELD_LEVEL } from '../machine/levels.ts'
+import { RESET_KEEPS_HELD_LEVEL, SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
 import { binarySearch } from '../queue/binary-search.ts'
 
 export interface OffsetResetRequest {
@@ -134,6 +134,7 @@ export class OffsetReset {
       request: requestKey,
       groupId: group.id,
       queues,
+      isSkip: view.level >= SUBSCRIPTIONS_LEVEL,
     })
     resets.add(group.id, expectReply(reply, 'reset').queues, false)
     arrivals.arrived(new Set([topic.id]))

@@ -13,14 +13,16 @@ import { encodeCommand } from '../machine/codec/command-encode.ts'
 import type { Command } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ownerGroupOf } from '../machine/retention/owner-group.ts'
+import { declaredTimeOf, supersedes } from '../machine/subscription/earlier-start.ts'
 import type { SubscribeGroup, SubscriptionStart } from '../machine/subscription/subscription-commands.ts'
 import type { TopicView } from '../machine/view.ts'
 import { DELETION_FENCE_MS, isFenced } from './deletion-fence.ts'
 import {
   COPIES_PER_CALL_MAX,
-  digestOfNames,
+  digestOfSubscribers,
   isShared,
   type SharedSubscriptions,
+  type Subscriber,
   type SubscriberList,
   type SubscriptionCopy,
   type SubscriptionSource,
@@ -105,16 +107,18 @@ export class PeerSubscriptions {
   }
 
   /** The peer's subscribers, if they are known as of that pull. */
-  #listed(topic: TopicView, pull: number): readonly string[] | undefined {
+  #listed(topic: TopicView, pull: number): readonly Subscriber[] | undefined {
     const listing = this.#listings.get(topic)
     if (listing === undefined) return undefined
     const isCurrent = listing.pull >= pull || listing.digest === this.#answer?.digests.get(topic.name)
     return isCurrent ? listing.groups : undefined
   }
 
-  #lacks({ id }: TopicView, group: string): boolean {
+  /** A subscription also counts as missing if it lacks the declared start. */
+  #lacks({ id }: TopicView, { group, declaredTime }: Subscriber): boolean {
     const { view } = this.#options
-    return view.group(group)?.subscriptions.byTopicId.has(id) !== true && !view.amqp.reserves(group)
+    const own = view.group(group)?.subscriptions.byTopicId.get(id)?.fields
+    return (own === undefined || supersedes(declaredTime, own)) && !view.amqp.reserves(group)
   }
 
   /** A topic that fails does not stop the others. */
@@ -143,10 +147,10 @@ export class PeerSubscriptions {
     let groups = this.#listed(topic, pull)
     if (groups === undefined) {
       groups = await source.subscribers(topic.name)
-      this.#listings.set(topic, { pull, digest: digestOfNames(groups), groups })
+      this.#listings.set(topic, { pull, digest: digestOfSubscribers(groups), groups })
     }
     await reader.pace(ITEM_UNITS + groups.length)
-    const missing = groups.filter((group) => this.#lacks(topic, group))
+    const missing = groups.filter((one) => this.#lacks(topic, one)).map(({ group }) => group)
     for (let at = 0; at < missing.length; at += COPIES_PER_CALL_MAX)
       await this.#copyPage(topic, missing.slice(at, at + COPIES_PER_CALL_MAX))
   }
@@ -157,14 +161,14 @@ export class PeerSubscriptions {
     const copies = await source.copies(topic.name, groups)
     const offered = topicStart(view, topic)
     const stores: Promise<void>[] = []
-    for (const { group, definition, filter, ...copy } of copies) {
+    for (const { group, definition, filter, isDeclared, ...copy } of copies) {
       const start = await this.#knownStart(group, topic, startFromPeer(copy.start, askedAt))
       const offsets: SubscribeGroup['offsets'][number][] = []
       await reader.pace(ITEM_UNITS * topic.queues.length)
       for (const queue of topic.queues.flatMap((number) => view.queue(number) ?? []))
         offsets.push(await startOffset(reader, queue, groupStartOf(start), offered.byDefault(queue)))
       if (clock.mono() - askedMono > REPLY_AGE_MS_MAX) break
-      if (!this.#lacks(topic, group)) continue
+      if (!this.#lacks(topic, { group, declaredTime: declaredTimeOf({ start, isDeclared }) })) continue
       const command: SubscribeGroup = {
         type: 'subscribe',
         group,
@@ -172,7 +176,7 @@ export class PeerSubscriptions {
         topicId: topic.id,
         start,
         offsets,
-        use: 'none',
+        use: isDeclared ? 'declare' : 'none',
         filter,
       }
       stores.push(this.#store(command, definition).catch((error: unknown) => this.#failed(error)))
@@ -206,7 +210,8 @@ export class PeerSubscriptions {
         )
       expectReply((await log.propose(encodeCommand(one))).reply, 'group')
     }
-    if (view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX)
+    const isNew = view.subscriptions.find(view.group(group)?.id ?? 0, topic) === undefined
+    if (isNew && view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX)
       throw new BrokerError(
         'LIMIT_REACHED',
         `a broker group can have at most ${TOPIC_SUBSCRIPTIONS_MAX} subscriptions`,

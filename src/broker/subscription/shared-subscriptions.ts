@@ -7,6 +7,7 @@ import type { BrokerContext } from '../context.ts'
 import { isRetryTopic, MESSAGE_TYPE_LITE } from '../machine/catalog/topics.ts'
 import type { CreateGroup } from '../machine/commands.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
+import { declaredTimeOf } from '../machine/subscription/earlier-start.ts'
 import type { FilterText } from '../machine/subscription/subscription-commands.ts'
 import type { TopicView } from '../machine/view.ts'
 import { readBarrier } from '../replicated-log.ts'
@@ -16,7 +17,7 @@ export const COPIES_PER_CALL_MAX = 128
 /** 132 bits in base64. */
 const DIGEST_LENGTH = 22
 
-/** The shared topics of a broker group, each with a digest of its subscribers' names. */
+/** The shared topics of a broker group, each with a digest of its subscribers. */
 export interface TopicDigests {
   /** A digest of `topics`. */
   readonly tag: string
@@ -24,8 +25,14 @@ export interface TopicDigests {
   readonly topics: readonly { readonly topic: string; readonly digest: string }[]
 }
 
+export interface Subscriber {
+  readonly group: string
+  /** See `declaredTimeOf`. */
+  readonly declaredTime: number | undefined
+}
+
 export interface SubscriberList {
-  readonly groups: readonly string[]
+  readonly groups: readonly Subscriber[]
   readonly digest: string
 }
 
@@ -34,13 +41,14 @@ export interface SubscriptionCopy {
   /** `undefined` for an automatic consumer group. */
   readonly definition: CreateGroup | undefined
   readonly start: PeerStart
+  readonly isDeclared: boolean
   readonly filter: FilterText
 }
 
 /** The leader of one broker group. Reads are linearizable, and throw `BrokerError`. */
 export interface SubscriptionSource {
   digests(knownTag: string): Promise<TopicDigests>
-  subscribers(topic: string): Promise<readonly string[]>
+  subscribers(topic: string): Promise<readonly Subscriber[]>
   /** Groups that have no subscription any more are left out. */
   copies(topic: string, groups: readonly string[]): Promise<readonly SubscriptionCopy[]>
 }
@@ -69,7 +77,7 @@ export class SharedSubscriptions implements SubscriptionSource {
     return this.#reported.tag === knownTag ? { tag: knownTag, topics: [] } : this.#reported
   }
 
-  async subscribers(topic: string): Promise<readonly string[]> {
+  async subscribers(topic: string): Promise<readonly Subscriber[]> {
     await this.#confirm()
     return this.#subscribersOf(topic)
   }
@@ -84,7 +92,8 @@ export class SharedSubscriptions implements SubscriptionSource {
       const fields = group?.subscriptions.byTopicId.get(view.topic(topic)?.id ?? 0)?.fields
       if (group === undefined || fields === undefined) return []
       const definition = isAutomaticCopy(group) ? undefined : definitionOf(group)
-      return { group: name, definition, start: startForPeer(fields.start, now()), filter: fields.filter }
+      const { start, isDeclared, filter } = fields
+      return { group: name, definition, start: startForPeer(start, now()), isDeclared, filter }
     })
   }
 
@@ -105,7 +114,7 @@ export class SharedSubscriptions implements SubscriptionSource {
     if (cached !== undefined) return cached
     const groups = this.#subscribersOf(topic.name)
     const revision = this.#options.view.subscriptions.revisionOf(topic.name)
-    const list = { revision, groups, digest: digestOfNames(groups) }
+    const list = { revision, groups, digest: digestOfSubscribers(groups) }
     this.#lists.set(topic, list)
     return list
   }
@@ -116,11 +125,14 @@ export class SharedSubscriptions implements SubscriptionSource {
   }
 
   /** JMS groups read only the home group. */
-  #subscribersOf(topic: string): string[] {
+  #subscribersOf(topic: string): Subscriber[] {
     const { view } = this.#options
-    return [...view.subscriptions.ofTopic(topic)]
-      .flatMap(({ groupId }) => view.groupById(groupId)?.name ?? [])
-      .filter((name) => !view.amqp.reserves(name))
+    return [...view.subscriptions.ofTopic(topic)].flatMap(({ groupId, fields }) => {
+      const group = view.groupById(groupId)?.name
+      return group === undefined || view.amqp.reserves(group)
+        ? []
+        : { group, declaredTime: declaredTimeOf(fields) }
+    })
   }
 
   async #confirm(): Promise<void> {
@@ -135,6 +147,14 @@ export class SharedSubscriptions implements SubscriptionSource {
 /** Whether broker groups copy the subscriptions of a topic. A lite topic and a retry are in one broker group only. */
 export function isShared({ name, messageType }: TopicView): boolean {
   return messageType !== MESSAGE_TYPE_LITE && !isRetryTopic(name)
+}
+
+export function digestOfSubscribers(subscribers: readonly Subscriber[]): string {
+  return digestOfNames(
+    subscribers.map(({ group, declaredTime }) =>
+      declaredTime === undefined ? group : `${group}\n${declaredTime}`,
+    ),
+  )
 }
 
 /** The order of the names does not matter. A name has no space. */

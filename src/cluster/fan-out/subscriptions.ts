@@ -47,7 +47,7 @@ export async function createSubscription(
   const warnings = [
     ...results.failed.map(
       ({ group }) =>
-        `broker group ${group} is unavailable, so its messages are not counted; it copies the subscription when it returns, but keeps its own start if the group already reads the topic there`,
+        `broker group ${group} is unavailable, so its messages are not counted; it copies the subscription when it returns, unless it has one with an earlier start`,
     ),
     ...elsewhere.failed.map(
       ({ group, error }) => `the consumer group was not created in broker group ${group} (${error.message})`,

@@ -2,6 +2,7 @@
 import {
   digestOfNames,
   NO_FILTER,
+  type Subscriber,
   type SubscriptionCopy,
   type TopicDigests,
 } from '../../broker/api/cluster.ts'
@@ -35,8 +36,8 @@ export class LegacySubscriptions {
     return { tag: digestOfNames(topics.map(({ topic, digest }) => digest + topic)), topics }
   }
 
-  subscribers(topic: string): readonly string[] {
-    return this.#readers.get(topic) ?? []
+  subscribers(topic: string): readonly Subscriber[] {
+    return (this.#readers.get(topic) ?? []).map((group) => ({ group, declaredTime: undefined }))
   }
 
   async copies(topic: string, groups: readonly string[]): Promise<SubscriptionCopy[]> {
@@ -49,6 +50,7 @@ export class LegacySubscriptions {
         group,
         definition: copy.isAutomatic === true ? undefined : copy.definition,
         start: { from: start.from, ms: start.from === 'time' ? start.time : copy.ageMs },
+        isDeclared: false,
         filter: NO_FILTER,
       })
     }

@@ -1,9 +1,10 @@
 /** The calls with which a leader reads the subscriptions of another broker group. */
-import { type Layout, list32, optional, struct, TEXT } from '../../base/encoding/layout.ts'
+import { FLAG, type Layout, list32, optional, struct, TEXT, U64 } from '../../base/encoding/layout.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { VERSIONED_GROUP } from '../../broker/api/catalog.ts'
 import {
   FILTER_TEXT,
+  type Subscriber,
   type SubscriptionCopy,
   type SubscriptionSource,
   type TopicDigests,
@@ -20,7 +21,12 @@ const DIGESTS_CALL = read(
   TEXT,
   struct<TopicDigests>({ tag: TEXT, topics: list32(struct({ topic: TEXT, digest: TEXT })) }),
 )
-const SUBSCRIBERS_CALL = read('subscribers', 153, TEXT, list32(TEXT))
+const SUBSCRIBERS_CALL = read(
+  'subscribers',
+  153,
+  TEXT,
+  list32(struct<Subscriber>({ group: TEXT, declaredTime: optional(U64) })),
+)
 const COPIES_CALL = read(
   'subscriptionCopies',
   154,
@@ -30,6 +36,7 @@ const COPIES_CALL = read(
       group: TEXT,
       definition: optional(VERSIONED_GROUP),
       start: PEER_START,
+      isDeclared: FLAG,
       filter: FILTER_TEXT,
     }),
   ),

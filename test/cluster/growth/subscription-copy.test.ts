@@ -131,6 +131,39 @@ test('a copy has the start, the filter and the consumer group of the original', 
   expect([await b.consume('ordered'), await b.consume('automatic')]).toEqual([['new'], ['old', 'new']])
 })
 
+test.each([
+  ['delivers the older messages', false, ['old', 'new']],
+  ['does not undo a reset', true, []],
+])('a declared start that arrives after the first read %s', async (_, isReset, expected) => {
+  const { world, a, b, pass } = await start()
+  await b.send(['old'])
+  await pass(1_000)
+  world.down.add('a').add('b')
+  for (const group of [a, b]) await group.createGroup('weekly', 'latest')
+  await a.declare('weekly', { start: { policy: { from: 'earliest' } } })
+  await b.send(['new'])
+  expect([await b.consume('weekly'), await b.consume('daily')]).toEqual([['new'], ['old', 'new']])
+  const reset = { requestKey: requestKey(), group: 'weekly', topic: 't', to: 'latest', value: 0 }
+  if (isReset) await world.finish(b.sim().broker.offsetReset.reset(reset))
+  world.down.clear()
+  await pass(RETENTION_MS)
+  expect(await b.consume('weekly')).toEqual(expected)
+  await pass(RETENTION_MS)
+  expect([await b.consume('weekly'), b.stored(), b.problems()]).toEqual([[], 0, []])
+})
+
+test('a first read elsewhere does not replace a declared later start', async () => {
+  const { a, b, pass } = await start()
+  await a.send(['old'])
+  await pass(1_000)
+  for (const group of [a, b]) await group.createGroup('weekly', 'earliest')
+  await b.consume('weekly')
+  await a.declare('weekly', { start: { policy: { from: 'latest' }, readFrom: undefined } })
+  await a.send(['new'])
+  await pass(2 * ROUND_MS)
+  expect(await a.consume('weekly')).toEqual(['new'])
+})
+
 test('many subscriptions are copied in pages, and an idle cluster then exchanges one digest', async () => {
   const { world, a, b, pass } = await start()
   const {

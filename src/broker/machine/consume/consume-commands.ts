@@ -38,6 +38,8 @@ export interface ResetOffsets {
   readonly request: RequestKey
   readonly groupId: GroupId
   readonly queues: readonly QueuePlace[]
+  /** The operator skips one message, and does not give up older ones that an earlier start may bring (`earlier-start.ts`). */
+  readonly isSkip?: boolean
 }
 
 /** A dead letter, and the topic through which the group will receive it. */

@@ -12,6 +12,7 @@ import {
   EXPIRE_LEVEL,
   FIRST_LEVEL,
   SELECTED_REDRIVE_LEVEL,
+  SUBSCRIPTIONS_LEVEL,
   UNCOUNTED_DELIVERIES_LEVEL,
 } from '../levels.ts'
 import type { MachineState } from '../state.ts'
@@ -224,7 +225,12 @@ export const CONSUME_COMMANDS = {
     kind: 42,
     versions: [
       { level: FIRST_LEVEL, layout: struct({ request: REQUEST, groupId: U32, queues: QUEUE_PLACES }) },
+      {
+        level: SUBSCRIPTIONS_LEVEL,
+        layout: struct({ request: REQUEST, groupId: U32, queues: QUEUE_PLACES, isSkip: implied(true) }),
+      },
     ],
+    versionOf: ({ isSkip }) => (isSkip === true ? 2 : 1),
     apply: resetOffsets,
     diskSpace: 'uses',
     isBulk: true,

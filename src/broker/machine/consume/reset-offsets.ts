@@ -28,6 +28,8 @@ export function resetOffsets(state: MachineState, command: ResetOffsets): Reply 
     for (const { queue, offset } of places) {
       resetPullOffset(state, group, queue, offset)
       if (!group.consumers.has(queue.queue)) queue.unowned?.forget(state.rows, group.id)
+      if (command.isSkip !== true && !isLiteQueue(queue))
+        state.subscriptions.markReset(group.subscriptions.byTopicId.get(queue.topicId), queue.queueId)
     }
     state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   }

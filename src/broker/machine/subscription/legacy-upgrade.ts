@@ -60,4 +60,6 @@ function derive(state: MachineState, group: Group, name: string, isNewReader: bo
   const createdAt = Math.max(group.createdAt, topic.createdAt) as Millis
   const subscription = subscriptions.create(group.id, name, startOfGroup(group, topic.id), createdAt)
   subscriptions.update(subscription, { topicId: topic.id, firstUsedAt: createdAt, usedAt: now })
+  for (const { queue, queueId } of topic.queueList)
+    if ((group.consumers.get(queue)?.resets ?? 0) > 0) subscriptions.markReset(subscription, queueId)
 }

@@ -20,10 +20,13 @@ export interface FilterText {
 
 export const NO_FILTER: FilterText = { language: 'tag', expression: '*' }
 
-/** `none` is a declaration or a copy from another broker group. `receive` also creates the group's cursors. */
-export const SUBSCRIPTION_USES = ['none', 'pull', 'receive'] as const
+/**
+ * `none` is a declaration or a copy from another broker group, and `declare` is one whose start an operator chose. `receive` also
+ * creates the group's cursors.
+ */
+export const SUBSCRIPTION_USES = ['none', 'pull', 'receive', 'declare'] as const
 
-/** Creates a subscription, and its group if necessary. An existing subscription keeps its start, unless `offsets` are earlier. */
+/** Creates a subscription, and its group if necessary. An existing subscription keeps its start, unless this one is earlier. */
 export interface SubscribeGroup {
   readonly type: 'subscribe'
   readonly group: string

@@ -14,6 +14,7 @@ import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import type { TopicId } from '../primitives.ts'
 import { isOwnRetryTopic } from '../retention/owner-group.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
+import { adoptEarlierStart } from './earlier-start.ts'
 import { ensureSubscription } from './lifecycle.ts'
 import {
   NO_FILTER,
@@ -81,7 +82,7 @@ function subscribe(state: MachineState, command: SubscribeGroup): Reply {
     subscriptions.create(group.id, command.topic, command.start, state.now)
   const subscription = subscriptions.find(group.id, command.topic)
   if (subscription !== undefined && isNew) subscriptions.update(subscription, { filter: command.filter })
-  if (command.use !== 'none') subscriptions.markUsed(subscription, state.now)
+  if (command.use === 'pull' || command.use === 'receive') subscriptions.markUsed(subscription, state.now)
   if (command.use === 'receive' && topic !== undefined && !group.topics.includes(topic.id))
     startReading(state, group, topic, { timeOffsets: [] })
   return { type: 'group', groupId: group.id }
@@ -91,6 +92,7 @@ function subscribe(state: MachineState, command: SubscribeGroup): Reply {
 function fixStart(state: MachineState, group: Group, topic: Topic, command: SubscribeGroup): void {
   const subscription =
     ensureSubscription(state, group, topic, command.start) ?? broken('a subscription was created', {})
+  if (command.use === 'declare') adoptEarlierStart(state, group, topic, subscription, command)
   const offsets = topic.queueList.map(
     (queue) =>
       Math.min(

@@ -12,6 +12,7 @@ import type { Millis, QueueOffset } from '../../../base/brand.ts'
 import { BytesError, Reader, type Writer } from '../../../base/bytes.ts'
 import { getOrAdd } from '../../../base/collections.ts'
 import {
+  FLAG,
   type Layout,
   TEXT,
   U32,
@@ -38,11 +39,15 @@ export interface SubscriptionFields {
   /** 0 while the subscription is dormant. */
   topicId: TopicId
   start: SubscriptionStart
+  /** An operator has declared `earliest` or a time, which then holds in every broker group. */
+  isDeclared: boolean
   /**
    * The start in each queue, by queue id. A queue beyond the list starts at 0. `undefined` until the leader has searched
    * the queues, and the topic keeps all its messages for the subscription meanwhile.
    */
   offsets: readonly QueueOffset[] | undefined
+  /** The queues in which an operator has reset the group, and which `earlier-start.ts` leaves alone. */
+  resetQueueIds: readonly number[]
   filter: FilterText
   createdAt: Millis
   /** The first and the latest use in this broker group; 0 without one. */
@@ -62,13 +67,16 @@ export const FILTER_TEXT: Layout<FilterText> = struct({
 const FIELDS = struct<SubscriptionFields>({
   topicId: U32,
   start: SUBSCRIPTION_START,
+  isDeclared: FLAG,
   offsets: optional(list32(OFFSET)),
+  resetQueueIds: list32(U32),
   filter: FILTER_TEXT,
   createdAt: MILLIS,
   firstUsedAt: MILLIS,
   usedAt: MILLIS,
 })
 
+const NO_QUEUES: readonly number[] = []
 /** `usedAt` advances in steps of at least this, so that a busy subscription's row is rarely written. */
 const USE_RESOLUTION_MS = 60_000
 /** The estimated memory of a subscription without its name, offsets and filter. */
@@ -101,14 +109,23 @@ export class TopicSubscription extends Row implements SubscriptionView {
     return offsets[queue.queueId] ?? (0 as QueueOffset)
   }
 
+  wasReset(queueId: number): boolean {
+    return this.fields.resetQueueIds.includes(queueId)
+  }
+
   get memoryBytes(): number {
-    const { offsets = [], filter } = this.fields
-    return SUBSCRIPTION_BYTES + this.topic.length + 8 * offsets.length + 2 * filter.expression.length
+    const { offsets = [], resetQueueIds, filter } = this.fields
+    return (
+      SUBSCRIPTION_BYTES +
+      this.topic.length +
+      8 * (offsets.length + resetQueueIds.length) +
+      2 * filter.expression.length
+    )
   }
 
   override sizeHint(): number {
-    const { offsets = [], filter } = this.fields
-    return 54 + this.topic.length + 8 * offsets.length + filter.expression.length
+    const { offsets = [], resetQueueIds, filter } = this.fields
+    return 59 + this.topic.length + 8 * offsets.length + 4 * resetQueueIds.length + filter.expression.length
   }
 
   override writeKey(into: Writer): void {
@@ -147,7 +164,7 @@ export interface SubscriptionsView {
   readonly count: number
   find(groupId: GroupId, topic: string): SubscriptionView | undefined
   ofTopic(topic: string): Iterable<SubscriptionView>
-  /** For caches: equal values on one member mean that the topic has the same subscribers. */
+  /** For caches: equal values on one member mean that the topic has the same subscribers and starts. */
   revisionOf(topic: string): number
 }
 
@@ -189,7 +206,9 @@ export class Subscriptions implements SubscriptionsView {
     const fields = {
       topicId: 0,
       start,
+      isDeclared: false,
       offsets: undefined,
+      resetQueueIds: NO_QUEUES,
       filter: NO_FILTER,
       createdAt,
       firstUsedAt: never,
@@ -209,6 +228,7 @@ export class Subscriptions implements SubscriptionsView {
     if (moves) unlist(own, subscription)
     Object.assign(subscription.fields, changes)
     if (moves) enlist(own, subscription)
+    if (changes.start !== undefined) this.#revise(subscription.topic)
     own.memoryBytes += subscription.memoryBytes
     this.#rows.touch(subscription)
   }
@@ -218,6 +238,11 @@ export class Subscriptions implements SubscriptionsView {
     const { firstUsedAt, usedAt } = subscription.fields
     if (usedAt === 0 || now - usedAt >= USE_RESOLUTION_MS)
       this.update(subscription, { firstUsedAt: firstUsedAt === 0 ? now : firstUsedAt, usedAt: now })
+  }
+
+  markReset(subscription: TopicSubscription | undefined, queueId: number): void {
+    if (subscription === undefined || subscription.wasReset(queueId)) return
+    this.update(subscription, { resetQueueIds: [...subscription.fields.resetQueueIds, queueId] })
   }
 
   /** Log time was set back to `now`. A start time that a user chose stays. */

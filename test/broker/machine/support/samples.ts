@@ -353,6 +353,7 @@ export const SAMPLES: readonly Command[] = [
     pointer: { position: FAR as LogPosition, size: 9, tagHash: 0xffff_ffff },
   },
   { type: 'resetOffsets', request: Buffer.from(requestKey(8)), groupId: 1, queues: [] },
+  { type: 'resetOffsets', request: Buffer.from(requestKey(8)), groupId: 1, queues: [], isSkip: true },
   {
     type: 'resetOffsets',
     request: Buffer.from(requestKey(8)),

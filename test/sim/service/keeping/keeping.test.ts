@@ -118,3 +118,24 @@ test('a broker group that was down copies a declared start', { timeout: 120_000 
   })
   expect(failure).toBeNull()
 })
+
+test.each([
+  ['receive', 'earliest'],
+  ['classic', 'time'],
+  ['pop', 'time'],
+] as const)(
+  'a first %s in a broker group that is cut off does not lose the declared start %s',
+  { timeout: 120_000 },
+  async (protocol, start) => {
+    const failure = await failureOf(2, async (scene, topic, first, second) => {
+      await scene.send(topic, second, 4)
+      const weekly = await scene.createGroup('weekly', { protocol, start: 'latest' })
+      await scene.partition(async () => {
+        await scene.declare(weekly, topic, first, start)
+        await scene.send(topic, second, 4)
+        await scene.drain(weekly, topic)
+      })
+    })
+    expect(failure).toBeNull()
+  },
+)

@@ -75,9 +75,10 @@ async function runStep(scene: Scene, prng: Prng): Promise<void> {
   const mayDelete = isWhole && isUpgraded
   const messagesMax = prng.below(5, 1)
   const fault = prng.pick(['crash', 'powerCut', 'transfer'] as const)
-  // A broker group that has missed a declaration gives a first use the start of its consumer group.
-  const start = isWhole || reader.start !== 'latest' ? prng.pick([...STARTS, 'time'] as const) : 'default'
+  const start = prng.pick([...STARTS, 'time'] as const)
+  const mayDeclare = isUpgraded && !isSubscribed && has('declarations')
   const meanwhile = async (): Promise<void> => {
+    if (mayDeclare && prng.chance(0.5)) await scene.declare(reader, topic, prng.pick(scene.running), start)
     if (mayRead) await scene.poll(reader, topic, prng.pick(scene.running), { messagesMax })
     await runSteps(scene, prng, 6)
     await serve(scene, prng, topic)
@@ -87,6 +88,16 @@ async function runStep(scene: Scene, prng: Prng): Promise<void> {
     await scene.recreateTopic(topic)
     await fill(scene, prng, topic)
   }
+  const isNameFree = isWhole && ![...scene.readers].some((one) => one.name === name)
+  const declareApart = async (): Promise<void> => {
+    await fill(scene, prng, topic)
+    const late = await createGroup(scene, prng, name, 'latest')
+    await scene.partition(async () => {
+      await scene.declare(late, topic, at, start)
+      await scene.drain(late, topic)
+      await runSteps(scene, prng, 6)
+    })
+  }
   const steps: readonly (readonly [weight: number, isPossible: boolean, run: () => Promise<unknown>])[] = [
     [12, true, () => scene.send(topic, at, messagesMax, prng.below(QUEUE_COUNT))],
     [4, isSubscribed, () => scene.poll(reader, topic, at, { messagesMax })],
@@ -95,17 +106,18 @@ async function runStep(scene: Scene, prng: Prng): Promise<void> {
     [6, isSubscribed, () => scene.drain(reader, topic, [at])],
     [2, isSubscribed && has('skips'), () => scene.skipBacklog(reader, topic, at)],
     [2, has('filterChanges'), async () => scene.changeFilter(reader, prng.pick(FILTERS))],
-    [3, isUpgraded && !isSubscribed && has('declarations'), () => scene.declare(reader, topic, at, start)],
+    [3, mayDeclare, () => scene.declare(reader, topic, at, start)],
     [4, mayDelete && isSubscribed && has('deletedSubscriptions'), () => scene.unsubscribe(reader, topic)],
     [2, has('peeks'), () => scene.peek(topic, at)],
     [2, true, () => serve(scene, prng, topic)],
     [2, true, () => scene.retain()],
     [2, true, () => scene.expire()],
     [1, mayDelete, () => scene.checkDeleted()],
+    [5, isNameFree, () => createGroup(scene, prng, name)],
     [
-      5,
-      isWhole && ![...scene.readers].some((one) => one.name === name),
-      () => createGroup(scene, prng, name),
+      4,
+      isNameFree && isUpgraded && has('declarations') && has('partition') && groups.length > 1,
+      declareApart,
     ],
     [2, mayDelete && has('deletedGroups') && scene.readers.size > 1, () => scene.deleteGroup(reader)],
     [1, mayDelete && has('topicRecreation'), recreateTopic],
@@ -143,11 +155,10 @@ async function fill(scene: Scene, prng: Prng, topic: KeepingOracle): Promise<voi
     if (prng.chance(0.7)) await scene.send(topic, at, 8, prng.below(QUEUE_COUNT))
 }
 
-function createGroup(scene: Scene, prng: Prng, name: string): Promise<Reader> {
+function createGroup(scene: Scene, prng: Prng, name: string, start = prng.pick(STARTS)): Promise<Reader> {
   const { faults } = scene.cluster.settings
   const protocol = prng.pick(['receive', 'classic', 'classic', 'pop', 'pull'] as const)
   const filter = prng.pick(FILTERS)
-  const start = prng.pick(STARTS)
   return scene.createGroup(name, {
     protocol: protocol !== 'receive' && faults.has(protocol) ? protocol : 'receive',
     filter: faults.has('filters') ? filter : '*',

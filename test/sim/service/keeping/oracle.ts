@@ -29,6 +29,8 @@ class Subscription {
   readonly consumedFirst = new Set<Message>()
   /** The broker groups that certainly know the subscription. */
   readonly knownIn = new Set<string>()
+  /** The messages that only a declaration covers, in a broker group that cannot know the declaration yet. */
+  readonly deferred = new Set<Message>()
 
   constructor(filter: Filter) {
     this.filter = filter
@@ -82,6 +84,26 @@ export class KeepingOracle {
     subscription.knownIn.add(brokerGroup)
   }
 
+  /** Only one broker group has got a declaration. Until `caughtUp`, the others may start the subscription at `firstUseMs`. */
+  declaredApart(group: string, brokerGroup: string, firstUseMs: number): void {
+    for (const message of this.#messages.values())
+      if (message.brokerGroup !== brokerGroup && message.sentMs < firstUseMs)
+        this.#subscription(group).deferred.add(message)
+  }
+
+  get hasDeferred(): boolean {
+    return [...this.#subscriptions.values()].some(({ deferred }) => deferred.size > 0)
+  }
+
+  /** Every broker group knows the declarations. One that had missed a declaration may deliver its messages again. */
+  caughtUp(): void {
+    for (const { deferred, ahead } of this.#subscriptions.values()) {
+      const late = new Set(Array.from(deferred, ({ brokerGroup }) => brokerGroup))
+      for (const message of this.#messages.values()) if (late.has(message.brokerGroup)) ahead.add(message)
+      deferred.clear()
+    }
+  }
+
   /** The backlog of the last subscription waits for the next one. */
   unsubscribed(group: string): void {
     const subscription = this.#subscriptions.get(group)
@@ -107,7 +129,8 @@ export class KeepingOracle {
   /** A reset or a seek has ended a subscription's backlog in a broker group, without consuming it. */
   skipped(group: string, brokerGroup: string): void {
     const subscription = this.#subscription(group)
-    for (const message of this.owedTo(group, brokerGroup)) subscription.owed.delete(message)
+    for (const message of subscription.owed)
+      if (message.brokerGroup === brokerGroup) subscription.owed.delete(message)
     this.#forgetReading(subscription)
   }
 
@@ -140,7 +163,8 @@ export class KeepingOracle {
   }
 
   owedTo(group: string, brokerGroup: string): Message[] {
-    return [...(this.#subscriptions.get(group)?.owed ?? [])].filter((one) => one.brokerGroup === brokerGroup)
+    const { owed = [], deferred } = this.#subscriptions.get(group) ?? {}
+    return [...owed].filter((one) => one.brokerGroup === brokerGroup && !deferred?.has(one))
   }
 
   /** The consumer group has found nothing more to consume in a broker group. */

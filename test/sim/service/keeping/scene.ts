@@ -28,6 +28,8 @@ const EMPTY_POLLS_MAX = 4
 const ROUNDING_MS = 3
 const RETRY_MS = 300
 const LIMIT_MS = 60_000
+/** The broker groups reconnect, and each runs a retention round. */
+const CATCH_UP_MS = 25_000
 
 export class Scene {
   readonly cluster: Cluster
@@ -112,6 +114,8 @@ export class Scene {
     // A gRPC client that pulls skips what precedes its own start.
     const startMs = Math.max(starts[start], reader.protocol === 'pull' ? starts.default : 0)
     topic.subscribed(reader.name, at.cluster.group, reader.filter, startMs)
+    if (!this.isWhole && starts[start] < starts.default)
+      topic.declaredApart(reader.name, at.cluster.group, starts.default)
   }
 
   async unsubscribe({ name: group }: Reader, topic: KeepingOracle): Promise<void> {
@@ -278,6 +282,9 @@ export class Scene {
     this.isWhole = false
     await this.first.world.during(fault, run)
     this.isWhole = isWhole
+    if (!isWhole || ![...this.topics].some(({ hasDeferred }) => hasDeferred)) return
+    await this.cluster.sleep(CATCH_UP_MS)
+    for (const topic of this.topics) topic.caughtUp()
   }
 
   async #store(at: Group, topic: string, queueId: number, length: number, bodyBytes = 10): Promise<string[]> {
