@@ -48,6 +48,7 @@ interface Answer {
   readonly askedAt: Millis
   readonly tag: string
   readonly digests: ReadonlyMap<string, string>
+  readonly isPartial: boolean
 }
 
 /** The peer's subscribers of a topic, read after the start of a pull. With pull 0, only the digest shows whether they are current. */
@@ -73,10 +74,10 @@ export class PeerSubscriptions {
     const [known, askedAt] = [this.#answer, now()]
     try {
       await own.refresh()
-      const { tag, topics } = await source.digests(known?.tag ?? '')
+      const { tag, topics, isPartial = false } = await source.digests(known?.tag ?? '')
       const digests =
         tag === known?.tag ? known.digests : new Map(topics.map(({ topic, digest }) => [topic, digest]))
-      if (pull > (this.#answer?.pull ?? 0)) this.#answer = { pull, askedAt, tag, digests }
+      if (pull > (this.#answer?.pull ?? 0)) this.#answer = { pull, askedAt, tag, digests, isPartial }
     } catch (error) {
       return this.#failed(error)
     }
@@ -93,11 +94,11 @@ export class PeerSubscriptions {
     return this.#listed(topic, pull)?.some((group) => this.#lacks(topic, group)) ?? true
   }
 
-  /** False if the topic was missing from the peer's last answer, or is in the home group alone. */
+  /** False if the topic was missing from the peer's last full list of topics, or is in the home group alone. */
   mayHold(topic: TopicView): boolean {
     const answer = this.#answer
     if (answer?.digests.has(topic.name) === true) return true
-    if (answer !== undefined && topic.createdAt + CREATION_MS < answer.askedAt) return false
+    if (answer?.isPartial === false && topic.createdAt + CREATION_MS < answer.askedAt) return false
     return !isJmsTopic(this.#options.view, topic)
   }
 

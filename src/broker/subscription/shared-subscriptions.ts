@@ -23,6 +23,8 @@ export interface TopicDigests {
   readonly tag: string
   /** Empty if the caller already has this tag. */
   readonly topics: readonly { readonly topic: string; readonly digest: string }[]
+  /** Topics without a reader are left out, as in the answer of a group below `SUBSCRIPTIONS_LEVEL`. */
+  readonly isPartial?: boolean
 }
 
 export interface Subscriber {

@@ -33,7 +33,7 @@ export class LegacySubscriptions {
 
   digests(): TopicDigests {
     const topics = Array.from(this.#readers, ([topic, names]) => ({ topic, digest: digestOfNames(names) }))
-    return { tag: digestOfNames(topics.map(({ topic, digest }) => digest + topic)), topics }
+    return { tag: digestOfNames(topics.map(({ topic, digest }) => digest + topic)), topics, isPartial: true }
   }
 
   subscribers(topic: string): readonly Subscriber[] {

@@ -19,7 +19,10 @@ const DIGESTS_CALL = read(
   'subscriptionDigests',
   152,
   TEXT,
-  struct<TopicDigests>({ tag: TEXT, topics: list32(struct({ topic: TEXT, digest: TEXT })) }),
+  struct<Omit<TopicDigests, 'isPartial'>>({
+    tag: TEXT,
+    topics: list32(struct({ topic: TEXT, digest: TEXT })),
+  }),
 )
 const SUBSCRIBERS_CALL = read(
   'subscribers',

@@ -104,6 +104,21 @@ test('a group releases nothing while another is silent, says so, and catches up'
   expect([b.problems(), await b.consume('weekly')]).toEqual([[], ['m']])
 })
 
+test('a silent group at level 16 holds back a topic that had no reader there', async () => {
+  const { world, b, pass } = await start({
+    optionsOfA: { peerLevels: { peers: () => [2], levelOf: () => 16 } },
+  })
+  await pass(2 * ROUND_MS)
+  world.down.add('a')
+  await b.send(['m'])
+  await b.consume('daily')
+  await pass(RETENTION_MS)
+  expect(b.stored()).toBe(1)
+  world.down.clear()
+  await pass(RETENTION_MS)
+  expect(b.stored()).toBe(0)
+})
+
 test('a silent group holds back no topic that it lacks', async () => {
   const { world, b, pass } = await start({ holders: 'b' })
   await pass(2 * ROUND_MS)
