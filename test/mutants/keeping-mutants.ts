@@ -9,6 +9,9 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
       'if (start <= end) return',
     ],
   ]),
+  ...mutantsOf('broker/machine/subscription/earlier-start.ts', 'keeping', [
+    ['lets a first read override a declared start', 'rewound.length === 0', 'rewound.length >= 0'],
+  ]),
   ...mutantsOf('broker/retention/releaser.ts', 'keeping', [
     [
       'releases messages without the subscriptions of another broker group',
