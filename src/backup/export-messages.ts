@@ -12,7 +12,7 @@ import { readTimer, TIMER_ROWS_END, timerRowKey } from '../broker/api/delivery.t
 import type { LedgerId, LedgersView, LedgerView } from '../broker/api/ledger.ts'
 import { topicOf } from '../broker/api/messages.ts'
 import { headerOf } from '../broker/api/queries.ts'
-import { entryOrigin, originText, type OwedReader, sendOf } from '../broker/api/resend.ts'
+import { entryOrigin, originText, sendOf } from '../broker/api/resend.ts'
 import { type BrokerMachine, type MachineObserver, machineOf, type TopicId } from '../broker/api/state.ts'
 import { RECORD_HEADER_BYTES, RECORD_KIND } from '../dledger/log/files/record-codec.ts'
 import { LogReader } from '../dledger/log/log-reader.ts'
@@ -30,7 +30,7 @@ import {
   NO_ENTRY,
   recallLine,
 } from './exported-line.ts'
-import { OwedReaders, subscribedIn } from './owed-readers.ts'
+import { OwedReaders } from './owed-readers.ts'
 import { type RawRecord, splitRawRecords } from './record-chain.ts'
 import { savedEntries } from './saved-ledger.ts'
 import { type Extent, identityOf, type Provenance, SavedLog } from './saved-log.ts'
@@ -292,8 +292,6 @@ class Collector implements MachineObserver {
   readonly #readers: OwedReaders
   /** The recalls of the shared history, if the state at the fork is known. */
   #sharedRecalls: ReadonlySet<string> = new Set()
-  /** False for every reader if the state at the fork is not known. */
-  #wasSubscribedAtFork: (reader: OwedReader) => boolean = () => false
   #isObserving = false
 
   constructor({ machine, last, log, saved }: Sources, group: string, afterIndex: number, write: Write) {
@@ -308,10 +306,8 @@ class Collector implements MachineObserver {
   }
 
   observes(index: number): boolean {
-    if (index === this.#afterIndex + 1) {
+    if (index === this.#afterIndex + 1)
       this.#sharedRecalls = new Set(Array.from(this.#machine.recalled.all(), originText))
-      this.#wasSubscribedAtFork = subscribedIn(this.#machine)
-    }
     this.#isObserving = index > this.#afterIndex
     return this.#isObserving
   }
@@ -427,12 +423,12 @@ class Collector implements MachineObserver {
     return messageLine({ ...fields, ...identityOf(bytes, provenance), owedTo }, bytes, this.#last)
   }
 
-  /** A subscription from before the fork needs no line, because the source relays the message again or has it in its own file. */
+  /** A subscription from before the fork needs the line too, because the source cannot relay a trimmed message again. */
   #relayedLine(bytes: Buffer, provenance: Provenance): Uint8Array | undefined {
     const topic = topicOf(bytes)
     if (topic === undefined || headerOf(bytes).isAddressed !== true) return undefined
     const subscribers = this.#readers.subscribersOf(bytes, false)
-    if (subscribers.every(this.#wasSubscribedAtFork)) return undefined
+    if (subscribers.length === 0) return undefined
     const creation = creationOf(this.#last.topic(topic))
     const fields = { group: this.#group, topic, queueId: 0, undecided: false, creation, relayed: true }
     const owedTo = [...subscribers, this.#readers.ofOtherGroups()]

@@ -89,16 +89,6 @@ export class OwedReaders {
   }
 }
 
-/** Returns a test for whether an MQTT reader has a persistent subscription in the present state of `view`. */
-export function subscribedIn({ mqtt }: MachineView): (reader: OwedReader) => boolean {
-  const keys = new Set<string>()
-  // The reader of a shared subscription names no client.
-  for (const { fields, subscriptions } of mqtt.sessions.values())
-    for (const one of subscriptions.values())
-      if (isPersistent(one)) keys.add(`${fields.clientId}\0${one.text}`).add(`\0${one.text}`)
-  return ({ clientId = '', filter = '' }) => keys.has(`${clientId}\0${filter}`)
-}
-
 function isPersistent({ session, fields }: Subscription): boolean {
   return session.fields.expiryMs > 0 && fields.options.qos > 0
 }

@@ -1,5 +1,6 @@
 /** Messages for MQTT devices in a cluster: broker group `b` stores them, and the home group `a` has their subscribers. */
 import { expect, test } from 'vitest'
+import { trimRelayed } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import { MqttWorld, PERSISTENT } from '../../frontends/mqtt/groups/mqtt-world.ts'
 import { copyOf, linesAfter, SimCluster } from '../../support/sim-resend.ts'
 import { SMALL } from './site.ts'
@@ -19,7 +20,14 @@ async function visit(mqtt: MqttWorld): Promise<string[]> {
 /** After the backups, a device subscribes, and `b` accepts two equal messages for it. Then the groups `lost` are restored. */
 async function disaster(
   lost: readonly string[],
-  { properties = {}, isShared = false, isReverted = false, isDeviceOlder = false, level = 17 } = {},
+  {
+    properties = {},
+    isShared = false,
+    isReverted = false,
+    isDeviceOlder = false,
+    isTrimmed = false,
+    level = 17,
+  } = {},
 ) {
   const mqtt = await MqttWorld.withOptions(
     { peerLevels: { peers: () => [2], levelOf: () => level } },
@@ -35,6 +43,8 @@ async function disaster(
   await visit(mqtt)
   for (const _ of isShared ? [] : [1, 2]) await mqtt.send('b', 'x', properties)
   await mqtt.run(3_000)
+  const { machine, log } = world.at('b').sim.broker
+  if (isTrimmed) await world.finish(trimRelayed({ view: machine, log }))
   const copies = { a: copyOf(world.at('a').sim), b: copyOf(world.at('b').sim) }
   for (const name of lost) {
     await world.restore(backups[name], isReverted && name === 'a' ? 'a-1' : undefined)
@@ -130,9 +140,11 @@ test('site return and data export give a relayed message one origin', async () =
   expect(await cluster.resend([...returned.a, ...a])).toMatchObject({ sent: 2, present: 2 })
 })
 
-test('site return leaves out the messages that are relayed again to a subscription from before the fork', async () => {
-  const { mqtt, returned } = await disaster(['a'], { isDeviceOlder: true })
-  expect([returned.a, await visit(mqtt)]).toEqual([[], ['x', 'x']])
+test('site return brings an older subscription the messages that their source has trimmed', async () => {
+  const { mqtt, cluster, returned } = await disaster(['a'], { isDeviceOlder: true, isTrimmed: true })
+  expect(await visit(mqtt)).toEqual([])
+  expect(await cluster.resend(returned.a)).toMatchObject({ sent: 2, unserved: [] })
+  expect(await visit(mqtt)).toEqual(['x', 'x'])
 })
 
 test('site return has the relayed messages also after retention has passed the fork', async () => {

@@ -109,7 +109,7 @@ export class LostMessages {
     return names.sort().map((name) => {
       this.#readNames.add(name)
       const [, group, clusterId = ''] = /^(\w+)-(.+)-\d+\.jsonl$/.exec(name) ?? []
-      // The device subscribes before any fork, so the operator deletes the relayed copies that an export after retention lists in doubt.
+      // The device subscribes before any fork, so the operator deletes the relayed copies that an export lists in doubt.
       const texts = readFileSync(join(this.directory, name), 'utf8')
         .split('\n')
         .slice(0, -1)
