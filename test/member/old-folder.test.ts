@@ -512,7 +512,7 @@ test('a directory of format level 16 opens with its relay cursor, release mark a
   // The position of `left` has outlasted its new cluster id and this group's role as home group.
   expect(machine.brokerGroups.groups.get('left')?.clusterId).toBe('left-2')
   expect(cluster.fields.isElected).toBe(false)
-  expect(cluster.fields.sources).toContainEqual({ name: 'left', clusterId: 'left-1', end: 7 })
+  expect(cluster.fields.sources).toContainEqual({ name: 'left', clusterId: 'left-1', end: 7, check: 0 })
 
   expect(machine.forks.map(({ index, otherSiteUntil }) => [index, otherSiteUntil])).toEqual([
     [3, 0],

@@ -91,8 +91,30 @@ test('a group that has not rejoined relays nothing under its former cluster id',
   await mqtt.world.restore(source, 'b-1.r1-0000000a')
   mqtt.open('b')
   await mqtt.run(5_000)
+  expect(relayBacklog(mqtt.machine('b').mqtt)).toBe(1)
   await mqtt.world.join(['a', 'b'])
   expect(await received(mqtt)).toEqual(['lost', 'delayed'])
+})
+
+test.each([
+  { lost: ['1'], later: ['2', '3'], isCutOff: false },
+  { lost: ['1', '2', '3'], later: ['4'], isCutOff: false },
+  { lost: ['1'], later: ['2', '3', '4'], isCutOff: true },
+  { lost: ['same'], later: ['same'], isCutOff: true },
+])('a reverted group relays the messages that reuse its offsets: %j', async ({ lost, later, isCutOff }) => {
+  const mqtt = await withOfflineDevice('a', 'b')
+  await relay(mqtt, 'b', '0')
+  const snapshot = await mqtt.world.backUp('b')
+  await relay(mqtt, 'b', ...lost)
+  await failOver(mqtt, 1, snapshot)
+  if (isCutOff) mqtt.world.down.add('a')
+  for (const body of later) await mqtt.send('b', body)
+  mqtt.world.down.clear()
+  await relay(mqtt, 'b')
+  await mqtt.run(2_000)
+  const { machine } = await loadMachine(mqtt.world.at('a').sim.kv)
+  expect(machine.mqtt.cluster.fields).toEqual(mqtt.machine('a').mqtt.cluster.fields)
+  expect(await received(mqtt)).toEqual(['0', ...lost, ...later])
 })
 
 test('a new home group does not get the messages that were relayed to the former one', async () => {

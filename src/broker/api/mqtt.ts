@@ -5,6 +5,7 @@ export { neededFrom, owedToShare, owedToSubscription } from '../machine/mqtt/bac
 export { LevelTree } from '../machine/mqtt/level-tree.ts'
 export {
   batchLayout,
+  CHECKED_RELAY_FIELDS,
   CURSOR,
   DELIVERY,
   OPTIONS,
@@ -23,6 +24,7 @@ export {
 } from '../machine/mqtt/mqtt-rows.ts'
 export type { MqttView } from '../machine/mqtt/mqtt-state.ts'
 export {
+  type CheckedBatch,
   type Close,
   type Connect,
   type Cursor,
@@ -35,12 +37,13 @@ export {
   type RelayBatch,
   type RelayPosition,
   type RelayProgress,
+  type RelayReceipt,
   type RelaySource,
   type Result,
   type Step,
   type SubscriptionOptions,
 } from '../machine/mqtt/operations.ts'
-export { relayedEnd } from '../machine/mqtt/relay.ts'
+export { relayReceipt } from '../machine/mqtt/relay.ts'
 export { unfinishedMaxAt } from '../machine/mqtt/subscriptions.ts'
 export { topicOfName } from '../machine/mqtt/topic-of-name.ts'
 export { proposeSteps } from '../mqtt/mqtt-maintenance.ts'

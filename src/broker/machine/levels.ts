@@ -249,6 +249,8 @@ export const WAITING_ATTEMPTS_LEVEL = 16
 export const CLAIM_RANGES_LEVEL = 16
 /** The group records the origins that were resent, and the sends that were recalled (`resend/origin-set.ts`). */
 export const ORIGINS_LEVEL = 17
+/** The home group records a check of each source's last batch, which reveals reused offsets (`mqtt/relay.ts`). */
+export const MQTT_RELAY_CHECK_LEVEL = 17
 /** The readers of a topic are recorded as subscriptions (`subscription/subscriptions.ts`), which every rule reads. */
 export const SUBSCRIPTIONS_LEVEL = 17
 /** A topic records whether its retention outranks the size limit (`RETENTION_KINDS`). */

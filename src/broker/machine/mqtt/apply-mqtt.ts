@@ -115,6 +115,8 @@ function applyStep(state: MachineState, step: Step, origin: number): void {
     case 'yieldRole':
       return yieldRole(state)
     case 'relay':
+      return relay(state, { ...step, overlap: { type: 'skip' }, check: 0 }, origin)
+    case 'relayChecked':
       return relay(state, step, origin)
     case 'relayed':
       return relayed(state, step.end)

@@ -14,6 +14,7 @@ import {
 import { BATCH_NUMBER_FIELDS } from '../lease/holders.ts'
 import {
   type Batch,
+  type CheckedBatch,
   type Cursor,
   type Delivery,
   type Operation,
@@ -115,6 +116,11 @@ export const RELAY_FIELDS = {
   messages: list(struct({ offset: NUMBER, stored: BYTES })),
 }
 
+export const CHECKED_RELAY_FIELDS = {
+  ...RELAY_FIELDS,
+  overlap: union<CheckedBatch['overlap']>({ refuse: {}, skip: {}, replace: { end: NUMBER, check: NUMBER } }),
+}
+
 export const RELAY_POSITION = struct<RelayPosition>({ clusterId: TEXT, end: NUMBER })
 
 export const RELAY_PROGRESS = struct<RelayProgress>({
@@ -140,5 +146,6 @@ export const STEPS = list(
     relayed: { end: NUMBER },
     denyWill: { session: NUMBER, will: NUMBER, isDenied: FLAG },
     resumeRelay: { progress: RELAY_PROGRESS },
+    relayChecked: { ...CHECKED_RELAY_FIELDS, check: NUMBER },
   }),
 )

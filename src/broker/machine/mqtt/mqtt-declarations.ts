@@ -1,7 +1,7 @@
 /** Declares the commands of MQTT. */
 import { struct } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
-import { MQTT_LEVEL, MQTT_RELAY_CURSOR_LEVEL } from '../levels.ts'
+import { MQTT_LEVEL, MQTT_RELAY_CHECK_LEVEL, MQTT_RELAY_CURSOR_LEVEL } from '../levels.ts'
 import { applyMqtt } from './apply-mqtt.ts'
 import { BATCH, STEPS } from './mqtt-codec.ts'
 
@@ -17,11 +17,14 @@ export const MQTT_COMMANDS = {
   },
   mqttMaintain: {
     kind: 128,
-    versions: [MQTT_LEVEL, MQTT_RELAY_CURSOR_LEVEL].map((level) => ({
+    versions: [MQTT_LEVEL, MQTT_RELAY_CURSOR_LEVEL, MQTT_RELAY_CHECK_LEVEL].map((level) => ({
       level,
       layout: struct({ steps: STEPS }),
     })),
-    versionOf: ({ steps }) => (steps.some(({ type }) => type === 'resumeRelay') ? 2 : 1),
+    versionOf: ({ steps }) => {
+      if (steps.some(({ type }) => type === 'relayChecked')) return 3
+      return steps.some(({ type }) => type === 'resumeRelay') ? 2 : 1
+    },
     apply: (state, command, _position, origin) => applyMqtt(state, command, origin),
     // The command is large only when it moves held messages.
     diskSpace: 'copiesIfLarge',

@@ -30,7 +30,14 @@ import {
   TABLE_MQTT_SUBSCRIPTION,
 } from '../rows/tables.ts'
 import { DELIVERY, OPTIONS, RELAY_PROGRESS, RESULTS } from './mqtt-codec.ts'
-import type { Delivery, RelayProgress, RelaySource, Result, SubscriptionOptions } from './operations.ts'
+import type {
+  Delivery,
+  RelayProgress,
+  RelayReceipt,
+  RelaySource,
+  Result,
+  SubscriptionOptions,
+} from './operations.ts'
 
 export interface CounterFields {
   lastId: number
@@ -56,7 +63,7 @@ export interface ClusterFields {
   /** The number of the relay queue; 0 until it is needed. */
   relayQueue: number
   /** In the home group: for each other group, the offset up to which its relay queue has been received. */
-  sources: readonly (RelaySource & { readonly end: number })[]
+  sources: readonly (RelaySource & RelayReceipt)[]
   /** How far a group other than the home group has relayed. Its first `resumeRelay` sets this field. */
   progress: RelayProgress | undefined
 }
@@ -65,16 +72,26 @@ const CLUSTER_FIELDS = {
   isElected: FLAG,
   epoch: NUMBER,
   relayQueue: NUMBER,
-  sources: list(struct({ name: TEXT, clusterId: TEXT, end: NUMBER })),
+  sources: list(struct({ name: TEXT, clusterId: TEXT, end: NUMBER, check: implied(0) })),
 }
 
 export const CLUSTER: NumberedTable<ClusterFields> = {
   number: TABLE_MQTT_CLUSTER,
   layout: struct<ClusterFields>({ ...CLUSTER_FIELDS, progress: implied(undefined) }),
-  second: {
-    layout: struct<ClusterFields>({ ...CLUSTER_FIELDS, progress: optional(RELAY_PROGRESS) }),
-    isNeeded: ({ progress }) => progress !== undefined,
-  },
+  later: [
+    {
+      layout: struct<ClusterFields>({ ...CLUSTER_FIELDS, progress: optional(RELAY_PROGRESS) }),
+      isNeeded: ({ progress }) => progress !== undefined,
+    },
+    {
+      layout: struct<ClusterFields>({
+        ...CLUSTER_FIELDS,
+        sources: list(struct({ name: TEXT, clusterId: TEXT, end: NUMBER, check: NUMBER })),
+        progress: optional(RELAY_PROGRESS),
+      }),
+      isNeeded: ({ sources }) => sources.some(({ check }) => check !== 0),
+    },
+  ],
 }
 
 export const HOLDERS: NumberedTable<HolderFields<Result>> = {
@@ -363,10 +380,12 @@ const NO_TEXT: Layout<string> = { write: () => undefined, read: () => '' }
 export const HELD: NumberedTable<HeldFields> = {
   number: TABLE_MQTT_HELD,
   layout: struct<HeldFields>({ ...HELD_FIELDS, user: NO_TEXT, clientId: NO_TEXT }),
-  second: {
-    layout: struct<HeldFields>({ ...HELD_FIELDS, user: TEXT, clientId: TEXT }),
-    isNeeded: ({ user, clientId }) => user !== '' || clientId !== '',
-  },
+  later: [
+    {
+      layout: struct<HeldFields>({ ...HELD_FIELDS, user: TEXT, clientId: TEXT }),
+      isNeeded: ({ user, clientId }) => user !== '' || clientId !== '',
+    },
+  ],
 }
 
 /** A will or a retained message. Rule: the rising floor never passes it. */

@@ -230,6 +230,8 @@ export type Step =
   | { readonly type: 'takeRole'; readonly epoch: number }
   | { readonly type: 'yieldRole' }
   | ({ readonly type: 'relay' } & RelayBatch)
+  /** From `MQTT_RELAY_CHECK_LEVEL` on. */
+  | ({ readonly type: 'relayChecked'; readonly check: number } & CheckedBatch)
   /** The home group has taken this group's relay queue up to `end`. */
   | { readonly type: 'relayed'; readonly end: number }
   /** Replaces this group's relay progress. From `MQTT_RELAY_CURSOR_LEVEL` on. */
@@ -268,6 +270,23 @@ export interface RelayBatch {
   readonly start: number
   readonly end: number
   readonly messages: readonly { readonly offset: number; readonly stored: Uint8Array }[]
+}
+
+/** The last batch that the home group has taken from a source. */
+export interface RelayReceipt {
+  readonly end: number
+  /** A hash of the batch's offsets and messages; 0 below `MQTT_RELAY_CHECK_LEVEL`. */
+  readonly check: number
+}
+
+export interface CheckedBatch extends RelayBatch {
+  /** What the home group does if the batch starts before the end of its receipt. */
+  readonly overlap:
+    | { readonly type: 'refuse' }
+    /** Takes only the later offsets. A source of version 1.0 expects that. */
+    | { readonly type: 'skip' }
+    /** Takes the whole batch if it still has this receipt, which does not match the source's queue. */
+    | ({ readonly type: 'replace' } & RelayReceipt)
 }
 
 export type MqttCommand = MqttBatch | MqttMaintain

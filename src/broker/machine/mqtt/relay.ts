@@ -12,19 +12,21 @@ import type { MachineState } from '../state.ts'
 import { addressedName } from './addressed-name.ts'
 import { relayCursor } from './addressed-sends.ts'
 import type { MqttView } from './mqtt-state.ts'
-import type { RelayBatch, RelayProgress, RelaySource } from './operations.ts'
+import type { CheckedBatch, RelayProgress, RelayReceipt, RelaySource } from './operations.ts'
 import { fanOut } from './publish.ts'
 
 /** Passes the messages that were not received before to the matching filters. `origin` is as for `applyMqtt`. */
 export function relay(
   state: MachineState,
-  { source, start, end, messages }: RelayBatch,
+  { source, start, end, messages, overlap, check }: CheckedBatch & RelayReceipt,
   origin: number,
 ): void {
   const { mqtt, rows } = state
   if (!isHomeGroup(state) || (source !== undefined && !isRecorded(state, source))) return
-  const taken = relayedEnd(mqtt, source) ?? start
-  if (end <= taken) return
+  const last = relayReceipt(mqtt, source)
+  const isReplaced = overlap.type === 'replace' && overlap.end === last?.end && overlap.check === last.check
+  const taken = last === undefined || isReplaced ? start : last.end
+  if (end <= taken || (start < taken && overlap.type !== 'skip')) return
   for (const { offset, stored } of messages) {
     const name = offset < taken ? undefined : addressedName(stored, state.level)
     if (name === undefined) continue
@@ -38,7 +40,7 @@ export function relay(
   const others = fields.sources.filter(
     (other) => other.name !== source.name && (keepsFormerIds || isRecorded(state, other)),
   )
-  fields.sources = [...others, { ...source, end }].slice(-BROKER_GROUPS_MAX)
+  fields.sources = [...others, { ...source, end, check }].slice(-BROKER_GROUPS_MAX)
   rows.touch(mqtt.cluster)
 }
 
@@ -60,11 +62,11 @@ export function resumeRelay({ mqtt, rows }: MachineState, progress: RelayProgres
   rows.touch(mqtt.cluster)
 }
 
-/** The offset up to which this group has received the relay queue of `source`, or its own relay queue if `source` is `undefined`. */
-export function relayedEnd(mqtt: MqttView, source: RelaySource | undefined): number | undefined {
-  if (source === undefined) return mqtt.relayQueue && relayCursor(mqtt)
+/** How far this group has received the relay queue of `source`, or its own relay queue if `source` is `undefined`. */
+export function relayReceipt(mqtt: MqttView, source: RelaySource | undefined): RelayReceipt | undefined {
+  if (source === undefined) return mqtt.relayQueue && { end: relayCursor(mqtt), check: 0 }
   const { name, clusterId } = source
-  return mqtt.cluster.fields.sources.find((one) => one.name === name && one.clusterId === clusterId)?.end
+  return mqtt.cluster.fields.sources.find((one) => one.name === name && one.clusterId === clusterId)
 }
 
 /** Whether the directory has the source under this cluster id. The id matters because a restored group reuses offsets. */

@@ -2,15 +2,15 @@
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import { decoded, type Layout } from '../../../base/encoding/layout.ts'
 import { Row } from './rows.ts'
-import { NUMBERED_SECOND_VERSION, ROW_VERSION, startKey } from './tables.ts'
+import { ROW_VERSION, startKey } from './tables.ts'
 
 const SIZE_HINT = 128
 
 export interface NumberedTable<Fields> {
   readonly number: number
   readonly layout: Layout<Fields>
-  /** Version 2, for the rows that version 1 cannot represent. */
-  readonly second?: { readonly layout: Layout<Fields>; isNeeded(fields: Fields): boolean }
+  /** The versions from 2 on, each for the rows that the earlier ones cannot represent. */
+  readonly later?: readonly { readonly layout: Layout<Fields>; isNeeded(fields: Fields): boolean }[]
 }
 
 export class NumberedRow<Fields> extends Row {
@@ -35,10 +35,9 @@ export class NumberedRow<Fields> extends Row {
   }
 
   override writeValue(into: Writer): void {
-    const { layout, second } = this.#table
-    if (second?.isNeeded(this.fields) === true)
-      second.layout.write(into.uint8(NUMBERED_SECOND_VERSION), this.fields)
-    else layout.write(into.uint8(ROW_VERSION), this.fields)
+    const { later } = this.#table
+    const version = ROW_VERSION + 1 + (later?.findLastIndex((one) => one.isNeeded(this.fields)) ?? -1)
+    layoutOf(this.#table, version).write(into.uint8(version), this.fields)
   }
 }
 
@@ -50,6 +49,9 @@ export function readNumbered<Fields>(
   const reader = new Reader(key, 2)
   const id = reader.uint64()
   reader.end()
-  const { layout } = value[0] === NUMBERED_SECOND_VERSION ? (table.second ?? table) : table
-  return [id, decoded(layout, value, 1)]
+  return [id, decoded(layoutOf(table, value[0] ?? ROW_VERSION), value, 1)]
+}
+
+function layoutOf<Fields>(table: NumberedTable<Fields>, version: number): Layout<Fields> {
+  return (table.later?.[version - ROW_VERSION - 1] ?? table).layout
 }

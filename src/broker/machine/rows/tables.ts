@@ -185,8 +185,9 @@ export const TIMER_MQTT_VERSION = 4
 export const PULL_OFFSET_RESET_VERSION = 2
 /** The version of the row of a classic group that pops a topic or is told to. */
 export const CLASSIC_POP_VERSION = 2
-/** See `NumberedTable.second`. */
-export const NUMBERED_SECOND_VERSION = 2
+/** See `NumberedTable.later`. */
+const MQTT_HELD_VERSION = 2
+const MQTT_CLUSTER_VERSION = 3
 
 /** The newest version of the rows that have more than one. */
 const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
@@ -202,8 +203,8 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_TRANSACTION]: CHOSEN_QUEUE_VERSION,
   [TABLE_PULL_OFFSET]: PULL_OFFSET_RESET_VERSION,
   [TABLE_CLASSIC_GROUP]: CLASSIC_POP_VERSION,
-  [TABLE_MQTT_HELD]: NUMBERED_SECOND_VERSION,
-  [TABLE_MQTT_CLUSTER]: NUMBERED_SECOND_VERSION,
+  [TABLE_MQTT_HELD]: MQTT_HELD_VERSION,
+  [TABLE_MQTT_CLUSTER]: MQTT_CLUSTER_VERSION,
 }
 
 /** Reads the version of a value. Throws `UnknownVersionError` for one that is not known. */

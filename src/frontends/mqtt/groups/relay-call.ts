@@ -1,17 +1,21 @@
 /** The calls with which a broker group relays messages for devices to the home group. */
-import { optional, struct, TEXT } from '../../../base/encoding/layout.ts'
+import { NUMBER, optional, struct, TEXT } from '../../../base/encoding/layout.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { type Broker, readBarrier } from '../../../broker/api/lifecycle.ts'
 import {
   addressedName,
+  CHECKED_RELAY_FIELDS,
+  type CheckedBatch,
   proposeSteps,
   RELAY_FIELDS,
   RELAY_POSITION,
   type RelayBatch,
   type RelayPosition,
-  relayedEnd,
+  type RelayReceipt,
+  relayReceipt,
 } from '../../../broker/api/mqtt.ts'
-import { MQTT_RELAY_CURSOR_LEVEL } from '../../../broker/machine/levels.ts'
+import { checkOf } from '../../../broker/api/resend.ts'
+import { MQTT_RELAY_CHECK_LEVEL, MQTT_RELAY_CURSOR_LEVEL } from '../../../broker/machine/levels.ts'
 import { servesAsHome } from '../../../core/holder/election-calls.ts'
 import type { Call } from '../../../routing/calls/call.ts'
 import type { Calls } from '../../../routing/calls/calls.ts'
@@ -23,6 +27,18 @@ export const RELAY: Call<RelayBatch, object> = {
   address: { envelope: 'link', id: 136 },
   request: codecOf(struct<RelayBatch>(RELAY_FIELDS)),
   reply: codecOf(struct({})),
+  target: 'leader',
+  permission: 'administrative',
+  repeatable: true,
+  timeoutMs: 10_000,
+}
+
+/** Returns the receipt of this batch, or of the one that it overlaps. Throws WRONG_BROKER_GROUP, and NOT_IMPLEMENTED below `MQTT_RELAY_CHECK_LEVEL`. */
+export const RELAY_CHECKED: Call<CheckedBatch, RelayReceipt> = {
+  name: 'mqtt checked relay',
+  address: { envelope: 'link', id: 155 },
+  request: codecOf(struct<CheckedBatch>(CHECKED_RELAY_FIELDS)),
+  reply: codecOf(struct<RelayReceipt>({ end: NUMBER, check: NUMBER })),
   target: 'leader',
   permission: 'administrative',
   repeatable: true,
@@ -44,10 +60,17 @@ export const RELAYED_POSITION: Call<string, RelayPosition | undefined> = {
   timeoutMs: 3_000,
 }
 
-/** Serves `RELAY` and `RELAYED_POSITION`. Call it once per member. */
+/** Serves the calls of this file. Call it once per member. */
 export function serveRelay(calls: Calls, broker: Broker): void {
-  calls.serve(RELAY, (batch) => takeRelayed(broker, batch))
+  calls.serve(RELAY, (batch) => takeRelayed(broker, { ...batch, overlap: { type: 'skip' } }))
+  calls.serve(RELAY_CHECKED, (batch) => takeRelayed(broker, batch))
   calls.serve(RELAYED_POSITION, (source) => relayedPosition(broker, source))
+}
+
+/** The check of the part of a batch before `end`. A stored message includes its store time, so equal sends differ. */
+export function batchCheck({ start, messages }: RelayBatch, end: number): number {
+  const parts = messages.flatMap(({ offset, stored }) => (offset < end ? [`/${offset}/`, stored] : []))
+  return checkOf(`${start}-${end}`, ...parts)
 }
 
 async function relayedPosition(broker: Broker, source: string): Promise<RelayPosition | undefined> {
@@ -60,10 +83,14 @@ async function relayedPosition(broker: Broker, source: string): Promise<RelayPos
 }
 
 /** A message that matches no filter is left out of the log. */
-async function takeRelayed(broker: Broker, batch: RelayBatch): Promise<object> {
+async function takeRelayed(broker: Broker, batch: CheckedBatch): Promise<RelayReceipt> {
   const { mqtt } = broker.machine
   if (!broker.log.leading) throw new BrokerError('NOT_LEADER', 'this member does not lead')
   if (!servesAsHome(broker)) throw new BrokerError('WRONG_BROKER_GROUP', 'this is not the home group')
+  const recordsCheck = batch.source !== undefined && broker.machine.level >= MQTT_RELAY_CHECK_LEVEL
+  const skipsOverlap = batch.overlap.type === 'skip'
+  if (!recordsCheck && !skipsOverlap)
+    throw new BrokerError('NOT_IMPLEMENTED', `the home group is below format level ${MQTT_RELAY_CHECK_LEVEL}`)
   const messages = batch.messages.filter(({ stored }) => {
     const name = addressedName(stored)
     return name !== undefined && mqtt.filterTree.filtersOf(name).length > 0
@@ -72,8 +99,14 @@ async function takeRelayed(broker: Broker, batch: RelayBatch): Promise<object> {
     broker.groupSpace.requireSpace()
     broker.pacer.requireRoom()
   }
-  await proposeSteps(broker.log, [{ type: 'relay', ...batch, messages }])
-  if ((relayedEnd(mqtt, batch.source) ?? 0) >= batch.end) return {}
+  await proposeSteps(broker.log, [
+    recordsCheck
+      ? { type: 'relayChecked', ...batch, messages, check: batchCheck(batch, batch.end) }
+      : { type: 'relay', ...batch, messages },
+  ])
+  const receipt = relayReceipt(mqtt, batch.source)
+  if (receipt !== undefined && (skipsOverlap ? receipt.end >= batch.end : receipt.end > batch.start))
+    return receipt
   const message = 'the home group has changed, or it records the sender under another cluster id'
   throw new BrokerError('WRONG_BROKER_GROUP', message)
 }

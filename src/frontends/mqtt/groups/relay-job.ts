@@ -6,11 +6,11 @@ import { queueOffset } from '../../../base/brand.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { JobHealth } from '../../../base/health/job-health.ts'
 import { hasHomeState, isHomeGroup } from '../../../broker/api/holders.ts'
-import { LeaderJob } from '../../../broker/api/lifecycle.ts'
+import { LeaderJob, readBarrier } from '../../../broker/api/lifecycle.ts'
 import { proposeSteps, relayBacklog, type RelayBatch, relayCursor } from '../../../broker/api/mqtt.ts'
 import type { QueueView } from '../../../broker/api/state.ts'
 import { MQTT_RELAY_CURSOR_LEVEL } from '../../../broker/machine/levels.ts'
-import { RELAY, RELAYED_POSITION } from './relay-call.ts'
+import { batchCheck, RELAY, RELAY_CHECKED, RELAYED_POSITION } from './relay-call.ts'
 import { resumedProgress } from './relay-resumption.ts'
 import type { GroupLocator, GroupLocatorOptions } from '../../../core/holder/group-locator.ts'
 
@@ -96,10 +96,49 @@ export class RelayJob {
         if (isNewHome || this.#hasOutdatedCursor()) return this.#resume(group, source.clusterId)
       }
       const batch = { source, ...(await this.#read(queue)) }
-      await links.calls.toLeader(RELAY, batch, { group })
-      const { end } = batch
+      const end = await this.#deliver(group, queue, batch)
       if (relayCursor(machine.mqtt) < end) await proposeSteps(log, [{ type: 'relayed', end }])
     })
+  }
+
+  /** Returns the offset up to which the home group has the messages of the queue. */
+  async #deliver(group: string, queue: QueueView, batch: RelayBatch): Promise<number> {
+    try {
+      if (batch.source !== undefined) return await this.#deliverChecked(group, queue, batch)
+    } catch (error) {
+      if (!(error instanceof BrokerError && error.code === 'NOT_IMPLEMENTED')) throw error
+    }
+    await this.#options.links.calls.toLeader(RELAY, batch, { group })
+    return batch.end
+  }
+
+  /** A reverted group reuses offsets under the same cluster id, so only a matching check proves that messages were taken. */
+  async #deliverChecked(group: string, queue: QueueView, batch: RelayBatch): Promise<number> {
+    const { broker, links, logger } = this.#options
+    if (batch.start === batch.end) return batch.end
+    const last = await links.calls.toLeader(
+      RELAY_CHECKED,
+      { ...batch, overlap: { type: 'refuse' } },
+      { group },
+    )
+    if (last.check === batchCheck(batch, last.end)) return last.end
+    // The receipt may be for a batch of another leader, so only the group's current state can disprove it.
+    await readBarrier(broker.log)
+    const current = { ...batch, ...(await this.#read(queue)) }
+    if (current.start !== batch.start) return batch.start
+    if (last.check === batchCheck(current, last.end)) return last.end
+    const next = await links.calls.toLeader(
+      RELAY_CHECKED,
+      { ...current, overlap: { ...last, type: 'replace' } },
+      { group },
+    )
+    if (next.check !== batchCheck(current, next.end))
+      throw new BrokerError('WRONG_BROKER_GROUP', `${group} has not taken the relayed messages`)
+    logger.warn(
+      { brokerGroup: group, start: batch.start, end: last.end },
+      'the last batch of the home group did not match the relay queue; its offsets were relayed again',
+    )
+    return next.end
   }
 
   async #resume(group: string, ownClusterId: string): Promise<void> {

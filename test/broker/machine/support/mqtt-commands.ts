@@ -1,5 +1,6 @@
 /** Random commands of MQTT, aimed at what exists in a machine, whether or not a member would send them. */
 import type { Prng } from '../../../../src/base/prng.ts'
+import { MQTT_RELAY_CHECK_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import type { Session } from '../../../../src/broker/machine/mqtt/mqtt-rows.ts'
 import type {
   Delivery,
@@ -18,7 +19,8 @@ const NAMES = ['a', 'a/b', 'a/c', 'a/', '$a/b', 'a/+']
 const FILTERS = ['#', 'a/+', 'a/b', '+/b', '$share/g/a/+', '$share/g/a/+', '$share/h/a/+', '$share/g/#', 'a#']
 
 export function anyMqttCommand(random: Prng, view: MachineView): MqttCommand {
-  if (random.chance(0.15)) return { type: 'mqttMaintain', steps: [anyStep(random, view)] }
+  if (random.chance(0.15))
+    return { type: 'mqttMaintain', steps: [anyStep(random, view), ...relaySteps(view)] }
   const member = random.pick(['x', 'y'])
   const holder = [...view.mqtt.holders.values()].find(
     ({ fields }) => fields.member === member && fields.leaseDue !== 0,
@@ -103,6 +105,14 @@ function anyProgress(random: Prng, { fields, subscriptions }: Session): Progress
   }))
   const finished = [...fields.deliveries.keys()].filter(() => random.chance(0.5))
   return { type: 'progress', connection: fields.connection, finished, deliveries, cursors }
+}
+
+function relaySteps({ level, brokerGroups, mqtt, appliedIndex }: MachineView): Step[] {
+  if (level < MQTT_RELAY_CHECK_LEVEL || appliedIndex % 2 === 0) return []
+  const { name, clusterId } = brokerGroups.own ?? { name: 'b', clusterId: 'c' }
+  const { end = 0, check = 0 } = mqtt.cluster.fields.sources[0] ?? {}
+  const batch = { source: { name, clusterId }, start: 0, end: 1, messages: [] }
+  return [{ type: 'relayChecked', ...batch, overlap: { type: 'replace', end, check }, check: appliedIndex }]
 }
 
 function anyStep(random: Prng, { mqtt }: MachineView): Step {

@@ -604,6 +604,20 @@ export const SAMPLES: readonly Command[] = [
     ],
   },
   {
+    type: 'mqttMaintain',
+    steps: [
+      {
+        type: 'relayChecked',
+        source: { name: 'b', clusterId: 'c' },
+        start: 1,
+        end: FAR,
+        messages: [{ offset: 2, stored: publication.stored }],
+        overlap: { type: 'replace', end: 3, check: 4 },
+        check: FAR,
+      },
+    ],
+  },
+  {
     type: 'amqpBatch',
     member: 'b/1',
     incarnation: FAR,

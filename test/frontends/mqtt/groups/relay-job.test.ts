@@ -3,7 +3,8 @@ import { backlogPhrases } from '../../../../src/cluster/growth/backlog.ts'
 import { loadMachine } from '../../../../src/broker/load-machine.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { relayBacklog } from '../../../../src/broker/machine/mqtt/addressed-sends.ts'
-import { RELAY } from '../../../../src/frontends/mqtt/groups/relay-call.ts'
+import { RELAY, RELAY_CHECKED } from '../../../../src/frontends/mqtt/groups/relay-call.ts'
+import { RelayJob } from '../../../../src/frontends/mqtt/groups/relay-job.ts'
 import { storeInParts } from '../../../../src/frontends/classic/message/store-message.ts'
 import { batchBody, classicSend, storedOne } from '../../classic/message/classic-messages.ts'
 import { MqttWorld } from './mqtt-world.ts'
@@ -80,6 +81,71 @@ test('repeated and overlapping batches deliver each message once, and an unrecor
   await expect(relay(0, 9, 'b-0')).rejects.toThrow('another cluster id')
   await relay(2, 4)
   expect(await device.receive(4)).toEqual(['0', '1', '2', '3'])
+})
+
+/** What a leader of `b` sends for the first `end` messages. */
+async function firstBatch(mqtt: MqttWorld, end: number) {
+  const { reader, machine } = mqtt.world.at('b').sim.broker
+  const messages = []
+  for (let offset = 0; offset < end; offset++)
+    messages.push({
+      offset,
+      stored: await mqtt.world.finish(reader.read(machine.mqtt.relayQueue.queue, offset)),
+    })
+  return { source: machine.brokerGroups.own, start: 0, end, messages, overlap: { type: 'refuse' } }
+}
+
+test.each([
+  { level: 17, call: RELAY_CHECKED },
+  { level: 17, call: RELAY },
+  { level: 16, call: RELAY },
+])('a lost reply and a late repeat of $call.name deliver once at level $level', async ({ level, call }) => {
+  const mqtt = await MqttWorld.withOptions(
+    { peerLevels: { peers: () => [2], levelOf: () => level } },
+    'a',
+    'b',
+  )
+  await mqtt.world.record('a', 'b')
+  const device = await mqtt.connect('a')
+  await device.subscribe('orders/#')
+  const { relay } = mqtt.member('b').groups
+  relay.stop()
+  for (const body of ['0', '1', '2']) await mqtt.send('b', body)
+  const batch = await firstBatch(mqtt, 2)
+  const { calls } = mqtt.world.at('b').links
+  await mqtt.world.finish(calls.toLeader(call, batch, { group: 'a' }))
+  relay.start()
+  await device.receive(3)
+  for (const overlap of [batch.overlap, { type: 'replace', end: 3, check: 1 }])
+    await mqtt.world.finish(calls.toLeader(call, { ...batch, overlap }, { group: 'a' }))
+  await mqtt.send('b', '3')
+  expect(await device.receive(4)).toEqual(['0', '1', '2', '3'])
+})
+
+test('a leader whose batch its successor has overtaken relays nothing twice', async () => {
+  const { mqtt, device } = await subscribed('a', 'b')
+  const { calls } = mqtt.world.at('b').links
+  const toLeader = calls.toLeader.bind(calls)
+  let release: (() => void) | undefined
+  calls.toLeader = async (call, ...rest) => {
+    if (call === RELAY_CHECKED && release === undefined)
+      await new Promise<void>((resolve) => (release = resolve))
+    return toLeader(call, ...rest)
+  }
+  await mqtt.send('b', '0')
+  await mqtt.until('the batch is delayed', () => release !== undefined)
+  const { sim, links } = mqtt.world.at('b')
+  new RelayJob(
+    { broker: sim.broker, clock: sim.clock, logger: sim.logger, links },
+    mqtt.member('b').groups.locator,
+  ).start()
+  await device.receive(1)
+  await mqtt.send('b', '1')
+  await device.receive(2)
+  release?.()
+  await mqtt.run(1_000)
+  await mqtt.send('b', '2')
+  expect(await device.receive(3)).toEqual(['0', '1', '2'])
 })
 
 test('messages wait while the home group is down, and count as backlog for a drain', async () => {
