@@ -13,14 +13,16 @@ import { encodeCommand } from '../machine/codec/command-encode.ts'
 import type { Command } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { ownerGroupOf } from '../machine/retention/owner-group.ts'
+import { declaredTimeOf, supersedes } from '../machine/subscription/earlier-start.ts'
 import type { SubscribeGroup, SubscriptionStart } from '../machine/subscription/subscription-commands.ts'
 import type { TopicView } from '../machine/view.ts'
 import { DELETION_FENCE_MS, isFenced } from './deletion-fence.ts'
 import {
   COPIES_PER_CALL_MAX,
-  digestOfNames,
+  digestOfSubscribers,
   isShared,
   type SharedSubscriptions,
+  type Subscriber,
   type SubscriberList,
   type SubscriptionCopy,
   type SubscriptionSource,
@@ -46,6 +48,7 @@ interface Answer {
   readonly askedAt: Millis
   readonly tag: string
   readonly digests: ReadonlyMap<string, string>
+  readonly isPartial: boolean
 }
 
 /** The peer's subscribers of a topic, read after the start of a pull. With pull 0, only the digest shows whether they are current. */
@@ -71,10 +74,10 @@ export class PeerSubscriptions {
     const [known, askedAt] = [this.#answer, now()]
     try {
       await own.refresh()
-      const { tag, topics } = await source.digests(known?.tag ?? '')
+      const { tag, topics, isPartial = false } = await source.digests(known?.tag ?? '')
       const digests =
         tag === known?.tag ? known.digests : new Map(topics.map(({ topic, digest }) => [topic, digest]))
-      if (pull > (this.#answer?.pull ?? 0)) this.#answer = { pull, askedAt, tag, digests }
+      if (pull > (this.#answer?.pull ?? 0)) this.#answer = { pull, askedAt, tag, digests, isPartial }
     } catch (error) {
       return this.#failed(error)
     }
@@ -91,11 +94,11 @@ export class PeerSubscriptions {
     return this.#listed(topic, pull)?.some((group) => this.#lacks(topic, group)) ?? true
   }
 
-  /** False if the topic was missing from the peer's last answer, or is in the home group alone. */
+  /** False if the topic was missing from the peer's last full list of topics, or is in the home group alone. */
   mayHold(topic: TopicView): boolean {
     const answer = this.#answer
     if (answer?.digests.has(topic.name) === true) return true
-    if (answer !== undefined && topic.createdAt + CREATION_MS < answer.askedAt) return false
+    if (answer?.isPartial === false && topic.createdAt + CREATION_MS < answer.askedAt) return false
     return !isJmsTopic(this.#options.view, topic)
   }
 
@@ -105,16 +108,18 @@ export class PeerSubscriptions {
   }
 
   /** The peer's subscribers, if they are known as of that pull. */
-  #listed(topic: TopicView, pull: number): readonly string[] | undefined {
+  #listed(topic: TopicView, pull: number): readonly Subscriber[] | undefined {
     const listing = this.#listings.get(topic)
     if (listing === undefined) return undefined
     const isCurrent = listing.pull >= pull || listing.digest === this.#answer?.digests.get(topic.name)
     return isCurrent ? listing.groups : undefined
   }
 
-  #lacks({ id }: TopicView, group: string): boolean {
+  /** A subscription also counts as missing if it lacks the declared start. */
+  #lacks({ id }: TopicView, { group, declaredTime }: Subscriber): boolean {
     const { view } = this.#options
-    return view.group(group)?.subscriptions.byTopicId.has(id) !== true && !view.amqp.reserves(group)
+    const own = view.group(group)?.subscriptions.byTopicId.get(id)?.fields
+    return (own === undefined || supersedes(declaredTime, own)) && !view.amqp.reserves(group)
   }
 
   /** A topic that fails does not stop the others. */
@@ -143,10 +148,10 @@ export class PeerSubscriptions {
     let groups = this.#listed(topic, pull)
     if (groups === undefined) {
       groups = await source.subscribers(topic.name)
-      this.#listings.set(topic, { pull, digest: digestOfNames(groups), groups })
+      this.#listings.set(topic, { pull, digest: digestOfSubscribers(groups), groups })
     }
     await reader.pace(ITEM_UNITS + groups.length)
-    const missing = groups.filter((group) => this.#lacks(topic, group))
+    const missing = groups.filter((one) => this.#lacks(topic, one)).map(({ group }) => group)
     for (let at = 0; at < missing.length; at += COPIES_PER_CALL_MAX)
       await this.#copyPage(topic, missing.slice(at, at + COPIES_PER_CALL_MAX))
   }
@@ -157,14 +162,14 @@ export class PeerSubscriptions {
     const copies = await source.copies(topic.name, groups)
     const offered = topicStart(view, topic)
     const stores: Promise<void>[] = []
-    for (const { group, definition, filter, ...copy } of copies) {
+    for (const { group, definition, filter, isDeclared, ...copy } of copies) {
       const start = await this.#knownStart(group, topic, startFromPeer(copy.start, askedAt))
       const offsets: SubscribeGroup['offsets'][number][] = []
       await reader.pace(ITEM_UNITS * topic.queues.length)
       for (const queue of topic.queues.flatMap((number) => view.queue(number) ?? []))
         offsets.push(await startOffset(reader, queue, groupStartOf(start), offered.byDefault(queue)))
       if (clock.mono() - askedMono > REPLY_AGE_MS_MAX) break
-      if (!this.#lacks(topic, group)) continue
+      if (!this.#lacks(topic, { group, declaredTime: declaredTimeOf({ start, isDeclared }) })) continue
       const command: SubscribeGroup = {
         type: 'subscribe',
         group,
@@ -172,7 +177,7 @@ export class PeerSubscriptions {
         topicId: topic.id,
         start,
         offsets,
-        use: 'none',
+        use: isDeclared ? 'declare' : 'none',
         filter,
       }
       stores.push(this.#store(command, definition).catch((error: unknown) => this.#failed(error)))
@@ -206,7 +211,8 @@ export class PeerSubscriptions {
         )
       expectReply((await log.propose(encodeCommand(one))).reply, 'group')
     }
-    if (view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX)
+    const isNew = view.subscriptions.find(view.group(group)?.id ?? 0, topic) === undefined
+    if (isNew && view.subscriptions.count >= TOPIC_SUBSCRIPTIONS_MAX)
       throw new BrokerError(
         'LIMIT_REACHED',
         `a broker group can have at most ${TOPIC_SUBSCRIPTIONS_MAX} subscriptions`,

@@ -353,6 +353,7 @@ export const SAMPLES: readonly Command[] = [
     pointer: { position: FAR as LogPosition, size: 9, tagHash: 0xffff_ffff },
   },
   { type: 'resetOffsets', request: Buffer.from(requestKey(8)), groupId: 1, queues: [] },
+  { type: 'resetOffsets', request: Buffer.from(requestKey(8)), groupId: 1, queues: [], isSkip: true },
   {
     type: 'resetOffsets',
     request: Buffer.from(requestKey(8)),
@@ -599,6 +600,20 @@ export const SAMPLES: readonly Command[] = [
           cursor: FAR,
           forks: [{ clusterId: 'd', end: 2 }],
         },
+      },
+    ],
+  },
+  {
+    type: 'mqttMaintain',
+    steps: [
+      {
+        type: 'relayChecked',
+        source: { name: 'b', clusterId: 'c' },
+        start: 1,
+        end: FAR,
+        messages: [{ offset: 2, stored: publication.stored }],
+        overlap: { type: 'replace', end: 3, check: 4 },
+        check: FAR,
       },
     ],
   },
