@@ -128,6 +128,14 @@ const STORED_MESSAGE_DECODER = 'admin/message-details.ts'
 /** The listener of the metrics and probes uses the TLS settings of the client port. */
 const HEALTH_LISTENER = 'health/endpoint/'
 
+/** A call of the broker that is the leader's part of a messaging operation. */
+const BROKER_OPERATION =
+  /\b(?:operations|classic|queueReads)\s*\.(?:send\w*|receive|pull|pop|ack|changeInvisible|release|commitOffset|updateOffset|endTransaction|recall)\(/g
+const WAY_TO_LEADER =
+  /^(?:routing\/(?:router|retry)\.ts|messaging\/(?:leader(?:-context)?\.ts|path\/(?!operation-call)))/
+/** They forward requests in a protocol's own encoding, as members of earlier releases do. */
+const ADAPTERS = /^frontends\/(?:grpc\/legacy|classic\/frames)\//
+
 /** The ways to a terminal or a command line. `ops` has the port `Operator` instead. */
 const TERMINAL =
   /\bprocess\.(?:std(?:in|out|err)|exitCode|exit)\b|\bconsole\.(?:log|error|warn)\(|from '(?:commander|cli-table3|node:readline|node:tty)/
@@ -287,6 +295,27 @@ describe('the import graph', () => {
           .map((target) => `${file} imports ${target}`),
       )
     expect(faults).toEqual([])
+  })
+
+  test('front ends reach the operations of the broker only through the messaging service', () => {
+    const faults = faultsOf((file, text) =>
+      file.startsWith('frontends/') || file.startsWith('console/') ? (text.match(BROKER_OPERATION) ?? []).map((use) => `${file} uses ${use}`) : [],
+    )
+    expect(faults).toEqual([])
+  })
+
+  test('only the adapters know how an operation reaches the leader', () => {
+    const faults = [...graph]
+      .filter(([file]) => /^frontends\/(?:grpc|http|classic)\//.test(file) && !ADAPTERS.test(file))
+      .flatMap(([file, targets]) => [...targets].filter((target) => WAY_TO_LEADER.test(target)).map((target) => `${file} imports ${target}`))
+    expect(faults).toEqual([])
+  })
+
+  test('the messaging service and the HTTP API know no request or response of another protocol', () => {
+    const faults = [...graph]
+      .filter(([file]) => file.startsWith('messaging/') || file.startsWith('frontends/http/'))
+      .filter(([, targets]) => targets.has('rpc/generated/apache-service.ts'))
+    expect(faults.map(([file]) => file)).toEqual([])
   })
 
   test('the console imports only types from the server, and code from base', () => {
