@@ -34,7 +34,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await admin.close()
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 async function call<T>(service: string, name: string, request: object): Promise<T> {

@@ -24,7 +24,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await admin.close()
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 async function trace(): Promise<TraceMessageResponse> {

@@ -5,14 +5,16 @@ import { guard } from '../../src/auth/guard.ts'
 import { Principal } from '../../src/auth/principal.ts'
 import { BrokerError } from '../../src/base/errors.ts'
 import { Aborter } from '../../src/base/signal.ts'
-import { serveForwarded } from '../../src/frontends/grpc/access/forwarded-access.ts'
 import { ForwardedCalls } from '../../src/core/forwarded-calls.ts'
 import { routeRequests, subscriptions } from '../../src/frontends/grpc/codecs.ts'
 import { LEADER_METHODS, type LeaderMethod } from '../../src/frontends/grpc/legacy/call-head.ts'
+import { GROUP_CLIENT_CALL } from '../../src/frontends/grpc/legacy/client-call.ts'
 import type { WireCaller } from '../../src/routing/calls/envelope.ts'
 import type { CallContext } from '../../src/rpc/service.ts'
 import { World } from '../auth/support/world.ts'
-import { headFor } from '../frontends/grpc/support/facade-world.ts'
+import { headFor, world as facadeWorld } from '../frontends/grpc/support/facade-world.ts'
+import { grpcMember } from '../support/grpc-member.ts'
+import { testCalls } from '../support/test-calls.ts'
 
 const ANONYMOUS = { user: '', address: '10.0.0.1', proof: '' }
 const ROUTE = routeRequests.encode({ topic: { name: 't' } })
@@ -28,9 +30,14 @@ function identityOf(name: string, secret = `secret-of-${name}`): WireCaller {
 
 function serving(world = new World()) {
   const calls = new ForwardedCalls('b', world.control)
-  serveForwarded(calls, world.control, async (head) => [
-    Buffer.from(head.isConfined === true ? 'confined' : 'free'),
-  ])
+  const peers = testCalls({ group: 'b' })
+  const { leader } = grpcMember({
+    context: facadeWorld({ brokerName: 'b' }).context,
+    calls: peers,
+    access: world.control,
+  }).messaging
+  leader.run = async (_operation, _request, { isConfined }) => (isConfined ? 'confined' : 'free')
+  const clientCall = peers.registry.handlerOf(GROUP_CLIENT_CALL)
   const codeOf = (error: unknown): unknown =>
     error instanceof BrokerError ? `${error.code} ${error.outcome}` : error
   const handle = async ({ forwarded }: CallContext) => Buffer.from(`from ${forwarded?.group}`)
@@ -40,7 +47,10 @@ function serving(world = new World()) {
     world,
     calls,
     client: (caller: WireCaller, method: LeaderMethod = 'queryRoute', request: Uint8Array = ROUTE) =>
-      calls.clientCall('a', caller, headFor(method), request, new Aborter()).then(String, codeOf),
+      clientCall({ caller, head: headFor(method), request }, new Aborter(), { group: 'a', id: 0 }).then(
+        String,
+        codeOf,
+      ),
     method: (caller: WireCaller, path = '/s/Change') =>
       calls.methodCall('a', caller, path, ROUTE, new Aborter()).then(String, codeOf),
   }

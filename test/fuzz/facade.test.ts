@@ -158,9 +158,9 @@ test(`${REQUESTS} requests made up get an answer each, and refused ones change n
   }
   await sim.run(40_000, 1_000)
   expect(neededBytes() - warmBytes).toBeLessThan(GROWTH_BYTES_MAX)
-  expect(facade.proxy.load).toMatchObject({ calls: 0, receives: 0 })
+  expect(facade.messaging.load).toMatchObject({ calls: 0, receives: 0 })
   expect(sim.broker.machine.faults()).toEqual([])
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('telemetry streams with made-up commands end well or with INVALID_ARGUMENT, and leave nothing behind', {
@@ -189,9 +189,10 @@ test('telemetry streams with made-up commands end well or with INVALID_ARGUMENT,
   await fc.assert(round, { numRuns: STREAMS, seed: SEED, endOnFailure: true })
   expect([...ends.keys()].sort()).toEqual(['OK', `gRPC ${GrpcCode.INVALID_ARGUMENT}`])
   await sim.run(40_000, 1_000)
-  expect(facade.proxy.load).toEqual({ calls: 0, receives: 0, telemetrySessions: 0 })
+  expect(facade.messaging.load).toEqual({ calls: 0, receives: 0 })
+  expect(facade.proxy.sessions.count).toBe(0)
   expect(sim.broker.machine.faults()).toEqual([])
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('made-up requests to the Admin service get an answer each, and refused ones change nothing', {
@@ -214,7 +215,7 @@ test('made-up requests to the Admin service get an answer each, and refused ones
   expect([...codes.keys()].filter((key) => key.endsWith('50001'))).toEqual([])
   expect(sim.broker.machine.faults()).toEqual([])
   await admin.close()
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger', 'Storage'])(
@@ -247,6 +248,6 @@ test.for(['Admin', 'Query', 'Transactions', 'Clients', 'Members', 'Ledger', 'Sto
     expect(answered).toBeGreaterThan(0)
     expect(sim.broker.machine.faults()).toEqual([])
     await admin.close()
-    await facade.proxy.close()
+    await facade.messaging.close()
   },
 )

@@ -65,7 +65,7 @@ async function start() {
   async function close(): Promise<void> {
     expect(sim.broker.machine.faults()).toEqual([])
     await admin.close()
-    await facade.proxy.close()
+    await facade.messaging.close()
   }
   return { sim, facade, unary, read, close }
 }

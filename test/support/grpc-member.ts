@@ -5,6 +5,7 @@ import { Proxy } from '../../src/frontends/grpc/proxy.ts'
 import { Messaging, type MessagingOptions } from '../../src/messaging/service.ts'
 import { ChangeSignal } from '../../src/routing/change-signal.ts'
 import type { LeaderPlace, Leadership } from '../../src/routing/cluster.ts'
+import type { Method } from '../../src/rpc/service.ts'
 import { QuietLogger } from './manual-clock.ts'
 import { testCalls } from './test-calls.ts'
 
@@ -45,4 +46,10 @@ export function grpcFollower(options: GrpcMemberOptions): GrpcMember {
 
 export function fixedLeadership(place: LeaderPlace): Leadership {
   return { leaderPlace: () => place, leaderChange: (signal) => new ChangeSignal().next(signal) }
+}
+
+export function methodOf({ proxy }: Pick<GrpcMember, 'proxy'>, name: string): Method {
+  const method = proxy.methods.find(({ path }) => path.endsWith(`/${name}`))
+  if (method === undefined) throw new Error(`MessagingService has no method ${name}`)
+  return method
 }

@@ -4,9 +4,9 @@ import { broken } from '../../../src/base/assert.ts'
 import { nodeId } from '../../../src/base/brand.ts'
 import { IN_FLIGHT_PER_GROUP_QUEUE_MAX } from '../../../src/base/limits.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
-import { headOf } from '../../../src/frontends/grpc/caller.ts'
 import { ackRequests } from '../../../src/frontends/grpc/codecs.ts'
-import { release } from '../../../src/frontends/grpc/session/client-calls.ts'
+import { headFor } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
 import { bodyText, groupRequest, requestKey, SimBroker, typed } from '../../support/sim-broker.ts'
 import { leaderContextOf } from '../../support/sim-facade.ts'
 
@@ -155,13 +155,9 @@ test('a retry finds the messages that a receive claimed after its key was used u
 test('only the leader confirms that there is nothing to release', async () => {
   const sim = await SimBroker.start()
   const call = (): Promise<unknown> => {
-    const head = headOf(
-      { clientId: '', language: '', clientVersion: '', userAgent: '' },
-      'release',
-      requestKey(),
-    )
+    const head = headFor('release', { clientId: '', requestKey: requestKey() })
     const request = ackRequests.encode({ group: { name: 'g' }, entries: [] })
-    return release(leaderContextOf(sim), head, request, new AbortController().signal)
+    return runLeaderCall(leaderContextOf(sim), head, request, new AbortController().signal)
   }
   await call()
   await sim.finish(sim.broker.close())

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { callerOf, headOf } from '../../../src/frontends/grpc/caller.ts'
+import { callerOf } from '../../../src/frontends/grpc/caller.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from './support/code-of.ts'
 import { callContext } from './support/facade-world.ts'
@@ -9,13 +9,12 @@ describe('a caller', () => {
     const headers = { 'x-mq-language': '', 'x-mq-client-version': '', 'user-agent': 'grpc-node-js/1.14.7' }
     const caller = callerOf(callContext(0, headers))
     const userAgent = 'grpc-node-js/1.14.7'
-    expect(caller).toEqual({ clientId: 'host@1@0@abc', language: '', clientVersion: '', userAgent })
-    const key = new Uint8Array(16)
-    expect(headOf(caller, 'heartbeat', key)).toEqual({
-      ...caller,
-      method: 'heartbeat',
-      requestKey: key,
-      remainingMs: 0,
+    expect(caller).toEqual({
+      clientId: 'host@1@0@abc',
+      language: '',
+      clientVersion: '',
+      userAgent,
+      host: '10.0.0.9',
     })
   })
 

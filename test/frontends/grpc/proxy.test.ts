@@ -1,20 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { plainPolicy } from '../../../src/broker/machine/catalog/group-policy.ts'
+import type { Proxy } from '../../../src/frontends/grpc/proxy.ts'
+import { NOTHING_RECEIVED } from '../../../src/messaging/consume/receive-request.ts'
+import type { Messaging, MessagingOptions } from '../../../src/messaging/service.ts'
 import type { LeaderPlace } from '../../../src/routing/cluster.ts'
-import { ackRequests } from '../../../src/frontends/grpc/codecs.ts'
-import { Proxy, type ProxyOptions } from '../../../src/frontends/grpc/proxy.ts'
-import { deliverMessage } from '../../../src/frontends/grpc/receive/deliver-message.ts'
-import { OK } from '../../../src/messaging/status.ts'
-import { deliveryTimestampItem, statusReply } from '../../../src/frontends/grpc/status-reply.ts'
 import type { Status } from '../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../src/rpc/protos.ts'
 import type { Method } from '../../../src/rpc/service.ts'
-import { QuietLogger, settle } from '../../support/manual-clock.ts'
+import { grpcMember, methodOf } from '../../support/grpc-member.ts'
+import { settle } from '../../support/manual-clock.ts'
 import { taken } from '../../support/taken.ts'
-import { FakeStream } from './support/fake-stream.ts'
-import { receiveBytes, receivedAt } from './support/receive-world.ts'
 import {
   callContext,
   draftMessage,
@@ -24,34 +21,34 @@ import {
   v2,
   world,
 } from './support/facade-world.ts'
+import { FakeStream } from './support/fake-stream.ts'
+import { receiveBytes, receivedAt, receiptAt } from './support/receive-world.ts'
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService'
 const ENDPOINTS = { scheme: 1, addresses: [{ host: '10.0.0.2', port: 8081 }] }
-const DELIVERY = [
-  statusReply(OK),
-  deliverMessage({ ...receivedAt(0), receiptHandle: 'handle', storeHost: '', deadLetterTopic: null }),
-  deliveryTimestampItem(0),
-]
+const DELIVERY = { ...NOTHING_RECEIVED, messages: [receivedAt(0)] }
+const STORED = [{ idStart: 0, idEnd: 0, offset: 77 }]
 
 class Node {
+  readonly messaging: Messaging
   readonly world = world()
   readonly cluster: FakeCluster
   readonly proxy: Proxy
 
-  constructor(place: LeaderPlace, limits: Partial<ProxyOptions> = {}) {
+  constructor(place: LeaderPlace, limits: Partial<MessagingOptions> = {}) {
     this.cluster = new FakeCluster(place)
-    this.proxy = new Proxy({
-      cluster: this.cluster,
+    const member = grpcMember({
       context: this.world.context,
-      logger: new QuietLogger(),
+      leadership: this.cluster,
+      calls: this.cluster,
       ...limits,
     })
+    this.messaging = member.messaging
+    this.proxy = member.proxy
   }
 
   method(name: string): Method {
-    const found = this.proxy.methods.find(({ path }) => path.endsWith(`/${name}`))
-    if (found === undefined) throw new Error(`the facade has no method ${name}`)
-    return found
+    return methodOf(this, name)
   }
 
   /** Starts a unary call with the usual deadline of 3 s; the result holds its status when it is answered. */
@@ -62,8 +59,13 @@ class Node {
     const answer: Answer = {}
     const { clock } = this.world
     const read = (reply: Uint8Array): Answer => {
-      const { status } = v2<{ status: Status }>(`${name}Response`).decode(reply)
-      return Object.assign(answer, { code: status.code, message: status.message, atMs: clock.mono() })
+      const { status, entries } = v2<{ status: Status }>(`${name}Response`).decode(reply)
+      return Object.assign(answer, {
+        code: status.code,
+        message: status.message,
+        entries,
+        atMs: clock.mono(),
+      })
     }
     void method
       .handle(callContext(clock.mono() + 3000, headers), request)
@@ -122,16 +124,15 @@ describe('a node that does not lead', () => {
   test('passes the bytes on as they came, and the answer too', async () => {
     const node = new Node('elsewhere')
     const request = sendBytes(draftMessage())
-    node.cluster.onCall = () =>
-      Promise.resolve([v2('SendMessageResponse').encode({ status: { code: Code.OK, message: 'there' } })])
+    node.cluster.onCall = () => Promise.resolve(STORED)
     const answer = node.call('SendMessage', request)
     await settle()
-    expect(answer).toMatchObject({ code: Code.OK, message: 'there' })
-    expect(node.cluster.calls[0]?.request).toBe(request)
+    expect(answer).toMatchObject({ code: Code.OK, entries: [{ offset: 77 }] })
+    expect(node.cluster.calls[0]?.request.payload).toEqual(request)
     expect(node.cluster.calls[0]?.head).toMatchObject({
       method: 'sendMessage',
       clientId: 'host@1@0@abc',
-      language: 'JAVA',
+
       remainingMs: 2500,
     })
   })
@@ -153,8 +154,7 @@ describe('a node that does not lead', () => {
 
   test('asks the leader about a topic that it does not know, each time', async () => {
     const node = new Node('elsewhere')
-    node.cluster.onCall = () =>
-      Promise.resolve([v2('QueryRouteResponse').encode({ status: { code: 40402, message: 'no topic' } })])
+    node.cluster.onCall = () => Promise.resolve(new BrokerError('TOPIC_NOT_FOUND', 'no topic'))
     for (const asked of [1, 2]) {
       const answer = node.call('QueryRoute', { ...ROUTE, topic: { name: 'other' } })
       await settle()
@@ -248,7 +248,7 @@ describe('overload', () => {
     const answer = node.call('SendMessage', sendBytes(draftMessage()))
     await settle()
     expect(answer).toMatchObject({ code: Code.TOO_MANY_REQUESTS })
-    expect(node.proxy.load.calls).toBe(1)
+    expect(node.messaging.load.calls).toBe(1)
   })
 
   test('by bytes as well', async () => {
@@ -263,7 +263,7 @@ test('a node that stops does not wait for a leader to be told something', async 
   const node = new Node('nobody')
   node.call('QueryRoute', ROUTE)
   await settle()
-  await node.proxy.close()
+  await node.messaging.close()
   expect(node.world.operations.seen).toEqual([])
 })
 
@@ -276,10 +276,10 @@ test.each([
   node.cluster.onCall = () => new Promise((...settlers) => pending.push(settlers))
   const answered = node.method('ReceiveMessage').handle(callContext(30_000), receiveBytes())
   await node.pass(200)
-  node.proxy.endPolls()
+  node.messaging.endPolls()
   await answered
   let isClosed = false
-  const closed = node.proxy.close().then(() => (isClosed = true))
+  const closed = node.messaging.close().then(() => (isClosed = true))
   await node.pass(50)
   end(...pending[0])
   await node.pass(50)
@@ -297,11 +297,9 @@ test('a stopping member reports the messages that it has just delivered, so that
   if (method.type !== 'serverStream') throw new Error('a receive has a stream of answers')
   const { onDelivered } = await method.handle(callContext(30_000), receiveBytes({ autoRenew: true }))
   onDelivered?.()
-  await node.proxy.close()
+  await node.messaging.close()
   const reports = node.cluster.calls.filter(({ head }) => head.method === 'handedOver')
-  expect(reports.map(({ request }) => ackRequests.decode(request).entries)).toMatchObject([
-    [{ receiptHandle: 'handle' }],
-  ])
+  expect(reports.map(({ request }) => request.handles)).toMatchObject([[{ receipt: receiptAt(0) }]])
   expect(node.world.clock.timers).toBe(0)
 })
 
@@ -316,10 +314,10 @@ test('a node that has stopped has nothing more to tell, whatever still ends', as
   if (method.type !== 'serverStream') throw new Error('a receive has a stream of answers')
   const answered = method.handle(callContext(30_000), receiveBytes())
   await settle()
-  node.proxy.endPolls()
+  node.messaging.endPolls()
   await node.pass(200)
   await answered
-  await Promise.all([node.proxy.close(), node.pass(2_000)])
+  await Promise.all([node.messaging.close(), node.pass(2_000)])
   lose()
   await settle()
   expect([node.cluster.calls.length, node.world.clock.timers]).toEqual([1, 0])
@@ -339,7 +337,7 @@ describe('telemetry', () => {
     stream.push(v2('TelemetryCommand').encode(settings))
     await settle()
     expect(stream.sent.length).toBe(1)
-    expect(node.proxy.load.telemetrySessions).toBe(1)
+    expect(node.proxy.sessions.count).toBe(1)
     expect(node.world.operations.contacts).toEqual([])
     node.cluster.change('here')
     await settle()
@@ -349,13 +347,12 @@ describe('telemetry', () => {
     expect(stream.sent.length).toBe(2)
     stream.halfClose()
     await ended
-    await node.proxy.close()
+    await node.messaging.close()
   })
 })
 
 describe('the pooled memory of a send', () => {
   const bytes = sendBytes(draftMessage())
-  const OK = [v2('SendMessageResponse').encode({ status: { code: Code.OK } })]
   const pooled = (): Buffer => Buffer.from(taken([bytes]).buffer, 0, bytes.length)
 
   test('is reused after the answer, and not before', async () => {
@@ -377,7 +374,7 @@ describe('the pooled memory of a send', () => {
     const request = pooled()
     const answer = node.call('SendMessage', request)
     await settle()
-    node.cluster.onCall = () => Promise.resolve(OK)
+    node.cluster.onCall = () => Promise.resolve(STORED)
     await node.pass(100)
     expect([answer.code, node.cluster.calls.length]).toEqual([Code.OK, 2])
     expect(request.equals(bytes)).toBe(true)

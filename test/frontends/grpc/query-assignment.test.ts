@@ -1,17 +1,19 @@
 import { describe, expect, test } from 'vitest'
-import { assignmentHere, queryAssignment } from '../../../src/frontends/grpc/query-assignment.ts'
+import { assignmentCodec } from '../../../src/frontends/grpc/calls/route-calls.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   QueryAssignmentRequest,
   QueryAssignmentResponse,
 } from '../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../src/rpc/draft.ts'
-import { codeOf } from './support/code-of.ts'
-import { GROUP, headFor, TOPIC, v2, world } from './support/facade-world.ts'
+import { ADVERTISED } from '../../support/grpc-member.ts'
+import { GROUP, TOPIC, v2, world } from './support/facade-world.ts'
+import { runOperation, answerOfFollower } from './support/leader-call.ts'
 
 const requests = v2<QueryAssignmentRequest>('QueryAssignmentRequest')
 const responses = v2<QueryAssignmentResponse>('QueryAssignmentResponse')
-const SIGNAL = new AbortController().signal
+
+const CODEC = assignmentCodec(() => ADVERTISED)
 const ENDPOINTS = { scheme: 3, addresses: [{ host: 'lb.example', port: 9000 }] }
 
 function assignmentBytes(changes: Draft<QueryAssignmentRequest> = {}): Buffer {
@@ -24,9 +26,9 @@ function assignmentBytes(changes: Draft<QueryAssignmentRequest> = {}): Buffer {
 }
 
 describe('an assignment', () => {
-  test('is one for all queues, readable, at the address of the client', () => {
-    const reply = assignmentHere(world().context, assignmentBytes())
-    expect(responses.decode(reply ?? Buffer.alloc(0))).toEqual({
+  test('is one for all queues, readable, at the address of the client', async () => {
+    const reply = await answerOfFollower(world().context, 'QueryAssignment', assignmentBytes())
+    expect(responses.decode(reply)).toEqual({
       status: { code: Code.OK, message: 'OK' },
       assignments: [
         {
@@ -42,43 +44,48 @@ describe('an assignment', () => {
     })
   })
 
-  test('of a fifo group is one for each queue', () => {
+  test('of a fifo group is one for each queue', async () => {
     const at = world()
     at.view.groupsByName.set('in-order', { ...GROUP, name: 'in-order', fifo: true })
     const request = assignmentBytes({ group: { resourceNamespace: '', name: 'in-order' } })
-    const { assignments } = responses.decode(assignmentHere(at.context, request) ?? Buffer.alloc(0))
+    const { assignments } = responses.decode(await answerOfFollower(at.context, 'QueryAssignment', request))
     expect(assignments.map(({ messageQueue }) => messageQueue?.id)).toEqual([0, 1, 2])
   })
 
-  test('of a topic that is closed for receiving is refused as FORBIDDEN', () => {
+  test('of a topic that is closed for receiving is refused as FORBIDDEN', async () => {
     const at = world()
     for (const permission of [Permission.NONE, Permission.WRITE]) {
       at.view.topicsByName.set('orders', { ...TOPIC, permission })
-      const asking = () => assignmentHere(at.context, assignmentBytes())
-      expect(asking).toThrow(expect.objectContaining({ code: 'FORBIDDEN' }))
+      expect(
+        responses.decode(await answerOfFollower(at.context, 'QueryAssignment', assignmentBytes())).status
+          ?.code,
+      ).toBe(Code.FORBIDDEN)
     }
     at.view.topicsByName.set('orders', { ...TOPIC, permission: Permission.READ })
-    expect(assignmentHere(at.context, assignmentBytes())).toBeDefined()
+    expect(await answerOfFollower(at.context, 'QueryAssignment', assignmentBytes())).toBeDefined()
   })
 
   test('is the same at the leader', async () => {
     const { context } = world()
-    const [reply] = await queryAssignment(context, headFor('queryAssignment'), assignmentBytes(), SIGNAL)
-    expect(assignmentHere(context, assignmentBytes())).toEqual(reply)
+    const reply = await runOperation(context, CODEC, assignmentBytes())
+    expect(await answerOfFollower(context, 'QueryAssignment', assignmentBytes())).toEqual(reply)
   })
 
   test.each<readonly [what: string, code: number, changes: Draft<QueryAssignmentRequest>]>([
     ['an illegal topic', Code.ILLEGAL_TOPIC, { topic: null }],
     ['an illegal group', Code.ILLEGAL_CONSUMER_GROUP, { group: null }],
-  ])('with %s is refused', (_, code, changes) => {
-    expect(codeOf(() => assignmentHere(world().context, assignmentBytes(changes)))).toBe(code)
+  ])('with %s is refused', async (_, code, changes) => {
+    expect(
+      responses.decode(await answerOfFollower(world().context, 'QueryAssignment', assignmentBytes(changes)))
+        .status?.code,
+    ).toBe(code)
   })
 
   test('of a topic that this node does not know is left to the leader, which makes sure', async () => {
     const at = world()
     const request = assignmentBytes({ topic: { name: 'other' } })
-    expect(assignmentHere(at.context, request)).toBeUndefined()
-    const asked = queryAssignment(at.context, headFor('queryAssignment'), request, SIGNAL)
+    expect(await answerOfFollower(at.context, 'QueryAssignment', request)).toBeUndefined()
+    const asked = runOperation(at.context, CODEC, request)
     await expect(asked).rejects.toMatchObject({ code: 'TOPIC_NOT_FOUND' })
     expect(at.operations.barriers).toBe(1)
   })

@@ -1,16 +1,18 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { TOPIC_TYPE_MIXED } from '../../../src/broker/machine/index.ts'
-import { queryRoute, routeHere } from '../../../src/frontends/grpc/query-route.ts'
+import { routeCodec } from '../../../src/frontends/grpc/calls/route-calls.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import type { QueryRouteRequest, QueryRouteResponse } from '../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../src/rpc/draft.ts'
-import { headFor, TOPIC, v2, world, type World } from './support/facade-world.ts'
-import { codeOf } from './support/code-of.ts'
+import { ADVERTISED } from '../../support/grpc-member.ts'
+import { TOPIC, v2, world, type World } from './support/facade-world.ts'
+import { runOperation, answerOfFollower } from './support/leader-call.ts'
 
 const requests = v2<QueryRouteRequest>('QueryRouteRequest')
 const responses = v2<QueryRouteResponse>('QueryRouteResponse')
-const SIGNAL = new AbortController().signal
+
+const CODEC = routeCodec(() => ADVERTISED)
 const ENDPOINTS = {
   scheme: 1,
   addresses: [
@@ -25,29 +27,29 @@ function routeBytes(changes: Draft<QueryRouteRequest> = {}): Buffer {
 }
 
 async function atLeader({ context }: World, request: Uint8Array): Promise<QueryRouteResponse> {
-  const [reply] = await queryRoute(context, headFor('queryRoute'), request, SIGNAL)
-  return responses.decode(reply ?? Buffer.alloc(0))
+  const reply = await runOperation(context, CODEC, request)
+  return responses.decode(reply)
 }
 
 describe('a route', () => {
-  test("names all queues at the client's own address", () => {
-    const reply = routeHere(world().context, routeBytes())
+  test("names all queues at the client's own address", async () => {
+    const reply = await answerOfFollower(world().context, 'QueryRoute', routeBytes())
     const topic = { resourceNamespace: 'shop', name: 'orders' }
     const broker = { name: 'broker-0', id: 0, endpoints: ENDPOINTS }
-    expect(responses.decode(reply ?? Buffer.alloc(0))).toEqual({
+    expect(responses.decode(reply)).toEqual({
       status: { code: Code.OK, message: 'OK' },
       messageQueues: [0, 1, 2].map((id) => ({ topic, id, permission: 4, broker, acceptMessageTypes: [1] })),
     })
   })
 
-  test('says who may use the topic, and which messages it takes', () => {
+  test('says who may use the topic, and which messages it takes', async () => {
     const at = world()
     at.view.topicsByName.set('orders', {
       ...TOPIC,
       permission: Permission.READ,
       messageType: TOPIC_TYPE_MIXED,
     })
-    const { messageQueues } = responses.decode(routeHere(at.context, routeBytes()) ?? Buffer.alloc(0))
+    const { messageQueues } = responses.decode(await answerOfFollower(at.context, 'QueryRoute', routeBytes()))
     expect(messageQueues).toHaveLength(3)
     for (const queue of messageQueues) {
       expect(queue).toMatchObject({ permission: Permission.READ, acceptMessageTypes: [1, 2, 3, 4] })
@@ -56,28 +58,32 @@ describe('a route', () => {
 
   test('is the same bytes each time, here and at the leader', async () => {
     const at = world()
-    const [reply] = await queryRoute(at.context, headFor('queryRoute'), routeBytes(), SIGNAL)
-    expect(routeHere(world().context, routeBytes())).toEqual(reply)
+    const reply = await runOperation(at.context, CODEC, routeBytes())
+    expect(await answerOfFollower(world().context, 'QueryRoute', routeBytes())).toEqual(reply)
   })
 
   test.each([null, { scheme: 1, addresses: [] }])(
     'for a client that names no address has the advertised one',
-    (endpoints) => {
-      const reply = routeHere(world().context, routeBytes({ endpoints }))
-      expect(responses.decode(reply ?? Buffer.alloc(0)).messageQueues[0]?.broker?.endpoints).toEqual({
+    async (endpoints) => {
+      const reply = await answerOfFollower(world().context, 'QueryRoute', routeBytes({ endpoints }))
+      expect(responses.decode(reply).messageQueues[0]?.broker?.endpoints).toEqual({
         scheme: 3,
         addresses: [{ host: 'mq.example', port: 8081 }],
       })
     },
   )
 
-  test('to an illegal topic is refused', () => {
+  test('to an illegal topic is refused', async () => {
     const asked = routeBytes({ topic: { name: 'TBW102' } })
-    expect(codeOf(() => routeHere(world().context, asked))).toBe(Code.ILLEGAL_TOPIC)
+    expect(responses.decode(await answerOfFollower(world().context, 'QueryRoute', asked)).status?.code).toBe(
+      Code.ILLEGAL_TOPIC,
+    )
   })
 
-  test('to a topic that this node does not know is left to the leader', () => {
-    expect(routeHere(world().context, routeBytes({ topic: { name: 'other' } }))).toBeUndefined()
+  test('to a topic that this node does not know is left to the leader', async () => {
+    expect(
+      await answerOfFollower(world().context, 'QueryRoute', routeBytes({ topic: { name: 'other' } })),
+    ).toBeUndefined()
   })
 })
 

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { millis, nodeId } from '../../../src/base/brand.ts'
 import { Prng } from '../../../src/base/prng.ts'
 import type { PeerClocks } from '../../../src/broker/clock/clock-monitor.ts'
-import { release } from '../../../src/frontends/grpc/session/client-calls.ts'
 import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   AckMessageRequest,
@@ -19,6 +18,7 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { bodyText, groupRequest, requestKey, SimBroker } from '../../support/sim-broker.ts'
 import { SimFacade } from '../../support/sim-facade.ts'
 import { headFor, world } from './support/facade-world.ts'
+import { runLeaderCall } from './support/leader-call.ts'
 
 const SERVICE = '/apache.rocketmq.v2.MessagingService'
 const RECEIVE = `${SERVICE}/ReceiveMessage`
@@ -40,7 +40,7 @@ test('an invisible time in parts of a millisecond is served, rounded down', asyn
   })
   const items = await sim.finish(facade.call(RECEIVE, request))
   expect(items.map((item) => responses.decode(item)).filter(({ message }) => message)).toHaveLength(1)
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('the server picks the queues, whatever ids a client names: one that knows queue 0 alone gets everything', async () => {
@@ -64,7 +64,7 @@ test('the server picks the queues, whatever ids a client names: one that knows q
   const items = await sim.finish(facade.call(RECEIVE, request))
   const queues = items.flatMap((item) => responses.decode(item).message?.systemProperties?.queueId ?? [])
   expect(queues.toSorted((a, b) => a - b)).toEqual([0, 0, 1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7])
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('what a receive was given in an answer that was lost comes again at once, as the same attempt', async () => {
@@ -80,7 +80,7 @@ test('what a receive was given in an answer that was lost comes again at once, a
   })
   const head = headFor('release', { requestKey: lost })
   const context = { ...world().context, operations, view }
-  await sim.finish(release(context, head, request, new AbortController().signal))
+  await sim.finish(runLeaderCall(context, head, request, new AbortController().signal))
   const got = await sim.finish(sim.receive())
   expect(got.map((message) => [bodyText(message), message.attempt])).toEqual([
     ['a', 1],
@@ -119,7 +119,7 @@ test('a message names its lite topic, and who subscribed to it by that name gets
     messageType: 5,
     deliveryAttempt: 1,
   })
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('a message is as old as the majority says, not as the clock of a leader that is an hour slow', async () => {
@@ -136,7 +136,7 @@ test('a message is as old as the majority says, not as the clock of a leader tha
   const facade = new SimFacade(sim)
   await sim.finish(sendFresh(facade))
   expect((await sim.finish(sim.receive())).map(bodyText)).toEqual(['fresh'])
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 test('a message that comes right after an outage of an hour is new', async () => {
@@ -157,7 +157,7 @@ test('a message that comes right after an outage of an hour is new', async () =>
   others.areThere = true
   await sim.run(6_000)
   expect((await sim.finish(sim.receive())).map(bodyText)).toEqual(['fresh'])
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 /** Sends a message that lives for a minute. */

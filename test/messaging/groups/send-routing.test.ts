@@ -1,40 +1,50 @@
 import { expect, test } from 'vitest'
-import { KEYED_CLIENT_ID } from '../../../src/base/access/client-id.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
-import { Admission } from '../../../src/routing/admission.ts'
-import { Deadline } from '../../../src/routing/deadline.ts'
-import { GroupRouters } from '../../../src/messaging/groups/group-paths.ts'
+import { GroupPaths } from '../../../src/messaging/groups/group-paths.ts'
 import { routeSend } from '../../../src/messaging/groups/send-routing.ts'
-import { Router } from '../../../src/routing/router.ts'
-import { FakeCluster, headFor } from '../../frontends/grpc/support/facade-world.ts'
+import { LeaderPath } from '../../../src/messaging/path/leader-path.ts'
+import { unchanged } from '../../../src/messaging/path/operation-call.ts'
+import type { Attempt } from '../../../src/messaging/path/pending-call.ts'
+import { SEND } from '../../../src/messaging/send/send.ts'
+import { Admission } from '../../../src/routing/admission.ts'
+import type { Leadership } from '../../../src/routing/cluster.ts'
+import { Deadline } from '../../../src/routing/deadline.ts'
+import { FakeCluster } from '../../frontends/grpc/support/facade-world.ts'
 import { RoutesWorld, topicOf } from '../../routing/groups/routes-world.ts'
 
 /** Sends from group `a`. Each leader answers with the name of its group. */
-function setUp(holders: readonly string[], answer = async (name: string) => [Buffer.from(name)]) {
+function setUp(holders: readonly string[], answer = async (name: string) => name) {
   const world = new RoutesWorld(['a', 'b', 'c', 'd'])
   for (const name of holders) world.group(name).topics.set('t', topicOf(1))
-  world.leaderOf = (name) => {
-    const cluster = new FakeCluster('elsewhere')
-    cluster.onCall = () => answer(name)
-    return cluster
-  }
+  world.leaderOf = () => new FakeCluster('elsewhere')
   const { clock } = world
-  const own = new Router({ cluster: world.leaderOf('a'), clock, runHere: () => expect.unreachable() })
-  const groups = new GroupRouters(world.group('a'), own, clock)
+  const forward = (group: string, attempts: readonly Attempt[]): void => {
+    for (const attempt of attempts)
+      answer(group).then(
+        (name) => attempt.complete(name),
+        (error: unknown) => attempt.fail(error),
+      )
+  }
+  const pathTo = (group: string, leadership: Leadership) =>
+    new LeaderPath({ group, leadership, forwarding: { forward }, clock })
+  const groups = new GroupPaths(world.group('a'), pathTo('a', world.leaderOf('a')), pathTo, clock)
   const admission = new Admission(2, 1_000)
-  const send = async (spread: number, clientId = 'client', isBackup = false): Promise<string> => {
+  const send = async (spread: number, isKeyed = false, isBackup = false): Promise<string> => {
     const deadline = new Deadline(clock, clock.mono() + 2_500)
-    const how = { admission, reserveMs: 0, repeatable: true, abortable: false }
+    const request = { payload: new Uint8Array(10), isKeyed, isBackup }
     const call = {
-      head: { ...headFor('sendMessage'), clientId },
-      request: new Uint8Array(10),
+      operation: SEND,
+      request,
+      encode: unchanged,
       deadline,
-      ...how,
+      admission,
+      reserveMs: 0,
+      count: 1,
+      bytes: 10,
     }
-    const reply = await routeSend(groups, { topic: 't', orderedKeys: [], spread, isBackup }, call, (group) =>
-      groups.routerOf(group),
+    return await routeSend(groups, { topic: 't', orderedKeys: [], spread, isBackup }, call, (group) =>
+      groups.pathTo(group),
     ).finally(() => deadline.close())
-    return Buffer.concat(reply).toString()
   }
   return { world, groups, admission, send }
 }
@@ -63,7 +73,7 @@ test('sends that wait for a route count against the admission limit', async () =
 })
 
 test('a send with an idempotency key never moves to another group', async () => {
-  const keyed = `user/${KEYED_CLIENT_ID}`
+  const keyed = true
   const { world, send } = setUp(['b', 'c'])
   const owner = await send(1, keyed)
   world.group(owner).health = 'down'
@@ -79,18 +89,18 @@ test('a backup attempt stays with the overloaded group, which may yet store the 
   let overloaded = ''
   const { send } = setUp(['b', 'c'], async (name) => {
     if (name === overloaded) throw new BrokerError('BUSY', 'too much data is waiting')
-    return [Buffer.from(name)]
+    return name
   })
   overloaded = await send(1)
   expect(await send(1)).not.toBe(overloaded)
-  await expect(send(1, 'client', true)).rejects.toMatchObject({ code: 'BUSY' })
+  await expect(send(1, false, true)).rejects.toMatchObject({ code: 'BUSY' })
 })
 
-test('a group that was removed has no router', () => {
+test('a group that was removed has no path', () => {
   const { world, groups } = setUp([])
-  expect(groups.routerOf('b')).toBe(groups.routerOf('b'))
+  expect(groups.pathTo('b')).toBe(groups.pathTo('b'))
   world.setState('b', 'removed')
-  expect(() => groups.routerOf('b')).toThrow('broker group "b" is not in the cluster')
+  expect(() => groups.pathTo('b')).toThrow('broker group "b" is not in the cluster')
 })
 
 test.each([

@@ -11,12 +11,19 @@ import {
   referToRecords,
 } from '../../../src/frontends/classic/consumer/reply-records.ts'
 import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
-import { deliveringCluster } from '../../../src/frontends/grpc/receive/delivering-cluster.ts'
-import { issueHandle } from '../../../src/frontends/grpc/receive/issued-handle.ts'
-import { referenceItems } from '../../../src/frontends/grpc/receive/referenced-reply.ts'
+import { receiveOf } from '../../../src/frontends/grpc/calls/delivery-calls.ts'
+import { receiveRequests } from '../../../src/frontends/grpc/codecs.ts'
+import { MEMBER_CLIENT } from '../../../src/messaging/caller.ts'
+import type { Handle } from '../../../src/messaging/consume/handle.ts'
+import { NOTHING_RECEIVED, type Received, handlesOf } from '../../../src/messaging/consume/receive-request.ts'
+import { RECEIVE } from '../../../src/messaging/consume/receive.ts'
+import { encodeResult } from '../../../src/messaging/path/batch-codec.ts'
 import { FollowerDeliveries } from '../../../src/messaging/path/follower-deliveries.ts'
+import { Forwarding } from '../../../src/messaging/path/forwarding.ts'
 import { ByteBudget, READ_WAIT_MS_MAX } from '../../../src/rpc/limits/byte-budget.ts'
 import { storedOne } from '../../frontends/classic/message/classic-messages.ts'
+import { world } from '../../frontends/grpc/support/facade-world.ts'
+import { receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 import { append, openLog } from '../../support/log-harness.ts'
 import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 import { SimDisk } from '../../support/sim-disk.ts'
@@ -178,32 +185,33 @@ test.each([
   'a follower that $failure releases the claims of a receive: $isReleased',
   async ({ failure, code, isReleased }) => {
     const { clock, leader, follower, message } = await pair()
-    const context = {
-      view: { brokerGroups: { groups: new Map() } },
-      storeHost: 'host',
-      deliveryMask: { issue: ({ attempt }) => attempt },
-      deliveries: leader.deliveries,
-    }
-    const head = { method: 'receiveMessage', acceptsReferences: true }
     const receipt = { groupId: 1, queue: 2, offset: 3, attempt: 1, deadline: 30_000 }
     const claims = [{ ...message, topic: 't', deadLetter: false, queueId: 0, attempt: 1, receipt }]
-    const items = referenceItems(context, head, { group: 'g', claims })
-    const released: string[] = []
-    const cluster = deliveringCluster({
-      calls: { forward: async () => items },
+    const result = encodeResult(RECEIVE.wire, { ...NOTHING_RECEIVED, messages: claims }, leader.deliveries)
+    const forwarding = new Forwarding({
+      calls: { forward: async () => [result] },
       deliveries: follower.deliveries,
-      context,
-      release: (_, handles) => released.push(...handles),
+      context: world().context,
     })
+    const released: Handle[] = []
+    const call = {
+      operation: RECEIVE,
+      request: receiveOf(receiveRequests.decode(receiveBytes()), 0),
+      client: MEMBER_CLIENT,
+      requestKey: new Uint8Array(16),
+      onLost: (lost: Received) => released.push(...handlesOf(lost)),
+    }
     if (failure === 'cannot get the bytes') leader.state.floor = leader.log.end
     else follower.budget.overdraw(1 << 20)
     const signal = new Aborter()
-    const reply = cluster.callLeader(head, Buffer.alloc(0), signal)
+    const reply = new Promise((complete, fail) =>
+      forwarding.forward('broker-0', [{ call, remainingMs: () => 0, complete, fail }], signal),
+    )
     await settle()
     if (failure === 'has lost its client') signal.abort('gone')
     clock.advance(READ_WAIT_MS_MAX)
     await expect(reply).rejects.toMatchObject({ code })
-    expect(released).toEqual(isReleased ? [issueHandle(context, receipt)] : [])
+    expect(released).toEqual(isReleased ? [{ receipt }] : [])
   },
 )
 

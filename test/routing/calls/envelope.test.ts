@@ -1,11 +1,15 @@
 /** The expected frames were written by the encoders of release c1e02927. They must never change. */
 import { expect, test } from 'vitest'
 import { DELETE_TOPIC, DESCRIBE_TOPIC, READ_INDEX } from '../../../src/admin/broker-calls.ts'
-import { stepsAt } from '../../../src/cluster/growth/steps.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { stepsAt } from '../../../src/cluster/growth/steps.ts'
+import {
+  CLIENT_CALL,
+  type ClientRequest,
+  GROUP_CLIENT_CALL,
+} from '../../../src/frontends/grpc/legacy/client-call.ts'
 import type { Calls } from '../../../src/routing/calls/calls.ts'
-import { CLIENT_CALL, type ClientRequest } from '../../../src/frontends/grpc/legacy/client-call.ts'
-import { GROUP_CLIENT_CALL, METHOD_CALL } from '../../../src/routing/groups/link-calls.ts'
+import { METHOD_CALL } from '../../../src/routing/groups/link-calls.ts'
 import { testCalls } from '../../support/test-calls.ts'
 
 const request = Uint8Array.of(1, 2)

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BytesError, Writer } from '../../../src/base/bytes.ts'
+import { GROUP_CLIENT_CALL } from '../../../src/frontends/grpc/legacy/client-call.ts'
 import type { Codec } from '../../../src/routing/calls/codecs.ts'
 import {
   frameBodyOf,
@@ -8,7 +9,7 @@ import {
   LINK_TO_LEADER,
   openFrame,
 } from '../../../src/routing/calls/envelope.ts'
-import { GROUP_CLIENT_CALL, METHOD_CALL, WATCH_CALL } from '../../../src/routing/groups/link-calls.ts'
+import { METHOD_CALL, WATCH_CALL } from '../../../src/routing/groups/link-calls.ts'
 import { headFor } from '../../frontends/grpc/support/facade-world.ts'
 
 const text = fc.string({ unit: 'grapheme', maxLength: 8 })

@@ -4,14 +4,15 @@ import type { GroupState, KnownGroup } from '../../../src/base/cluster/broker-gr
 import { BrokerError } from '../../../src/base/errors.ts'
 import { Aborter, type Signal } from '../../../src/base/signal.ts'
 import type { GroupConnectionEvent } from '../../../src/dledger/peers/index.ts'
-import type { GroupReport } from '../../../src/routing/groups/link-calls.ts'
-import { Links, type LinksOptions } from '../../../src/routing/groups/links.ts'
-import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
+import { GROUP_CLIENT_CALL } from '../../../src/frontends/grpc/legacy/client-call.ts'
 import type { Call } from '../../../src/routing/calls/call.ts'
 import { Calls } from '../../../src/routing/calls/calls.ts'
 import { BYTES, TEXT } from '../../../src/routing/calls/codecs.ts'
 import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import type { LeaderPlace } from '../../../src/routing/cluster.ts'
+import type { GroupReport } from '../../../src/routing/groups/link-calls.ts'
+import { Links, type LinksOptions } from '../../../src/routing/groups/links.ts'
+import { ManualClock, QuietLogger, settle } from '../../support/manual-clock.ts'
 
 export const GRACE_MS = 1_800
 type Channel = LinksOptions['channel']
@@ -89,7 +90,6 @@ export class Node {
       own: leadership,
       memberIdentity: identity,
       services: {
-        clientCall: (_group, _caller, _head, _request, signal) => this.clientCall(signal),
         methodCall: async (group, { user, proof }, path) =>
           Buffer.from(`${group}>${own.name}${id} ${user} ${proof} ${path}`),
       },
@@ -99,6 +99,7 @@ export class Node {
       clock: world.clock,
       logger: new QuietLogger(),
     })
+    calls.serve(GROUP_CLIENT_CALL, (_, signal) => this.clientCall(signal))
     calls.attach({
       own: leadership,
       links: this.links,

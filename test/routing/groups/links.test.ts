@@ -1,6 +1,7 @@
 /** Leader tracking and calls between broker groups. */
 import { expect, test } from 'vitest'
 import { Aborter } from '../../../src/base/signal.ts'
+import { GROUP_CLIENT_CALL } from '../../../src/frontends/grpc/legacy/client-call.ts'
 import { LINK_BYTES_MAX } from '../../../src/routing/calls/registry.ts'
 import { WATCH_MS } from '../../../src/routing/groups/link-calls.ts'
 import { IDLE_MS } from '../../../src/routing/groups/remote-group.ts'
@@ -21,10 +22,16 @@ async function start() {
     b: (id: number) => world.node('b', id),
     /** The id of the member that answers, or the error. */
     send: () =>
-      leader.callLeader(headFor('sendMessage'), NOTHING, new Aborter()).then(
-        ([reply]) => reply?.[0],
-        (error: unknown) => error,
-      ),
+      links.calls
+        .forward(
+          GROUP_CLIENT_CALL,
+          { caller: links.callerOf(undefined), head: headFor('sendMessage'), request: NOTHING },
+          { group: 'b', signal: new Aborter() },
+        )
+        .then(
+          ([reply]) => reply?.[0],
+          (error: unknown) => error,
+        ),
     ask: (group: string, to?: number) =>
       (to === undefined
         ? links.calls.toLeader(WHO, NOTHING, { group })

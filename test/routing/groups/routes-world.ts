@@ -74,6 +74,7 @@ export class RoutesWorld {
     const links: GroupLinks = {
       ownGroup: name,
       directory: this.directory,
+      callerOf: (identity) => ({ user: '(member)', address: '', proof: '', ...identity }),
       leaderOf: (group) => this.leaderOf(group),
       isAvailable: (group) => this.group(group).health !== 'down',
       callMethod: () => Promise.reject(new Error('this world has no client ports')),

@@ -29,7 +29,7 @@ async function codes(options: Partial<RpcServerOptions>): Promise<Set<number | u
   }
   expect(server.connections).toBe(1)
   client.close()
-  await facade.proxy.close()
+  await facade.messaging.close()
   return told
 }
 

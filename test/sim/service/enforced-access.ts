@@ -33,5 +33,5 @@ function enforce({ broker, clock, core }: Service): Enforced {
     settings: { mode: 'enforce' },
   })
   freshness.start(() => access.observe())
-  return { access, quotas: core.quotas, methods: guard(core.methods, core.rules, access) }
+  return { access, quotas: core.quotas, methods: guard(core.methodsUnder(access), core.rules, access) }
 }

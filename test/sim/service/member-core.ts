@@ -17,6 +17,8 @@ import { CONFIG_DEFAULTS } from '../../../src/config/config.ts'
 import { QuotaExchange } from '../../../src/core/quotas/quota-exchange.ts'
 import { Quotas } from '../../../src/core/quotas/quotas.ts'
 import { proxyFrontEnd } from '../../../src/frontends/grpc/front-end.ts'
+import { reachOldLeaders } from '../../../src/frontends/grpc/legacy/old-leaders.ts'
+import { Proxy } from '../../../src/frontends/grpc/proxy.ts'
 import { Overload } from '../../../src/health/status/overload.ts'
 import { MemberBrokerGroups } from '../../../src/member/broker-groups.ts'
 import { MemberMemory } from '../../../src/member/memory/member-memory.ts'
@@ -27,6 +29,7 @@ import { Calls } from '../../../src/routing/calls/calls.ts'
 import { GroupCluster } from '../../../src/routing/group-cluster.ts'
 import { WaitingReceives } from '../../../src/rpc/limits/waiting-receives.ts'
 import type { Method } from '../../../src/rpc/service.ts'
+import { ADVERTISED } from '../../support/grpc-member.ts'
 import { loneHost, type TestHost } from '../../support/lone-host.ts'
 import type { PeerPort } from './call-network.ts'
 import { type ClassicRead, classicReads } from './classic-reads.ts'
@@ -39,6 +42,8 @@ export interface MemberCore {
   readonly host: TestHost
   readonly memory: MemberMemory
   readonly methods: readonly Method[]
+  /** The methods of a second entry to this member, whose messaging service authorizes with `access`. */
+  methodsUnder(access: AccessControl): readonly Method[]
   readonly rules: AccessRules
   readonly quotas: Quotas
   readonly classicRead: ClassicRead
@@ -155,6 +160,20 @@ export function assembleCore(
     host,
     memory,
     methods: grpc?.methods ?? [],
+    methodsUnder: (access) => {
+      // The first service already answers the other members.
+      const outgoing = { serve: () => undefined, forward: calls.forward.bind(calls) }
+      const entry = openMessaging(stub({ ...core, access, calls: outgoing }))
+      reachOldLeaders({ forwarding: entry.forwarding, calls, links })
+      return new Proxy({
+        messaging: entry,
+        view: machine,
+        clock: broker.clientClock,
+        storeHost: '',
+        advertised: () => ADVERTISED,
+        access,
+      }).methods
+    },
     rules: grpc?.rules ?? new Map(),
     quotas,
     deliveries,

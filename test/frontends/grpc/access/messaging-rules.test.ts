@@ -3,12 +3,18 @@ import fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
 import { messagingRules } from '../../../../src/frontends/grpc/access/messaging-rules.ts'
+import { MESSAGING_PATH } from '../../../../src/messaging/access.ts'
 import { Refusal } from '../../../../src/messaging/refusal.ts'
 import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import { sendTopicOf } from '../../../../src/messaging/send/send-outline.ts'
+import { signatureHeaders } from '../../../../src/rpc/client-security.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { World } from '../../../auth/support/world.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { AccessWorld, receiveRequest, sendRequest } from '../support/access-world.ts'
-import { v2 } from '../support/facade-world.ts'
+import { v2, callContext, world } from '../support/facade-world.ts'
+import { ForwardingPair, responsesOf } from '../support/forwarding-pair.ts'
+import { receivedAt, receiptAt } from '../support/receive-world.ts'
 
 const topic = { name: 'a' }
 const group = { name: 'g' }
@@ -83,6 +89,55 @@ describe('each method', () => {
     expect(ack.entries).toMatchObject([{ receiptHandle: 'x', status: { code: Code.UNAUTHORIZED } }])
     const change = await at.call('u', 'ChangeInvisibleDuration', { topic, group, receiptHandle: 'x' })
     expect(change.receiptHandle).toBe('x')
+  })
+})
+
+describe.each([false, true])('forwarded by another broker group (of 1.0.0: %s)', (isOld) => {
+  const methods = [...METHODS, ['QueryRoute', { topic }, PUB] as const]
+
+  test('the table has every method that leaves the decision to the service', () => {
+    const paths = [...messagingRules()].flatMap(([path, { requires }]) =>
+      requires === 'operation' ? path : [],
+    )
+    expect(new Set(methods.map(([name]) => MESSAGING_PATH + name))).toEqual(new Set(paths))
+  })
+
+  test.each(methods)('%s needs its permissions in the serving group', async (name, request, needs) => {
+    const [entering, serving] = [new World({ mode: 'log' }), new World()]
+    entering.put('u', [], { type: 'Super' })
+    const { context, operations } = world()
+    operations.onReceive = async () => [receivedAt(0)]
+    const { entry } = new ForwardingPair({
+      leader: { context, access: serving.control },
+      access: entering.control,
+      isOtherGroup: true,
+      isOld,
+    })
+    const receiptHandle = encodeReceiptHandle(receiptAt(0))
+    const code = async (accessKey: string): Promise<number> => {
+      const headers = signatureHeaders(
+        { accessKey, secretKey: `secret-of-${accessKey}` },
+        entering.clock.wall(),
+      )
+      const [response] = await responsesOf(
+        entry,
+        name,
+        callContext(3_000, headers),
+        v2(`${name}Request`).encode({ ...request, receiptHandle }),
+      )
+      return v2(`${name}Response`).decode(response).status.code
+    }
+    for (const missing of needs) {
+      serving.put(
+        'u',
+        needs.filter((grant) => grant !== missing),
+      )
+      expect(await code('u')).toBe(Code.FORBIDDEN)
+    }
+    serving.put('u', needs)
+    expect(await code('unknown')).toBe(Code.FORBIDDEN)
+    expect(operations.seen).toEqual([])
+    expect(await code('u')).not.toBe(Code.FORBIDDEN)
   })
 })
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { BytesError } from '../../../../src/base/bytes.ts'
+import { BytesError, Writer } from '../../../../src/base/bytes.ts'
 import {
   decodeCallHead,
   encodeCallHead,
@@ -16,9 +16,6 @@ test('every head is read back', () => {
     requestKey: fc.uint8Array({ minLength: 16, maxLength: 16 }),
     remainingMs: fc.nat(0xffff_ffff),
     clientId: fc.string({ unit: 'grapheme' }),
-    language: fc.string(),
-    clientVersion: fc.string(),
-    userAgent: fc.string(),
   })
   fc.assert(
     fc.property(heads, (head) => {
@@ -50,4 +47,14 @@ test('the request key is a copy, so that the frame around it may go', () => {
   const { requestKey } = decodeCallHead(bytes)
   bytes.fill(0)
   expect(requestKey).toEqual(new Uint8Array(16).fill(5))
+})
+
+test('the texts that an older member adds are skipped', () => {
+  const head = headFor('sendMessage')
+  const bytes = new Writer()
+    .raw(encodeCallHead(head).subarray(0, -6))
+    .text16('JAVA')
+    .text16('5.2.1')
+    .text16('grpc')
+  expect(decodeCallHead(bytes.done())).toEqual(head)
 })

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest'
 import { InvariantError } from '../../../../src/base/assert.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
-import { refusalReply, runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { draftMessage, headFor, sendBytes, v2, world, type World } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { outline, receiveBytes } from '../support/receive-world.ts'
 
 const statuses = v2<{ status: { code: number; message: string } }>('HeartbeatResponse')
@@ -75,15 +75,12 @@ describe('at the leader', () => {
   })
 })
 
-test('a refusal has the form of the call', () => {
-  const status = { code: Code.TOO_MANY_REQUESTS, message: 'busy' }
-  expect(refusalReply('queryRoute', new Uint8Array(0), status, 0).length).toBe(1)
-  expect(outline(refusalReply('receiveMessage', new Uint8Array(0), status, 0))).toEqual([
-    Code.TOO_MANY_REQUESTS,
-    'deliveryTimestamp',
-  ])
-  for (const method of ['ackMessage', 'changeInvisible', 'sendMessage'] as const) {
-    const [reply] = refusalReply(method, new Uint8Array(0), status, 0)
-    expect(statuses.decode(reply ?? Buffer.alloc(0)).status).toEqual(status)
-  }
+test.each([
+  ['queryRoute', [Code.ILLEGAL_TOPIC]],
+  ['ackMessage', [Code.ILLEGAL_TOPIC]],
+  ['changeInvisible', [Code.ILLEGAL_TOPIC]],
+  ['sendMessage', [Code.MESSAGE_CORRUPTED]],
+  ['receiveMessage', [Code.ILLEGAL_TOPIC, 'deliveryTimestamp']],
+] as const)('a refusal of %s has the form of the call', async (method, items) => {
+  expect(outline(await run(world(), method, new Uint8Array(0)))).toEqual(items)
 })

@@ -1,9 +1,10 @@
 /** The layouts against the protocol definition, so that a new field or method cannot bypass isolation. */
 import { join } from 'node:path'
-import protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
-import { type Layout, METHOD_LAYOUTS } from '../../../../src/frontends/grpc/namespace/layouts.ts'
+import { METHOD_LAYOUTS } from '../../../../src/frontends/grpc/namespace/layouts.ts'
+import type { NameLayout } from '../../../../src/messaging/namespace/name-rewriter.ts'
 import { PROTO_FOLDER } from '../../../../src/rpc/protos.ts'
+import protobuf from 'protobufjs'
 
 const root = new protobuf.Root()
 root.resolvePath = (_origin, target) => join(PROTO_FOLDER, target)
@@ -18,7 +19,7 @@ function definedResources(type: protobuf.Type | null): string[] {
   })
 }
 
-function listedResources(layout: Layout | undefined): string[] {
+function listedResources(layout: NameLayout | undefined): string[] {
   return Object.keys(layout ?? {}).flatMap((id) => {
     const field = layout?.[Number(id)]
     if (typeof field === 'object') return listedResources(field).map((rest) => `${id}.${rest}`)

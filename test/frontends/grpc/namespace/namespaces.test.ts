@@ -1,20 +1,27 @@
 /** What handlers and clients see on either side of the namespace wrappers. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { isolateNamespaces, watchNamespaces } from '../../../../src/frontends/grpc/namespace/namespaces.ts'
-import { qualify, unqualify } from '../../../../src/messaging/namespace/qualified-name.ts'
-import { NAME_FIELDS_MAX } from '../../../../src/frontends/grpc/namespace/rewrite.ts'
+import { BrokerError } from '../../../../src/base/errors.ts'
+import {
+  isolateNamespaces,
+  watchNamespaces,
+  streamInNamespace,
+} from '../../../../src/frontends/grpc/namespace/namespaces.ts'
 import {
   NAMES_TRACKED_MAX,
   SHARED_NAMES_MAX,
   SharedNames,
   USE_WINDOW_MS,
 } from '../../../../src/frontends/grpc/namespace/shared-names.ts'
+import { NAME_FIELDS_MAX } from '../../../../src/messaging/namespace/name-rewriter.ts'
+import { qualify, unqualify } from '../../../../src/messaging/namespace/qualified-name.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
 import { type CallContext, GrpcCode, type Method } from '../../../../src/rpc/service.ts'
-import { ManualClock } from '../../../support/manual-clock.ts'
 import { silentLogger } from '../../../namesrv/silent-logger.ts'
+import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
+import { ManualClock } from '../../../support/manual-clock.ts'
+import { world as facadeWorld, FakeCluster, callContext } from '../support/facade-world.ts'
 import { FakeStream } from '../support/fake-stream.ts'
 
 const CALLS = { ...callsOf('apache.rocketmq.v2.MessagingService'), ...callsOf('apache.rocketmq.v2.Admin') }
@@ -50,7 +57,27 @@ async function call(
   const [method] = wrap([{ type: 'unary', path, handle }])
   if (method?.type !== 'unary') throw new Error('the wrapper changed the type of the method')
   const reply = responses.decode(await method.handle(contextWith(header), sent))
-  return { sent, received, reply, seen: () => received && requests.decode(received) }
+  return { sent, received, reply }
+}
+
+/** One unary call to a follower with isolation: the request that it forwarded, if any, and what the client received. */
+async function forward(name: string, header: string | undefined, request: object) {
+  const { request: requests, response: responses } = definitionOf(name)
+  const sent = request instanceof Uint8Array ? Buffer.from(request) : requests.encode(request)
+  const cluster = new FakeCluster('elsewhere')
+  cluster.onCall = async () => new BrokerError('TOPIC_NOT_FOUND', 'topic create live%t')
+  const member = grpcMember({
+    context: facadeWorld().context,
+    leadership: cluster,
+    calls: cluster,
+    isolatesNamespaces: true,
+  })
+  const context = {
+    ...callContext(3_000),
+    metadata: (key: string) => (key === 'x-mq-client-id' ? 'client' : contextWith(header).metadata(key)),
+  }
+  const reply = responses.decode(await methodOf(member, name).handle(context, sent))
+  return { sent, received: cluster.calls[0]?.request, reply }
 }
 
 describe('qualified names', () => {
@@ -77,8 +104,8 @@ describe('qualified names', () => {
 
 describe('isolation', () => {
   test.each([undefined, ''])('a call without a namespace (header %j) keeps its bytes', async (header) => {
-    const { sent, received } = await call('SendMessage', header, { messages: [{ topic: named('t') }] })
-    expect(received).toBe(sent)
+    const { sent, received } = await forward('SendMessage', header, { messages: [{ topic: named('t') }] })
+    expect(received.payload).toEqual(sent)
   })
 
   test.each([
@@ -86,11 +113,12 @@ describe('isolation', () => {
     ['the resources', undefined, 'live', 'live'],
     ['one resource', undefined, '', 'live'],
   ])('the namespace comes from %s', async (_, header, ofGroup, ofTopic) => {
-    const { seen } = await call('AckMessage', header, {
+    const { received } = await forward('AckMessage', header, {
       group: named('g', ofGroup),
       topic: named('t', ofTopic),
+      entries: [{}],
     })
-    expect(seen()).toMatchObject({ group: named('live%g'), topic: named('live%t') })
+    expect(received).toMatchObject({ group: 'live%g', topic: 'live%t' })
   })
 
   test('a batch changes in its topics only', async () => {
@@ -101,8 +129,10 @@ describe('isolation', () => {
         const batch = (topic: object) => ({
           messages: all.map((body) => ({ topic, body, userProperties: { k: 'v' } })),
         })
-        const { seen } = await call('SendMessage', 'live', batch(named('t', 'live')))
-        expect(request.encode(seen() ?? {}).equals(request.encode(batch(named('live%t'))))).toBe(true)
+        const { received } = await forward('SendMessage', 'live', batch(named('t', 'live')))
+        expect(
+          request.encode(request.decode(received.payload)).equals(request.encode(batch(named('live%t')))),
+        ).toBe(true)
       }),
       { numRuns: 10 },
     )
@@ -115,7 +145,7 @@ describe('isolation', () => {
     ['n'.repeat(65), '', 'at most 64 characters'],
     ['live', 'staging', 'not both "live" and "staging"'],
   ])('header %j with resource namespace %j is refused', async (header, stated, cause) => {
-    const { received, reply } = await call('QueryRoute', header, { topic: named('t', stated) })
+    const { received, reply } = await forward('QueryRoute', header, { topic: named('t', stated) })
     expect(received).toBeUndefined()
     expect(reply).toMatchObject({
       status: { code: Code.BAD_REQUEST, message: expect.stringContaining(cause) },
@@ -136,15 +166,21 @@ describe('isolation', () => {
     const headers = fc.constantFrom('live', undefined)
     await fc.assert(
       fc.asyncProperty(headers, fc.nat(whole.length - 1), fc.nat(255), async (header, at, byte) => {
-        const { received, reply } = await call('SendMessage', header, Uint8Array.from(whole).with(at, byte))
-        expect(reply).toMatchObject({ status: { code: received === undefined ? Code.BAD_REQUEST : Code.OK } })
+        const { received, reply } = await forward(
+          'SendMessage',
+          header,
+          Uint8Array.from(whole).with(at, byte),
+        )
+        expect(reply).toMatchObject({
+          status: { code: received === undefined ? Code.BAD_REQUEST : Code.TOPIC_NOT_FOUND },
+        })
       }),
     )
   })
 
   test('the error for a missing topic names the namespace', async () => {
     const status = { code: Code.TOPIC_NOT_FOUND, message: 'topic create live%t' }
-    const { reply } = await call('QueryRoute', 'live', { topic: named('t') }, { status })
+    const { reply } = await forward('QueryRoute', 'live', { topic: named('t') })
     expect(reply).toMatchObject({
       status: { ...status, message: 'in namespace "live": topic create live%t' },
     })
@@ -177,11 +213,8 @@ describe('isolation', () => {
     const { path, request, response } = definitionOf('ReceiveMessage')
     const callbacks = { onDelivered: () => {}, onLost: () => {} }
     const items = [response.encode({ message: { topic: named('live%t') } })]
-    const [method] = isolateNamespaces([
-      { type: 'serverStream', path, handle: async () => ({ items, ...callbacks }) },
-    ])
-    if (method?.type !== 'serverStream') throw new Error('the wrapper changed the type of the method')
-    const reply = await method.handle(contextWith('live'), request.encode({ group: named('g') }))
+    const handle = streamInNamespace(path, async () => ({ items, ...callbacks }))
+    const reply = await handle(contextWith('live'), request.encode({ group: named('g') }))
     expect(reply).toMatchObject(callbacks)
     expect(reply.items.map(response.decode)).toMatchObject([{ message: { topic: named('t', 'live') } }])
   })

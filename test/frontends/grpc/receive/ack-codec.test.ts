@@ -2,13 +2,9 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
 import { ackRequests, ackResponses } from '../../../../src/frontends/grpc/codecs.ts'
-import {
-  ackResponse,
-  handlesRequest,
-  readAckRequest,
-} from '../../../../src/frontends/grpc/receive/ack-codec.ts'
-import { invalidHandle } from '../../../../src/frontends/grpc/receive/invalid-handle.ts'
-import { commonStatus, OK } from '../../../../src/messaging/status.ts'
+import { ackResponse, readAckRequest } from '../../../../src/frontends/grpc/receive/ack-codec.ts'
+import { INVALID_HANDLE } from '../../../../src/messaging/consume/handle.ts'
+import { commonStatus, OK, statusOf } from '../../../../src/messaging/status.ts'
 
 const texts = fc.oneof(fc.string(), fc.constantFrom('\ufeffa', 'ü'.repeat(64), 'x'.repeat(300)))
 const fields = fc.constantFrom(1, 2, 3, 20)
@@ -33,7 +29,7 @@ test('a request has the names and the response that the protobuf library gives i
       expect([outline.group, outline.topic]).toEqual([group?.name ?? '', topic?.name ?? ''])
       const results = entries.map((entry, i) => ({
         ...entry,
-        status: (validBits >> i) & 1 ? OK : invalidHandle('expired'),
+        status: (validBits >> i) & 1 ? OK : statusOf(INVALID_HANDLE.expired),
       }))
       const statuses = results.map((result) => result.status)
       const status = commonStatus(statuses)
@@ -48,14 +44,5 @@ test('a request has the names and the response that the protobuf library gives i
 test.each(['0a7f', '1801', '1a021001', '1a0212022001'])('the malformed request %s is refused', (hex) => {
   expect(() => readAckRequest(Buffer.from(hex, 'hex'))).toThrow(
     expect.objectContaining({ code: 'BAD_REQUEST' }),
-  )
-})
-
-test('a report of handles is an AckMessageRequest', () => {
-  fc.assert(
-    fc.property(fc.array(texts), (handles) => {
-      const { entries } = ackRequests.decode(Buffer.from(handlesRequest(handles)))
-      expect(entries.map(({ receiptHandle }) => receiptHandle)).toEqual(handles)
-    }),
   )
 })

@@ -1,16 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { ackMessage, ackRefusal } from '../../../../src/frontends/grpc/receive/ack-message.ts'
+import { ACK_CODEC } from '../../../../src/frontends/grpc/calls/receipt-calls.ts'
 import { statusOf } from '../../../../src/messaging/status.ts'
+import type { Draft } from '../../../../src/rpc/draft.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { AckMessageRequest, AckMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { headFor, v2, world, type World } from '../support/facade-world.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
+import { v2, world, type World } from '../support/facade-world.ts'
+import { runOperation } from '../support/leader-call.ts'
 import { receiptAt } from '../support/receive-world.ts'
 
 const requests = v2<AckMessageRequest>('AckMessageRequest')
 const responses = v2<AckMessageResponse>('AckMessageResponse')
-const SIGNAL = new AbortController().signal
+
 const GOOD = encodeReceiptHandle(receiptAt(5))
 const FOREIGN = encodeReceiptHandle(receiptAt(5, 4))
 
@@ -24,8 +25,8 @@ function ackBytes(handles: readonly string[], changes: Draft<AckMessageRequest> 
 }
 
 async function ack({ context }: World, request: Uint8Array): Promise<AckMessageResponse> {
-  const [reply] = await ackMessage(context, headFor('ackMessage'), request, SIGNAL)
-  return responses.decode(reply ?? Buffer.alloc(0))
+  const reply = await runOperation(context, ACK_CODEC, request)
+  return responses.decode(reply)
 }
 
 describe('an ack', () => {
@@ -76,12 +77,15 @@ describe('an ack', () => {
 
 test('a refusal repeats every entry, because clients look there first', () => {
   const status = { code: Code.PROXY_TIMEOUT, message: 'late' }
-  expect(responses.decode(ackRefusal(ackBytes([GOOD, 'x']), status))).toEqual({
+  expect(responses.decode(ACK_CODEC.refusal(ackBytes([GOOD, 'x']), status))).toEqual({
     status,
     entries: [
       { messageId: 'm0', receiptHandle: GOOD, status },
       { messageId: 'm1', receiptHandle: 'x', status },
     ],
   })
-  expect(responses.decode(ackRefusal(Uint8Array.from([0x0a, 0x7f]), status))).toEqual({ status, entries: [] })
+  expect(responses.decode(ACK_CODEC.refusal(Uint8Array.from([0x0a, 0x7f]), status))).toEqual({
+    status,
+    entries: [],
+  })
 })

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import { awaitMessages } from '../../../../src/frontends/grpc/receive/await-messages.ts'
 import type { CallHead } from '../../../../src/frontends/grpc/legacy/call-head.ts'
 import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
 import { numbered, RetentionWorld } from '../../../broker/support/retention-world.ts'
 import { headFor, world } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { receiveBytes } from '../support/receive-world.ts'
 
 /** The probe of a receive that then claims in another broker group. */
@@ -13,7 +13,7 @@ async function probe({ sim }: RetentionWorld, group: string, changes: Partial<Ca
   const context = { ...world().context, operations, view, clock, watchers: receivers.watchers }
   const request = receiveBytes({ group: { name: group }, messageQueue: { topic: { name: 't' } } })
   const head = headFor('awaitMessages', { remainingMs: 0, ...changes })
-  await sim.finish(awaitMessages(context, head, request, new AbortController().signal))
+  await sim.finish(runLeaderCall(context, head, request, new AbortController().signal))
   await sim.run(500, 100)
 }
 

@@ -1,21 +1,22 @@
 import { describe, expect, test } from 'vitest'
 import { millis } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { encodeReceiptHandle, parseReceiptHandle } from '../../../support/receipt-handles.ts'
-import { changeInvisible, changeRefusal } from '../../../../src/frontends/grpc/receive/change-invisible.ts'
+import { CHANGE_CODEC } from '../../../../src/frontends/grpc/calls/receipt-calls.ts'
 import { statusOf } from '../../../../src/messaging/status.ts'
+import type { Draft } from '../../../../src/rpc/draft.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   ChangeInvisibleDurationRequest,
   ChangeInvisibleDurationResponse,
 } from '../../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { headFor, v2, world, type World } from '../support/facade-world.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../../support/receipt-handles.ts'
+import { v2, world, type World } from '../support/facade-world.ts'
+import { runOperation } from '../support/leader-call.ts'
 import { receiptAt } from '../support/receive-world.ts'
 
 const requests = v2<ChangeInvisibleDurationRequest>('ChangeInvisibleDurationRequest')
 const responses = v2<ChangeInvisibleDurationResponse>('ChangeInvisibleDurationResponse')
-const SIGNAL = new AbortController().signal
+
 const GOOD = encodeReceiptHandle(receiptAt(5))
 
 function changeBytes(changes: Draft<ChangeInvisibleDurationRequest> = {}): Buffer {
@@ -29,8 +30,8 @@ function changeBytes(changes: Draft<ChangeInvisibleDurationRequest> = {}): Buffe
 }
 
 async function change({ context }: World, request: Uint8Array): Promise<ChangeInvisibleDurationResponse> {
-  const [reply] = await changeInvisible(context, headFor('changeInvisible'), request, SIGNAL)
-  return responses.decode(reply ?? Buffer.alloc(0))
+  const reply = await runOperation(context, CHANGE_CODEC, request)
+  return responses.decode(reply)
 }
 
 describe('a change of the invisible time', () => {
@@ -72,7 +73,7 @@ describe('a change of the invisible time', () => {
   test('of an earlier delivery is refused', async () => {
     const at = world()
     at.operations.onChange = ({ receipt }) => Promise.resolve({ valid: false, receipt })
-    await expect(change(at, changeBytes())).rejects.toMatchObject({ code: Code.INVALID_RECEIPT_HANDLE })
+    await expect(change(at, changeBytes())).rejects.toMatchObject({ code: 'INVALID_RECEIPT_HANDLE' })
   })
 
   test('of a group that a deposed leader does not know is not denied by it', async () => {
@@ -85,6 +86,9 @@ describe('a change of the invisible time', () => {
 
 test('a refusal gives the old handle back', () => {
   const status = { code: Code.TOO_MANY_REQUESTS, message: 'busy' }
-  expect(responses.decode(changeRefusal(changeBytes(), status))).toEqual({ status, receiptHandle: GOOD })
-  expect(responses.decode(changeRefusal(Uint8Array.from([0x0a, 0x7f]), status)).status).toEqual(status)
+  expect(responses.decode(CHANGE_CODEC.refusal(changeBytes(), status))).toEqual({
+    status,
+    receiptHandle: GOOD,
+  })
+  expect(responses.decode(CHANGE_CODEC.refusal(Uint8Array.from([0x0a, 0x7f]), status)).status).toEqual(status)
 })

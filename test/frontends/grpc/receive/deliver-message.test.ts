@@ -1,15 +1,13 @@
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
-import { deliverMessage, receiptHandleOf } from '../../../../src/frontends/grpc/receive/deliver-message.ts'
-import { NO_NEW_MESSAGE } from '../../../../src/frontends/grpc/receive/receive-message.ts'
-import { statusReply } from '../../../../src/frontends/grpc/status-reply.ts'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
+import { deliverMessage } from '../../../../src/frontends/grpc/receive/deliver-message.ts'
+import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
 import type { Message } from '../../../../src/rpc/generated/apache-definition.ts'
 import type { ReceiveMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
 import { storedOne } from '../../classic/message/classic-messages.ts'
 import { draftMessage, systemOf, v2 } from '../support/facade-world.ts'
+import fc from 'fast-check'
 
 const responses = v2<ReceiveMessageResponse>('ReceiveMessageResponse')
 const messages = v2<Message>('Message')
@@ -121,11 +119,6 @@ test('a dead letter names its own topic and where it came from', () => {
 
 test('bytes that are no stored message are reported as damaged', () => {
   expect(() => deliver(Buffer.alloc(100))).toThrow(expect.objectContaining({ code: 'DATA_DAMAGED' }))
-})
-
-test('the receipt handle is found in an item, and only in a message', () => {
-  expect(receiptHandleOf(deliver(storedOf(messages.encode(draftMessage()))))).toBe(HANDLE)
-  expect(receiptHandleOf(statusReply(NO_NEW_MESSAGE))).toBeUndefined()
 })
 
 const names = fc.stringMatching(/^[a-z]{1,8}$/)

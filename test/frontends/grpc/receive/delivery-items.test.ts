@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Millis, QueueOffset } from '../../../../src/base/brand.ts'
 import { WireWriter } from '../../../../src/base/encoding/wire-writer.ts'
@@ -11,23 +10,41 @@ import {
   writeStoredHeader,
 } from '../../../../src/broker/api/messages.ts'
 import type { MachineView, Receipt } from '../../../../src/broker/api/state.ts'
-import { deliverMessage, receiptHandleOf } from '../../../../src/frontends/grpc/receive/deliver-message.ts'
-import { type DeliveryContext, deliveryItems } from '../../../../src/frontends/grpc/receive/delivery-items.ts'
-import { issueHandle, readHandle } from '../../../../src/frontends/grpc/receive/issued-handle.ts'
+import { receivedItems } from '../../../../src/frontends/grpc/calls/delivery-calls.ts'
+import { deliverMessage } from '../../../../src/frontends/grpc/receive/deliver-message.ts'
+import {
+  issueReceipt,
+  ownIssuer,
+  handleText,
+  redeemHandle,
+  parseHandle,
+} from '../../../../src/messaging/consume/handle.ts'
+import type { LeaderContext } from '../../../../src/messaging/leader-context.ts'
 import { storedOne } from '../../classic/message/classic-messages.ts'
 import { receiptAt } from '../support/receive-world.ts'
 import { referenceItem } from './reference-item.ts'
+import fc from 'fast-check'
 
 const masked = ({ attempt }: Receipt): number => (attempt ^ 0x4567_89ab) >>> 0
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-function contextOf(isJoined: boolean, storeHost = 'host:1'): DeliveryContext {
+function contextOf(isJoined: boolean, storeHost = 'host:1'): LeaderContext {
   return {
     view: { brokerGroups: { groups: { size: isJoined ? 2 : 0 } } } as MachineView,
     brokerName: 'east',
     storeHost,
     deliveryMask: { issue: masked, read: (receipt) => ({ ...receipt, attempt: masked(receipt) }) },
   }
+}
+
+/** The items of the messages, which are all of one topic. */
+function deliveryItems(context: LeaderContext, claimed: readonly ReceivedMessage[]): Uint8Array[] {
+  const messages = claimed.map((message) => ({ ...message, receipt: issueReceipt(context, message.receipt) }))
+  const deadLetterTopic = claimed[0]?.deadLetter ? claimed[0].topic : undefined
+  return receivedItems(
+    { messages, storeHost: context.storeHost, deadLetterTopic, issuer: ownIssuer(context) },
+    0,
+  ).slice(1, -1)
 }
 
 /** The handle of release 0.3.0. */
@@ -127,11 +144,10 @@ function expectReference(messages: readonly ReceivedMessage[], isJoined = false,
     ...message,
     storeHost,
     receiptHandle: referenceHandle(message.receipt, isJoined),
-    deadLetterTopic: message.deadLetter ? message.topic : null,
+    deadLetterTopic: messages[0].deadLetter ? messages[0].topic : null,
   }))
   const items = deliveryItems(contextOf(isJoined, storeHost), messages)
   expect(items.map(hex)).toEqual(deliveries.map(referenceItem).map(hex))
-  expect(items.map(receiptHandleOf)).toEqual(deliveries.map(({ receiptHandle }) => receiptHandle))
   const pulled = deliveries.map((delivery) => ({ ...delivery, receiptHandle: null }))
   expect(pulled.map(deliverMessage).map(hex)).toEqual(pulled.map(referenceItem).map(hex))
 }
@@ -193,11 +209,14 @@ test('handles are those of release 0.3.0, and only their broker group reads them
     fc.property(receipts, fc.boolean(), (receipt, isJoined) => {
       const context = contextOf(isJoined)
       const bare = referenceHandle(receipt, false)
-      expect(issueHandle(context, receipt)).toBe(referenceHandle(receipt, isJoined))
-      for (const suffix of ['', '.east']) expect(readHandle(context, bare + suffix)).toEqual(receipt)
+      expect(handleText({ receipt: issueReceipt(context, receipt), issuer: ownIssuer(context) })).toBe(
+        referenceHandle(receipt, isJoined),
+      )
+      for (const suffix of ['', '.east'])
+        expect(redeemHandle(context, parseHandle(bare + suffix))).toEqual(receipt)
       for (const suffix of ['.', '.west', '.eastern', '-east'])
-        expect(readHandle(context, bare + suffix)).toBeUndefined()
-      expect(readHandle(context, bare.slice(0, -1))).toBeUndefined()
+        expect(redeemHandle(context, parseHandle(bare + suffix))).toBeUndefined()
+      expect(redeemHandle(context, parseHandle(bare.slice(0, -1)))).toBeUndefined()
     }),
   )
 })

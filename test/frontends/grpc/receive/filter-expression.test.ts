@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest'
 import { SqlFilter } from '../../../../src/broker/filter/sql/sql-filter.ts'
 import { TagFilter } from '../../../../src/broker/filter/tag-filter.ts'
-import { filterOf } from '../../../../src/frontends/grpc/receive/filter-expression.ts'
+import { writtenFilterOf } from '../../../../src/frontends/grpc/calls/call-codec.ts'
+import { compileFilter } from '../../../../src/messaging/consume/filter.ts'
+import type { FilterExpression } from '../../../../src/rpc/generated/apache-definition.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { codeOf } from '../support/code-of.ts'
+
+const filterOf = (filter: FilterExpression | null) => compileFilter(writtenFilterOf(filter))
 
 test('no expression, no type and TAG expressions are read as tags', () => {
   expect(filterOf(null).mayMatch(0)).toBe(true)

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
+import type { Draft } from '../../../../src/rpc/draft.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   ForwardMessageToDeadLetterQueueRequest,
   ForwardMessageToDeadLetterQueueResponse,
 } from '../../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { headFor, v2, type World, world } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { receiptAt } from '../support/receive-world.ts'
 
 const requests = v2<ForwardMessageToDeadLetterQueueRequest>('ForwardMessageToDeadLetterQueueRequest')

@@ -1,12 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { Admission } from '../../../../src/routing/admission.ts'
-import { CallerAccess } from '../../../../src/frontends/grpc/access/caller-access.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
-import { ParkedPolls } from '../../../../src/frontends/grpc/receive/parked-polls.ts'
-import { pullMethod } from '../../../../src/frontends/grpc/receive/pull.ts'
-import { RequestKeys } from '../../../../src/routing/request-keys.ts'
-import { Router, type RunHere } from '../../../../src/routing/router.ts'
+import type { Draft } from '../../../../src/rpc/draft.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type {
   GetOffsetResponse,
@@ -15,9 +9,10 @@ import type {
   QueryOffsetResponse,
   UpdateOffsetResponse,
 } from '../../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
+import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
 import { settle } from '../../../support/manual-clock.ts'
 import { callContext, FakeCluster, headFor, v2, world } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { receivedAt } from '../support/receive-world.ts'
 
 const requests = v2<PullMessageRequest>('PullMessageRequest')
@@ -39,16 +34,8 @@ function pullBytes(changes: Draft<PullMessageRequest> = {}): Buffer {
 function scene(place: 'here' | 'nobody' = 'here') {
   const at = world()
   const cluster = new FakeCluster(place)
-  const parked = new ParkedPolls()
-  const runHere: RunHere = (head, request, signal) => runLeaderCall(at.context, head, request, signal)
-  const handle = pullMethod({
-    access: new CallerAccess(),
-    router: new Router({ cluster, clock: at.clock, runHere }),
-    clock: at.clock,
-    admission: new Admission(10, 1_000_000),
-    requestKeys: new RequestKeys(),
-    parked,
-  })
+  const member = grpcMember({ context: at.context, leadership: cluster, calls: cluster })
+  const { handle } = methodOf(member, 'PullMessage')
   const run = async (request: Buffer, deadlineMono = 20_000): Promise<readonly PullMessageResponse[]> => {
     const { items } = await handle(callContext(deadlineMono), request)
     return items.map((item) => responses.decode(item))
@@ -60,7 +47,7 @@ function scene(place: 'here' | 'nobody' = 'here') {
     }
     await settle()
   }
-  return { ...at, cluster, parked, run, pass }
+  return { ...at, ...member, cluster, run, pass }
 }
 
 describe('PullMessage answers', () => {
@@ -119,11 +106,11 @@ describe('PullMessage answers', () => {
   })
 
   test('an error when this node stops: something may have come that it does not know of', async () => {
-    const { offsets, parked, run, pass } = scene()
+    const { offsets, messaging, run, pass } = scene()
     offsets.onPull = () => new Promise(() => undefined)
     const answer = run(pullBytes())
     await pass(100)
-    parked.end()
+    messaging.endPolls()
     expect((await answer).map(({ status }) => status?.code)).toEqual([Code.PROXY_TIMEOUT])
   })
 

@@ -1,22 +1,23 @@
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import {
-  receiveMessage,
-  statusItems,
-  receiveParametersOf,
-} from '../../../../src/frontends/grpc/receive/receive-message.ts'
-import type { ReceiveMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import type { ReceiveRequest } from '../../../../src/broker/leader-port.ts'
+import { receiveOf, receiveRefusal } from '../../../../src/frontends/grpc/calls/delivery-calls.ts'
+import { checkReceive, brokerReceiveOf } from '../../../../src/messaging/consume/receive-request.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'
+import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import type { ReceiveMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { codeOf } from '../support/code-of.ts'
 import { headFor, v2, world } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { outline, readItems, receiptAt, receiveBytes, receivedAt } from '../support/receive-world.ts'
 
 const requests = v2<ReceiveMessageRequest>('ReceiveMessageRequest')
 const HEAD = headFor('receiveMessage', { remainingMs: 10_000 })
 
-function parameters(changes: Draft<ReceiveMessageRequest> = {}): ReturnType<typeof receiveParametersOf> {
-  return receiveParametersOf(requests.decode(receiveBytes(changes)))
+function parameters(changes: Draft<ReceiveMessageRequest> = {}): ReceiveRequest {
+  const request = receiveOf(requests.decode(receiveBytes(changes)), 0)
+  checkReceive(request)
+  return brokerReceiveOf(world().context, request, { ...HEAD, client: HEAD })
 }
 
 describe('a receive asks', () => {
@@ -86,7 +87,7 @@ describe('the leader', () => {
   test('answers with status, messages and delivery time, in this order', async () => {
     const { context, operations } = world()
     operations.onReceive = () => Promise.resolve([receivedAt(5), receivedAt(6, { attempt: 2 })])
-    const items = await receiveMessage(context, HEAD, receiveBytes(), new AbortController().signal)
+    const items = await runLeaderCall(context, HEAD, receiveBytes(), new AbortController().signal)
     expect(outline(items)).toEqual([Code.OK, 'message', 'message', 'deliveryTimestamp'])
     expect(readItems(items)[2]?.message?.systemProperties).toMatchObject({
       receiptHandle: encodeReceiptHandle(receiptAt(6)),
@@ -99,7 +100,7 @@ describe('the leader', () => {
   test('is asked with the key of the request and until the polling time', async () => {
     const { context, operations, clock } = world()
     clock.advance(700)
-    const items = await receiveMessage(context, HEAD, receiveBytes(), new AbortController().signal)
+    const items = await runLeaderCall(context, HEAD, receiveBytes(), new AbortController().signal)
     expect(operations.receives).toMatchObject([
       { requestKey: HEAD.requestKey, clientId: HEAD.clientId, pollUntilMono: 10_700 },
     ])
@@ -110,7 +111,7 @@ describe('the leader', () => {
     const { context, operations } = world()
     const dead = receivedAt(5, { topic: '%DLQ%billing', deadLetter: true })
     operations.onReceive = () => Promise.resolve([dead])
-    const items = await receiveMessage(context, HEAD, receiveBytes(), new AbortController().signal)
+    const items = await runLeaderCall(context, HEAD, receiveBytes(), new AbortController().signal)
     expect(readItems(items)[1]?.message).toMatchObject({
       topic: { name: '%DLQ%billing' },
       systemProperties: { deadLetterQueue: { topic: 'orders' } },
@@ -124,14 +125,14 @@ describe('the leader', () => {
       aborter.abort()
       return Promise.resolve([receivedAt(5)])
     }
-    const items = await receiveMessage(context, HEAD, receiveBytes(), aborter.signal)
+    const items = await runLeaderCall(context, HEAD, receiveBytes(), aborter.signal)
     expect(operations.releases).toEqual([[receiptAt(5)]])
     expect(outline(items)).toEqual([Code.MESSAGE_NOT_FOUND, 'deliveryTimestamp'])
   })
 })
 
 test('a status alone is followed by the delivery time', () => {
-  expect(outline(statusItems({ code: 42900, message: 'polling full' }, 0))).toEqual([
+  expect(outline(receiveRefusal({ code: 42900, message: 'polling full' }, 0))).toEqual([
     42900,
     'deliveryTimestamp',
   ])

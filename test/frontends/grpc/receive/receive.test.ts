@@ -1,59 +1,46 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { Admission } from '../../../../src/routing/admission.ts'
-import type { CallHead, LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
+import type { LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
+import { handleText } from '../../../../src/messaging/consume/handle.ts'
+import { NOTHING_RECEIVED } from '../../../../src/messaging/consume/receive-request.ts'
+import type { Messaging } from '../../../../src/messaging/service.ts'
 import type { LeaderPlace } from '../../../../src/routing/cluster.ts'
-import { CallerAccess } from '../../../../src/frontends/grpc/access/caller-access.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
-import { receiveMethod } from '../../../../src/frontends/grpc/receive/receive.ts'
-import { emptyItems } from '../../../../src/frontends/grpc/receive/receive-message.ts'
-import { RequestKeys } from '../../../../src/routing/request-keys.ts'
-import { ParkedPolls } from '../../../../src/frontends/grpc/receive/parked-polls.ts'
-import { Router, type RunHere } from '../../../../src/routing/router.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { AckMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
-import type { StreamReply } from '../../../../src/rpc/service.ts'
+import type { StreamReply, ServerStreamMethod } from '../../../../src/rpc/service.ts'
+import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
 import { settle } from '../../../support/manual-clock.ts'
-import { callContext, type FakeCall, FakeCluster, v2, world } from '../support/facade-world.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
+import { callContext, type FakeCall, FakeCluster, world } from '../support/facade-world.ts'
 import { outline, receiptAt, receiveBytes, receivedAt } from '../support/receive-world.ts'
-import { receiveCharger } from '../../../../src/frontends/grpc/access/receive-shares.ts'
 
 const EMPTY = [Code.MESSAGE_NOT_FOUND, 'deliveryTimestamp']
 
 class Case {
   readonly world = world()
   readonly cluster: FakeCluster
-  readonly admission: Admission
-  readonly parked: ParkedPolls
+  readonly messaging: Messaging
   readonly released: { readonly method: LeaderMethod; readonly handles: readonly string[] }[] = []
   /** Receives whose messages are given back though nobody here knows them. */
   readonly lost: { readonly requestKey: Uint8Array; readonly group: string | undefined }[] = []
   readonly handed: string[] = []
-  readonly #handle: ReturnType<typeof receiveMethod>
+  readonly #handle: ServerStreamMethod
 
   constructor(place: LeaderPlace, parkedMax = 10) {
     const { clock, context } = this.world
-    this.parked = new ParkedPolls()
     this.cluster = new FakeCluster(place)
-    this.admission = new Admission(parkedMax, 1_000_000)
-    const runHere: RunHere = (head, request, signal) => runLeaderCall(context, head, request, signal)
-    this.#handle = receiveMethod({
-      access: new CallerAccess(),
-      router: new Router({ cluster: this.cluster, clock, runHere }),
-      clock,
-      admission: this.admission,
-      charge: receiveCharger(),
-      requestKeys: new RequestKeys(),
-      parked: this.parked,
-      release: ({ method, requestKey }: CallHead, request) => {
-        const { entries, group } = v2<AckMessageRequest>('AckMessageRequest').decode(request)
-        const handles = entries.map(({ receiptHandle }) => receiptHandle)
-        if (handles.length > 0) this.released.push({ method, handles })
-        else this.lost.push({ requestKey, group: group?.name })
-      },
-      handedOver: (handles) => this.handed.push(...handles),
+    const member = grpcMember({
+      context,
+      leadership: this.cluster,
+      calls: this.cluster,
+      receiversMax: parkedMax,
     })
+    this.#handle = methodOf(member, 'ReceiveMessage').handle
+    this.messaging = member.messaging
+    this.messaging.notify = ({ name: method }, _client, { group, handles }, options) => {
+      if (handles.length > 0) this.released.push({ method, handles: handles.map(handleText) })
+      else this.lost.push({ requestKey: options.requestKey, group })
+    }
+    this.messaging.handedOver = (handles) => void this.handed.push(...handles.map(handleText))
     // As a leader does: an empty answer when the polling time is over or nobody waits any more.
     this.world.operations.onReceive = ({ pollUntilMono, signal }) =>
       new Promise((resolve) => {
@@ -98,7 +85,7 @@ describe('an empty receive ends at the polling time and up to 50 ms later', () =
     expect(kept).toEqual({})
     await at.pass(51)
     expect([outlineOf(kept), kept.atMs]).toEqual([EMPTY, expected])
-    expect(at.admission.count).toBe(0)
+    expect(at.messaging.load.receives).toBe(0)
   })
 
   test('while nobody leads', async () => {
@@ -120,7 +107,7 @@ describe('an empty receive ends at the polling time and up to 50 ms later', () =
 
   test('though the leader answers too early', async () => {
     const at = new Case('elsewhere')
-    at.cluster.onCall = () => Promise.resolve(emptyItems(0))
+    at.cluster.onCall = () => Promise.resolve(NOTHING_RECEIVED)
     const kept = at.receive()
     await at.pass(10_050)
     expect([outlineOf(kept), kept.atMs]).toEqual([EMPTY, expected])
@@ -147,7 +134,7 @@ describe('a node that stops', () => {
       at.cluster.onCall = () => new Promise(() => undefined)
       const kept = at.receive()
       await at.pass(1_000)
-      at.parked.end()
+      at.messaging.endPolls()
       await settle()
       expect([outlineOf(kept), kept.atMs]).toEqual([EMPTY, 1_000])
       const late = at.receive()
@@ -224,13 +211,10 @@ describe('messages whose answer comes from the leader too late are given back', 
     end: (at: Case, call: FakeCall) => void | Promise<void>,
   ): Promise<{ at: Case; kept: ReturnType<Case['receive']> }> => {
     const at = new Case('elsewhere')
-    const { context, operations } = at.world
-    operations.onReceive = () => Promise.resolve([receivedAt(5), receivedAt(6)])
     let arrive: () => void = () => undefined
-    at.cluster.onCall = async (head, request) => {
-      const items = await runLeaderCall(context, head, request, new AbortController().signal)
+    at.cluster.onCall = async () => {
       await new Promise<void>((resolve) => (arrive = resolve))
-      return items
+      return { ...NOTHING_RECEIVED, messages: [receivedAt(5), receivedAt(6)] }
     }
     const call = callContext(13_000)
     const kept = at.receive(receiveBytes(), call)
@@ -249,7 +233,7 @@ describe('messages whose answer comes from the leader too late are given back', 
   test('when the client is gone', async () => {
     const { at } = await lateAnswer((_, call) => call.aborter.abort())
     expect(at.released).toEqual(released)
-    expect(at.admission.count).toBe(0)
+    expect(at.messaging.load.receives).toBe(0)
   })
 
   test('though the answer was lost with the leader, once there is another one', async () => {
@@ -272,7 +256,7 @@ describe('messages whose answer comes from the leader too late are given back', 
     at.cluster.onCall = () => new Promise((_, reject) => (fail = reject))
     at.receive()
     await settle()
-    at.parked.end()
+    at.messaging.endPolls()
     await settle()
     fail(new BrokerError(code, 'the leader could not release the claim'))
     await settle()
@@ -287,7 +271,7 @@ describe('messages whose answer comes from the leader too late are given back', 
 
   test('when the node stops', async () => {
     const { at } = await lateAnswer(async (waiting) => {
-      waiting.parked.end()
+      waiting.messaging.endPolls()
       await waiting.pass(200)
     })
     expect(at.released).toEqual(released)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../../src/base/limits.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
+import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../../src/base/limits.ts'
+import type { Draft } from '../../../../src/rpc/draft.ts'
 import {
   Code,
   LiteSubscriptionAction,
@@ -11,8 +11,8 @@ import type {
   SyncLiteSubscriptionRequest,
   SyncLiteSubscriptionResponse,
 } from '../../../../src/rpc/generated/apache-service.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
 import { headFor, v2, type World, world } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 
 const requests = v2<SyncLiteSubscriptionRequest>('SyncLiteSubscriptionRequest')
 const responses = v2<SyncLiteSubscriptionResponse>('SyncLiteSubscriptionResponse')

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { type LogPosition, millis } from '../../../../src/base/brand.ts'
 import type { Placement } from '../../../../src/base/cluster/broker-groups.ts'
-import { BrokerError, type ErrorCode, type Outcome } from '../../../../src/base/errors.ts'
 import { ownerOf } from '../../../../src/base/cluster/placement.ts'
+import { BrokerError, type ErrorCode, type Outcome } from '../../../../src/base/errors.ts'
 import { encodeTransactionId } from '../../../../src/broker/machine/index.ts'
 import {
   endTransactionRequests,
@@ -11,12 +11,12 @@ import {
   routeRequests,
   routeResponses,
 } from '../../../../src/frontends/grpc/codecs.ts'
-import { runLeaderCall } from '../../../../src/frontends/grpc/legacy/old-followers.ts'
-import { Proxy } from '../../../../src/frontends/grpc/proxy.ts'
+import { OPERATIONS } from '../../../../src/messaging/operations.ts'
+import { unchanged } from '../../../../src/messaging/path/operation-call.ts'
 import { Code, MessageType, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
 import { RoutesWorld, topicOf } from '../../../routing/groups/routes-world.ts'
-import { QuietLogger } from '../../../support/manual-clock.ts'
+import { grpcMember } from '../../../support/grpc-member.ts'
 import {
   callContext,
   draftMessage,
@@ -65,9 +65,13 @@ function setUp(placement?: Placement, autoCreate = false) {
     const leader = world({ brokerName: name, clock: net.clock, createTopic: autoCreate ? create : null })
     leader.view.brokerGroups = { ...net.directory, own: net.directory.groups.get(name) }
     const cluster = new FakeCluster('elsewhere')
+    const serving = grpcMember({ context: leader.context }).messaging.leader
     cluster.onCall = (head, request, signal) => {
       if (head.method !== 'clientSeen') attempts.push(name)
-      return runLeaderCall(leader.context, head, request, signal)
+      const operation = OPERATIONS.find((one) => one.name === head.method)
+      return serving
+        .serve(operation, request, head, { group: 'a', requestBytes: 0, signal }, unchanged)
+        .catch(unchanged)
     }
     net.group(name).topics.set('orders', topicOf(2, placement))
     return { ...leader, cluster }
@@ -76,7 +80,11 @@ function setUp(placement?: Placement, autoCreate = false) {
   const leader = (name: string): ReturnType<typeof open> => leaders.get(name) ?? expect.unreachable(name)
   net.leaderOf = (name) => leader(name).cluster
   const { cluster, context } = leader('a')
-  const proxy = new Proxy({ cluster, context, groups: net.group('a'), logger: new QuietLogger() })
+  const calls = {
+    serve: cluster.serve,
+    forward: (call, batch, options) => leader(options.group).cluster.forward(call, batch, options),
+  }
+  const { messaging, proxy } = grpcMember({ leadership: cluster, calls, context, groups: net.group('a') })
   const start = (name: string, request: Uint8Array): Promise<Uint8Array> => {
     const method = proxy.methods.find(({ path }) => path.endsWith(`/${name}`))
     if (method?.type !== 'unary') return expect.unreachable(name)
@@ -97,7 +105,7 @@ function setUp(placement?: Placement, autoCreate = false) {
     net.group(name).health = 'down'
     leader(name).cluster.change('nobody')
   }
-  return { net, proxy, leader, attempts, start, call, send, homeOf, failSends, kill }
+  return { net, messaging, leader, attempts, start, call, send, homeOf, failSends, kill }
 }
 
 describe('an unordered send', () => {
@@ -122,7 +130,7 @@ describe('an unordered send', () => {
     net.group('b').topics.set('orders', topicOf(2, undefined, 2))
     expect(await send(...IDS.map(plain))).toMatchObject({ code: Code.OK, attempts: ['c'] })
     expect(leader('c').operations.sends.map(({ count }) => count)).toEqual([IDS.length])
-    expect(leader('c').cluster.calls[0]?.head).toMatchObject({ identity: { user: '', address: '10.0.0.9' } })
+    expect(leader('c').cluster.calls[0]?.head).toMatchObject({ caller: { user: '', address: '10.0.0.9' } })
   })
 
   test.each([
@@ -171,10 +179,10 @@ describe('an unordered send', () => {
   )
 
   test('reports the refusal when every group refuses, and holds no admission afterwards', async () => {
-    const { proxy, failSends, send } = setUp()
+    const { messaging, failSends, send } = setUp()
     for (const name of NAMES) failSends(name, 'WRONG_BROKER_GROUP')
     expect((await send(plain('id'))).code).toBe(Code.TOO_MANY_REQUESTS)
-    expect(proxy.load.calls).toBe(0)
+    expect(messaging.load.calls).toBe(0)
   })
 
   test('reports a topic that was deleted since its route was cached', async () => {

@@ -1,22 +1,21 @@
 import { describe, expect, test } from 'vitest'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import {
-  clientSeen,
-  contact,
-  heartbeat,
-  notifyTermination,
-  release,
-} from '../../../../src/frontends/grpc/session/client-calls.ts'
-import type { LeaderPart } from '../../../../src/messaging/leader-context.ts'
+import type { LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import { GROUP, headFor, v2, world, type World } from '../support/facade-world.ts'
+import { runLeaderCall } from '../support/leader-call.ts'
 import { receiptAt } from '../support/receive-world.ts'
 
 const CLIENT_ID = 'host@1@0@abc'
 
-async function run(part: LeaderPart, at: World, type: string, message: object): Promise<number | undefined> {
+async function run(
+  method: LeaderMethod,
+  at: World,
+  type: string,
+  message: object,
+): Promise<number | undefined> {
   const request = v2(type).encode(message)
-  const [reply] = await part(at.context, headFor('heartbeat'), request, new AbortController().signal)
+  const [reply] = await runLeaderCall(at.context, headFor(method), request, new AbortController().signal)
   if (reply === undefined) return undefined
   return v2<{ status: { code: number } }>('HeartbeatResponse').decode(reply).status.code
 }
@@ -25,19 +24,19 @@ describe('a heartbeat', () => {
   test('of a consumer is a contact of its group', async () => {
     const at = world()
     const message = { group: { name: 'billing' }, clientType: 2 }
-    expect(await run(heartbeat, at, 'HeartbeatRequest', message)).toBe(Code.OK)
+    expect(await run('heartbeat', at, 'HeartbeatRequest', message)).toBe(Code.OK)
     expect(at.operations.contacts).toEqual([['billing', [], CLIENT_ID]])
   })
 
   test('of a producer, or of a client that no settings came from, is OK', async () => {
     const at = world()
-    expect(await run(heartbeat, at, 'HeartbeatRequest', { clientType: 1 })).toBe(Code.OK)
+    expect(await run('heartbeat', at, 'HeartbeatRequest', { clientType: 1 })).toBe(Code.OK)
     expect(at.operations.contacts).toEqual([])
   })
 
   test('of an illegal group is refused', async () => {
-    const beat = run(heartbeat, world(), 'HeartbeatRequest', { group: { name: 'a b' } })
-    await expect(beat).rejects.toMatchObject({ code: 'ILLEGAL_GROUP' })
+    const beat = run('heartbeat', world(), 'HeartbeatRequest', { group: { name: 'a b' } })
+    expect(await beat).toBe(Code.ILLEGAL_CONSUMER_GROUP)
   })
 })
 
@@ -48,7 +47,7 @@ describe('a termination', () => {
     [{ group: { name: '' } }, null],
   ])('of %o gives back what the client holds', async (message, group) => {
     const at = world()
-    expect(await run(notifyTermination, at, 'NotifyClientTerminationRequest', message)).toBe(Code.OK)
+    expect(await run('notifyTermination', at, 'NotifyClientTerminationRequest', message)).toBe(Code.OK)
     expect(at.operations.terminations).toEqual([[CLIENT_ID, group]])
   })
 })
@@ -56,15 +55,15 @@ describe('a termination', () => {
 test('settings are a contact of the group with each of its topics', async () => {
   const at = world()
   const subscriptions = [{ topic: { name: 'orders' } }, { topic: { name: 'returns' } }]
-  await run(contact, at, 'Subscription', { group: { name: 'billing' }, subscriptions })
+  await run('contact', at, 'Subscription', { group: { name: 'billing' }, subscriptions })
   expect(at.operations.contacts).toEqual([['billing', ['orders', 'returns'], CLIENT_ID]])
 })
 
 test('claims that no client got are released, unreadable handles passed over', async () => {
   const at = world()
   const entries = [{ receiptHandle: encodeReceiptHandle(receiptAt(5)) }, { receiptHandle: 'rubbish' }]
-  await run(release, at, 'AckMessageRequest', { entries })
-  await run(release, at, 'AckMessageRequest', { entries: [{ receiptHandle: 'rubbish' }] })
+  await run('release', at, 'AckMessageRequest', { entries })
+  await run('release', at, 'AckMessageRequest', { entries: [{ receiptHandle: 'rubbish' }] })
   expect(at.operations.releases).toEqual([[receiptAt(5)]])
 })
 
@@ -72,13 +71,13 @@ test('what a receive holds whose answer was lost is released by the key of the r
   const at = world()
   const { groupId, ...claim } = receiptAt(5, GROUP.id)
   at.view.held.set(String(headFor('release').requestKey), [claim])
-  await run(release, at, 'AckMessageRequest', { group: { name: GROUP.name }, entries: [] })
-  await run(release, at, 'AckMessageRequest', { group: { name: 'nobody' }, entries: [] })
+  await run('release', at, 'AckMessageRequest', { group: { name: GROUP.name }, entries: [] })
+  await run('release', at, 'AckMessageRequest', { group: { name: 'nobody' }, entries: [] })
   expect(at.operations.releases).toEqual([[{ ...claim, groupId }]])
 })
 
 test('a sign of life does nothing else', async () => {
   const at = world()
-  expect(await run(clientSeen, at, 'HeartbeatRequest', {})).toBeUndefined()
+  expect(await run('clientSeen', at, 'HeartbeatRequest', {})).toBeUndefined()
   expect(at.operations.contacts).toEqual([])
 })
