@@ -105,7 +105,10 @@ export class MessagingAccess {
   }
 }
 
-export function accessErrorOf({ reason, message }: AccessRefusal): Refusal {
+/** A refusal by the access control of the entry member. */
+export class AccessError extends Refusal {}
+
+export function accessErrorOf({ reason, message }: AccessRefusal): AccessError {
   const [status, code] = CODES[reason]
-  return new Refusal(status, message, code)
+  return new AccessError(status, message, code)
 }

@@ -79,7 +79,7 @@ test('an anonymous caller can make no client call at an enforcing group', async 
   world.put('ann')
   const served = []
   for (const name of Object.keys(LEADER_METHODS) as LeaderMethod[]) {
-    if ((await client(ANONYMOUS, name)) !== 'FORBIDDEN none') served.push(name)
+    if ((await client(ANONYMOUS, name, new Uint8Array(0))) !== 'FORBIDDEN none') served.push(name)
   }
   expect(served).toEqual(['release', 'clientSeen', 'handedOver'])
   expect(await method(ANONYMOUS)).toBe('FORBIDDEN none')

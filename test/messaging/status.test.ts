@@ -53,10 +53,10 @@ test('entries that differ give MULTIPLE_RESULTS, and no entries an error', () =>
 })
 
 test('no answer says that a message is stored but not safe: no code of the facade names one of these statuses', () => {
-  const folder = new URL('../../../src/frontends/grpc/', import.meta.url)
+  const folder = new URL('../../src/', import.meta.url)
   const never = /MASTER_PERSISTENCE_TIMEOUT|SLAVE_PERSISTENCE_TIMEOUT|HA_NOT_AVAILABLE/
   const named = readdirSync(folder, { encoding: 'utf8', recursive: true })
-    .filter((file) => file.endsWith('.ts'))
+    .filter((file) => /^(frontends\/grpc|messaging)\/.*\.ts$/.test(file))
     .filter((file) => never.test(readFileSync(new URL(file, folder), 'utf8')))
   expect(named).toEqual([])
 })

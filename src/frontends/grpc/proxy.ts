@@ -7,7 +7,7 @@ import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import type { Clock } from '../../base/ports.ts'
 import { readsLite } from '../../broker/api/catalog.ts'
 import type { MachineView } from '../../broker/api/state.ts'
-import { MESSAGING_PATH } from '../../messaging/access.ts'
+import { MESSAGING_PATH, AccessError } from '../../messaging/access.ts'
 import type { Client } from '../../messaging/caller.ts'
 import { CONTACT } from '../../messaging/clients/client-life.ts'
 import { PULL } from '../../messaging/consume/pull.ts'
@@ -155,7 +155,10 @@ export class Proxy {
         }
       })
     } catch (error) {
-      return { items: receiveRefusal(statusOf(error), clock.wall()) }
+      const status = statusOf(error)
+      return {
+        items: error instanceof AccessError ? [statusReply(status)] : receiveRefusal(status, clock.wall()),
+      }
     }
   }
 

@@ -358,7 +358,7 @@ describe('the pooled memory of a send', () => {
   test('is reused after the answer, and not before', async () => {
     const node = new Node('here')
     let store = (): void => undefined
-    node.world.operations.onSend = () => new Promise((resolve) => (store = () => resolve([])))
+    node.world.operations.onSend = () => new Promise((resolve) => (store = () => resolve([{ offset: 0 }])))
     const request = pooled()
     const answer = node.call('SendMessage', request)
     await settle()

@@ -20,9 +20,6 @@ const CLIENT: ClientRequest = {
     requestKey: new Uint8Array(16).fill(7),
     remainingMs: 1_000,
     clientId: 'c',
-    language: 'GO',
-    clientVersion: '5',
-    userAgent: 'u',
   },
   request,
 }
@@ -33,7 +30,7 @@ test.each<[string, (calls: Calls) => Promise<unknown>, number, string]>([
     'a client call',
     (calls) => calls.forward(CLIENT_CALL, CLIENT, {}),
     1,
-    '00000023010107070707070707070707070707070707000003e80001630002474f0001350001750102',
+    '0000001f010107070707070707070707070707070707000003e80001630000000000000102',
   ],
   [
     'a method',
@@ -51,7 +48,7 @@ test.each<[string, (calls: Calls) => Promise<unknown>, number, string]>([
     'a client call to another group',
     (calls) => calls.forward(GROUP_CLIENT_CALL, { ...CLIENT, caller }, ELSEWHERE),
     33,
-    '0008286d656d62657229000000036f666600000023010107070707070707070707070707070707000003e80001630002474f0001350001750102',
+    '0008286d656d62657229000000036f66660000001f010107070707070707070707070707070707000003e80001630000000000000102',
   ],
   [
     'a client-port method',

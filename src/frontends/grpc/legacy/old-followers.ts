@@ -78,6 +78,8 @@ export function serveOldFollowers(options: OldFollowerOptions): void {
     signal: Signal,
     { group }: { readonly group: string },
   ): Promise<Items> => {
+    if (head.method === 'sendEach' && caller !== undefined)
+      throw new BrokerError('FORBIDDEN', 'sendEach is served only within a broker group')
     const call = table[head.method]
     const violation = call.type === undefined ? undefined : violationIn(call.type, bytes)
     if (violation !== undefined) return [violationReply(violation)]

@@ -48,7 +48,7 @@ describe('client properties', () => {
     ['4 KiB and a byte', ofBytes(4097)],
   ])('with %s are refused', (_, properties) => {
     expect(() => checkClientProperties(properties)).toThrow(
-      expect.objectContaining({ code: Code.INVALID_CLIENT_PROPERTIES }),
+      expect.objectContaining({ status: Code.INVALID_CLIENT_PROPERTIES }),
     )
   })
 })
