@@ -3,6 +3,7 @@ import { deflateSync } from 'node:zlib'
 import { durationOf } from '../../../../src/rpc/durations.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import type { Answer } from '../../../integration/calls/caller.ts'
+import { settle } from '../../../support/manual-clock.ts'
 import { type SimBroker, groupRequest, message } from '../../../support/sim-broker.ts'
 import { storedOf, classicSend } from '../../classic/message/classic-messages.ts'
 import { systemOf, v2, draftMessage } from './facade-world.ts'
@@ -21,8 +22,8 @@ type Ask = (name: string, request: object, expected?: keyof typeof Code) => Prom
 
 /** A topic of each message type, in the order of `MessageType`. */
 const TOPICS = ['orders', 'fifo', 'delay', 'transaction', 'lite']
-/** More than a 16-bit length can state. */
-const LONG = 'x'.repeat(70_000)
+/** Nearly the longest text that the client port lets through. */
+const LONG = 'x'.repeat(4_000)
 const group = { name: 'g' }
 
 /** A request for any method: an encoder takes the fields that its message has. */
@@ -51,7 +52,10 @@ function sendTo(name: string, ...systems: object[]): object {
 export async function everyRequest(sim: SimBroker, call: CallMethod): Promise<Exchange[]> {
   const exchanges: Exchange[] = []
   const ask: Ask = async (name, request, expected = 'OK') => {
-    const items = await sim.finish(call(name, v2(`${name}Request`).encode(request)), 50)
+    const answer = call(name, v2(`${name}Request`).encode(request))
+    // The clock moves only for an empty poll, so that no timestamp depends on how long a decompression takes.
+    if (expected === 'MESSAGE_NOT_FOUND') await settle().then(() => sim.run(200))
+    const items = await answer
     const responses = items.map((item) => v2<Answer>(`${name}Response`).decode(Buffer.from(item)))
     const code = Object.keys(Code).find((key) => Code[key] === responses[0].status.code)
     exchanges.push({ name, expected, code, responses })
@@ -59,7 +63,8 @@ export async function everyRequest(sim: SimBroker, call: CallMethod): Promise<Ex
   }
   for (const [i, name] of TOPICS.entries())
     await sim.finish(sim.admin.createTopic(name, i + 1, name === 'lite' ? 0 : 1))
-  for (const name of ['g', 'h']) await sim.finish(sim.admin.createGroup(groupRequest(name, 'earliest', 0, 3)))
+  for (const name of ['g', 'h', 'i'])
+    await sim.finish(sim.admin.createGroup(groupRequest(name, 'earliest', 0, 3)))
   for (const part of [routes, sends, delays, transactions, liteTopics, receipts, reads, offsets, clients])
     await part(ask, sim)
   return exchanges
@@ -171,7 +176,7 @@ async function receipts(ask: Ask): Promise<void> {
   await ask('AckMessage', on('orders', { entries: [changed] }))
   await ask('AckMessage', on('orders'), 'INTERNAL_SERVER_ERROR')
   await ask('ForwardMessageToDeadLetterQueue', on('orders'), 'ILLEGAL_MESSAGE_ID')
-  for (const named of [{ messageId: 'ü' }, { messageId: LONG }, ...others])
+  for (const named of [{ messageId: 'ü' }, ...others])
     await ask('ForwardMessageToDeadLetterQueue', on('orders', named))
 }
 
@@ -187,6 +192,11 @@ async function reads(ask: Ask): Promise<void> {
       'MESSAGE_NOT_FOUND',
     )
     await read('orders', { filterExpression: { type: 2, expression: 'a =' } }, 'ILLEGAL_FILTER_EXPRESSION')
+    await read(
+      'orders',
+      { group: { name: 'i' }, filterExpression: { type: 1, expression: '\ufeffcreated' } },
+      'MESSAGE_NOT_FOUND',
+    )
     await read('missing', {}, 'TOPIC_NOT_FOUND')
   }
 }

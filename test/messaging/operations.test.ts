@@ -1,0 +1,107 @@
+/** The bytes of every operation between members. Rule: a released id keeps its layouts. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { test, expect } from 'vitest'
+import { Reader } from '../../src/base/bytes.ts'
+import { BrokerError } from '../../src/base/errors.ts'
+import { OPERATIONS } from '../../src/messaging/operations.ts'
+import { pushCall, encodeResult, readCall, readResult } from '../../src/messaging/path/batch-codec.ts'
+import { Refusal } from '../../src/messaging/refusal.ts'
+
+const FIXTURE = new URL('../formats/operations-1.json', import.meta.url)
+const HEAD = {
+  requestKey: new Uint8Array(16).fill(7),
+  remainingMs: 2_500,
+  isConfined: true,
+  clientId: 'client',
+  hasSession: false,
+  caller: { user: 'ann', address: '192.0.2.1', proof: 'proof' },
+}
+const names = { topic: 'orders', group: 'billing' }
+const queue = { topic: 'orders', queueId: 2, brokerGroup: '' }
+const receipt = { groupId: 3, queue: 70, offset: 2 ** 40, attempt: 5, deadline: 1_790_000_000_000 }
+const handle = { receipt, issuer: 'east' }
+const read = {
+  ...names,
+  filter: { language: 'sql', expression: "a = 'ü'" },
+  messagesMax: 16,
+  pollMs: 0,
+  brokerGroup: '',
+}
+const receive = { ...read, invisibleMs: 30_000, autoRenew: true, attemptId: '' }
+const message = { stored: Uint8Array.of(1, 2, 3), queueId: 2, offset: receipt.offset }
+const delivered = { storeHost: 'host:8081', deadLetterTopic: '%DLQ%billing' }
+const offer = { brokerGroup: 'east', permission: 4, messageTypes: [1, 2] }
+const failures = [
+  undefined,
+  new Refusal(40_013, 'refused'),
+  new BrokerError('TIMEOUT', 'late', { outcome: 'unknown' }),
+]
+
+const SAMPLES: Readonly<Record<string, readonly [request: object, result?: unknown]>> = {
+  sendMessage: [
+    { payload: Uint8Array.of(10, 0), isKeyed: true, isBackup: false },
+    [
+      { idStart: 1, idEnd: 2, offset: 300 },
+      { idStart: 3, idEnd: 4, offset: 0, transactionId: 'transaction', recallHandle: 'recall' },
+    ],
+  ],
+  endTransaction: [
+    { topic: 'orders', transactionId: 'transaction', messageId: 'id', resolution: 'rollback' },
+  ],
+  recallMessage: [{ topic: 'orders', recallHandle: 'recall' }, 'id'],
+  receiveMessage: [
+    receive,
+    { ...delivered, messages: [{ ...message, attempt: 1, receipt }], issuer: 'east' },
+  ],
+  awaitMessages: [receive, 'held'],
+  ackMessage: [{ ...names, handles: [handle, undefined, { receipt }] }, failures],
+  changeInvisible: [{ ...names, handle, invisibleMs: 5_000, suspend: true }, handle],
+  forwardDead: [{ ...names, hasHandle: true, handle, messageId: 'id' }],
+  release: [{ group: 'billing', handles: [handle] }],
+  handedOver: [{ handles: [handle] }],
+  pullMessage: [
+    { ...read, ...queue, offset: 300 },
+    { ...delivered, messages: [message], nextOffset: 301 },
+  ],
+  updateOffset: [{ ...names, ...queue, offset: 300 }],
+  getOffset: [{ ...names, ...queue }, 300],
+  queryOffset: [{ ...queue, position: 'time', timeMs: 1_790_000_000_000 }, 300],
+  syncLite: [{ ...names, action: 'replace', names: ['a', 'b'], version: 9, from: 'tail', value: 6 }],
+  heartbeat: [{ group: 'billing' }],
+  contact: [{ group: 'billing', topics: ['orders', 'returns'] }],
+  clientSeen: [{}],
+  notifyTermination: [{ group: undefined }],
+  queryRoute: [{ topic: 'orders' }, [{ ...offer, queueCount: 8 }]],
+  queryAssignment: [names, [offer]],
+}
+
+function bytesOf({ name, wire }: (typeof OPERATIONS)[number]): { call: string; result: string } {
+  const [request, result] = SAMPLES[name] ?? expect.fail(`${name} has no sample`)
+  const chunks: Uint8Array[] = []
+  pushCall(chunks, wire, HEAD, request)
+  return {
+    call: Buffer.concat(chunks).toString('hex'),
+    result: Buffer.from(encodeResult(wire, result, undefined)).toString('hex'),
+  }
+}
+
+if (process.env['UPDATE_FORMATS'] === '1') {
+  const entries = OPERATIONS.map((operation) => [operation.name, bytesOf(operation)])
+  writeFileSync(FIXTURE, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`)
+}
+const RECORDED = JSON.parse(readFileSync(FIXTURE, 'utf8'))
+
+test('the recorded operations are those that a leader serves', () => {
+  expect(new Set(OPERATIONS.map(({ name }) => name))).toEqual(new Set(Object.keys(RECORDED)))
+})
+
+test.each(OPERATIONS)('$name writes and reads its recorded bytes', (operation) => {
+  const { name, wire } = operation
+  expect(bytesOf(operation)).toEqual(RECORDED[name])
+  const [request, result] = SAMPLES[name]
+  const [call, reply] = [RECORDED[name].call, RECORDED[name].result].map(
+    (hex) => new Reader(Uint8Array.from(Buffer.from(hex, 'hex'))),
+  )
+  expect([call.varint(), readCall(call, wire), call.left]).toEqual([wire.id, { head: HEAD, request }, 0])
+  expect([readResult(reply, wire), reply.left]).toEqual([{ result }, 0])
+})
