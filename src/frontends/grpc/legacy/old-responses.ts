@@ -3,7 +3,7 @@ import { broken } from '../../../base/assert.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
 import { WireReader } from '../../../base/encoding/wire.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { STORED_HEADER_BYTES, TYPED_HEADER_BYTES, writeStoredHeader } from '../../../broker/api/messages.ts'
+import { STORED_HEADER_BYTES, writeStoredHeader } from '../../../broker/api/messages.ts'
 import type { AckFailures } from '../../../messaging/consume/acknowledge.ts'
 import { type Handle, parseHandle } from '../../../messaging/consume/handle.ts'
 import type { Pulled } from '../../../messaging/consume/pull.ts'
@@ -19,7 +19,7 @@ import type { Stored } from '../../../messaging/send/send-request.ts'
 import type { OfferedQueues } from '../../../messaging/topics/offered-queues.ts'
 import { durationMs } from '../../../rpc/durations.ts'
 import type { MessageQueue, Status, SystemProperties } from '../../../rpc/generated/apache-definition.ts'
-import { Code, MessageType } from '../../../rpc/generated/apache-enums.ts'
+import { Code } from '../../../rpc/generated/apache-enums.ts'
 import type { SendMessageResponse } from '../../../rpc/generated/apache-service.ts'
 import { codecOf } from '../../../rpc/protos.ts'
 import { nameOf } from '../calls/call-codec.ts'
@@ -135,7 +135,7 @@ function storedOf(
   const origin =
     deadLetterQueue &&
     new WireWriter().message(TOPIC, new WireWriter().text(NAME, deadLetterQueue.topic)).view()
-  const header = new Uint8Array(messageType === MessageType.NORMAL ? STORED_HEADER_BYTES : TYPED_HEADER_BYTES)
+  const header = new Uint8Array(STORED_HEADER_BYTES)
   const stored = Buffer.concat([
     header,
     origin ?? NOTHING,

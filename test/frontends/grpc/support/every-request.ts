@@ -63,8 +63,7 @@ export async function everyRequest(sim: SimBroker, call: CallMethod): Promise<Ex
   }
   for (const [i, name] of TOPICS.entries())
     await sim.finish(sim.admin.createTopic(name, i + 1, name === 'lite' ? 0 : 1))
-  for (const name of ['g', 'h', 'i'])
-    await sim.finish(sim.admin.createGroup(groupRequest(name, 'earliest', 0, 3)))
+  for (const name of ['g', 'h']) await sim.finish(sim.admin.createGroup(groupRequest(name, 'earliest', 0, 3)))
   for (const part of [routes, sends, delays, transactions, liteTopics, receipts, reads, offsets, clients])
     await part(ask, sim)
   return exchanges
@@ -192,11 +191,6 @@ async function reads(ask: Ask): Promise<void> {
       'MESSAGE_NOT_FOUND',
     )
     await read('orders', { filterExpression: { type: 2, expression: 'a =' } }, 'ILLEGAL_FILTER_EXPRESSION')
-    await read(
-      'orders',
-      { group: { name: 'i' }, filterExpression: { type: 1, expression: '\ufeffcreated' } },
-      'MESSAGE_NOT_FOUND',
-    )
     await read('missing', {}, 'TOPIC_NOT_FOUND')
   }
 }

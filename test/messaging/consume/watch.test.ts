@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import type { CallHead } from '../../../../src/frontends/grpc/legacy/call-head.ts'
-import { Permission } from '../../../../src/rpc/generated/apache-enums.ts'
-import { numbered, RetentionWorld } from '../../../broker/support/retention-world.ts'
-import { headFor, world } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
-import { receiveBytes } from '../support/receive-world.ts'
+import { encodeCommand } from '../../../src/broker/machine/index.ts'
+import type { CallHead } from '../../../src/frontends/grpc/legacy/call-head.ts'
+import { Permission } from '../../../src/rpc/generated/apache-enums.ts'
+import { numbered, RetentionWorld } from '../../broker/support/retention-world.ts'
+import { headFor, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
+import { receiveBytes } from '../../frontends/grpc/support/receive-world.ts'
 
 /** The probe of a receive that then claims in another broker group. */
 async function probe({ sim }: RetentionWorld, group: string, changes: Partial<CallHead> = {}): Promise<void> {

@@ -1,16 +1,24 @@
 import { describe, expect, test } from 'vitest'
-import type { LogPosition } from '../../../../src/base/brand.ts'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { encodeTransactionId } from '../../../../src/broker/machine/transaction/transaction-id.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import type { LogPosition } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { encodeTransactionId } from '../../../src/broker/machine/transaction/transaction-id.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   EndTransactionRequest,
   EndTransactionResponse,
   SendMessageResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { draftMessage, headFor, sendBytes, systemOf, v2, world, type World } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import {
+  draftMessage,
+  headFor,
+  sendBytes,
+  systemOf,
+  v2,
+  world,
+  type World,
+} from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
 
 const requests = v2<EndTransactionRequest>('EndTransactionRequest')
 const responses = v2<EndTransactionResponse>('EndTransactionResponse')

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   ForwardMessageToDeadLetterQueueRequest,
   ForwardMessageToDeadLetterQueueResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { headFor, v2, type World, world } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
-import { receiptAt } from '../support/receive-world.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { encodeReceiptHandle } from '../../support/receipt-handles.ts'
+import { headFor, v2, type World, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
+import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
 
 const requests = v2<ForwardMessageToDeadLetterQueueRequest>('ForwardMessageToDeadLetterQueueRequest')
 const responses = v2<ForwardMessageToDeadLetterQueueResponse>('ForwardMessageToDeadLetterQueueResponse')

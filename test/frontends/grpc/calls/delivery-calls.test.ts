@@ -22,7 +22,7 @@ import {
 import type { LeaderContext } from '../../../../src/messaging/leader-context.ts'
 import { storedOne } from '../../classic/message/classic-messages.ts'
 import { receiptAt } from '../support/receive-world.ts'
-import { referenceItem } from './reference-item.ts'
+import { referenceItem } from '../receive/reference-item.ts'
 import fc from 'fast-check'
 
 const masked = ({ attempt }: Receipt): number => (attempt ^ 0x4567_89ab) >>> 0

@@ -1,22 +1,22 @@
 /** A producer's calls at the proxy of group `a`, in a cluster of three groups whose leaders are fakes. */
 import { describe, expect, test } from 'vitest'
-import { type LogPosition, millis } from '../../../../src/base/brand.ts'
-import type { Placement } from '../../../../src/base/cluster/broker-groups.ts'
-import { ownerOf } from '../../../../src/base/cluster/placement.ts'
-import { BrokerError, type ErrorCode, type Outcome } from '../../../../src/base/errors.ts'
-import { encodeTransactionId } from '../../../../src/broker/machine/index.ts'
+import { type LogPosition, millis } from '../../../src/base/brand.ts'
+import type { Placement } from '../../../src/base/cluster/broker-groups.ts'
+import { ownerOf } from '../../../src/base/cluster/placement.ts'
+import { BrokerError, type ErrorCode, type Outcome } from '../../../src/base/errors.ts'
+import { encodeTransactionId } from '../../../src/broker/machine/index.ts'
 import {
   endTransactionRequests,
   recallRequests,
   routeRequests,
   routeResponses,
-} from '../../../../src/frontends/grpc/codecs.ts'
-import { OPERATIONS } from '../../../../src/messaging/operations.ts'
-import { unchanged } from '../../../../src/messaging/path/operation-call.ts'
-import { Code, MessageType, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { SendMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import { RoutesWorld, topicOf } from '../../../routing/groups/routes-world.ts'
-import { grpcMember } from '../../../support/grpc-member.ts'
+} from '../../../src/frontends/grpc/codecs.ts'
+import { OPERATIONS } from '../../../src/messaging/operations.ts'
+import { unchanged } from '../../../src/messaging/path/operation-call.ts'
+import { Code, MessageType, TransactionResolution } from '../../../src/rpc/generated/apache-enums.ts'
+import type { SendMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { RoutesWorld, topicOf } from '../../routing/groups/routes-world.ts'
+import { grpcMember } from '../../support/grpc-member.ts'
 import {
   callContext,
   draftMessage,
@@ -26,7 +26,7 @@ import {
   TOPIC,
   v2,
   world,
-} from '../support/facade-world.ts'
+} from '../../frontends/grpc/support/facade-world.ts'
 
 const NAMES = ['a', 'b', 'c']
 const EVERYWHERE: Placement = { epoch: 1, groups: NAMES, next: undefined }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { SqlFilter } from '../../../../src/broker/filter/sql/sql-filter.ts'
-import { TagFilter } from '../../../../src/broker/filter/tag-filter.ts'
-import { writtenFilterOf } from '../../../../src/frontends/grpc/calls/call-codec.ts'
-import { compileFilter } from '../../../../src/messaging/consume/filter.ts'
-import type { FilterExpression } from '../../../../src/rpc/generated/apache-definition.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import { codeOf } from '../support/code-of.ts'
+import { SqlFilter } from '../../../src/broker/filter/sql/sql-filter.ts'
+import { TagFilter } from '../../../src/broker/filter/tag-filter.ts'
+import { writtenFilterOf } from '../../../src/frontends/grpc/calls/call-codec.ts'
+import { compileFilter } from '../../../src/messaging/consume/filter.ts'
+import type { FilterExpression } from '../../../src/rpc/generated/apache-definition.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import { codeOf } from '../../frontends/grpc/support/code-of.ts'
 
 const filterOf = (filter: FilterExpression | null) => compileFilter(writtenFilterOf(filter))
 

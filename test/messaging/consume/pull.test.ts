@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   GetOffsetResponse,
   PullMessageRequest,
   PullMessageResponse,
   QueryOffsetResponse,
   UpdateOffsetResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { grpcMember, methodOf } from '../../../support/grpc-member.ts'
-import { settle } from '../../../support/manual-clock.ts'
-import { callContext, FakeCluster, headFor, v2, world } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
-import { receivedAt } from '../support/receive-world.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { grpcMember, methodOf } from '../../support/grpc-member.ts'
+import { settle } from '../../support/manual-clock.ts'
+import { callContext, FakeCluster, headFor, v2, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
+import { receivedAt } from '../../frontends/grpc/support/receive-world.ts'
 
 const requests = v2<PullMessageRequest>('PullMessageRequest')
 const responses = v2<PullMessageResponse>('PullMessageResponse')

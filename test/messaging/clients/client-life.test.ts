@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { LeaderMethod } from '../../../../src/frontends/grpc/legacy/call-head.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { GROUP, headFor, v2, world, type World } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
-import { receiptAt } from '../support/receive-world.ts'
+import type { LeaderMethod } from '../../../src/frontends/grpc/legacy/call-head.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import { encodeReceiptHandle } from '../../support/receipt-handles.ts'
+import { GROUP, headFor, v2, world, type World } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
+import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
 
 const CLIENT_ID = 'host@1@0@abc'
 

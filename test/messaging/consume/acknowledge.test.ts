@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { ACK_CODEC } from '../../../../src/frontends/grpc/calls/receipt-calls.ts'
-import { statusOf } from '../../../../src/messaging/status.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { AckMessageRequest, AckMessageResponse } from '../../../../src/rpc/generated/apache-service.ts'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { v2, world, type World } from '../support/facade-world.ts'
-import { runOperation } from '../support/leader-call.ts'
-import { receiptAt } from '../support/receive-world.ts'
+import { ACK_CODEC } from '../../../src/frontends/grpc/calls/receipt-calls.ts'
+import { statusOf } from '../../../src/messaging/status.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import type { AckMessageRequest, AckMessageResponse } from '../../../src/rpc/generated/apache-service.ts'
+import { encodeReceiptHandle } from '../../support/receipt-handles.ts'
+import { v2, world, type World } from '../../frontends/grpc/support/facade-world.ts'
+import { runOperation } from '../../frontends/grpc/support/leader-call.ts'
+import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
 
 const requests = v2<AckMessageRequest>('AckMessageRequest')
 const responses = v2<AckMessageResponse>('AckMessageResponse')

@@ -1,15 +1,21 @@
 import { describe, expect, test } from 'vitest'
-import type { ReceiveRequest } from '../../../../src/broker/leader-port.ts'
-import { receiveOf, receiveRefusal } from '../../../../src/frontends/grpc/calls/delivery-calls.ts'
-import { checkReceive, brokerReceiveOf } from '../../../../src/messaging/consume/receive-request.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
-import type { ReceiveMessageRequest } from '../../../../src/rpc/generated/apache-service.ts'
-import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
-import { codeOf } from '../support/code-of.ts'
-import { headFor, v2, world } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
-import { outline, readItems, receiptAt, receiveBytes, receivedAt } from '../support/receive-world.ts'
+import type { ReceiveRequest } from '../../../src/broker/leader-port.ts'
+import { receiveOf, receiveRefusal } from '../../../src/frontends/grpc/calls/delivery-calls.ts'
+import { checkReceive, brokerReceiveOf } from '../../../src/messaging/consume/receive-request.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
+import type { ReceiveMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
+import { encodeReceiptHandle } from '../../support/receipt-handles.ts'
+import { codeOf } from '../../frontends/grpc/support/code-of.ts'
+import { headFor, v2, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
+import {
+  outline,
+  readItems,
+  receiptAt,
+  receiveBytes,
+  receivedAt,
+} from '../../frontends/grpc/support/receive-world.ts'
 
 const requests = v2<ReceiveMessageRequest>('ReceiveMessageRequest')
 const HEAD = headFor('receiveMessage', { remainingMs: 10_000 })

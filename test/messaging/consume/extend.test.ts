@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest'
-import { millis } from '../../../../src/base/brand.ts'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { CHANGE_CODEC } from '../../../../src/frontends/grpc/calls/receipt-calls.ts'
-import { statusOf } from '../../../../src/messaging/status.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { millis } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { CHANGE_CODEC } from '../../../src/frontends/grpc/calls/receipt-calls.ts'
+import { statusOf } from '../../../src/messaging/status.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   ChangeInvisibleDurationRequest,
   ChangeInvisibleDurationResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { encodeReceiptHandle, parseReceiptHandle } from '../../../support/receipt-handles.ts'
-import { v2, world, type World } from '../support/facade-world.ts'
-import { runOperation } from '../support/leader-call.ts'
-import { receiptAt } from '../support/receive-world.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { encodeReceiptHandle, parseReceiptHandle } from '../../support/receipt-handles.ts'
+import { v2, world, type World } from '../../frontends/grpc/support/facade-world.ts'
+import { runOperation } from '../../frontends/grpc/support/leader-call.ts'
+import { receiptAt } from '../../frontends/grpc/support/receive-world.ts'
 
 const requests = v2<ChangeInvisibleDurationRequest>('ChangeInvisibleDurationRequest')
 const responses = v2<ChangeInvisibleDurationResponse>('ChangeInvisibleDurationResponse')

@@ -6,8 +6,8 @@ import type { Draft } from '../../../src/rpc/draft.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
 import type { QueryRouteRequest, QueryRouteResponse } from '../../../src/rpc/generated/apache-service.ts'
 import { ADVERTISED } from '../../support/grpc-member.ts'
-import { TOPIC, v2, world, type World } from './support/facade-world.ts'
-import { runOperation, answerOfFollower } from './support/leader-call.ts'
+import { TOPIC, v2, world, type World } from '../../frontends/grpc/support/facade-world.ts'
+import { runOperation, answerOfFollower } from '../../frontends/grpc/support/leader-call.ts'
 
 const requests = v2<QueryRouteRequest>('QueryRouteRequest')
 const responses = v2<QueryRouteResponse>('QueryRouteResponse')

@@ -7,8 +7,8 @@ import type {
   QueryAssignmentResponse,
 } from '../../../src/rpc/generated/apache-service.ts'
 import { ADVERTISED } from '../../support/grpc-member.ts'
-import { GROUP, TOPIC, v2, world } from './support/facade-world.ts'
-import { runOperation, answerOfFollower } from './support/leader-call.ts'
+import { GROUP, TOPIC, v2, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runOperation, answerOfFollower } from '../../frontends/grpc/support/leader-call.ts'
 
 const requests = v2<QueryAssignmentRequest>('QueryAssignmentRequest')
 const responses = v2<QueryAssignmentResponse>('QueryAssignmentResponse')

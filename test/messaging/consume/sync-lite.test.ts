@@ -1,18 +1,14 @@
 import { expect, test } from 'vitest'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../../src/base/limits.ts'
-import type { Draft } from '../../../../src/rpc/draft.ts'
-import {
-  Code,
-  LiteSubscriptionAction,
-  OffsetOptionPolicy,
-} from '../../../../src/rpc/generated/apache-enums.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { LITE_SUBSCRIPTION_QUOTA_MAX, LITE_SUBSCRIPTION_SLACK } from '../../../src/base/limits.ts'
+import type { Draft } from '../../../src/rpc/draft.ts'
+import { Code, LiteSubscriptionAction, OffsetOptionPolicy } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   SyncLiteSubscriptionRequest,
   SyncLiteSubscriptionResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { headFor, v2, type World, world } from '../support/facade-world.ts'
-import { runLeaderCall } from '../support/leader-call.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { headFor, v2, type World, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runLeaderCall } from '../../frontends/grpc/support/leader-call.ts'
 
 const requests = v2<SyncLiteSubscriptionRequest>('SyncLiteSubscriptionRequest')
 const responses = v2<SyncLiteSubscriptionResponse>('SyncLiteSubscriptionResponse')

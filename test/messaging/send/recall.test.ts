@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { millis } from '../../../../src/base/brand.ts'
-import { BrokerError } from '../../../../src/base/errors.ts'
-import { encodeRecallHandle } from '../../../../src/broker/message/recall-handle.ts'
-import { RECALL_CODEC } from '../../../../src/frontends/grpc/calls/producer-calls.ts'
-import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
+import { millis } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
+import { encodeRecallHandle } from '../../../src/broker/message/recall-handle.ts'
+import { RECALL_CODEC } from '../../../src/frontends/grpc/calls/producer-calls.ts'
+import { Code } from '../../../src/rpc/generated/apache-enums.ts'
 import type {
   RecallMessageRequest,
   RecallMessageResponse,
-} from '../../../../src/rpc/generated/apache-service.ts'
-import { headFor, v2, world } from '../support/facade-world.ts'
-import { runOperation } from '../support/leader-call.ts'
+} from '../../../src/rpc/generated/apache-service.ts'
+import { headFor, v2, world } from '../../frontends/grpc/support/facade-world.ts'
+import { runOperation } from '../../frontends/grpc/support/leader-call.ts'
 
 const requests = v2<RecallMessageRequest>('RecallMessageRequest')
 const responses = v2<RecallMessageResponse>('RecallMessageResponse')
