@@ -75,8 +75,8 @@ export const BROKEN: readonly Broken[] = [
     bug: 'a message that is sent again is stored again',
     mutants: changes([
       'broker/dedupe/deduplicator.ts',
-      'view.level >= LEADER_DEDUPE_LEVEL',
-      'view.level < 0',
+      'LEGACY_DEDUPE[view.level]?.inApply !== undefined',
+      'LEGACY_DEDUPE[view.level] !== null',
     ]),
     workload: 'dedupe',
     nemesis: 'kill-leader',

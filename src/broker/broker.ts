@@ -293,7 +293,7 @@ export class Broker {
   #applied(): void {
     this.#events.applied()
     this.users.applied()
-    this.deduplicator.followLevel()
+    this.deduplicator.formerKeys.followLevel()
     this.brokerGroups.applied()
     const effects = this.machine.takeEffects()
     this.#jobs.applied('member', effects)

@@ -31,7 +31,7 @@ import {
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
 } from './machine/index.ts'
-import { CLAIM_RANGES_LEVEL } from './machine/levels.ts'
+import { LEGACY_CONSUME } from './consume/legacy.ts'
 import { expectReply, type NameResolver } from './catalog/name-resolver.ts'
 import type { DirectoryWatch } from './groups/directory-watch.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
@@ -191,7 +191,7 @@ export class Operations implements LeaderOperations {
     this.#requireLeading()
     const receipts = request.receipts.filter((receipt) => receipt !== undefined)
     if (receipts.length === 0) return request.receipts.map(() => false)
-    const inRanges = receipts.length > 1 && this.#options.view.level >= CLAIM_RANGES_LEVEL
+    const inRanges = receipts.length > 1 && !LEGACY_CONSUME[this.#options.view.level]?.omitsRanges
     const reply = await this.#propose({ type: 'ack', request: request.requestKey, receipts, inRanges })
     const { valid } = expectReply(reply, 'acked')
     let next = 0

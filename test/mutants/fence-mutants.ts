@@ -36,7 +36,7 @@ export const FENCE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf('broker/classic/fork-keeper.ts', null, [
     [
       'keeps the forks from members that join later',
-      'if (view.level < FORKS_LEVEL) return',
+      'if (LEGACY_CLASSIC[view.level]?.omitsForks) return',
       'if (view.level >= 0) return',
     ],
   ]),

@@ -5,8 +5,8 @@ export const YEAR_MUTANTS: readonly Mutant[] = [
   reverted(
     'destroys a held backlog in a reset to the earliest message',
     'broker/machine/consume/reset-offsets.ts',
-    'const keepsHeld = state.level >= RESET_KEEPS_HELD_LEVEL',
-    'const keepsHeld = state.level < RESET_KEEPS_HELD_LEVEL',
+    'const keepsHeld = !LEGACY_CLAIMS[state.level]?.resetDropsHeld',
+    'const keepsHeld = LEGACY_CLAIMS[state.level]?.resetDropsHeld === true',
   ),
   reverted(
     'lets a default group skip what a topic kept for it',

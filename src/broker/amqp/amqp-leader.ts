@@ -48,7 +48,7 @@ export type AmqpLeaderOptions = HomeLeaderOptions &
   TemporaryAllowanceOptions &
   GrantPlannerOptions & {
     readonly log: Pick<ReplicatedLog, 'commitIndex' | 'waitApplied'>
-    readonly deduplicator: Pick<Deduplicator, 'proposeMixed' | 'hasFormerKeys'>
+    readonly deduplicator: Pick<Deduplicator, 'proposeMixed' | 'formerKeys'>
     readonly repeats: Pick<DroppedRepeats, 'report'>
   }
 

@@ -27,7 +27,7 @@ export interface IdentityParts {
 
 export interface ResendsOptions {
   readonly view: MachineView
-  readonly deduplicator: Pick<Deduplicator, 'hasFormerKeys'>
+  readonly deduplicator: Pick<Deduplicator, 'formerKeys'>
 }
 
 export class Resends {
@@ -57,7 +57,7 @@ export class Resends {
       const sender = senders.get(connection) ?? senderOf(view, connection)
       senders.set(connection, sender)
       const originalKeys = sender.lost.map((lost) => key.xor(parts.connection ^ lost, 0))
-      if (deduplicator.hasFormerKeys) originalKeys.push(key.xor(parts.connection, parts.sectionsHash))
+      if (deduplicator.formerKeys.mayExist) originalKeys.push(key.xor(parts.connection, parts.sectionsHash))
       if (originalKeys.length === 0) return { key, originalKeys }
       const mayBeSentBack = sender.receives && !isOfJmsClient(connection, stored)
       const isNew = mayBeSentBack || sender.keys.has(key.low) || !this.#mayResend(connection, key)

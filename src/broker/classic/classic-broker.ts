@@ -6,7 +6,7 @@ import { LeaderJob } from '../leader-job.ts'
 import type { RecallRequest } from '../leader-port.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { QueueMapping } from '../machine/classic/classic-commands.ts'
-import { CLASSIC_LEVEL, POP_LEVEL } from '../machine/levels.ts'
+import { LEGACY_GATES } from '../legacy-gates.ts'
 import type { Resolution } from '../machine/transaction/transaction-commands.ts'
 import type { GroupView } from '../machine/view.ts'
 import { type DelayedPage, type TimerPosition, WaitingMessages } from '../query/waiting-messages.ts'
@@ -165,8 +165,7 @@ export class ClassicBroker extends LeaderJob {
   async pop(request: ClassicPopRequest): Promise<readonly PoppedMessage[]> {
     this.#requireReady()
     const { view, names, protocols, operations, reader } = this.#context
-    if (view.level < POP_LEVEL)
-      throw new BrokerError('NOT_IMPLEMENTED', 'pop is not served until all members are upgraded')
+    LEGACY_GATES[view.level]?.refusePop?.()
     const topic = await names.topic(request.topic)
     requireReadable(topic)
     if (isRetryTopic(topic.name))
@@ -311,8 +310,7 @@ export class ClassicBroker extends LeaderJob {
   #requireReady(): void {
     const { log, view } = this.#context
     if (!log.leading) throw notLeader()
-    if (view.level >= CLASSIC_LEVEL) return
-    throw new BrokerError('NOT_IMPLEMENTED', 'classic clients are not served until all members are upgraded')
+    LEGACY_GATES[view.level]?.refuseClassic?.()
   }
 
   /** A group that fails does not hold up the others; the first failure is reported. */

@@ -1,6 +1,6 @@
 /** Queue locks of orderly consumers. The log records the holder and a lease for each lock. */
 import { ownedClientId } from '../../base/access/client-id.ts'
-import { OWNED_CLIENT_IDS_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CLASSIC } from '../machine/classic/legacy.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { checkClientId } from '../../base/text/request-rules.ts'
 import type { QueueName } from '../consume/offset-operations.ts'
@@ -71,9 +71,9 @@ export class QueueLocks {
     return this.#context.leases.remainingMs(leaseOf(group, queue), LOCK_LEASE) < 0
   }
 
-  /** The holder's id includes its user from `OWNED_CLIENT_IDS_LEVEL` on. An older leader knows only the bare client id. */
+  /** The holder's id includes its user. */
   #holderOf({ user, clientId }: LockRequest): string {
-    return this.#context.view.level >= OWNED_CLIENT_IDS_LEVEL ? ownedClientId(user, clientId) : clientId
+    return LEGACY_CLASSIC[this.#context.view.level]?.lockHolder?.(clientId) ?? ownedClientId(user, clientId)
   }
 
   /** A lock that was taken without a user passes to the first user who renews it. An owned id contains a slash. */

@@ -6,7 +6,7 @@
 import { utf8 } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
 import type { Receipt } from '../machine/commands.ts'
-import { MASKED_RECEIPTS_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 /** Every mask changes the reset count in a delivery number, which distinguishes a masked number from a plain one. */
@@ -21,9 +21,9 @@ export class DeliveryMask {
     this.#mask = clusterId === undefined ? 0 : (crc32(utf8(clusterId)) >>> 2) | MASKED_BIT
   }
 
-  /** The delivery number for a client. Below `MASKED_RECEIPTS_LEVEL` the next leader may read only plain numbers. */
+  /** The delivery number for a client. */
   issue({ attempt }: Receipt): number {
-    return this.#view.level < MASKED_RECEIPTS_LEVEL ? attempt : (attempt ^ this.#mask) >>> 0
+    return LEGACY_CONSUME[this.#view.level]?.deliveryNumber?.(attempt) ?? (attempt ^ this.#mask) >>> 0
   }
 
   /** Unmasks a client's receipt. A plain receipt from before `MASKED_RECEIPTS_LEVEL` stays valid. */

@@ -4,11 +4,10 @@ import type { QueueOffset } from '../../base/brand.ts'
 import { nextPresent, presentCount } from '../../base/gaps.ts'
 import { RETRY_PREFIX } from '../machine/catalog/topics.ts'
 import type { GroupId, QueueNumber } from '../machine/commands.ts'
-import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicId } from '../machine/primitives.ts'
 import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
-import { legacyIsSubscribed, legacyTopicsReadBy } from './legacy-lags.ts'
 
 /** Messages of a queue that a group has not consumed; `undefined` when it does not read the queue. */
 export function queueLag(view: MachineView, group: GroupId, number: QueueNumber): number | undefined {
@@ -48,9 +47,8 @@ export function queueBacklog(
 
 /** The topics that a group subscribes to, and its own retry topics. */
 export function* topicsReadBy(view: MachineView, group: GroupView): Generator<TopicView> {
-  for (const id of view.level < SUBSCRIPTIONS_LEVEL
-    ? legacyTopicsReadBy(view, group)
-    : subscribedTopics(view, group)) {
+  const topicsOf = LEGACY_CONSUME[view.level]?.topicsReadBy ?? subscribedTopics
+  for (const id of topicsOf(view, group)) {
     const topic = view.topicById(id)
     if (topic !== undefined) yield topic
   }
@@ -72,7 +70,8 @@ function startOf(view: MachineView, groupId: GroupId, queue: QueueView): number 
   if (group === undefined || topic?.queues[queue.queueId] !== queue.queue) return undefined
   // Classic clients do not see the queues from the read count on.
   if (group.classic !== undefined && queue.queueId >= queueCountsOf(topic).readQueueNums) return undefined
-  if (view.level < SUBSCRIPTIONS_LEVEL) return legacyIsSubscribed(view, group, topic) ? 0 : undefined
+  const legacy = LEGACY_CONSUME[view.level]?.startIn
+  if (legacy !== undefined) return legacy(view, group, topic)
   const subscription = group.subscriptions.byTopicId.get(topic.id)
   return subscription && (subscription.startIn(queue) ?? 0)
 }

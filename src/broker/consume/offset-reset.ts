@@ -15,7 +15,8 @@ import { allQueuesOf, queueOf } from '../catalog/topic-queues.ts'
 import type { Arrivals } from './arrivals.ts'
 import { startOffset } from './group-start.ts'
 import type { ResetEffect } from '../machine/consume/restart-positions.ts'
-import { RESET_KEEPS_HELD_LEVEL, SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CLAIMS } from '../machine/consume/legacy.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 import { binarySearch } from '../queue/binary-search.ts'
 
 export interface OffsetResetRequest {
@@ -90,7 +91,7 @@ export class OffsetReset {
       const effect = view.previewReset(
         group.id,
         number,
-        view.level < RESET_KEEPS_HELD_LEVEL ? inside : offset,
+        LEGACY_CLAIMS[view.level]?.resetDropsHeld ? inside : offset,
       )
       const start = starts.get(number)
       const skipped = start === undefined ? effect.skipped : Math.max(0, inside - start)
@@ -134,7 +135,7 @@ export class OffsetReset {
       request: requestKey,
       groupId: group.id,
       queues,
-      isSkip: view.level >= SUBSCRIPTIONS_LEVEL,
+      isSkip: !LEGACY_CONSUME[view.level]?.omitsSkipFlag,
     })
     resets.add(group.id, expectReply(reply, 'reset').queues, false)
     arrivals.arrived(new Set([topic.id]))

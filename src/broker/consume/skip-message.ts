@@ -13,7 +13,7 @@ import { readBarrier } from '../replicated-log.ts'
 import { clientHash } from './client-liveness.ts'
 import { queueBacklog } from './group-lags.ts'
 import { NO_POINTER } from './skip-unreadable.ts'
-import { BALANCE_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 
 /** A step fails if a consumer receives or returns the message at the same time. */
 const STEPS_MAX = 8
@@ -119,9 +119,11 @@ async function end(
         receipt,
         pointer: (await broker.reader.readablePointer(queue, offset)) ?? NO_POINTER,
       }
-    : broker.machine.level >= BALANCE_LEVEL
-      ? { type: 'expire', receipts: [receipt], reason: 'skipped' }
-      : { type: 'ack', request, receipts: [receipt] }
+    : (LEGACY_CONSUME[broker.machine.level]?.settle?.(request, [receipt]) ?? {
+        type: 'expire',
+        receipts: [receipt],
+        reason: 'skipped',
+      })
   return expectReply(await propose(broker, command), 'acked').valid[0] === true
 }
 

@@ -3,7 +3,8 @@ import { logPosition, queueOffset, type QueueOffset } from '../../base/brand.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { Delivery, Pointer, QueueNumber } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RELEASE_MARK_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CLAIMS } from '../machine/consume/legacy.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 
@@ -18,7 +19,7 @@ export async function dropUnreadableClaims(
   { view, log }: { readonly view: MachineView; readonly log: ReplicatedLog },
   claims: readonly Pick<Delivery, 'groupId' | 'queue' | 'offset'>[],
 ): Promise<boolean> {
-  if (claims.length === 0 || view.level < UNREADABLE_MESSAGES_LEVEL) return false
+  if (claims.length === 0 || LEGACY_CLAIMS[view.level]?.ignoresUnreadable) return false
   await Promise.all(
     claims.map(({ groupId, queue, offset }) =>
       log.propose(encodeCommand({ type: 'deadLetter', groupId, queue, items: [{ offset, ...NO_POINTER }] })),
@@ -37,8 +38,8 @@ export async function trimUnreadable(
   offset: QueueOffset,
 ): Promise<void> {
   const minOffset = queueOffset(offset + 1)
-  if (view.level < RELEASE_MARK_LEVEL)
-    return proposeUntilFinished(log, { type: 'trim', queues: [{ queue, minOffset }] })
+  const legacy = LEGACY_CONSUME[view.level]?.trimLost
+  if (legacy !== undefined) return proposeUntilFinished(log, legacy(queue, minOffset))
   const { retentionMs } = view.topicById(view.queue(queue)?.topicId ?? 0) ?? {}
   // The group has taken the earlier messages, so no other reader holds this trim back.
   const ended = { from: queueOffset(0), reason: 'lost' } as const

@@ -1,5 +1,5 @@
 /**
- * Keeps duplicate messages out of the log, from `LEADER_DEDUPE_LEVEL` on (docs/decisions/sending.md). Every command passes
+ * Keeps duplicate messages out of the log (docs/decisions/sending.md). Every command passes
  * through it. A leader serves only after it has applied all earlier terms, so each message that is or may yet be stored
  * is in its window or among its own pending proposals.
  *
@@ -14,9 +14,10 @@ import type { Applied, EncodedCommand } from '../../dledger/replication/proposal
 import { COMMAND_KINDS } from '../machine/codec/command-encode.ts'
 import type { Reply, SentMessage, TopicId } from '../machine/commands.ts'
 import type { MessageKey } from '../machine/dedupe/message-key.ts'
-import { formerKeysOf, keysOf, sentCount, sentProtocol, withOnly } from '../machine/dedupe/send-command.ts'
+import { keysOf, sentCount, sentProtocol, withOnly } from '../machine/dedupe/send-command.ts'
 import { type Original, readSendPage, sendPageKey, type SendSlot } from '../machine/dedupe/send-page.ts'
-import { KEYED_IDENTITY_LEVEL, LEADER_DEDUPE_LEVEL, MESSAGE_IDENTITY_LEVEL } from '../machine/levels.ts'
+import { LEGACY_DEDUPE } from '../machine/dedupe/legacy.ts'
+import { FormerKeys } from './legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import type { DroppedRepeats } from './dropped-repeats.ts'
@@ -53,6 +54,7 @@ type KeyedOriginal = Original & { readonly key: MessageKey }
 type Pages = Map<number, readonly SendSlot[]>
 
 export class Deduplicator {
+  readonly formerKeys: FormerKeys
   readonly #options: DeduplicatorOptions
   readonly #pending = new PendingKeys<Proposal>()
   readonly #reused = new ReusedIds()
@@ -60,15 +62,10 @@ export class Deduplicator {
   readonly #turns = new Map<TopicId, Promise<void>>()
   /** Resolves when the proposed changes of the format level have ended. */
   #activation: Promise<void> | undefined
-  /** The `keysLevelOf` that `followLevel` saw last. */
-  #keysLevel = 0
-  /** The `timeWithLeader` at which all messages from below `#keysLevel` have expired. */
-  #formerKeysEndMs = Number.POSITIVE_INFINITY
-  /** A send has waited for a change of the level, and has the keys of the level before. */
-  #hasHeldSends = false
 
   constructor(options: DeduplicatorOptions) {
     this.#options = options
+    this.formerKeys = new FormerKeys(options.view)
   }
 
   /** The messages that this member stored as the leader although a recent one had the same id and another body. */
@@ -76,33 +73,19 @@ export class Deduplicator {
     return this.#reused.count
   }
 
-  /** Whether the window may hold keys of an earlier level, which cover only the id and the body. */
-  get hasFormerKeys(): boolean {
-    const { view } = this.#options
-    return view.timeWithLeader < this.#formerKeysEndMs || keysLevelOf(view.level) > this.#keysLevel
-  }
-
-  /** Call it after entries were applied. A member that has just started must assume that the level has just risen. */
-  followLevel(): void {
-    const { view } = this.#options
-    if (keysLevelOf(view.level) <= this.#keysLevel) return
-    this.#keysLevel = keysLevelOf(view.level)
-    const isUnused = view.dedupeWindow().ids === 0 && !this.#hasHeldSends
-    this.#formerKeysEndMs = isUnused ? 0 : view.timeWithLeader + DEDUPE_MS
-  }
-
   /** As `ReplicatedLog.propose`. The reply to a send has a result for each message, also for those left out. */
   propose(command: EncodedCommand, append: Append): Promise<Applied<Reply>> {
     const { view } = this.#options
     if (command.chunks[0]?.[0] === COMMAND_KINDS.activate) return this.#activate(append(command))
     if (sentCount(command) === 0) return append(command)
-    this.#hasHeldSends ||= this.#activation !== undefined
-    if (this.#activation !== undefined) return this.#activation.then(() => this.propose(command, append))
-    const keys = view.level >= LEADER_DEDUPE_LEVEL ? keysOf(command) : undefined
+    if (this.#activation !== undefined) {
+      this.formerKeys.noteHeldSend()
+      return this.#activation.then(() => this.propose(command, append))
+    }
+    if (LEGACY_DEDUPE[view.level]?.inApply !== undefined) return append(command)
+    const keys = keysOf(command)
     if (keys === undefined) return append(command)
-    const mayBeFormer =
-      this.hasFormerKeys && view.level >= MESSAGE_IDENTITY_LEVEL && sentProtocol(command) === 'grpc'
-    const formerKeys = mayBeFormer ? formerKeysOf(command, keys) : NO_KEYS
+    const formerKeys = this.formerKeys.mayExist ? this.formerKeys.of(command, keys) : NO_KEYS
     if (this.#turns.has(topicOf(keys)) || formerKeys.some(this.#isSuspect))
       return this.#proposeSlowly(command, keys, formerKeys, append)
     const proposal: Proposal = { applied: undefined }
@@ -299,12 +282,6 @@ export class Deduplicator {
 
 const NO_KEYS: readonly MessageKey[] = []
 const NOTHING_SENT: Reply = { type: 'sent', messages: [] }
-
-/** The last level up to `level` that changed what keys cover, or 0. */
-function keysLevelOf(level: number): number {
-  if (level >= KEYED_IDENTITY_LEVEL) return KEYED_IDENTITY_LEVEL
-  return level < MESSAGE_IDENTITY_LEVEL ? 0 : MESSAGE_IDENTITY_LEVEL
-}
 
 function topicOf(keys: readonly MessageKey[]): TopicId {
   return keys[0]?.topicId ?? broken('a send has a message')

@@ -14,6 +14,7 @@ import type { CommandTable } from './codec/declaration.ts'
 import { REQUEST } from './codec/fields.ts'
 import { FORKS } from './consume/fork-table.ts'
 import { traceNoteRepeats } from './dedupe/dedupe-trace.ts'
+import { releaseUnadmitted } from './retention/legacy-upgrade.ts'
 import {
   FIRST_LEVEL,
   FORKS_LEVEL,
@@ -27,7 +28,6 @@ import {
 import { setNameValue } from './names/set-name-value.ts'
 import { changeSettings } from './settings/change-settings.ts'
 import { SETTING_CHANGE } from './settings/settings-codec.ts'
-import { releaseUnadmitted } from './retention/release-mark.ts'
 import { deriveSubscriptions } from './subscription/legacy-upgrade.ts'
 
 export const GENERAL_COMMANDS = {

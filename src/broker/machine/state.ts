@@ -35,7 +35,8 @@ import { LeaseTable } from './lease/leases.ts'
 import { GraceRow, isExpirySuspended } from './retention/grace.ts'
 import { inFlightMaxOf } from './consume/group-limits.ts'
 import { Groups } from './catalog/groups.ts'
-import { FIRST_LEVEL, LIGHT_QUEUES_LEVEL, RETENTION_GRACE_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
+import { LEGACY_RETENTION } from './retention/legacy.ts'
+import { FIRST_LEVEL, LIGHT_QUEUES_LEVEL, WIDE_DEDUPE_LEVEL } from './levels.ts'
 import { LiteTopics } from './lite/lite-topics.ts'
 import type { LossRow } from './retention/losses.ts'
 import type { MachineObserver } from './observer.ts'
@@ -175,7 +176,7 @@ export class MachineState {
   /** The time against which ages are measured: log time, or 0 during a grace period. */
   get expiryTime(): Millis {
     const isSuspended =
-      this.#level >= RETENTION_GRACE_LEVEL &&
+      !LEGACY_RETENTION[this.#level]?.omitsGrace &&
       isExpirySuspended(this.grace, this.timeWithLeader, this.pausedMs)
     return isSuspended ? (0 as Millis) : this.now
   }

@@ -5,7 +5,7 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Clock, Logger } from '../../base/ports.ts'
 import type { QueueNumber } from '../machine/commands.ts'
-import { UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CLAIMS } from '../machine/consume/legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 const WORD_BITS = 32
@@ -48,9 +48,9 @@ export class UnreadableMessages {
     return this.#isProblem ? [] : this.#report
   }
 
-  /** Never below level 9, because a rolling upgrade of a damaged group waits for a healthy verdict at each step. */
   get #isProblem(): boolean {
-    return this.#view.level >= UNREADABLE_MESSAGES_LEVEL && this.#clock.mono() - this.#foundMono < PROBLEM_MS
+    if (LEGACY_CLAIMS[this.#view.level]?.ignoresUnreadable) return false
+    return this.#clock.mono() - this.#foundMono < PROBLEM_MS
   }
 
   /** It names no topic, because the caller may not be allowed to list it. */

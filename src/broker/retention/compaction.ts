@@ -8,12 +8,12 @@
 import type { LogPosition } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import type { RetentionConfig } from '../../config/config.ts'
-import { COMPACTION_LEVEL } from '../machine/levels.ts'
+import { LEGACY_GATES } from '../legacy-gates.ts'
+import { movedRowsExhausted } from './legacy.ts'
 import { trimFilters, trimRelayed } from '../mqtt/mqtt-maintenance.ts'
 import { readBarrier } from '../replicated-log.ts'
 import { type CompactionLimit, planSegments, type SegmentCost } from './compaction-plan.ts'
 import type { FloorRaiser, FloorRaiserOptions } from './floor-raiser.ts'
-import { movedRowsExhausted } from './message-mover.ts'
 
 /** How long a step waits for the previous segment to be deleted. */
 const DELETION_MS_MAX = 60_000
@@ -135,9 +135,7 @@ export class Compaction {
   async #begin(): Promise<void> {
     const { view, log } = this.#options
     await readBarrier(log)
-    if (view.level >= COMPACTION_LEVEL) return
-    const message = `compaction needs format level ${COMPACTION_LEVEL}, and the group is at level ${view.level}: upgrade every member first`
-    throw new BrokerError('NOT_IMPLEMENTED', message)
+    LEGACY_GATES[view.level]?.refuseCompaction?.(view.level)
   }
 
   get #pointerRoom(): number {

@@ -6,7 +6,7 @@
  * because every step visits all queues and timers. Each command is idempotent (docs/reference/machine-formats.md, "The
  * retention floor"), so this leader or the next one repeats an interrupted step.
  */
-import { type LogPosition, type Millis } from '../../base/brand.ts'
+import type { LogPosition, Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
@@ -15,7 +15,7 @@ import type { RetainedLog } from '../../dledger/log/retained-log.ts'
 import { proposeUntilFinished } from '../bulk-driver.ts'
 import type { QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { KEPT_MESSAGES_LEVEL, PASS_FLOOR_LEVEL } from '../machine/levels.ts'
+import { LEGACY_RETENTION } from '../machine/retention/legacy.ts'
 import { type Pin, PIN_NAMES, PINS } from '../machine/retention/pins.ts'
 import type { PinName } from '../machine/view.ts'
 import type { SegmentCost } from './compaction-plan.ts'
@@ -140,10 +140,9 @@ export class FloorRaiser {
   /** The longest step up to `limit` that fits the room, or else the cheapest one. */
   async #plan(limit: number, roomBytes: number, expiry: Expiry | undefined): Promise<Step> {
     const { view, retained } = this.#options
-    const canPass = view.level >= PASS_FLOOR_LEVEL
-    const dropping =
-      canPass && expiry === undefined ? undefined : await this.#planDropping(limit, roomBytes, expiry)
-    if (dropping !== undefined && (dropping.bytes <= roomBytes || !canPass)) return dropping
+    if (LEGACY_RETENTION[view.level]?.omitsPassFloor) return this.#planDropping(limit, roomBytes, expiry)
+    const dropping = expiry === undefined ? undefined : await this.#planDropping(limit, roomBytes, expiry)
+    if (dropping !== undefined && dropping.bytes <= roomBytes) return dropping
     const end = Math.min(limit, this.start + retained.span.segmentBytes) as LogPosition
     const bytes = (await this.costs(end))[0]?.bytes ?? 0
     return dropping !== undefined && dropping.bytes <= bytes ? dropping : { end, bytes, dropsStranded: false }
@@ -233,7 +232,8 @@ export class FloorRaiser {
     await mover.moveUnexpired(this.live.late)
     await mover.moveNeeded(since, budget, this.#trimmer)
     // Whatever the trims have spared is moved, even if the reason for keeping it has ended since.
-    if (view.level >= KEPT_MESSAGES_LEVEL) while ((await mover.moveAll(this.live.queued(() => end))) > 0);
+    if (!LEGACY_RETENTION[view.level]?.omitsKeeping)
+      while ((await mover.moveAll(this.live.queued(() => end))) > 0);
     await mover.moveAll(kept.stranded())
     await endExpiredStranded(this.#options)
     this.#logLeft(end, since)

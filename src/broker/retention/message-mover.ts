@@ -5,13 +5,13 @@
  * that entered before has expired; it is copied only while a group needs it and has move budget left.
  */
 import { type LogPosition, queueOffset, type Millis } from '../../base/brand.ts'
-import { BrokerError } from '../../base/errors.ts'
 import { NO_GAPS, rangesOutside } from '../../base/gaps.ts'
 import { MOVED_BYTES_TARGET } from '../../base/limits.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { MovedItem, Pointer, QueueNumber, QueuePlace } from '../machine/commands.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { MERGE_MOVED_LEVEL } from '../machine/levels.ts'
+import { LEGACY_RETENTION } from '../machine/retention/legacy.ts'
+import { movedRowsExhausted } from './legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
 import { type Budget, type Demand, shareBudget } from './move-budget.ts'
@@ -130,7 +130,7 @@ export class MessageMover {
         if (pointer !== undefined) {
           const isHeld = needs.places.length > 0
           // The count limits memory, and a pointer in a page takes none.
-          const count = isHeld || this.#view.level < MERGE_MOVED_LEVEL ? 1 : 0
+          const count = isHeld || LEGACY_RETENTION[this.#view.level]?.omitsMerging ? 1 : 0
           const fits = used.bytes + pointer.size <= share.bytes && used.count + count <= share.count
           if (!fits) return { used, isSatisfied: false }
           used.bytes += pointer.size
@@ -176,11 +176,6 @@ export class MessageMover {
     await this.#log.propose(encodeCommand({ type: 'moveUp', items }))
     for (const item of items) await this.#merger.add(item)
   }
-}
-
-export function movedRowsExhausted({ level, movedCount }: MachineView): BrokerError {
-  const message = `at format level ${level} each moved message takes memory, and those of the oldest segment do not fit beside the ${movedCount} moved so far: upgrade every member, or purge a topic with old messages`
-  return new BrokerError('LIMIT_REACHED', message)
 }
 
 /** Whether a needed message would be lost if the floor rose to `floor` now. */

@@ -7,7 +7,7 @@ import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
 import { LeaderJob } from '../leader-job.ts'
 import { type Grace, isExpirySuspended, unreviewedOutageMs } from '../machine/retention/grace.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { RETENTION_GRACE_LEVEL } from '../machine/levels.ts'
+import { LEGACY_RETENTION } from '../machine/retention/legacy.ts'
 
 const REVIEW_EVERY_MS = 1_000
 /**
@@ -28,7 +28,7 @@ export interface RetentionGraceOptions
 /** Runs on every member; only the leader decides. */
 export class RetentionGrace extends LeaderJob {
   readonly #options: RetentionGraceOptions
-  /** The decision while the group is below `RETENTION_GRACE_LEVEL` and its log cannot hold one. */
+  /** The decision while the log cannot hold one (`omitsGrace`). */
   #local: Grace
 
   constructor(options: RetentionGraceOptions) {
@@ -63,7 +63,7 @@ export class RetentionGrace extends LeaderJob {
 
   get #recorded(): Grace {
     const { view } = this.#options
-    return view.level >= RETENTION_GRACE_LEVEL ? view.grace : this.#local
+    return LEGACY_RETENTION[view.level]?.omitsGrace ? this.#local : view.grace
   }
 
   /**
@@ -90,7 +90,7 @@ export class RetentionGrace extends LeaderJob {
     if (!log.leading || !isExpirySuspended(this.#recorded, timeWithLeader, pausedMs)) return
     const { grace, outageMs, remainingMs } = this.#decide()
     const isChanged = outageMs > 0 || grace.endsAt !== this.#recorded.endsAt
-    if (view.level < RETENTION_GRACE_LEVEL) this.#local = grace
+    if (LEGACY_RETENTION[view.level]?.omitsGrace) this.#local = grace
     else if (isChanged || now - view.now >= STAMP_EVERY_MS) {
       await log.propose(encodeCommand({ type: 'setGrace', ...grace }))
     }

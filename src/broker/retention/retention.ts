@@ -14,7 +14,8 @@ import type { RetentionConfig } from '../../config/config.ts'
 import { RETENTION_CHECK_MS, STRANDED_MAX } from '../../base/limits.ts'
 import { Mutex } from '../../base/tasks/mutex.ts'
 import type { RetainedLog } from '../../dledger/log/retained-log.ts'
-import { PART_MOVES_LEVEL } from '../machine/levels.ts'
+import { LEGACY_RETENTION } from '../machine/retention/legacy.ts'
+import { recordRetentionKinds, UnreadableSearch } from './legacy.ts'
 import { timesOf } from '../machine/codec/entry-codec.ts'
 import type { SubscriptionSync } from '../subscription/subscription-sync.ts'
 import type { SubscriptionUses } from '../subscription/subscription-uses.ts'
@@ -36,7 +37,7 @@ import { TopicPurge } from './topic-purge.ts'
 import { TransactionMover } from '../transaction/transaction-mover.ts'
 import { type PinMover, pinMovers } from './pin-movers.ts'
 import { releaseConsumed } from './releaser.ts'
-import { isBestEffort, recordRetentionKinds } from './retention-kinds.ts'
+import { isBestEffort } from './retention-kinds.ts'
 
 /** The rises of the floor in one round. A rise that moved ledger entries is repeated, because their copies lengthen the log. */
 const RISES_MAX = 3
@@ -89,8 +90,7 @@ export class Retention extends LeaderJob {
   #isCatchingUp = false
   /** The start of the retention time when `#trimAged` last ran. */
   #agedSince = 0
-  /** The format level at which this leader last searched for unreadable messages; 0 before it has. */
-  #searchedLevel = 0
+  readonly #unreadable = new UnreadableSearch()
 
   constructor(options: RetentionOptions) {
     super({
@@ -125,7 +125,7 @@ export class Retention extends LeaderJob {
     const mqttLostBefore = view.mqtt.counters.fields.lost
     try {
       await this.#steps.run(() => new PageMerger(view, log, reader).mergeAll(hasSpace))
-      await this.#findUnreadable()
+      await this.#unreadable.run(this.#options, this.#raiser.live.late)
       // A failed measurement must not prevent freeing space. The round then uses the previous figures.
       const [released] = await Promise.allSettled([releaseConsumed({ ...this.#options, kept: this.kept })])
       const [measured] = await Promise.allSettled([this.keptBytes.measure()])
@@ -143,7 +143,7 @@ export class Retention extends LeaderJob {
   }
 
   override start(): void {
-    this.#searchedLevel = 0
+    this.#unreadable.reset()
     super.start()
     this.keptBytes.refresh()
   }
@@ -191,22 +191,6 @@ export class Retention extends LeaderJob {
     for (const { queue, minOffset, asGap = false } of ascending)
       (asGap ? gapEnds : minOffsets).set(queue, minOffset)
     return { bytes, minOffsets, gapEnds }
-  }
-
-  /**
-   * Finds the messages whose bytes are already below the floor, even if no consumer asks for them. Only
-   * a leader of an earlier version leaves any, so one search for each leadership and format level is enough.
-   */
-  async #findUnreadable(): Promise<void> {
-    const { view, reader } = this.#options
-    const { level } = view
-    if (level === this.#searchedLevel) return
-    for (const queue of Array.from(view.queues(), (one) => one.queue)) {
-      for await (const offset of this.#raiser.live.late.below(queue, view.floors.position)) {
-        await reader.readablePointer(queue, offset)
-      }
-    }
-    this.#searchedLevel = level
   }
 
   async #round(): Promise<void> {
@@ -324,8 +308,9 @@ export class Retention extends LeaderJob {
   async #ownTarget(floor: LogPosition): Promise<number> {
     const { retained: kept, expiryTime, view, config, hasSpace, diskBytes } = this.#options
     const { start, end, segmentBytes } = kept.span
-    const canMove = view.level >= PART_MOVES_LEVEL
-    const needed = canMove ? end : Math.min(end, view.lowestPinned('ledgers'))
+    const needed = LEGACY_RETENTION[view.level]?.pinsLedgers
+      ? Math.min(end, view.lowestPinned('ledgers'))
+      : end
     const newest = kept.appliedEnd - segmentBytes
     const limit = Math.min(newest, needed - (needed % segmentBytes))
     const bySize = this.limit.target(floor)

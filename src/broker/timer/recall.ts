@@ -8,7 +8,7 @@ import type { LogPosition } from '../../base/brand.ts'
 import type { Timer, TimerName } from '../machine/commands.ts'
 import { acceptedTypes, encodeCommand, MESSAGE_TYPE_DELAY, readTimer, timerRowKey } from '../machine/index.ts'
 import { readStoredHeader } from '../machine/queue/stored-message.ts'
-import { ORIGINS_LEVEL } from '../machine/levels.ts'
+import { LEGACY_TIMER } from '../machine/timer/legacy.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { TopicView } from '../machine/view.ts'
 import type { MessageReader } from '../queue/message-reader.ts'
@@ -91,7 +91,7 @@ export class MessageRecall {
   /** A message that cannot be read is recalled all the same. */
   async #checkOf(pending: Timer | undefined): Promise<number | undefined> {
     const { view, reader } = this.#options
-    if (pending === undefined || view.level < ORIGINS_LEVEL) return undefined
+    if (pending === undefined || LEGACY_TIMER[view.level]?.omitsRecallCheck) return undefined
     const stored = await unless(['DATA_DAMAGED'], reader.message(pending))
     return stored && sendOf(stored)?.check
   }

@@ -40,12 +40,12 @@ test.each([
     const view = { level: MESSAGE_IDENTITY_LEVEL - 1, timeWithLeader: 7, dedupeWindow: () => ({ ids }) }
     const deduplicator = new Deduplicator({ view })
     const append = () => new Promise(() => undefined)
-    deduplicator.followLevel()
+    deduplicator.formerKeys.followLevel()
     void deduplicator.propose(encodeCommand({ type: 'activate', level: MESSAGE_IDENTITY_LEVEL }), append)
     if (isHeld) void deduplicator.propose(encodeCommand(sendOf(1, [storedMessage(1, 'm')])), append)
     view.level++
     const hasAfter = (ms: number): boolean => (
-      (view.timeWithLeader += ms), deduplicator.followLevel(), deduplicator.hasFormerKeys
+      (view.timeWithLeader += ms), deduplicator.formerKeys.followLevel(), deduplicator.formerKeys.mayExist
     )
     expect([0, DEDUPE_MS - 1, 1].map(hasAfter)).toEqual([hasFormerKeys, hasFormerKeys, false])
   },

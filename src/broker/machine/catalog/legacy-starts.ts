@@ -1,7 +1,13 @@
 /** Where a group starts below `SUBSCRIPTIONS_LEVEL`, when no record holds its start. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { endMessages, firstUnread } from '../consume/balance.ts'
-import { BALANCE_LEVEL, RECREATED_TOPICS_LEVEL, RECREATED_TOPIC_LOSSES_LEVEL } from '../levels.ts'
+import { below, legacyTable } from '../legacy-table.ts'
+import {
+  BALANCE_LEVEL,
+  RECREATED_TOPIC_LOSSES_LEVEL,
+  RECREATED_TOPICS_LEVEL,
+  SUBSCRIPTIONS_LEVEL,
+} from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import { keepingViewOf } from '../retention/keeping.ts'
 import type { MachineState } from '../state.ts'
@@ -9,8 +15,13 @@ import type { Group } from './groups.ts'
 import { type ContactBounds, contactOffsets, topicStart } from './topic-start.ts'
 import { type Topic, isRetryTopic } from './topics.ts'
 
+export const LEGACY_STARTS = legacyTable({
+  starts: below(SUBSCRIPTIONS_LEVEL, legacyStarts),
+  owedFrom: below(SUBSCRIPTIONS_LEVEL, legacyOwedFrom),
+})
+
 /** The start in each queue. The first reader of a keeping topic skips the messages that it starts after. */
-export function legacyStarts(
+function legacyStarts(
   state: MachineState,
   group: Group,
   topic: Topic,
@@ -37,7 +48,7 @@ export function legacyRememberTopic(state: MachineState, group: Group, topic: To
 }
 
 /** The first offset that a group has yet to receive, also in a recreated topic to which it has not returned. */
-export function legacyOwedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
+function legacyOwedFrom(state: MachineState, group: Group, queue: Queue): QueueOffset | undefined {
   const cursor =
     state.level >= BALANCE_LEVEL
       ? firstUnread(group, queue)

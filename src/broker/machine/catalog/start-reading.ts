@@ -1,20 +1,16 @@
 /** Creates the cursors of a group that begins to receive from a topic. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { Consumer } from '../consume/consumer.ts'
-import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import { keepingViewOf } from '../retention/keeping.ts'
 import type { MachineState } from '../state.ts'
 import { ensureSubscription } from '../subscription/lifecycle.ts'
 import type { Group } from './groups.ts'
-import { legacyStarts } from './legacy-starts.ts'
+import { LEGACY_STARTS } from './legacy-starts.ts'
 import { type ContactBounds, contactOffsets, topicStart } from './topic-start.ts'
 import { MESSAGE_TYPE_LITE, type Topic } from './topics.ts'
 
 export function startReading(state: MachineState, group: Group, topic: Topic, bounds: ContactBounds): void {
-  const starts =
-    state.level < SUBSCRIPTIONS_LEVEL
-      ? legacyStarts(state, group, topic, bounds)
-      : subscribedStarts(state, group, topic, bounds)
+  const starts = (LEGACY_STARTS[state.level]?.starts ?? subscribedStarts)(state, group, topic, bounds)
   group.topics = [...group.topics, topic.id]
   // Lite topics are always read in order, regardless of the group's policy.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }

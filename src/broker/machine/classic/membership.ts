@@ -2,7 +2,7 @@
 import type { Group } from '../catalog/groups.ts'
 import type { Topic } from '../catalog/topics.ts'
 import type { Reply } from '../commands.ts'
-import { CLASSIC_UNSUBSCRIBE_LEVEL } from '../levels.ts'
+import { LEGACY_CLASSIC } from './legacy.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
 import type { ClassicSubscription, JoinGroup, LeaveGroup, SetLocks } from './classic-commands.ts'
 import {
@@ -64,7 +64,8 @@ export function leaveGroup(state: MachineState, group: Group, command: LeaveGrou
  * consumer subscribes again with its next heartbeat.
  */
 export function topicLeft(state: MachineState, group: Group, { name }: Topic): void {
-  if (state.level < CLASSIC_UNSUBSCRIBE_LEVEL || !subscribesTo(group.classic, name)) return
+  if (LEGACY_CLASSIC[state.level]?.omitsUnsubscribe) return
+  if (!subscribesTo(group.classic, name)) return
   const classic = changeClassicGroup(state, group)
   classic.subscriptions = classic.subscriptions.filter(({ topic }) => topic !== name)
 }

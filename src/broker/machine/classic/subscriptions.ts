@@ -1,6 +1,6 @@
 /** How catalog changes affect the subscriptions of classic groups. */
 import type { Topic } from '../catalog/topics.ts'
-import { STALE_OFFSETS_LEVEL } from '../levels.ts'
+import { LEGACY_CLASSIC } from './legacy.ts'
 import type { GroupId, TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 import type { ClassicGroupView } from './classic-group.ts'
@@ -19,7 +19,7 @@ export function subscribesTo(classic: ClassicGroupView | undefined, name: string
 
 /** A subscription that is older than its topic may have read an earlier one. */
 export function topicCreated(state: MachineState, topic: Topic): void {
-  if (state.level < STALE_OFFSETS_LEVEL) return
+  if (LEGACY_CLASSIC[state.level]?.omitsStaleOffsets) return
   const names: string[] = []
   for (const { id, classic } of state.groups.byId.values()) {
     if (subscribesTo(classic, topic.name)) names.push(staleOffsetsLease(id, topic.id))

@@ -10,7 +10,7 @@ import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { countOutside, nextPresent, presentCount, skipGap } from '../../../base/gaps.ts'
 import type { Group } from '../catalog/groups.ts'
-import { BALANCE_LEVEL } from '../levels.ts'
+import { LEGACY_CLAIMS } from './legacy.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
 import { NO_FILTER, isSameFilterText } from '../subscription/subscription-commands.ts'
@@ -36,7 +36,7 @@ export function endMessages(
       state.changedPositions.push(owner)
     if (outcome === 'filtered' && count > 0) checkRecordedFilter(state, owner)
   }
-  if (count === 0 || outcome === 'requeued' || state.level < BALANCE_LEVEL) return
+  if (count === 0 || outcome === 'requeued' || LEGACY_CLAIMS[state.level]?.omitsBalance) return
   const { ended } = owner instanceof Consumer ? owner.group : owner
   ended.counts[outcome] = saturated(ended.counts[outcome] + count)
   if (!ended.changed) state.rows.touch(ended)

@@ -22,7 +22,7 @@ import { forgetMoved } from '../retention/move-up.ts'
 import { keyText, type MachineState } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import type { Group } from '../catalog/groups.ts'
-import { BALANCE_LEVEL } from '../levels.ts'
+import { LEGACY_CLAIMS } from './legacy.ts'
 import { endMessages, endUnread, type Outcome } from './balance.ts'
 import { appendOffsets } from './range-bits.ts'
 import type { SettleReason } from './ended-counts.ts'
@@ -213,7 +213,7 @@ function isNextInLite({ cursor, queue }: Consumer, lane: Lane<Claim>): boolean {
 /** Acks a message while an earlier one in its lane is unacked. It may be redelivered after that one. */
 export function ackOutOfOrder(state: MachineState, claim: Claim, reason: SettleReason): void {
   claim.acked = true
-  if (state.level >= BALANCE_LEVEL) claim.settledAs = reason
+  if (!LEGACY_CLAIMS[state.level]?.omitsBalance) claim.settledAs = reason
   claim.autoRenew = false
   leaveBatch(state, claim)
   moveTo(state, claim, state.timeWithLeader)

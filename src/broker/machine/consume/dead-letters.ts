@@ -6,7 +6,7 @@ import type { Claim } from './consumer.ts'
 import type { Group } from '../catalog/groups.ts'
 import { endClaim } from './claim-ownership.ts'
 import { deadLetterTopic } from '../catalog/topic-lifecycle.ts'
-import { MERGE_MOVED_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../levels.ts'
+import { LEGACY_CLAIMS } from './legacy.ts'
 import { countLoss } from '../retention/losses.ts'
 import { heldDelivery, isOfNow } from './pop.ts'
 import { DONE, type MachineState, refused } from '../state.ts'
@@ -66,13 +66,17 @@ export function forwardDead(state: MachineState, command: ForwardDead): Reply {
 
 /** A message whose bytes are below the floor can be neither delivered nor moved, so its claim would never end. */
 function endIfUnreadable(state: MachineState, held: Claim, position: number): boolean {
-  if (state.level < UNREADABLE_MESSAGES_LEVEL || position >= state.floor) return false
-  // The page may hold a newer position than the leader read. Only the placeholder, position 0, proves a loss.
-  if (state.level >= MERGE_MOVED_LEVEL && position > 0 && !held.consumer.queue.moved.has(held.offset))
-    return false
+  const legacy = LEGACY_CLAIMS[state.level]
+  if (legacy?.ignoresUnreadable || position >= state.floor) return false
+  if (!(legacy?.provesLoss ?? provesLoss)(held, position)) return false
   if (!held.acked) countLoss(state, held.consumer.groupId, 'unacknowledged', 1)
   endClaim(state, held, 'lost')
   return true
+}
+
+/** The page may hold a newer position than the leader read. Only a moved row or the placeholder, position 0, proves a loss. */
+function provesLoss({ consumer, offset }: Claim, position: number): boolean {
+  return position === 0 || consumer.queue.moved.has(offset)
 }
 
 function moveToDeadLetters(

@@ -9,7 +9,7 @@ import type { Group } from '../catalog/groups.ts'
 import { storePullOffset } from './pull-offset-commands.ts'
 import { type MachineState, refused } from '../state.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
-import { RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
+import { LEGACY_CLAIMS } from './legacy.ts'
 import { endUnread } from './balance.ts'
 import { restartPositions, type Targets } from './restart-positions.ts'
 
@@ -45,7 +45,7 @@ export function pendingTargets(state: MachineState, command: ResetOffsets): Targ
 }
 
 function targetsOf(state: MachineState, group: Group, command: ResetOffsets): Targets {
-  const keepsHeld = state.level >= RESET_KEEPS_HELD_LEVEL
+  const keepsHeld = !LEGACY_CLAIMS[state.level]?.resetDropsHeld
   const places = placesOf(state, group, command)
   return new Map(
     places.map(({ queue, offset, asked }) => [queue.queue, keepsHeld && asked < offset ? asked : offset]),

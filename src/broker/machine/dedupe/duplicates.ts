@@ -1,26 +1,8 @@
-/** Selects the deduplication window by format level: `Dedupe` below `LEADER_DEDUPE_LEVEL`, and `SendWindow` from it on. */
+/** Maintains the window of stored messages (`SendWindow`), by which the leader keeps duplicates out of the log. */
 import type { SentMessage } from '../commands.ts'
-import { LEADER_DEDUPE_LEVEL } from '../levels.ts'
+import { LEGACY_DEDUPE } from './legacy.ts'
 import type { MachineState } from '../state.ts'
 import type { MessageKey } from './message-key.ts'
-
-/**
- * The result of the original if `apply` must treat the message as a duplicate. From `LEADER_DEDUPE_LEVEL` on it never does,
- * because the leader has proposed only new messages.
- */
-export function originalInApply(
-  state: MachineState,
-  key: MessageKey,
-  isLite = false,
-): SentMessage | undefined {
-  return state.level >= LEADER_DEDUPE_LEVEL
-    ? undefined
-    : state.dedupe.originalOf(key, isLite, state.timeWithLeader)
-}
-
-export function isRepeatInApply(state: MachineState, key: MessageKey): boolean {
-  return originalInApply(state, key) !== undefined
-}
 
 /** False if the message was certainly not stored within the window. For the leader; `apply` must not depend on it. */
 export function mayBeStored({ sends, dedupe, timeWithLeader }: MachineState, key: MessageKey): boolean {
@@ -31,14 +13,15 @@ export function mayBeStored({ sends, dedupe, timeWithLeader }: MachineState, key
 
 /** Records a message that was stored at `position` with the result `sent`. */
 export function remember(state: MachineState, key: MessageKey, sent: SentMessage, position: number): void {
-  if (state.level >= LEADER_DEDUPE_LEVEL) state.sends.add(key, sent, position, state.timeWithLeader)
-  else state.dedupe.remember(key, sent, state.timeWithLeader)
+  const legacy = LEGACY_DEDUPE[state.level]?.inApply
+  if (legacy !== undefined) return legacy.remember(state, key, sent)
+  state.sends.add(key, sent, position, state.timeWithLeader)
 }
 
 /** Evicts expired messages. Called once for each entry. */
 export function expireMessages({ dedupe, sends, level, timeWithLeader }: MachineState): void {
   dedupe.expire(timeWithLeader)
-  if (level < LEADER_DEDUPE_LEVEL) return
+  if (LEGACY_DEDUPE[level]?.inApply !== undefined) return
   dedupe.ring.releaseIfEmpty()
   sends.expire(timeWithLeader)
 }

@@ -3,7 +3,7 @@ import type { QueueOffset } from '../../../base/brand.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
-import { COUNTER_LIMITS_LEVEL } from '../levels.ts'
+import { LEGACY_FIFO } from './legacy.ts'
 import type { QueuePlace } from './parked.ts'
 import type { MachineState } from '../state.ts'
 
@@ -17,7 +17,7 @@ export function park(state: MachineState, consumer: Consumer, lane: Lane<Claim>,
   const place = { queue: consumer.queue.queue, offset }
   if (lane.size === 0) lane.freeSince = state.timeWithLeader
   const { appliedIndex, level } = state
-  const entry = level < COUNTER_LIMITS_LEVEL ? appliedIndex : appliedIndex % PAGE_CYCLE_ENTRIES
+  const entry = appliedIndex % (LEGACY_FIFO[level]?.pageCycleEntries ?? PAGE_CYCLE_ENTRIES)
   lane.parked.push(state.rows, place, entry * PAGES_PER_ENTRY)
   countParked(state, consumer, 1)
 }

@@ -13,7 +13,7 @@ import { addClaim, hold, openBatch } from '../consume/claim-ownership.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
 import { type Lane, laneKeyOf, type LaneSet } from './lane.ts'
 import { noteWork, park, unpark } from './lane-updates.ts'
-import { FIFO_LIMITS_LEVEL } from '../levels.ts'
+import { LEGACY_FIFO } from './legacy.ts'
 import type { QueuePlace } from './parked.ts'
 import { excuseBehindFirst } from './waiting-attempts.ts'
 import { claimed, heldUnder } from '../consume/pop.ts'
@@ -66,13 +66,14 @@ function laneHolds(turn: Turn, lane: Lane<Claim>, messages: readonly QueuePlace[
   })
 }
 
-/** Whether the parked messages fit the in-flight limit of their queues. Below `FIFO_LIMITS_LEVEL`, all `count` must fit. */
+/** Whether the parked messages fit the in-flight limit of their queues. */
 function haveRoom({ state, group }: Turn, parked: readonly QueuePlace[], count: number): boolean {
   const incoming = new Map<number, number>()
   for (const { queue } of parked) incoming.set(queue, (incoming.get(queue) ?? 0) + 1)
   return [...incoming].every(([queue, more]) => {
     const inFlight = group.consumers.get(queue)?.inFlight.size ?? 0
-    return inFlight + (state.level < FIFO_LIMITS_LEVEL ? count : more) <= IN_FLIGHT_PER_GROUP_QUEUE_MAX
+    const growth = LEGACY_FIFO[state.level]?.inFlightGrowth?.(count) ?? more
+    return inFlight + growth <= IN_FLIGHT_PER_GROUP_QUEUE_MAX
   })
 }
 
@@ -108,12 +109,12 @@ function takeFromLane(turn: Turn, lane: Lane<Claim>, count: number): void {
 
 /**
  * Whether the messages that the leader wants to park fit the limits. A message that it wants to deliver but that is no
- * longer next is parked even beyond the limit, because ordering has priority. Below `FIFO_LIMITS_LEVEL` both must fit.
+ * longer next is parked even beyond the limit, because ordering has priority.
  */
 function mayPark({ state, laneSet, command: { messages } }: Turn): boolean {
-  const isOld = state.level < FIFO_LIMITS_LEVEL
-  let count = 0
-  for (const { handedOut } of messages) if (isOld || !handedOut) count++
+  let parking = 0
+  for (const { handedOut } of messages) if (!handedOut) parking++
+  const count = LEGACY_FIFO[state.level]?.parkedGrowth?.(messages) ?? parking
   return count === 0 || (laneSet.parked + count <= state.parkedMax && state.parked + count <= PARKED_MAX)
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from '../consume/balance.ts'
 import { type Claim, UNCOUNTED_MAX } from '../consume/consumer.ts'
-import { WAITING_ATTEMPTS_LEVEL } from '../levels.ts'
+import { LEGACY_FIFO } from './legacy.ts'
 import type { MachineState } from '../state.ts'
 import type { Lane } from './lane.ts'
 
@@ -32,7 +32,8 @@ export function excuseBehindEnded(state: MachineState, ended: Claim, outcome: Ou
 
 /** Keeps `uncounted` at or below `attempt` after a release, which may take back a delivery that was already uncounted. */
 export function limitUncounted(state: MachineState, claim: Claim): void {
-  if (state.level >= WAITING_ATTEMPTS_LEVEL) claim.uncounted = Math.min(claim.uncounted, claim.attempt)
+  if (LEGACY_FIFO[state.level]?.countsWaiting) return
+  claim.uncounted = Math.min(claim.uncounted, claim.attempt)
 }
 
 /** Whether the leader withholds a message until it is first, so that all its deliveries can remain uncounted. */
@@ -40,10 +41,11 @@ export function isWithheld(claim: Claim): boolean {
   return claim.attempt >= WAITING_DELIVERIES_MAX && claim.lane?.open[0] !== claim
 }
 
-/** The message has never been first, so none of its deliveries counts, including those from below the level. */
+/** The message has never been first, so none of its deliveries counts, including those from an older level. */
 function excuse(state: MachineState, claim: Claim): void {
+  if (LEGACY_FIFO[state.level]?.countsWaiting) return
   const uncounted = Math.min(claim.attempt, UNCOUNTED_MAX)
-  if (state.level < WAITING_ATTEMPTS_LEVEL || claim.uncounted === uncounted) return
+  if (claim.uncounted === uncounted) return
   claim.uncounted = uncounted
   claim.suspended = true
   state.rows.touch(claim)

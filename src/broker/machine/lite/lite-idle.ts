@@ -14,7 +14,7 @@ import {
 } from '../../../base/limits.ts'
 import type { QueueNumber } from '../primitives.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { LITE_IDLE_LEVEL } from '../levels.ts'
+import { LEGACY_LITE } from './legacy.ts'
 import type { LiteSubscription, LiteTopic } from './lite-topics.ts'
 import type { MachineState } from '../state.ts'
 
@@ -50,7 +50,8 @@ function countReaders(
 
 /** Called when a lite topic has lost a subscriber or messages. If it has neither left, its idle time starts now. */
 export function noteIdle(state: MachineState, lite: LiteTopic): void {
-  if (state.level < LITE_IDLE_LEVEL || !isEmpty(lite) || lite.idleSince === state.now) return
+  if (LEGACY_LITE[state.level]?.omitsIdleTime) return
+  if (!isEmpty(lite) || lite.idleSince === state.now) return
   lite.idleSince = state.now
   state.rows.touch(lite)
 }
@@ -59,8 +60,8 @@ export function noteIdle(state: MachineState, lite: LiteTopic): void {
 export function isUnused(state: MachineState, lite: LiteTopic, now: Millis): boolean {
   if (!isEmpty(lite)) return false
   for (const { inFlight, parked } of lite.positions.values()) if (inFlight.size + parked > 0) return false
-  if (state.level < LITE_IDLE_LEVEL) return lite.createdAt + LITE_EMPTY_MS <= now
-  return lite.idleSince + idleTimeoutMs(state, lite) <= now
+  const expiresAt = LEGACY_LITE[state.level]?.expiresAt?.(lite) ?? lite.idleSince + idleTimeoutMs(state, lite)
+  return expiresAt <= now
 }
 
 function isEmpty({ source, subscribers }: LiteTopic): boolean {

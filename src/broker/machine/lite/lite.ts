@@ -12,7 +12,8 @@ import {
 import { unreachable } from '../../../base/assert.ts'
 import { startOfNewest } from '../../../base/gaps.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { OWNER_SHARES_LEVEL, RESET_KEEPS_HELD_LEVEL } from '../levels.ts'
+import { LEGACY_CLAIMS } from '../consume/legacy.ts'
+import { LEGACY_LITE } from './legacy.ts'
 import type { QueueNumber } from '../primitives.ts'
 import type { Refused, Reply } from '../commands.ts'
 import { Queue } from '../queue/consume-queue.ts'
@@ -54,8 +55,8 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
   const mine = state.lite.of(topicId).size + missing.size
   const all = state.lite.byQueue.size + missing.size
   const demand = { capacity: LITE_TOPICS_MAX, total: state.lite.byQueue.size, growth: missing.size }
-  const isOverShare =
-    state.level >= OWNER_SHARES_LEVEL && missing.size > 0 && !fitsShare(demand, state.lite.of(topicId).size)
+  const fits = LEGACY_LITE[state.level]?.fitsShare ?? fitsShare
+  const isOverShare = missing.size > 0 && !fits(demand, state.lite.of(topicId).size)
   if (isOverShare || mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
     return refused('LITE_TOPIC_QUOTA', `topic ${topic.name} has too many lite topics`)
   }
@@ -172,12 +173,12 @@ function quotaFault(
   if (subscribed > LITE_SUBSCRIBED_MAX || lite.positions + newPositions > LITE_POSITIONS_MAX) {
     return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
   }
-  if (state.level < OWNER_SHARES_LEVEL) return undefined
+  const fits = LEGACY_LITE[state.level]?.fitsShare ?? fitsShare
   const pairs = { capacity: LITE_SUBSCRIBED_MAX, total: lite.subscribed, growth: queues.size - before }
   const positions = { capacity: LITE_POSITIONS_MAX, total: lite.positions, growth: newPositions }
   // The clients of the group are visited only near the limit.
-  const hasPairs = fitsShare(pairs, pairs.total) || fitsShare(pairs, lite.subscribedBy(group.id))
-  if (hasPairs && (newPositions === 0 || fitsShare(positions, group.consumers.size))) return undefined
+  const hasPairs = fits(pairs, pairs.total) || fits(pairs, lite.subscribedBy(group.id))
+  if (hasPairs && (newPositions === 0 || fits(positions, group.consumers.size))) return undefined
   return refused(
     'LITE_SUBSCRIPTION_QUOTA',
     `consumer group ${group.name} has used its share of the subscriptions of lite topics`,
@@ -193,7 +194,7 @@ function createPosition(state: MachineState, group: Group, lite: LiteTopic, star
     addLitePosition(state, group, lite, start === null ? otherwise : offsetOf(start, lite))
   } else if (start !== null) {
     const offset = offsetOf(start, lite)
-    const keepsHeld = start.from === 'min' && state.level >= RESET_KEEPS_HELD_LEVEL
+    const keepsHeld = start.from === 'min' && !LEGACY_CLAIMS[state.level]?.resetDropsHeld
     restartPositions(state, group, new Map([[lite.queue, keepsHeld ? (0 as QueueOffset) : offset]]))
     resetPullOffset(state, group, lite.source, offset)
   }

@@ -6,9 +6,10 @@ import { viewOf } from '../../../base/bytes.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { closureOf } from '../cluster/send-fence.ts'
 import type { Reply } from '../commands.ts'
-import { originalInApply, remember } from '../dedupe/duplicates.ts'
+import { remember } from '../dedupe/duplicates.ts'
 import { keyAt } from '../dedupe/message-key.ts'
-import { MQTT_LEVEL } from '../levels.ts'
+import { legacyDuplicateOf } from '../dedupe/legacy.ts'
+import { LEGACY_SEND } from './legacy.ts'
 import { keepForRelay } from '../mqtt/addressed-sends.ts'
 import { type MachineState, refused } from '../state.ts'
 import { type AppendStaged, STAGED_FOR_MQTT, STAGED_POINTER_BYTES } from './staged-codec.ts'
@@ -23,7 +24,7 @@ export function appendStaged(state: MachineState, command: AppendStaged, positio
   if (queueId >= topic.queueCount || topic.messageType === MESSAGE_TYPE_LITE)
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   const key = keyAt(viewOf(command.firstHeader), 0, topicId)
-  const original = originalInApply(state, key)
+  const original = legacyDuplicateOf(state, key)
   if (original !== undefined) return { type: 'sent', messages: [original] }
   const closure = closureOf(state, true)
   if (closure !== undefined) return refused('WRONG_BROKER_GROUP', closure)
@@ -39,7 +40,7 @@ export function appendStaged(state: MachineState, command: AppendStaged, positio
     queue.append(rows, positionAt(pointers, at), size, tagHash, sinceSeconds, pointers.getUint32(at + 16))
     const type = pointers.getUint8(at + 20)
     // The name is not in this entry, so even the home group relays the message.
-    if (type >= STAGED_FOR_MQTT && state.level >= MQTT_LEVEL)
+    if (type >= STAGED_FOR_MQTT && !LEGACY_SEND[state.level]?.omitsStagedRelay)
       keepForRelay(state, positionAt(pointers, at), size, sinceSeconds)
     state.observer?.stored(topicId, type % STAGED_FOR_MQTT, size)
     state.observer?.accepted?.(topicId, queue.queueId, positionAt(pointers, at), size)

@@ -11,10 +11,11 @@ import type { Reply, SentMessage, TopicId } from '../commands.ts'
 import { STAMP_MS_MAX } from '../primitives.ts'
 import type { Queue } from './consume-queue.ts'
 import { queueOf } from './queue-choice.ts'
-import { isRepeatInApply, originalInApply, remember } from '../dedupe/duplicates.ts'
+import { remember } from '../dedupe/duplicates.ts'
 import { keyAt } from '../dedupe/message-key.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { ANY_TOPIC_TRANSACTIONS_LEVEL } from '../levels.ts'
+import { isLegacyDuplicate, legacyDuplicateOf } from '../dedupe/legacy.ts'
+import { LEGACY_SEND } from './legacy.ts'
 import { liteKey, type LiteTopic } from '../lite/lite-topics.ts'
 import { nameOfSend, passOn } from '../mqtt/addressed-sends.ts'
 import { refused, type MachineState } from '../state.ts'
@@ -32,7 +33,6 @@ import {
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
   MESSAGE_TYPE_TRANSACTION,
-  takesTransactions,
   type Topic,
 } from '../catalog/topics.ts'
 import { openTransaction } from '../transaction/transactions.ts'
@@ -77,15 +77,14 @@ export function send(
   ) {
     return refused('BAD_REQUEST', `topic ${topic.name} has no such queue`)
   }
-  const fenced = fenceOf(state, topic, entry, first, end, isRepeatInApply, isToQueue)
+  const fenced = fenceOf(state, topic, entry, first, end, isLegacyDuplicate, isToQueue)
   if (fenced !== undefined) return fenced
   const isLite = topic.messageType === MESSAGE_TYPE_LITE
   if (isLite && !areOpen(state, topicId, entry, first, count)) {
     return { type: 'changedMeanwhile' }
   }
   // The topic's type can change after the leader has accepted a half message, which must still wait for its commit.
-  const halves =
-    isToQueue || state.level >= ANY_TOPIC_TRANSACTIONS_LEVEL || takesTransactions(topic.messageType)
+  const halves = isToQueue || (LEGACY_SEND[state.level]?.opensTransactions?.(topic.messageType) ?? true)
   if (halves && !hasRoom(state, topicId, entry, first, end, count)) {
     return refused('LIMIT_REACHED', 'too many transactions are open: end some first')
   }
@@ -119,7 +118,7 @@ export function storeMessages(
     size = (typed ? TYPED_HEADER_BYTES : STORED_HEADER_BYTES) + entry.getUint32(at + 20)
     const type = typed ? entry.getUint8(at + 1) : MESSAGE_TYPE_NORMAL
     const key = keyAt(entry, at, topicId)
-    let sent = originalInApply(state, key, isLite && type === MESSAGE_TYPE_LITE)
+    let sent = legacyDuplicateOf(state, key, isLite && type === MESSAGE_TYPE_LITE)
     if (sent !== undefined) {
       messages.push(sent)
       continue
@@ -183,7 +182,7 @@ function hasRoom(
   for (let i = 0, at = start; i < count; i++) {
     const size = (storedHeaderBytes(entry.getUint8(at)) ?? 0) + entry.getUint32(at + 20)
     const isHalf = entry.getUint8(at + 1) === MESSAGE_TYPE_TRANSACTION
-    if (isHalf && !isRepeatInApply(state, keyAt(entry, at, topicId))) {
+    if (isHalf && !isLegacyDuplicate(state, keyAt(entry, at, topicId))) {
       halves++
       bytes += size
     }

@@ -1,7 +1,8 @@
 /** Marks what a topic keeps as unowned (`unowned.ts`) when its first reader appears. */
+import { assert } from '../../../base/assert.ts'
 import { type Interval, presentCount, withGap } from '../../../base/gaps.ts'
 import { type Topic, isDeadLetterTopic, isRetryTopic } from '../catalog/topics.ts'
-import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import type { LiteTopic } from '../lite/lite-topics.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
@@ -27,7 +28,7 @@ export function beforeNewLiteReader(state: MachineState, { positions, topicId, s
 }
 
 function keepsForFirstReader(state: MachineState, topic: Topic): boolean {
-  if (state.level < SUBSCRIPTIONS_LEVEL || isRetryTopic(topic.name)) return false
+  if (LEGACY_RETENTION[state.level]?.omitsUnowned || isRetryTopic(topic.name)) return false
   return (
     topic.keepUnconsumed ||
     (isDeadLetterTopic(topic.name) &&
@@ -38,6 +39,7 @@ function keepsForFirstReader(state: MachineState, topic: Topic): boolean {
 /** Beyond the limit of ranges, the fewest possible released messages become unowned again. */
 function markUnowned({ rows }: MachineState, queue: Queue): void {
   const { keptFrom: start, nextOffset: end } = queue
+  assert(start <= end, 'a queue keeps only messages that it has stored')
   if (start === end) return
   const unowned = (queue.unowned ??= new Unowned(queue.queue, []))
   unowned.ranges = withGap(unowned.ranges, { start, end })

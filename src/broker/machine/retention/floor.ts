@@ -11,7 +11,7 @@ import { pageOf, type Queue } from '../queue/consume-queue.ts'
 import type { Claim, Consumer } from '../consume/consumer.ts'
 import { endClaim } from '../consume/claim-ownership.ts'
 import { noteWork } from '../fifo/lane-updates.ts'
-import { BULK_LEVEL, TRIM_KEEPS_PARKED_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import { noteIdle } from '../lite/lite-idle.ts'
 import { beforeTrim } from '../mqtt/subscriptions.ts'
 import { isLightQueue } from '../queue/light-queues.ts'
@@ -121,7 +121,7 @@ function* holdingConsumers({ groups }: MachineState): Generator<Consumer> {
 }
 
 function stepCostMax(state: MachineState): number {
-  return state.level < BULK_LEVEL ? Number.POSITIVE_INFINITY : state.bulkStepCostMax
+  return LEGACY_RETENTION[state.level]?.stepCostMax ?? state.bulkStepCostMax
 }
 
 export function unfinished(state: MachineState): Reply {
@@ -168,7 +168,7 @@ export function trim(state: MachineState, command: Trim): Reply {
 function loseUntil(state: MachineState, queue: Queue, min: QueueOffset): void {
   if (isLightQueue(queue)) beforeTrim(state, queue, min)
   countDeleted(state, queue, { start: queue.minOffset, end: min })
-  trimQueue(state, queue, min, { reason: 'lost', keepsParked: state.level >= TRIM_KEEPS_PARKED_LEVEL })
+  trimQueue(state, queue, min, { reason: 'lost', keepsParked: !LEGACY_RETENTION[state.level]?.dropsParked })
 }
 
 /** How far a queue can be trimmed towards `wanted` within `costMax`. Only moved and parked messages have a cost. */

@@ -7,14 +7,10 @@ import { DESTINATION_KINDS } from '../../../base/attributes/topic.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { WILDCARD_FEED } from '../amqp/amqp-rows.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
-import { KEPT_MESSAGES_LEVEL, SUBSCRIPTIONS_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
-import {
-  InferredReaders,
-  type LegacyReadersView,
-  legacyNeedsOneReader,
-} from '../subscription/legacy-readers.ts'
+import type { LegacyReadersView } from '../subscription/legacy-readers.ts'
 import type { SubscriptionsView } from '../subscription/subscriptions.ts'
 import type { ConsumerView, ForwardView, GroupView, PullOffsetView, QueueView, TopicView } from '../view.ts'
 import { ownerGroupOf } from './owner-group.ts'
@@ -66,6 +62,8 @@ interface WildcardLink {
 interface Readers {
   groupsOf(topic: TopicView): readonly GroupView[]
   topicsOf(group: GroupView): Iterable<TopicId>
+  /** False for a subscription without a position, such as a declared one or one from a deleted topic of the same name. */
+  hasRead(group: GroupView, topic: TopicView): boolean
 }
 
 /** Valid until the state changes. */
@@ -79,7 +77,7 @@ export class Keeping {
   constructor(view: KeepingView, isBarred: IsBarred) {
     this.#view = view
     this.#isBarred = isBarred
-    this.#readers = view.level < SUBSCRIPTIONS_LEVEL ? new InferredReaders(view) : subscribers(view)
+    this.#readers = LEGACY_RETENTION[view.level]?.readers?.(view) ?? subscribers(view)
     this.#hasDurable = view.amqp.byGroup.size > 0
   }
 
@@ -96,7 +94,7 @@ export class Keeping {
 
   /** A retention time that the operator has set ends the keeping that only clients have asked for. */
   #find(topic: TopicView): KeepingReaders | undefined {
-    if (this.#view.level < KEPT_MESSAGES_LEVEL) return undefined
+    if (LEGACY_RETENTION[this.#view.level]?.omitsKeeping) return undefined
     const source = this.#sourceOf(topic)
     if (!topic.keepUnconsumed && source === undefined && !this.#hasDurable) return undefined
     const payer = source ?? topic.id
@@ -140,19 +138,12 @@ export class Keeping {
     if (destination !== DESTINATION_KINDS.undecided) return false
     if (
       forwards.length > 0 ||
-      groups.some((group) => group.name !== queueGroupName(name) && this.#hasRead(group, topic))
+      groups.some((group) => group.name !== queueGroupName(name) && this.#readers.hasRead(group, topic))
     )
       return true
     for (const { wildcard, connection } of this.#view.amqp.byFeed.get(WILDCARD_FEED) ?? [])
       if (wildcard?.matches(name) === true && !this.#isBarred(connection.fields.user, name)) return true
     return false
-  }
-
-  /** False for a subscription without a position, such as a declared one or one from a deleted topic of the same name. */
-  #hasRead(group: GroupView, { id, queues }: TopicView): boolean {
-    if (this.#view.level < SUBSCRIPTIONS_LEVEL || (group.topics.includes(id) && !group.isPulled(id)))
-      return true
-    return queues.some((queue) => this.#view.pullOffset(group.id, queue) !== undefined)
   }
 }
 
@@ -166,6 +157,9 @@ function subscribers(view: KeepingView): Readers {
       return [owner, ...subscribed].filter((group) => group !== undefined)
     },
     topicsOf: ({ subscriptions }) => subscriptions.byTopicId.keys(),
+    hasRead: (group, { id, queues }) =>
+      (group.topics.includes(id) && !group.isPulled(id)) ||
+      queues.some((queue) => view.pullOffset(group.id, queue) !== undefined),
   }
 }
 
@@ -186,7 +180,7 @@ export function neededFrom(
 
 /** The first offset from `keptFrom` on that a reader has yet to receive. */
 export function undeliveredFrom(view: KeepingView, readers: TopicReaders, queue: QueueView): number {
-  const pick = legacyNeedsOneReader(view.level, readers.topic) ? Math.max : Math.min
+  const pick = LEGACY_RETENTION[view.level]?.decidingPosition?.(readers.topic) ?? Math.min
   let from: number | undefined
   for (const offset of positionsOf(view, readers, queue)) from = pick(from ?? offset, offset)
   return Math.min(queue.nextOffset, Math.max(queue.keptFrom, from ?? 0))

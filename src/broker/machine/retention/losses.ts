@@ -6,7 +6,7 @@
  */
 import { Reader, type Writer } from '../../../base/bytes.ts'
 import type { GroupId } from '../commands.ts'
-import { LOSS_COUNTERS_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import { Row, type RowTracker } from '../rows/rows.ts'
 import { ROW_VERSION, startKey, TABLE_LOSS } from '../rows/tables.ts'
 
@@ -69,7 +69,7 @@ export function countLoss(
   kind: Exclude<keyof Losses, 'lastAtMs'>,
   count: number,
 ): void {
-  if (count <= 0 || state.level < LOSS_COUNTERS_LEVEL) return
+  if (count <= 0 || LEGACY_RETENTION[state.level]?.omitsLossCounters) return
   for (const id of new Set([groupId, ALL_GROUPS])) {
     const row = state.losses.get(id) ?? new LossRow(id)
     row.losses = { ...row.losses, [kind]: row.losses[kind] + count, lastAtMs: state.now }

@@ -7,17 +7,16 @@ import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { QUEUE_PAGE_POINTERS } from '../../../base/limits.ts'
 import type { MergeMoved, Reply } from '../commands.ts'
-import { MERGE_MOVED_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import { latePageOf, type Queue } from '../queue/consume-queue.ts'
-import { type MachineState, refused } from '../state.ts'
+import type { MachineState } from '../state.ts'
 import { removeMovedRow } from './move-up.ts'
 import type { Moved } from './moved.ts'
 
 /** Skips a page that changed after the leader read it. `bodyPosition` is the log position of the command's body. */
 export function mergeMoved(state: MachineState, { pages }: MergeMoved, bodyPosition: number): Reply {
-  if (state.level < MERGE_MOVED_LEVEL) {
-    return refused('NOT_IMPLEMENTED', `merging moved rows needs format level ${MERGE_MOVED_LEVEL}`)
-  }
+  const legacy = LEGACY_RETENTION[state.level]?.mergeMoved
+  if (legacy !== undefined) return legacy()
   let bytes = 0
   for (const { queue: number, page, row } of pages) {
     const queue = state.topics.queues.get(number)

@@ -9,11 +9,12 @@
  *
  * Rule: minOffset <= released <= keptFrom <= nextOffset. Only a purge or a redrive passes a kept message.
  */
+import { assert } from '../../../base/assert.ts'
 import type { QueueOffset } from '../../../base/brand.ts'
 import { getOrAdd } from '../../../base/collections.ts'
 import type { QueueNumber, Reply } from '../commands.ts'
 import type { Consumer } from '../consume/consumer.ts'
-import { KEPT_MESSAGES_LEVEL, RELEASE_MARK_LEVEL } from '../levels.ts'
+import { LEGACY_RETENTION } from './legacy.ts'
 import { isLiteQueue } from '../lite/lite-queue-id.ts'
 import type { OffsetRange } from '../primitives.ts'
 import type { Queue } from '../queue/consume-queue.ts'
@@ -121,10 +122,10 @@ export class ReleaseCheck {
     return this.#state.bulk?.command.type === 'resetOffsets'
   }
 
-  /** `undefined` for a light queue, and below the level. */
+  /** `undefined` for a queue without marks, such as a light queue. */
   #topicOf({ queue }: Queue): TopicView | undefined {
     const { level, topics } = this.#state
-    if (level < RELEASE_MARK_LEVEL) return undefined
+    if (LEGACY_RETENTION[level]?.omitsReleaseMarks) return undefined
     return topics.byId.get(topics.queueOfTopic(queue)?.topicId ?? 0)
   }
 }
@@ -151,26 +152,15 @@ export function releaseKept(state: MachineState, command: ReleaseKept): Reply {
   return DONE
 }
 
-/**
- * Call it before the level rises to `level`. Below `KEPT_MESSAGES_LEVEL` a long retention time kept nothing and needed no
- * quota, so the messages of that time stay subject to the retention of the log.
- */
-export function releaseUnadmitted(state: MachineState, level: number): void {
-  if (state.level >= KEPT_MESSAGES_LEVEL || level < RELEASE_MARK_LEVEL) return
-  for (const queue of state.topics.queues.values()) {
-    const topic = state.topics.byId.get(state.topics.queueOfTopic(queue.queue)?.topicId ?? 0)
-    if (topic !== undefined && topic.retentionMs > 0)
-      raiseMarks(state, queue, { released: queue.nextOffset, keptFrom: queue.nextOffset })
-  }
-}
-
 export function isAhead(marks: Marks, queue: Marks): boolean {
   return marks.released > queue.released || marks.keptFrom > queue.keptFrom
 }
 
-function raiseMarks({ rows }: MachineState, queue: Queue, marks: Marks): void {
+export function raiseMarks({ rows }: MachineState, queue: Queue, marks: Marks): void {
   if (!isAhead(marks, queue)) return
   queue.released = Math.max(queue.released, marks.released) as QueueOffset
   queue.keptFrom = Math.max(queue.keptFrom, marks.keptFrom) as QueueOffset
+  assert(queue.released <= queue.keptFrom, 'a released message is not kept')
+  assert(queue.keptFrom <= queue.nextOffset, 'the marks pass only stored messages')
   rows.touch(queue)
 }

@@ -1,9 +1,8 @@
 /** Counts what readers miss when a trim deletes a range of a queue. Call these functions while the messages are present. */
 import { countOutside, presentCount, skipGap, type Interval } from '../../../base/gaps.ts'
-import { legacyOwedFrom } from '../catalog/legacy-starts.ts'
+import { LEGACY_STARTS } from '../catalog/legacy-starts.ts'
 import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../catalog/topics.ts'
 import { firstUnread } from '../consume/balance.ts'
-import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import type { Queue } from '../queue/consume-queue.ts'
 import type { MachineState } from '../state.ts'
 import { ALL_GROUPS, countLoss } from './losses.ts'
@@ -17,10 +16,10 @@ export function countDeleted(state: MachineState, queue: Queue, { start, end }: 
     consumer.missed += countFrom(consumer.cursor)
     state.rows.touch(consumer)
   }
+  const legacy = LEGACY_STARTS[state.level]?.owedFrom
   let furthest = start
   for (const group of state.groups.byId.values()) {
-    const cursor =
-      state.level < SUBSCRIPTIONS_LEVEL ? legacyOwedFrom(state, group, queue) : firstUnread(group, queue)
+    const cursor = legacy === undefined ? firstUnread(group, queue) : legacy(state, group, queue)
     if (cursor === undefined) continue
     countLoss(state, group.id, 'undelivered', countFrom(cursor))
     furthest = Math.max(furthest, cursor)

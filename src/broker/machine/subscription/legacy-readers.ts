@@ -1,7 +1,5 @@
 /** Below `SUBSCRIPTIONS_LEVEL`, the readers of a topic are inferred from the positions that groups have in it. */
 import { appendTo } from '../../../base/collections.ts'
-import { isDeadLetterTopic } from '../catalog/topics.ts'
-import { SUBSCRIPTIONS_LEVEL } from '../levels.ts'
 import type { GroupId, QueueNumber, TopicId } from '../primitives.ts'
 import type { GroupView, QueueView, TopicView } from '../view.ts'
 
@@ -35,11 +33,11 @@ export class InferredReaders {
     for (const queue of this.#view.pullQueues(group.id)) ids.add(this.#view.queue(queue)?.topicId ?? 0)
     return ids
   }
-}
 
-/** Whether the furthest reader decides what a topic keeps, as it did for dead letters. */
-export function legacyNeedsOneReader(level: number, { name, keepUnconsumed }: TopicView): boolean {
-  return level < SUBSCRIPTIONS_LEVEL && isDeadLetterTopic(name) && !keepUnconsumed
+  /** A group is a reader only if it has a position. */
+  hasRead(): boolean {
+    return true
+  }
 }
 
 /** The topics that a group's clustering consumers announce. Those of a stopped group stay. */

@@ -2,10 +2,11 @@
  * Sets log time back when the clocks of a majority were set back (docs/decisions/time.md). Claims
  * and deduplication windows are not affected, because `timeWithLeader` does not move. The timestamps of messages are unchanged.
  */
+import { assert } from '../../../base/assert.ts'
 import type { Millis } from '../../../base/brand.ts'
 import { isRetryTopic } from '../catalog/topics.ts'
 import type { Timer } from '../commands.ts'
-import { CREATION_TIME_SET_BACK_LEVEL, POSTPONED_RETRIES_LEVEL } from '../levels.ts'
+import { LEGACY_TIMER } from './legacy.ts'
 import type { EntryTimes } from '../primitives.ts'
 import type { MachineState } from '../state.ts'
 
@@ -14,6 +15,7 @@ import type { MachineState } from '../state.ts'
  * consumer groups and subscriptions.
  */
 export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs }: EntryTimes): void {
+  assert(setBackMs > state.setBackMs, 'the total set-back of log time grows')
   const before = state.now
   state.peak = { timeMs: Math.max(state.peak.timeMs, before), nextTimerId: state.timers.nextId }
   state.now = (before - (setBackMs - state.setBackMs)) as Millis
@@ -23,7 +25,8 @@ export function setTimeBack(state: MachineState, { stampMs, pausedMs, setBackMs 
   if (state.now >= before) return
   rescheduleTransactions(state, before - state.now)
   limitLeases(state)
-  if (state.level >= CREATION_TIME_SET_BACK_LEVEL) limitCreationTimes(state)
+  if (LEGACY_TIMER[state.level]?.omitsCreationTimeLimit) return
+  limitCreationTimes(state)
 }
 
 /**
@@ -37,7 +40,8 @@ export function isPostponedRetry(state: MachineState, timer: Timer): boolean {
 
 /** The latest due time of a postponed retry; 0 if there can be none. */
 export function postponedUntil({ level, peak, now }: MachineState): number {
-  return level >= POSTPONED_RETRIES_LEVEL && now < peak.timeMs ? peak.timeMs + (peak.timeMs - now) : 0
+  if (LEGACY_TIMER[level]?.omitsPostponedRetries) return 0
+  return now < peak.timeMs ? peak.timeMs + (peak.timeMs - now) : 0
 }
 
 /** Each check keeps its remaining delay. */
