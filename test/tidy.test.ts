@@ -70,7 +70,18 @@ const LAYERS: Layers = {
   'frontends/ledger': [...CORE, 'dledger'],
   'frontends/admin': [...CORE, 'config', 'dledger', 'backup'],
   // The console listens before a member opens and while the member reopens, so it cannot be built on the member's core.
-  'console/server': ['base', 'config', 'observe', 'rpc', 'auth', ...BROKER, 'client', 'admin', 'health'],
+  'console/server': [
+    'base',
+    'config',
+    'observe',
+    'rpc',
+    'auth',
+    ...BROKER,
+    'client',
+    'admin',
+    'health',
+    'messaging',
+  ],
 
   member: [
     ...FOUNDATIONS,

@@ -3,11 +3,11 @@ import type { Draft } from '../../rpc/draft.ts'
 import { durationOf } from '../../rpc/durations.ts'
 import type { Message } from '../../rpc/generated/apache-definition.ts'
 import { Encoding } from '../../rpc/generated/apache-enums.ts'
-import type { SendMessageRequest } from '../../rpc/generated/apache-service.ts'
 import { codecOf } from '../../rpc/protos.ts'
 import type { MessageSend } from './send-request.ts'
 
-const payloads = codecOf<SendMessageRequest>('apache.rocketmq.v2.SendMessageRequest')
+/** This type has the layout of `MessageSend.payload`, and its codec copies each body only once. */
+const payloads = codecOf<{ readonly messages: readonly Message[] }>('apache.rocketmq.v2.SendMessageRequest')
 
 export interface NewMessage extends Draft<Message> {
   /**
