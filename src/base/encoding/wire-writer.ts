@@ -7,7 +7,7 @@
 import { broken } from '../assert.ts'
 import { putAscii, utf8 } from '../bytes.ts'
 import { smallBytes, smallCopy } from '../memory/small-bytes.ts'
-import { WIRE_BYTES, WIRE_VARINT } from './wire.ts'
+import { WIRE_BYTES, WIRE_VARINT, WireReader } from './wire.ts'
 
 const TAG_BYTES_MAX = 5
 const VARINT_BYTES_MAX = 10
@@ -150,4 +150,17 @@ export function writeMillis(into: WireWriter, ms: number): WireWriter {
   if (seconds !== 0) into.number(1, seconds)
   if (nanos !== 0) into.number(2, nanos)
   return into
+}
+
+/** A copy of the message in `bytes[start, end)` with only these fields, so that a decoder reads no other. */
+export function onlyFields(
+  fields: ReadonlySet<number>,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Uint8Array {
+  const kept = new WireWriter()
+  const reader = new WireReader(bytes, start, end)
+  while (reader.next()) if (fields.has(reader.field)) kept.copy(bytes, reader.fieldStart, reader.valueEnd)
+  return kept.view()
 }

@@ -1,6 +1,7 @@
 /** Reads the results of operations from the gRPC responses with which a leader of 1.0.0 or earlier answers. */
 import { broken } from '../../../base/assert.ts'
-import { WireWriter } from '../../../base/encoding/wire-writer.ts'
+import { utf8Text } from '../../../base/bytes.ts'
+import { onlyFields, WireWriter } from '../../../base/encoding/wire-writer.ts'
 import { WireReader } from '../../../base/encoding/wire.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { STORED_HEADER_BYTES, writeStoredHeader } from '../../../broker/api/messages.ts'
@@ -25,7 +26,7 @@ import { codecOf } from '../../../rpc/protos.ts'
 import { nameOf } from '../calls/call-codec.ts'
 import { ALL_QUEUES } from '../calls/route-calls.ts'
 import { ackResponses, pullResponses } from '../codecs.ts'
-import { MESSAGE, SYSTEM_PROPERTIES } from '../receive/item-writer.ts'
+import { MESSAGE, OWN_FIELDS, SYSTEM_PROPERTIES } from '../receive/item-writer.ts'
 
 type Items = readonly Uint8Array[]
 
@@ -37,6 +38,7 @@ const NOTHING = new Uint8Array(0)
 
 /** Every response has its status in field 1. */
 const statuses = codecOf<{ readonly status: Status | null }>('apache.rocketmq.v2.HeartbeatResponse')
+const systems = codecOf<SystemProperties>('apache.rocketmq.v2.SystemProperties')
 const sendResponses = codecOf<SendMessageResponse>('apache.rocketmq.v2.SendMessageResponse')
 
 /** The first response message, of which a member's report has none. Throws the error of a refusal. */
@@ -110,37 +112,34 @@ function errorOf(status: Status | null): BrokerError | undefined {
 function deliveredIn(items: Items): DeliveredMessages<QueuedMessage & { readonly system: SystemProperties }> {
   requireSuccess(items)
   const messages = items.slice(1, -1).map((item) => {
-    const { message } = pullResponses.decode(item)
-    const system = message?.systemProperties ?? broken('a delivered message has system properties')
+    const message = valueOf(item, MESSAGE)
+    const properties = valueOf(message, SYSTEM_PROPERTIES)
+    // Only the leader's fields are decoded. The producer's may have an encoding that the decoder misreads.
+    const system = systems.decode(onlyFields(OWN_FIELDS, properties, 0, properties.length))
     const { queueId, queueOffset: offset = 0 } = system
-    return { stored: storedOf(item, system), queueId, offset, system, topic: nameOf(message?.topic) }
+    return { stored: storedOf(message, system), queueId, offset, system, topic: valueOf(message, TOPIC) }
   })
   const [first] = messages
   return {
     messages,
     storeHost: first?.system.storeHost ?? '',
-    deadLetterTopic: first?.system.deadLetterQueue && first.topic,
+    deadLetterTopic: first?.system.deadLetterQueue && utf8Text(valueOf(first.topic, NAME)),
   }
 }
 
 /**
- * A stored message that is delivered as `item` was. A delivery replaces the system properties that the broker sets, and takes
+ * A stored message that is delivered as `message` was. A delivery replaces the system properties that the broker sets, and takes
  * the original topic of a dead letter from the first topic field.
  */
 function storedOf(
-  item: Uint8Array,
+  message: Uint8Array,
   { messageType, storeTimestamp, deadLetterQueue }: SystemProperties,
 ): Uint8Array {
-  const message = fieldOf(item, MESSAGE)
   const origin =
     deadLetterQueue &&
     new WireWriter().message(TOPIC, new WireWriter().text(NAME, deadLetterQueue.topic)).view()
   const header = new Uint8Array(STORED_HEADER_BYTES)
-  const stored = Buffer.concat([
-    header,
-    origin ?? NOTHING,
-    item.subarray(message.start, message.start + message.length),
-  ])
+  const stored = Buffer.concat([header, origin ?? NOTHING, message])
   const raw = stored.subarray(header.length)
   const [system, body] = [fieldOf(raw, SYSTEM_PROPERTIES), fieldOf(raw, BODY)]
   writeStoredHeader(stored, {
@@ -157,6 +156,11 @@ function storedOf(
     storedAtMs: durationMs(storeTimestamp) ?? 0,
   })
   return stored
+}
+
+function valueOf(bytes: Uint8Array, field: number): Uint8Array {
+  const { start, length } = fieldOf(bytes, field)
+  return bytes.subarray(start, start + length)
 }
 
 /** As in a decoder, the last copy of a field counts. */

@@ -62,7 +62,7 @@ const DELIVERY_ATTEMPT = 16
 const DEAD_LETTER_QUEUE = 20
 
 /** The fields that the broker sets, overriding the sender's values. */
-const OWN_FIELDS: ReadonlySet<number> = new Set([
+export const OWN_FIELDS: ReadonlySet<number> = new Set([
   BODY_DIGEST,
   BODY_ENCODING,
   MESSAGE_TYPE,
