@@ -3,6 +3,7 @@
  * one running batch, so a call that is retried at a new leader is never overtaken. Different keys do not wait for each other.
  */
 import { BrokerError } from '../../base/errors.ts'
+import { SMALL_CALL_BYTES_MAX } from '../../rpc/limits/byte-budget.ts'
 import { CallBatch, type Destination } from './call-batch.ts'
 import type { OperationCall } from './operation-call.ts'
 import { type Attempt, PendingCall } from './pending-call.ts'
@@ -11,6 +12,11 @@ import { type Attempt, PendingCall } from './pending-call.ts'
 const BATCH_CALLS_MAX = 256
 /** Rule: no call reaches the leader together with, and after, one of this size. */
 export const CALL_BATCH_BYTES_MAX = 512 * 1024
+/**
+ * A call without an order key joins no batch beyond this size, because a leader that is short of memory admits only small
+ * calls. The other half is for the heads of the calls.
+ */
+const UNORDERED_BYTES_MAX = SMALL_CALL_BYTES_MAX / 2
 
 const EXPIRED_IN_LANE = new BrokerError(
   'BUSY',
@@ -60,10 +66,17 @@ export class LeaderPath {
     for (const { deadline } of this.#running) deadline.abandon()
   }
 
+  /** A batch gets one reply, and the leader may delay its answers to sends. So sends have batches of their own. */
   readonly #flush = (): void => {
-    const gathered = this.#gathered
+    const sends: PendingCall[] = []
+    const others: PendingCall[] = []
+    for (const pending of this.#gathered) {
+      if (pending.call.operation.usage === undefined) others.push(pending)
+      else sends.push(pending)
+    }
     this.#gathered = []
-    this.#startBatches(gathered)
+    if (others.length > 0) this.#startBatches(others)
+    if (sends.length > 0) this.#startBatches(sends)
   }
 
   #startBatches(calls: readonly PendingCall[]): void {
@@ -78,6 +91,10 @@ export class LeaderPath {
           lane.behind.push(pending)
           continue
         }
+      } else if (batch.length > 0 && bytes + pending.call.bytes > UNORDERED_BYTES_MAX) {
+        this.#start(batch)
+        batch = []
+        bytes = 0
       }
       bytes += pending.call.bytes
       if (batch.push(pending) < BATCH_CALLS_MAX && bytes < CALL_BATCH_BYTES_MAX) continue

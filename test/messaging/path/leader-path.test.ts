@@ -2,9 +2,11 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { CALL_BATCH_BYTES_MAX, LeaderPath } from '../../../src/messaging/path/leader-path.ts'
+import { SEND } from '../../../src/messaging/send/send.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { ChangeSignal } from '../../../src/routing/change-signal.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
+import { SMALL_CALL_BYTES_MAX } from '../../../src/rpc/limits/byte-budget.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 const LOST = new BrokerError('NO_LEADER', 'lost', { outcome: 'unknown' })
@@ -81,11 +83,29 @@ describe('calls that start together', () => {
 
   test('form a new batch after 256 calls, and after a large one', async () => {
     const at = new World()
-    for (let i = 0; i < 258; i++) at.call('a')
-    at.call('b', { bytes: CALL_BATCH_BYTES_MAX - 2 })
-    at.call('c')
+    for (let i = 0; i < 258; i++) at.call('a', { orderKey: `${i}` })
+    at.call('b', { orderKey: 'b', bytes: CALL_BATCH_BYTES_MAX - 2 })
+    at.call('c', { orderKey: 'c' })
     await settle()
     expect(at.forwarded).toEqual(['a'.repeat(256), 'aab', 'c'])
+  })
+
+  test('do not wait for the answer to a send, which the leader may be pacing', async () => {
+    const at = new World()
+    at.call('s', { operation: SEND })
+    for (const request of 'ab') at.call(request)
+    at.call('t', { operation: SEND })
+    await settle()
+    expect(at.forwarded).toEqual(['ab', 'st'])
+  })
+
+  test('stay small calls, which a leader admits when it refuses large ones', async () => {
+    const at = new World()
+    at.call('a')
+    at.call('L', { bytes: 2 * SMALL_CALL_BYTES_MAX })
+    for (const request of 'bcdef') at.call(request, { bytes: SMALL_CALL_BYTES_MAX / 4 })
+    await settle()
+    expect(at.forwarded).toEqual(['a', 'L', 'bc', 'de', 'f'])
   })
 
   test('each end at their own deadline, and the others are not forwarded again', async () => {
