@@ -63,4 +63,6 @@ export interface NotifyOptions {
   /** Replaces the operation's `route`. */
   readonly brokerGroup?: string | undefined
   readonly requestKey?: Uint8Array
+  /** The size of a request that a client can make large. */
+  readonly bytes?: number
 }

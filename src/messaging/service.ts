@@ -82,7 +82,7 @@ export class Messaging {
   readonly #requestKeys = new RequestKeys()
   readonly #calls: Admission
   readonly #receives: Admission
-  readonly #background = new Admission(BACKGROUND_CALLS_MAX, Number.POSITIVE_INFINITY)
+  readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
   readonly #releases = new Admission(BACKGROUND_CALLS_MAX, Number.POSITIVE_INFINITY)
   readonly #backgroundDeadlines = new Set<Deadline>()
   #isClosed = false
@@ -242,7 +242,7 @@ export class Messaging {
     operation: Operation<Request, void>,
     client: Client,
     request: NoInfer<Request>,
-    { brokerGroup, requestKey = this.#requestKeys.next() }: NotifyOptions = {},
+    { brokerGroup, requestKey = this.#requestKeys.next(), bytes = 0 }: NotifyOptions = {},
   ): void {
     if (this.#isClosed) return
     const deadline = new Deadline(this.#clock, this.#clock.mono() + BACKGROUND_MS)
@@ -257,7 +257,7 @@ export class Messaging {
       reserveMs: 0,
       admission: operation.name === RELEASE.name ? this.#releases : this.#background,
       count: 1,
-      bytes: 0,
+      bytes,
       orderKey: undefined,
       givesUp: undefined,
       onLost: undefined,

@@ -29,7 +29,7 @@ import { GET_OFFSET_CODEC, QUERY_OFFSET_CODEC, UPDATE_OFFSET_CODEC } from './cal
 import { END_TRANSACTION_CODEC, RECALL_CODEC, sendResponse } from './calls/producer-calls.ts'
 import { ACK_CODEC, CHANGE_CODEC, DEAD_LETTER_CODEC } from './calls/receipt-calls.ts'
 import { type Advertised, assignmentCodec, routeCodec } from './calls/route-calls.ts'
-import { pullRequests, receiveRequests } from './codecs.ts'
+import { pullRequests, receiveRequests, subscriptions } from './codecs.ts'
 import { type NamespacedHandler, streamInNamespace, unaryInNamespace } from './namespace/namespaces.ts'
 import { pollingMs } from './receive/polling.ts'
 import type { ClientCommands } from './session/client-commands.ts'
@@ -69,7 +69,9 @@ export class Proxy {
       readsLite: (name) => readsLite(view, name),
       seen: (caller) => messaging.seen(clientOfSession(caller)),
       announced: (caller, subscription) =>
-        messaging.notify(CONTACT, clientOfSession(caller), contactOf(subscription)),
+        messaging.notify(CONTACT, clientOfSession(caller), contactOf(subscription), {
+          bytes: subscriptions.encode(subscription).byteLength,
+        }),
     })
     this.methods = [
       this.#unary(SEND, this.#send),
