@@ -253,7 +253,9 @@ function cursorOf(
 /** An operator can declare any start, and an established classic group starts at the end of a topic that it adds. */
 function hasOwnStart({ use }: SubscribeGroup, { classic, start, subscriptions }: Group): boolean {
   return (
-    use === 'none' || (classic !== undefined && start.from === 'default' && subscriptions.all().length > 1)
+    use === 'none' ||
+    use === 'declare' ||
+    (classic !== undefined && start.from === 'default' && subscriptions.all().length > 1)
   )
 }
 
