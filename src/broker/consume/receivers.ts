@@ -38,7 +38,8 @@ import type {
   TopicId,
 } from '../machine/commands.ts'
 import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
-import { BALANCE_LEVEL, CLAIM_RANGES_LEVEL, UNREADABLE_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { LEGACY_CLAIMS } from '../machine/consume/legacy.ts'
+import { LEGACY_CONSUME } from './legacy.ts'
 import { isRetryTopic } from '../machine/catalog/topics.ts'
 import { type Caller, LongPolls, NOTHING_FETCHED, type WaitList, type Waiting } from './long-poll.ts'
 import { type ClaimHead, receiverOf, type RoundPlan, roundPlanner } from './receive-round.ts'
@@ -406,7 +407,7 @@ export class Receivers {
             client: waiting.receiver.client,
             invisibleMs: request.invisibleMs as Millis,
             autoRenew: request.autoRenew,
-            inRanges: this.#options.view.level >= CLAIM_RANGES_LEVEL,
+            inRanges: !LEGACY_CONSUME[this.#options.view.level]?.omitsRanges,
           }),
         ),
       )
@@ -483,9 +484,10 @@ export class Receivers {
         rethrowInvariant(error)
         return acknowledge()
       })
-    } else if (reason === 'filtered' && view.level >= BALANCE_LEVEL) {
-      await log.propose(encodeCommand({ type: 'expire', receipts, reason }))
-    } else if (reason === 'filtered' || view.level < UNREADABLE_MESSAGES_LEVEL) await acknowledge()
+    } else if (reason === 'filtered') {
+      const legacy = LEGACY_CONSUME[view.level]?.settle?.(randomBytes(16), receipts)
+      await log.propose(encodeCommand(legacy ?? { type: 'expire', receipts, reason }))
+    } else if (LEGACY_CLAIMS[view.level]?.ignoresUnreadable) await acknowledge()
     else await dropUnreadableClaims(this.#options, receipts)
     traffic.dropped(reason, receipts.length)
   }

@@ -23,11 +23,9 @@ test('a superseded rule applies to some level, and never to the newest', () => {
   expect(() => below(NEWEST_LEVEL + 1, true)).toThrow('the newest level')
 })
 
-test('in sending, consuming and retention, only legacy files and the receivers compare format levels', () => {
+test('in sending, consuming and retention, only legacy files compare format levels', () => {
   const files = filesBelow(FEATURES.flatMap((name) => [`src/broker/${name}`, `src/broker/machine/${name}`]))
   const comparing = files.filter((file) => COMPARISON.test(textOf(file)))
   expect(comparing).toContain('src/broker/dedupe/legacy.ts')
-  expect(comparing.filter((file) => !/\/legacy[\w-]*\.ts$/.test(file))).toEqual([
-    'src/broker/consume/receivers.ts',
-  ])
+  expect(comparing.filter((file) => !/\/legacy[\w-]*\.ts$/.test(file))).toEqual([])
 })
