@@ -97,7 +97,7 @@ const LAYERS: Layers = {
     ...FRONT_ENDS,
     'console/server',
   ],
-  // `migrate` is a client of the classic protocol, and uses its codec.
+  // `migrate` is a client of the classic protocol, and uses its codec and its message format.
   ops: [
     ...FOUNDATIONS,
     'raft',
@@ -108,6 +108,7 @@ const LAYERS: Layers = {
     'load',
     'backup',
     ...SERVICES,
+    'messaging',
     'frontends/classic',
   ],
   cli: [

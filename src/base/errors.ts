@@ -64,6 +64,11 @@ const ERROR_DETAILS = [
   'tls-required',
   'client-certificate-required',
   'tls-handshake-closed',
+  'illegal-message',
+  'illegal-filter',
+  'subscription-missing',
+  'subscription-outdated',
+  'logical-queue-elsewhere',
 ] as const
 
 export type ErrorDetail = (typeof ERROR_DETAILS)[number]

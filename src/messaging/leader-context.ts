@@ -11,6 +11,7 @@ import type {
 } from '../broker/api/delivery.ts'
 import type { MachineView } from '../broker/api/state.ts'
 import type { ByteBudget } from '../rpc/limits/byte-budget.ts'
+import type { ClassicContext } from './classic/context.ts'
 
 /** Created once per member and shared by all calls. Its settings change online, so it must not be copied. */
 export interface LeaderContext {
@@ -37,4 +38,6 @@ export interface LeaderContext {
   readonly checkAfterMs: number
   /** Creates a topic on a route query; `null` if automatic topic creation is disabled. */
   readonly createTopic: ((name: string) => Promise<unknown>) | null
+  /** Set once, by `Messaging.serveClassic`. */
+  classic?: ClassicContext
 }

@@ -27,6 +27,10 @@ export interface LeaderOperation<Request, Result> {
   readonly hasHandles?: boolean
   /** The call does not prove that its client is alive. */
   readonly endsSession?: boolean
+  /** `run` authorizes a resource that only the leader can name, so `client.identity` is forwarded within the group too. */
+  readonly forwardsIdentity?: boolean
+  /** Once an attempt may have taken effect, every refusal ends the call with the outcome `unknown`. */
+  readonly staysUnknown?: boolean
   /** Throws `BrokerError` for a request that is invalid in any state. Rule: `wire` can encode every request that passes. */
   check?(request: Request): void
   /** What the request adds to the quotas. */
@@ -45,6 +49,8 @@ export interface Wire<Request, Result> {
   readonly hasPayload?: boolean
   /** The request names a `group`, and the result is a `WithMessages`. Their bytes or references follow the layout. */
   readonly hasMessages?: boolean
+  /** A follower that lacks the memory for the messages waits until the deadline, instead of failing with BUSY. */
+  readonly waitsForMemory?: boolean
 }
 
 export interface WithPayload {

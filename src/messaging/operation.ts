@@ -12,6 +12,11 @@ import type { SendPath } from './send/send-path.ts'
 export interface Operation<Request, Result> extends LeaderOperation<Request, Result> {
   /** The request with the names of a namespace. By default, its `topic` and `group` are qualified. */
   qualify?(request: Request, namespace: string): Request
+  /**
+   * The front end limits these calls, slows their connections and ends their polls. The service does not count them against
+   * its own limits, and does not delay a quota's refusal.
+   */
+  readonly hasOwnFlowControl?: boolean
   /** Replaces the new key that every call gets by default. */
   requestKey?(request: Request, client: Client): Uint8Array | undefined
   /** By default, the answer is due shortly before the caller's deadline. */

@@ -1,4 +1,5 @@
 /** Every operation that a member forwards to a leader. */
+import { CLASSIC_OPERATIONS } from './classic/operations.ts'
 import { CLIENT_SEEN, CONTACT, HEARTBEAT, TERMINATE } from './clients/client-life.ts'
 import { ACKNOWLEDGE } from './consume/acknowledge.ts'
 import { HANDED_OVER, RELEASE } from './consume/claim-reports.ts'
@@ -38,4 +39,5 @@ export const OPERATIONS: readonly LeaderOperation<unknown, unknown>[] = [
   TERMINATE,
   QUERY_ROUTE,
   QUERY_ASSIGNMENT,
+  ...CLASSIC_OPERATIONS,
 ]

@@ -16,6 +16,8 @@ import { RequestKeys } from '../routing/request-keys.ts'
 import type { WaitingReceives } from '../rpc/limits/waiting-receives.ts'
 import { MessagingAccess } from './access.ts'
 import { type Caller, type Client, MEMBER_CLIENT, type Names, principalOf } from './caller.ts'
+import type { ClassicOptions } from './classic/context.ts'
+import { TopicCreation } from './classic/topic-creation.ts'
 import { CLIENT_SEEN } from './clients/client-life.ts'
 import { Heartbeats } from './clients/heartbeats.ts'
 import { HANDED_OVER, RELEASE } from './consume/claim-reports.ts'
@@ -83,6 +85,7 @@ export class Messaging {
   readonly #calls: Admission
   readonly #receives: Admission
   readonly #background = new Admission(BACKGROUND_CALLS_MAX, REQUEST_BYTES_WAITING_MAX)
+  readonly #unlimited = new Admission(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)
   readonly #releases = new Admission(BACKGROUND_CALLS_MAX, Number.POSITIVE_INFINITY)
   readonly #backgroundDeadlines = new Set<Deadline>()
   #isClosed = false
@@ -171,7 +174,8 @@ export class Messaging {
         connection,
       })
       if (exceeded !== undefined) {
-        await this.#quotas.pacer.delay(caller.requestBytes, caller.deadlineMono)
+        if (operation.hasOwnFlowControl !== true)
+          await this.#quotas.pacer.delay(caller.requestBytes, caller.deadlineMono)
         throw exceeded
       }
     }
@@ -188,7 +192,8 @@ export class Messaging {
       isConfined: caller.identity !== undefined && access?.confines(operation, caller, request) === true,
       deadline: new Deadline(this.#clock, dueMono, isPoll ? caller.signal : undefined, 'lazy'),
       reserveMs: timing?.reserveMs ?? 0,
-      admission: isPoll ? this.#receives : this.#calls,
+      admission:
+        operation.hasOwnFlowControl === true ? this.#unlimited : isPoll ? this.#receives : this.#calls,
       count: 1,
       bytes: caller.requestBytes,
       orderKey: operation.orderKey?.(request, caller),
@@ -275,6 +280,12 @@ export class Messaging {
     this.#tasks.add(run(), 'could not notify the leader')
   }
 
+  /** Lets this member run the operations of `classic/` when it leads. */
+  serveClassic(options: ClassicOptions): void {
+    const topics = new TopicCreation(options)
+    this.#routes.context.classic = { ...options, topics, access: this.#access }
+  }
+
   /** Ends all waiting polls without messages. Called on shutdown. */
   endPolls(): void {
     this.#polls.end()
@@ -329,7 +340,7 @@ export class Messaging {
     const onLost = (result: Result | undefined, brokerGroup?: string): void =>
       operation.undo?.(this.#routes, call, result, brokerGroup)
     const poll = { client, deadline, review: () => this.#access?.review(operation, client, request) }
-    this.#polls.enter(poll)
+    if (operation.hasOwnFlowControl !== true) this.#polls.enter(poll)
     try {
       try {
         return await this.#polls.charge(

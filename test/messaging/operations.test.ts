@@ -36,6 +36,24 @@ const failures = [
   new Refusal(40_013, 'refused'),
   new BrokerError('TIMEOUT', 'late', { outcome: 'unknown' }),
 ]
+const classicQueue = { topic: 'orders', queueId: -1, isLogical: true }
+const token = (1n << 62n) + 0xffff_fff0n
+const storeAddress = Uint8Array.of(192, 0, 2, 1, 0, 0, 42, 159)
+const poll = {
+  ...names,
+  filter: { expressionType: 'SQL92', expression: "a = 'ü'" },
+  messagesMax: 16,
+  waitMs: 15_000,
+}
+const arrived = { ...message, arrivedAtMs: 1_790_000_000_000 }
+const popped = {
+  ...names,
+  popTime: 1_790_000_000_000,
+  invisibleMs: 30_000,
+  delivery: 2 ** 32 - 1,
+  isRetry: true,
+  queueId: 2,
+}
 
 const SAMPLES: Readonly<Record<string, readonly [request: object, result?: unknown]>> = {
   sendMessage: [
@@ -73,6 +91,62 @@ const SAMPLES: Readonly<Record<string, readonly [request: object, result?: unkno
   notifyTermination: [{ group: undefined }],
   queryRoute: [{ topic: 'orders' }, [{ ...offer, queueCount: 8 }]],
   queryAssignment: [names, [offer]],
+  classicSend: [
+    {
+      ...classicQueue,
+      newQueueCount: 4,
+      producerGroup: 'shop',
+      sysFlag: 1,
+      flag: -7,
+      bornMs: 1_790_000_000_000,
+      peer: { host: '192.0.2.9', port: 40_000 },
+      properties: 'TAGS\u0001ü\u0002',
+      reconsumeTimes: 3,
+      maxReconsumeTimes: 16,
+      isBatch: false,
+      payload: Uint8Array.of(1, 2),
+    },
+    {
+      storeAddress,
+      queueId: 2,
+      offset: 300,
+      messageId: 'id',
+      tokens: [token],
+      staged: { queue: 70, count: 9_000 },
+      recall: { dueMs: 5, handle: 'recall' },
+    },
+  ],
+  classicEndTransaction: [{ resolution: 'rollback', producerGroup: 'shop', token, messageId: 'id' }],
+  classicRecall: [{ topic: 'orders', recallHandle: 'recall' }, 'id'],
+  classicPull: [
+    { ...poll, ...classicQueue, offset: 300, subscriptionVersion: 9, commitOffset: 290, bytesMax: 4_096 },
+    {
+      status: 'moved',
+      topic: 'orders',
+      storeAddress,
+      nextOffset: 301,
+      minOffset: 7,
+      maxOffset: 400,
+      messages: [{ ...arrived, token }],
+    },
+  ],
+  classicCommitOffset: [{ ...names, ...classicQueue, offset: 300 }],
+  sendBack: [{ group: 'billing', token, delayLevel: -1, maxReconsumeTimes: 16 }],
+  popMessage: [
+    { ...poll, invisibleMs: 30_000, startsAtOldest: true, needsOrder: false, sharesDelivery: true },
+    {
+      popTime: popped.popTime,
+      readyCount: 9,
+      storeAddress,
+      issuer: 'east',
+      messages: [{ ...arrived, attempt: 3, isRetry: true, receipt }],
+    },
+  ],
+  ackPop: [{ pops: [{ ...popped, offsets: [300, 302] }] }, true],
+  extendPop: [
+    { ...popped, offset: 300, newInvisibleMs: 5_000, suspend: false },
+    { popTime: popped.popTime, delivery: 6 },
+  ],
 }
 
 function bytesOf({ name, wire }: (typeof OPERATIONS)[number]): { call: string; result: string } {

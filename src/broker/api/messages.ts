@@ -42,7 +42,7 @@ export {
   type UserProperty,
 } from '../message/mqtt-message.ts'
 export { classicCompressionOf, plainMessage } from '../message/plain-message.ts'
-export { encodeRecallHandle, parseRecallHandle, type RecallName } from '../message/recall-handle.ts'
+export { encodeRecallHandle, parseRecallHandle } from '../message/recall-handle.ts'
 export { isReservedKey, RESERVED_KEYS } from '../message/reserved-keys.ts'
 export type { MessageReader } from '../queue/message-reader.ts'
 export { hasBornTime, liteTopicOf, messageIdOf, topicOf } from '../queue/stored-field.ts'

@@ -1,11 +1,13 @@
 /**
  * The contract between the Remoting server and its features. Each feature exports a function that returns `Handler[]`.
- * The server authenticates, authorizes, routes and answers; a handler only turns a `Command` into a `Reply`.
+ * The server authenticates and answers. A `service` handler translates for the messaging service, which authorizes its
+ * operation. The server authorizes the other handlers, which turn a `Command` into a `Reply` themselves.
  */
 import type { Permission } from '../../auth/permission.ts'
 import type { Principal } from '../../auth/principal.ts'
 import type { NodeId } from '../../base/brand.ts'
 import type { Signal } from '../../base/signal.ts'
+import type { Operation } from '../../messaging/operation.ts'
 import type { Command, Reply, Request } from './codec/command.ts'
 
 export type { Command, Fields, Reply, Request } from './codec/command.ts'
@@ -45,8 +47,6 @@ export interface Call {
   readonly principal: Principal | undefined
   /** The caller lacks Create on what the request could create automatically (broker/catalog/auto-creation.ts). */
   readonly isConfined: boolean
-  /** The entry member is a follower that has asked for references (`LeaderHandler.references`). */
-  readonly acceptsReferences?: boolean
   /** Whether the caller has a permission; always true unless access control is enforced. Not audited: for filters. */
   may(permission: Permission): boolean
   /** For a resource that the request does not name. Audits a refusal, and throws `BrokerError` FORBIDDEN if enforcing. */
@@ -95,26 +95,29 @@ export interface LeaderHandler extends ClientHandler {
   readonly at: 'leader'
   /** `internal`: reachable only through `toLeader`. */
   readonly permissions: Permissions | 'internal'
-  /**
-   * Requests of one connection with the same key reach `handle` in the order of their arrival, also across a change of
-   * leader. They are passed in batches, so `handle` must propose before its first `await`, or keep the order itself.
-   */
-  readonly orderKey?: (command: Command) => string
-  /**
-   * Marks a long poll, and gives its empty answer. The entry member answers with it when it stops or when the time is
-   * over, and the leader's `signal` aborts when the client is gone. `undefined`: this request did not ask to wait.
-   */
-  readonly emptyPoll?: (command: Command) => Reply | undefined
-  /** Lets a follower build the answer from its own log. Not for a handler with an `orderKey`. */
-  readonly references?: ReferenceResolver | undefined
   handle(call: Call, command: Command): Reply | Promise<Reply>
 }
 
-/** The entry member's part of a request whose answer carries messages. */
-export interface ReferenceResolver {
-  isWanted(): boolean
-  /** Turns the leader's reply into the client's. Throws as `FollowerDeliveries.resolve`. */
-  resolve(command: Command, reply: Reply, signal: Signal): Promise<Reply>
+/** Translates a request to an operation of the messaging service, and its result to a reply. */
+export interface ServiceHandler<Asked extends object = object, Result = unknown> {
+  readonly code: number
+  readonly at: 'service'
+  /** A classic client chooses its broker group itself. */
+  readonly operation: Omit<Operation<Asked, Result>, 'route'>
+  decode(this: void, command: Command, peer: PeerAddress): Asked
+  /** The stored messages of the result are valid only until it returns. */
+  encode(this: void, result: Result, request: Asked): Reply | Promise<Reply>
+  /** As in the other handlers. */
+  timeoutMs?(this: void, request: Asked): number
+  /** The answer of a poll when the member stops or the time is over; `undefined` if the request did not ask to wait. */
+  emptyPoll?(this: void, request: Asked): Reply | undefined
+  /** Runs on the entry member once the request is allowed. */
+  onAuthorized?(
+    this: void,
+    sender: Pick<EntryCall, 'connection' | 'principal'>,
+    command: Command,
+    request: Asked,
+  ): void
 }
 
 /** Runs for another member of the group, or for this one: see `Members`. Clients cannot reach it. */
@@ -125,7 +128,7 @@ export interface MemberHandler {
 }
 
 /** A code has at most one handler of each kind. Handlers throw `BrokerError`, `RemotingError` or `BytesError`. */
-export type Handler = EntryHandler | LeaderHandler | MemberHandler
+export type Handler = ServiceHandler | EntryHandler | LeaderHandler | MemberHandler
 
 /** Requests that a member makes on its own behalf within its broker group. `timeoutMs` defaults to `REQUEST_MS`. */
 export interface Members {

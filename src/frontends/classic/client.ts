@@ -15,7 +15,7 @@ import {
   RESPONSE_FLAG,
 } from './codec/command.ts'
 import { encodeFrame } from './codec/frame.ts'
-import { plainHost } from './message/address.ts'
+import { plainHost } from '../../messaging/classic/message/address.ts'
 import { FrameReader } from './server/frame-reader.ts'
 
 const CONNECT_MS = 10_000

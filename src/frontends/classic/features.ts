@@ -1,12 +1,12 @@
 /** Builds the features of the Remoting front end on the core of a member, and runs their background work. */
-import type { GroupClients } from '../../cluster/fan-out/group-client.ts'
 import type { LocalClients } from '../../admin/client-admin.ts'
-import type { Core } from '../../core/core.ts'
-import { groupClients } from '../../core/group-clients.ts'
 import type { Logger } from '../../base/ports.ts'
 import type { Signal } from '../../base/signal.ts'
 import type { CheckRelay } from '../../broker/api/delivery.ts'
+import type { GroupClients } from '../../cluster/fan-out/group-client.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../../config/remoting-schema.ts'
+import type { Core } from '../../core/core.ts'
+import { groupClients } from '../../core/group-clients.ts'
 import { serveReadCounts } from '../../routing/groups/read-counts.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
 import { memberCounters } from './admin/counters.ts'
@@ -18,7 +18,6 @@ import type { ProducerOptions } from './producer/options.ts'
 import { classicCheckRelay } from './producer/transactions.ts'
 import { adminClients } from './session/admin-clients.ts'
 import type { ClassicClients } from './session/classic-clients.ts'
-import { withLogicalQueues } from './static-topics/logical-queues.ts'
 
 const READ_MS = 5_000
 
@@ -47,23 +46,23 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
     links.directory.groups.size === 0
       ? undefined
       : groupClients({ links, identity: access.memberIdentity, signal, remainingMs: () => READ_MS })
+  core.messaging.serveClassic({
+    broker,
+    storeAddress,
+    delayLevelsMs,
+    autoCreatesTopics: () => broker.settings.isOn('remoting.autoCreateTopics'),
+    groupClients: () => clusterClients(AbortSignal.timeout(READ_MS)),
+  })
   const producer: ProducerOptions = {
     broker,
     clients,
     quotas: core.quotas,
     links,
-    groupClients: () => clusterClients(AbortSignal.timeout(READ_MS)),
     clock,
     cluster,
     brokerName,
     storeAddress,
-    get autoCreateTopics() {
-      return broker.settings.isOn('remoting.autoCreateTopics')
-    },
     delayLevelsMs,
-    get delayMsMax() {
-      return broker.settings.value('messages.delayMsMax')
-    },
     get checkAfterMs() {
       return broker.settings.value('transactions.checkAfterMs')
     },
@@ -72,12 +71,10 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   const stableAddressKind = remoting?.failover === undefined ? external : 'members'
   const consumers = consumerFeature({
     ...parts,
-    budget: parts.overload.budget,
     readCounts: serveReadCounts(links, broker.machine),
     stableAddressKind,
     cluster,
     brokerName,
-    delayLevelsMs,
   })
   const rates = new Rates(broker.machine, clock, () => memberCounters(broker, core.requests))
   const administration = adminHandlers({
@@ -93,7 +90,8 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   return {
     handlers: [
       ...clients.handlers(),
-      ...withLogicalQueues([...producerHandlers(producer), ...consumers.handlers], broker.machine),
+      ...producerHandlers(producer),
+      ...consumers.handlers,
       ...administration,
     ],
     clients: adminClients({ local: clients.local, brokerName, cluster, storeAddress }),

@@ -18,7 +18,7 @@ import { GroupRequests } from './server/group-requests.ts'
 import { HandlerTable } from './server/handler-table.ts'
 import { RemotingServer } from './server/server.ts'
 import { ClassicClients } from './session/classic-clients.ts'
-import { addressBytes } from './message/address.ts'
+import { addressBytes } from '../../messaging/classic/message/address.ts'
 import type { CheckRelay } from '../../broker/api/delivery.ts'
 import { lookup } from 'node:dns/promises'
 import { addressOf } from '../../routing/peer-link.ts'
@@ -35,7 +35,6 @@ class RemotingFrontEnd implements FrontEnd {
   readonly clientPortProtocol: OtherProtocol | undefined
   readonly #core: Core
   readonly #logger: Logger
-  readonly #group: GroupRequests
   readonly #server: RemotingServer
   readonly #features: RemotingFeatures
   readonly #floating: FloatingAddress | undefined
@@ -46,7 +45,7 @@ class RemotingFrontEnd implements FrontEnd {
   #isLeaving = false
 
   constructor(core: Core) {
-    const { config, ownId, cluster, calls, access, clock } = core
+    const { config, ownId, cluster, calls, messaging, access, clock } = core
     const { budget } = core.overload
     const logger = core.logger.child({ part: 'remoting' })
     const handlers = new HandlerTable()
@@ -57,15 +56,16 @@ class RemotingFrontEnd implements FrontEnd {
       calls,
       handlers,
       access,
-      waitingReceives: core.waitingReceives,
+      messaging,
+      brokerName: config.group,
       clock,
     })
     this.#core = core
     this.#logger = logger
-    this.#group = group
     this.#server = new RemotingServer({
       handlers,
-      group,
+      messaging,
+      frames: group.frames,
       access,
       budget,
       meter: core.requests,
@@ -174,7 +174,6 @@ class RemotingFrontEnd implements FrontEnd {
     this.#features.stop()
     this.#server.stop()
     await Promise.all(this.#listeners.map((listener) => listener.close(graceMs)))
-    this.#group.close()
   }
 
   #protocol(listener: ListenerName): OtherProtocol {

@@ -7,9 +7,10 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Signal } from '../../base/signal.ts'
 import { OPERATIONS_LEVEL } from '../../broker/machine/levels.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
+import type { WireCaller } from '../../routing/calls/envelope.ts'
 import type { GroupLinks } from '../../routing/groups/api.ts'
 import { isRetryable } from '../../routing/retry.ts'
-import { forwardedIdentityOf } from '../caller.ts'
+import { forwardedIdentityOf, principalOf } from '../caller.ts'
 import type { LeaderContext } from '../leader-context.ts'
 import type { Wire } from '../leader-operation.ts'
 import {
@@ -111,7 +112,7 @@ export class Forwarding {
     const { client, request, requestKey, isConfined } = attempt.call
     try {
       const { clientId, hasSession } = client
-      const caller = isOwn ? undefined : this.#options.links?.callerOf(forwardedIdentityOf(client))
+      const caller = isOwn ? ownCallerOf(attempt) : this.#options.links?.callerOf(forwardedIdentityOf(client))
       const head = {
         requestKey,
         remainingMs: attempt.remainingMs(),
@@ -143,11 +144,18 @@ export class Forwarding {
         attempt.complete(result)
       })
     } catch (error) {
+      if (wireOf(attempt).waitsForMemory === true && error instanceof BrokerError && error.code === 'BUSY')
+        return this.#completeFromLog(attempt, result, references, signal)
       // A receive that is retried must still find its claims.
       if (signal.aborted || !isRetryable(error)) attempt.call.onLost?.(result, context.brokerName)
       throw error
     }
   }
+}
+
+function ownCallerOf({ call: { operation, client } }: Attempt): WireCaller | undefined {
+  if (operation.forwardsIdentity !== true || client.identity === undefined) return undefined
+  return principalOf(client)?.identity ?? { user: '', address: client.host, proof: '' }
 }
 
 function wireOf({ call: { operation } }: Attempt): Wire<unknown, unknown> {

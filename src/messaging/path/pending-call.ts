@@ -107,6 +107,10 @@ export class PendingCall implements Attempt {
     }
 
     this.#state = 'waiting'
+    if (this.#isUnknown && operation.staysUnknown === true && !isRetryable(error as unknown)) {
+      this.refuse(new BrokerError(error.code, error.message, { outcome: 'unknown', cause: error }))
+      return this.#observer?.attemptEnded(undefined)
+    }
     // Only the leader can tell what an unconfirmed attempt did, so BUSY is retried, unless that would reorder calls.
     if (
       isRetryable(error as unknown) ||

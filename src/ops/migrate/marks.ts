@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto'
 import { isReservedKey } from '../../broker/api/messages.ts'
-import { SYS_FLAG_COMPRESSED } from '../../frontends/classic/message/format.ts'
-import { offsetMessageId } from '../../frontends/classic/message/address.ts'
+import { SYS_FLAG_COMPRESSED } from '../../messaging/classic/message/format.ts'
+import { offsetMessageId } from '../../messaging/classic/message/address.ts'
 import {
   type MessageRecord,
   propertiesOf,

@@ -1,5 +1,5 @@
 /** One topic of the new cluster: reads its copies back, appends copies, and stores positions. */
-import { IllegalMessage } from '../../frontends/classic/message/illegal-message.ts'
+import { IllegalMessage } from '../../messaging/classic/message/illegal-message.ts'
 import { textField } from '../../frontends/classic/codec/fields.ts'
 import { RequestCode, ResponseCode } from '../../frontends/classic/codes.ts'
 import { readRecords } from '../../frontends/classic/message/record-reader.ts'

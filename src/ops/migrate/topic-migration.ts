@@ -4,7 +4,7 @@
  */
 import { sum } from '../../base/collections.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { IllegalMessage } from '../../frontends/classic/message/illegal-message.ts'
+import { IllegalMessage } from '../../messaging/classic/message/illegal-message.ts'
 import type { MessageRecord } from '../../frontends/classic/message/record-reader.ts'
 import { type Mark, markOf, marked, type Original, originalOf } from './marks.ts'
 import { type NewQueue, NewTopic } from './new-topic.ts'

@@ -7,7 +7,7 @@ import {
   type StoredSend,
   storeInParts,
   storeMessages,
-} from '../../../src/frontends/classic/message/store-message.ts'
+} from '../../../src/messaging/classic/message/store-message.ts'
 import { batchBody, classicSend } from '../../frontends/classic/message/classic-messages.ts'
 import { SimBroker } from '../../support/sim-broker.ts'
 

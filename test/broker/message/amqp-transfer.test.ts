@@ -27,7 +27,7 @@ import { destinationOf, storedEnvelopeOf } from '../../../src/broker/message/amq
 import { storeTransfer, type TransferContext } from '../../../src/broker/message/amqp-transfer.ts'
 import { mqttMessageOf } from '../../../src/broker/message/mqtt-message.ts'
 import { deliveredMessage } from '../../../src/frontends/grpc/receive/deliver-message.ts'
-import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
+import { addressBytes } from '../../../src/messaging/classic/message/address.ts'
 import { encodeRecord } from '../../../src/frontends/classic/message/record.ts'
 import type { Message } from '../../../src/rpc/generated/apache-definition.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'

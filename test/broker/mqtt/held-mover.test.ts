@@ -4,7 +4,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import { encodeCommand } from '../../../src/broker/machine/index.ts'
 import { proposeSteps } from '../../../src/broker/mqtt/mqtt-maintenance.ts'
 import { SettingsOperations } from '../../../src/broker/settings/settings-operations.ts'
-import { storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
+import { storeMessages } from '../../../src/messaging/classic/message/store-message.ts'
 import { classicSend } from '../../frontends/classic/message/classic-messages.ts'
 import {
   fill as fillTopic,

@@ -2,7 +2,7 @@
  * Makes two runs of the stories comparable. A value that differs from run to run is replaced by its relation to the
  * rest of its story: a time by its period, and an id by the stage that showed it first. Pure.
  */
-import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
+import { addressBytes } from '../../../src/messaging/classic/message/address.ts'
 
 type Fields = Readonly<Record<string, string>>
 

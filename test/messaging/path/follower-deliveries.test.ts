@@ -5,17 +5,15 @@ import { Aborter, NEVER_ABORTED } from '../../../src/base/signal.ts'
 import { FailStopBoundary } from '../../../src/dledger/fail-stop-boundary.ts'
 import { CommittedRanges } from '../../../src/dledger/log/committed-ranges.ts'
 import { RECORD_HEADER_BYTES } from '../../../src/dledger/log/files/record-codec.ts'
-import {
-  encodeRecords,
-  recordResolver,
-  referToRecords,
-} from '../../../src/frontends/classic/consumer/reply-records.ts'
-import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
+import { commandOf } from '../../../src/frontends/classic/codec/command.ts'
+import { popHandler } from '../../../src/frontends/classic/consumer/pop.ts'
+import { pullHandlers } from '../../../src/frontends/classic/consumer/pull.ts'
 import { receiveOf } from '../../../src/frontends/grpc/calls/delivery-calls.ts'
 import { receiveRequests } from '../../../src/frontends/grpc/codecs.ts'
 import { MEMBER_CLIENT } from '../../../src/messaging/caller.ts'
+import { addressBytes } from '../../../src/messaging/classic/message/address.ts'
 import type { Handle } from '../../../src/messaging/consume/handle.ts'
-import { NOTHING_RECEIVED, type Received, handlesOf } from '../../../src/messaging/consume/receive-request.ts'
+import { handlesOf, NOTHING_RECEIVED, type Received } from '../../../src/messaging/consume/receive-request.ts'
 import { RECEIVE } from '../../../src/messaging/consume/receive.ts'
 import { encodeResult } from '../../../src/messaging/path/batch-codec.ts'
 import { FollowerDeliveries } from '../../../src/messaging/path/follower-deliveries.ts'
@@ -218,20 +216,52 @@ test.each([
 test('without memory, a classic pull is refused, and a pop waits for memory or its deadline', async () => {
   const { clock, leader, follower, message } = await pair()
   await append(follower.log, 2, [STORED])
-  const context = { cluster: 'east', deliveries: follower.deliveries }
-  const answerOf = (popReceipt?: string) => ({
-    topic: 't',
+  const receipt = { groupId: 1, queue: 2, offset: 0, attempt: 1, deadline: 30_000 }
+  const messages = [
+    { ...message, queueId: 0, offset: 0, token: 1n, arrivedAtMs: 1, attempt: 1, isRetry: false, receipt },
+  ]
+  const position = { status: 'read', topic: 't', nextOffset: 1, minOffset: 0, maxOffset: 1 }
+  const result = {
+    ...position,
+    popTime: 1,
+    readyCount: 0,
     storeAddress: addressBytes('192.0.2.1', 10_911),
-    bytesMax: 1 << 20,
-    records: [{ ...message, queueId: 0, queueOffset: 0, commitLogOffset: 1n, arrivedAtMs: 1, popReceipt }],
-  })
-  const ask = (popReceipt?: string, signal = NEVER_ABORTED) => {
-    const reply = { code: 0, ...referToRecords(leader, { acceptsReferences: true }, answerOf(popReceipt)) }
-    return recordResolver(context).resolve({ fields: { consumerGroup: 'g' } }, reply, signal)
+    messages,
+  }
+  const fields = {
+    consumerGroup: 'g',
+    topic: 't',
+    queueId: 0,
+    queueOffset: 0,
+    sysFlag: 0,
+    maxMsgNums: 1,
+    invisibleTime: 1,
+  }
+  const context = { cluster: 'east', brokerName: 'a', messaging: { release: () => undefined } }
+  const [pull, pop] = [pullHandlers(context)[0], popHandler(context)]
+  const ask = ({ operation, decode, encode }, signal = NEVER_ABORTED) => {
+    const forwarding = new Forwarding({
+      calls: { forward: async () => [encodeResult(operation.wire, result, leader.deliveries)] },
+      deliveries: follower.deliveries,
+      context: world().context,
+    })
+    const request = decode(commandOf({ code: 0, fields }))
+    const call = {
+      operation,
+      request,
+      client: MEMBER_CLIENT,
+      requestKey: new Uint8Array(16),
+      isConfined: false,
+    }
+    return new Promise((resolve, fail) => {
+      const complete = (read) => resolve(encode(read, request))
+      forwarding.forward('broker-0', [{ call, remainingMs: () => 0, complete, fail }], signal)
+    })
   }
   follower.budget.overdraw(1 << 20)
   const deadline = new Aborter()
-  const results = Promise.allSettled([ask(), ask('receipt', deadline), ask('receipt')])
+  const results = Promise.allSettled([ask(pull), ask(pop, deadline), ask(pop)])
+  await settle()
   for (const waitingReads of [2, 1]) {
     clock.advance(READ_WAIT_MS_MAX)
     await settle()
@@ -243,7 +273,7 @@ test('without memory, a classic pull is refused, and a pop waits for memory or i
   expect(await results).toMatchObject([
     { reason: { code: 'BUSY' } },
     { reason: { outcome: 'unknown' } },
-    { value: { body: encodeRecords(context, answerOf('receipt')).body } },
+    { value: pop.encode(result, pop.decode(commandOf({ code: 0, fields }))) },
   ])
   expect([follower.budget.usedBytes, follower.deliveries.wantsReferences]).toEqual([0, true])
 })

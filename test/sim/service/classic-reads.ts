@@ -1,34 +1,35 @@
 /** The production pulls and pops of a simulated member, with their forwarding, but without sockets. */
+import { broken } from '../../../src/base/assert.ts'
+import { NEVER_ABORTED } from '../../../src/base/signal.ts'
 import type { Core } from '../../../src/core/core.ts'
 import { type Command, commandOf, type Request } from '../../../src/frontends/classic/codec/command.ts'
-import { ANSWER_MS } from '../../../src/frontends/classic/consumer/context.ts'
 import { popHandler } from '../../../src/frontends/classic/consumer/pop.ts'
 import { pullHandlers } from '../../../src/frontends/classic/consumer/pull.ts'
-import { addressBytes } from '../../../src/frontends/classic/message/address.ts'
-import { RunningCall } from '../../../src/frontends/classic/server/call.ts'
-import { GroupRequests } from '../../../src/frontends/classic/server/group-requests.ts'
+import { LeaderFrames } from '../../../src/frontends/classic/frames/leader-frames.ts'
 import { HandlerTable } from '../../../src/frontends/classic/server/handler-table.ts'
+import { type RequestSource, ServiceCall } from '../../../src/frontends/classic/server/service-call.ts'
+import { addressBytes } from '../../../src/messaging/classic/message/address.ts'
 import { stub } from './status.ts'
 
 export type ClassicRead = (request: Request) => Promise<Command>
 
 export function classicReads(
-  core: Pick<Core, 'ownId' | 'broker' | 'cluster' | 'calls' | 'deliveries' | 'overload' | 'clock'>,
+  core: Pick<Core, 'ownId' | 'config' | 'broker' | 'cluster' | 'calls' | 'messaging' | 'clock'>,
 ): ClassicRead {
-  const { ownId, overload, clock } = core
-  const storeAddress = (): Uint8Array => addressBytes(`10.0.0.${ownId}`, 1)
-  const context = { ...core, budget: overload.budget, cluster: 'c', brokerName: 'a', storeAddress }
-  const handlers = new HandlerTable().add([...pullHandlers(stub(context)), popHandler(stub(context))])
-  const group = new GroupRequests({ ...core, members: () => [], handlers, access: undefined })
-  const client = {
-    peer: { host: 'client', port: 1 },
-    listener: 'main',
+  const { ownId, broker, messaging, clock } = core
+  const brokerName = core.config.group
+  messaging.serveClassic(stub({ broker, storeAddress: () => addressBytes(`10.0.0.${ownId}`, 1) }))
+  const context = { broker, messaging, cluster: 'c', brokerName }
+  const handlers = new HandlerTable().add([...pullHandlers(context), popHandler(context)])
+  // The frames register themselves, and carry the requests while the group is below the newest level.
+  void new LeaderFrames({ ...core, brokerName, handlers, access: undefined })
+  const source: RequestSource = {
+    connection: stub({ peer: { host: 'client', port: 1 }, listener: 'main' }),
     caller: undefined,
-    isConfined: false,
-  } as const
+    signal: NEVER_ABORTED,
+  }
   return async (request) => {
-    const dueMono = clock.mono() + ANSWER_MS + 1000
-    const call = new RunningCall({ ...client, requestKey: group.keys.next(), dueMono }, clock)
-    return commandOf(await group.route(call, commandOf(request), client).finally(() => call.finish()))
+    const handler = handlers.service.get(request.code) ?? broken('a read is a pull or a pop')
+    return commandOf(await new ServiceCall(handler, commandOf(request), source, clock.mono()).run(messaging))
   }
 }

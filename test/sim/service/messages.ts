@@ -17,7 +17,7 @@ import {
 } from '../../../src/broker/machine/catalog/topics.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
 import { cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
-import { storeInParts, storeMessages } from '../../../src/frontends/classic/message/store-message.ts'
+import { storeInParts, storeMessages } from '../../../src/messaging/classic/message/store-message.ts'
 import type { SendMessageRequest } from '../../../src/rpc/generated/apache-service.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 import { batchBody, classicSend, type Properties } from '../../frontends/classic/message/classic-messages.ts'

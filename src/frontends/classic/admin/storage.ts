@@ -1,13 +1,14 @@
 /** Replication, consume queues and clean-up, as RocketMQ's storage commands see them. */
 import { onCluster, onTopic } from '../../../auth/permission.ts'
 import { queueOffset } from '../../../base/brand.ts'
+import { BrokerError } from '../../../base/errors.ts'
 import { queueToken } from '../../../broker/api/classic.ts'
 import { readBarrier } from '../../../broker/api/lifecycle.ts'
+import { queueViewOf } from '../../../messaging/classic/context.ts'
 import type { Command, Handler, Reply } from '../api.ts'
 import { integerField, textField } from '../codec/fields.ts'
 import { RequestCode } from '../codes.ts'
-import { queueNameOf, queueViewOf } from '../consumer/context.ts'
-import { BrokerError } from '../../../base/errors.ts'
+import { queueNameOf } from '../consumer/context.ts'
 import { type AdminContext, adminHandler, caughtUp, jsonReply, REQUEST_MS, SUCCESS } from './context.ts'
 
 const QUEUE_ENTRIES_MAX = 1_024

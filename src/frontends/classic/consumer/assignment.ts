@@ -2,13 +2,14 @@
 import { onGroup, onTopic } from '../../../auth/permission.ts'
 import { isReadable, isRetryTopic, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
 import type { ConsumeMode } from '../../../broker/api/classic.ts'
+import { requireMayUseGroup } from '../../../messaging/classic/context.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { assignmentRequestOf, modeRequestOf } from '../session/bodies.ts'
 import { LOGICAL_BROKER } from '../static-topics/mapping-bodies.ts'
 import { poppedQueues, pulledQueues } from './allocation.ts'
-import { type ConsumerContext, requireMayUseGroup } from './context.ts'
+import type { ConsumerContext } from './context.ts'
 
 /** In a pop, any queue of the broker. */
 const ANY_QUEUE = -1

@@ -7,10 +7,10 @@ import { lockHandlers } from './locks.ts'
 import { LostPulls } from './lost-pulls.ts'
 import { Membership } from './membership.ts'
 import { offsetHandlers } from './offsets.ts'
-import { popAckHandlers } from './pop-ack.ts'
+import { POP_ACK_HANDLERS } from './pop-ack.ts'
 import { popHandler } from './pop.ts'
 import { pullHandlers } from './pull.ts'
-import { sendBackHandler } from './send-back.ts'
+import { SEND_BACK_HANDLER } from './send-back.ts'
 
 export interface ConsumerFeature {
   readonly handlers: readonly Handler[]
@@ -32,10 +32,10 @@ export function consumerFeature(context: ConsumerContext): ConsumerFeature {
       ...lostPulls.handlers(),
       ...pullHandlers(context),
       popHandler(context),
-      ...popAckHandlers(context),
+      ...POP_ACK_HANDLERS,
       ...offsetHandlers(context),
       ...lockHandlers(context),
-      sendBackHandler(context),
+      SEND_BACK_HANDLER,
       filterCheckHandler(),
     ],
     start: () => membership.start(),

@@ -1,25 +1,9 @@
-/** The tag and SQL92 filters of classic subscriptions. */
+/** Checks the filter of a consumer that is starting. */
 import { onGroup, onTopic } from '../../../auth/permission.ts'
-import { BrokerError } from '../../../base/errors.ts'
-import { type MessageFilter, parseFilter } from '../../../broker/api/messages.ts'
+import { classicFilter } from '../../../messaging/classic/filter.ts'
 import type { Handler } from '../api.ts'
-import { RemotingError } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { filterCheckOf } from '../session/bodies.ts'
-
-/** Throws `RemotingError` SUBSCRIPTION_PARSE_FAILED with the reason. */
-export function classicFilter(expressionType: string, expression: string): MessageFilter {
-  if (expressionType !== 'TAG' && expressionType !== 'SQL92') {
-    const remark = `the expression type "${expressionType.slice(0, 64)}" is neither TAG nor SQL92`
-    throw new RemotingError(ResponseCode.SUBSCRIPTION_PARSE_FAILED, remark)
-  }
-  try {
-    return parseFilter(expressionType === 'TAG' ? 'tag' : 'sql', expression)
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
-    throw new RemotingError(ResponseCode.SUBSCRIPTION_PARSE_FAILED, error.message)
-  }
-}
 
 /** CHECK_CLIENT_CONFIG. A refusal makes the consumer's `start()` throw. */
 export function filterCheckHandler(): Handler {
@@ -32,7 +16,7 @@ export function filterCheckHandler(): Handler {
     },
     handle: (_, command) => {
       const { expressionType, subString } = filterCheckOf(command).subscriptionData
-      classicFilter(expressionType, subString)
+      classicFilter({ expressionType, expression: subString })
       return { code: ResponseCode.SUCCESS }
     },
   }

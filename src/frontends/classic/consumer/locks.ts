@@ -2,13 +2,14 @@
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import type { QueueName } from '../../../broker/api/delivery.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
+import { requireMayUseGroup } from '../../../messaging/classic/context.ts'
+import { queueIdOf } from '../../../messaging/classic/logical-queues.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { lockRequestOf } from '../session/bodies.ts'
-import { queueIdOf } from '../static-topics/logical-queues.ts'
 import { LOGICAL_BROKER } from '../static-topics/mapping-bodies.ts'
-import { type ConsumerContext, requireMayUseGroup } from './context.ts'
+import type { ConsumerContext } from './context.ts'
 
 export function lockHandlers({ broker }: ConsumerContext): Handler[] {
   return [

@@ -1,13 +1,31 @@
 /** The offsets of consumer groups, and the offsets of a queue by position and by time. */
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import { millis, queueOffset } from '../../../base/brand.ts'
+import type { QueueName } from '../../../broker/api/delivery.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
 import { readStoredHeader } from '../../../broker/api/messages.ts'
-import type { Call, Command, Handler, Reply } from '../api.ts'
+import { CLASSIC_COMMIT_OFFSET, type ClassicOffset } from '../../../messaging/classic/commit-offset.ts'
+import { queueViewOf } from '../../../messaging/classic/context.ts'
+import { localQueueId } from '../../../messaging/classic/logical-queues.ts'
+import type { Call, Command, Handler, Reply, ServiceHandler } from '../api.ts'
 import { booleanField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { addressText } from '../session/registrations.ts'
-import { type ConsumerContext, consumes, queueNameOf, queueViewOf, requireMayUseGroup } from './context.ts'
+import { namesLogicalQueue } from '../static-topics/logical-queues.ts'
+import { type ConsumerContext, queueNameOf } from './context.ts'
+
+const COMMIT_HANDLER: ServiceHandler<ClassicOffset, void> = {
+  code: RequestCode.UPDATE_CONSUMER_OFFSET,
+  at: 'service',
+  operation: CLASSIC_COMMIT_OFFSET,
+  decode: (command) => ({
+    ...queueNameOf(command),
+    isLogical: namesLogicalQueue(command),
+    group: textField(command, 'consumerGroup'),
+    offset: integerField(command, 'commitOffset'),
+  }),
+  encode: () => ({ code: ResponseCode.SUCCESS }),
+}
 
 export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
   const ofQueue = (code: number, handle: (command: Command, peer: string) => Promise<Reply>): Handler => ({
@@ -17,7 +35,7 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
     handle: (call: Call, command: Command) => handle(command, addressText(call.peer)),
   })
   const at = async (command: Command, position: 'beginning' | 'end', peer?: string): Promise<Reply> =>
-    offsetReply(await broker.queueReads.queryOffset(queueNameOf(command), position, peer))
+    offsetReply(await broker.queueReads.queryOffset(localQueueOf(broker, command), position, peer))
   return [
     {
       code: RequestCode.QUERY_CONSUMER_OFFSET,
@@ -28,12 +46,7 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
       ],
       handle: (_, command) => groupOffset(broker, command),
     },
-    {
-      code: RequestCode.UPDATE_CONSUMER_OFFSET,
-      at: 'leader',
-      permissions: consumes,
-      handle: (call, command) => commit(broker, call, command),
-    },
+    COMMIT_HANDLER,
     ofQueue(RequestCode.GET_MIN_OFFSET, (command) => at(command, 'beginning')),
     ofQueue(RequestCode.GET_MAX_OFFSET, (command, peer) => at(command, 'end', peer)),
     ofQueue(RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, (command, peer) => offsetAtTime(broker, command, peer)),
@@ -43,7 +56,7 @@ export function offsetHandlers({ broker }: ConsumerContext): Handler[] {
 
 async function groupOffset(broker: Broker, command: Command): Promise<Reply> {
   const group = textField(command, 'consumerGroup')
-  const queue = queueNameOf(command)
+  const queue = localQueueOf(broker, command)
   const wantsStart = booleanField(command, 'setZeroIfNotFound', true)
   const stored = await broker.classic.getOffset(group, queue)
   const offset = stored ?? (wantsStart ? await broker.classic.startOffset(group, queue) : undefined)
@@ -54,18 +67,10 @@ async function groupOffset(broker: Broker, command: Command): Promise<Reply> {
   return { code: ResponseCode.QUERY_NOT_FOUND, remark }
 }
 
-async function commit(broker: Broker, call: Call, command: Command): Promise<Reply> {
-  const group = textField(command, 'consumerGroup')
-  const offset = integerField(command, 'commitOffset')
-  await requireMayUseGroup(broker, call, group)
-  const caller = { requestKey: call.requestKey, peer: addressText(call.peer), user: call.principal?.name }
-  await broker.classic.commitOffset({ ...queueNameOf(command), ...caller, group, offset })
-  return { code: ResponseCode.SUCCESS }
-}
-
 /** The first message at or after the time; with the boundary type UPPER, the last one at or before it. */
-async function offsetAtTime({ queueReads }: Broker, command: Command, peer: string): Promise<Reply> {
-  const queue = queueNameOf(command)
+async function offsetAtTime(broker: Broker, command: Command, peer: string): Promise<Reply> {
+  const { queueReads } = broker
+  const queue = localQueueOf(broker, command)
   const time = Math.max(0, Math.min(integerField(command, 'timestamp'), Number.MAX_SAFE_INTEGER - 1))
   if (textField(command, 'boundaryType', '').toUpperCase() !== 'UPPER') {
     return offsetReply(await queueReads.queryOffset(queue, { time: millis(time) }, peer))
@@ -76,13 +81,18 @@ async function offsetAtTime({ queueReads }: Broker, command: Command, peer: stri
 
 /** -1 for an empty queue. */
 async function oldestTime(broker: Broker, command: Command): Promise<Reply> {
-  const name = queueNameOf(command)
+  const name = localQueueOf(broker, command)
   const offset = await broker.queueReads.queryOffset(name, 'beginning')
   const queue = queueViewOf(broker, name)
   const isEmpty = queue === undefined || offset >= queue.nextOffset
   const stored = isEmpty ? undefined : await broker.reader.read(queue.queue, queueOffset(offset))
   const timestamp = (stored && readStoredHeader(stored)?.storedAtMs) ?? -1
   return { code: ResponseCode.SUCCESS, fields: { timestamp } }
+}
+
+function localQueueOf({ machine }: Broker, command: Command): QueueName {
+  const named = { ...queueNameOf(command), isLogical: namesLogicalQueue(command) }
+  return { topic: named.topic, queueId: localQueueId(machine, named) }
 }
 
 function readsTopic(command: Command): Permission {

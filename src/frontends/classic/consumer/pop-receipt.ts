@@ -8,6 +8,7 @@
  * Java 5.0.0 discards POP_CK, and builds every receipt of an answer from the header and the topic of the record. Pure.
  */
 import { BrokerError } from '../../../base/errors.ts'
+import type { PopReceipt } from '../../../messaging/classic/pop-receipts.ts'
 import type { Command } from '../api.ts'
 
 /** The retry mark of `%RETRY%group+topic`. That of the topic itself is 0. */
@@ -17,18 +18,6 @@ const REBUILT_RETRY_MARK = '1'
 /** The ordinal of Java 5.1.0. */
 const KEEPS_RECEIPTS_VERSION_FIRST = 433
 const RECEIPT = /^\d{1,16} (\d{1,15}) (\d{1,15}) (-?\d{1,10}) ([012]) .+ (\d{1,9}) (\d{1,15})$/
-
-export interface PopReceipt {
-  /** In log time, which follows the leader's wall clock. */
-  readonly popTime: number
-  readonly invisibleMs: number
-  /** `Delivery.attempt`, masked by `DeliveryMask`. */
-  readonly delivery: number
-  /** The message is in the group's retry topic for the topic that was popped. */
-  readonly isRetry: boolean
-  readonly queueId: number
-  readonly offset: number
-}
 
 /** Whether the client discards POP_CK, so that all messages of an answer must share the delivery number in its header. */
 export function rebuildsReceipts({ language, version }: Command): boolean {

@@ -28,7 +28,7 @@ const EMPTY_ANSWERS: ReadonlyMap<number, Reply> = new Map([
 export function withAliasAnswers(handlers: readonly Handler[]): Handler[] {
   return handlers.map((handler): Handler => {
     const empty = EMPTY_ANSWERS.get(handler.code)
-    if (empty === undefined || handler.at === 'member') return handler
+    if (empty === undefined || handler.at === 'member' || handler.at === 'service') return handler
     if (handler.at === 'entry') {
       return {
         ...handler,

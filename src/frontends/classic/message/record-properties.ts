@@ -19,8 +19,13 @@ import {
   SYSTEM,
   topicOf,
 } from '../../../broker/api/messages.ts'
-import { offsetMessageId } from './address.ts'
-import { NAME_END, RECORD_PROPERTIES_BYTES_MAX, REGION, VALUE_END } from './format.ts'
+import { offsetMessageId } from '../../../messaging/classic/message/address.ts'
+import {
+  NAME_END,
+  RECORD_PROPERTIES_BYTES_MAX,
+  REGION,
+  VALUE_END,
+} from '../../../messaging/classic/message/format.ts'
 
 const ENCODING_GZIP = 2
 const SPACE = 0x20

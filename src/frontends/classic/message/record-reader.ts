@@ -1,8 +1,12 @@
 /** Reads the records of a pull response, in both of RocketMQ's versions. record.ts has the layout. Pure. */
 import { BytesError } from '../../../base/bytes.ts'
-import { IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
-import { RECORD_PROPERTIES_BYTES_MAX, SYS_FLAG_BORN_IPV6, SYS_FLAG_STORE_IPV6 } from './format.ts'
-import { IllegalMessage } from './illegal-message.ts'
+import { IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from '../../../messaging/classic/message/address.ts'
+import {
+  RECORD_PROPERTIES_BYTES_MAX,
+  SYS_FLAG_BORN_IPV6,
+  SYS_FLAG_STORE_IPV6,
+} from '../../../messaging/classic/message/format.ts'
+import { IllegalMessage } from '../../../messaging/classic/message/illegal-message.ts'
 
 /** The bytes that hold the length of the topic, by magic number. */
 const TOPIC_LENGTH_BYTES: ReadonlyMap<number, number> = new Map([

@@ -12,13 +12,19 @@
 import { putUint32, putUint64, utf8Text } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { WireReader } from '../../../base/encoding/wire.ts'
 import { MESSAGE_TYPE_TRANSACTION } from '../../../broker/api/catalog.ts'
 import { reconsumeTimesOf } from '../../../broker/api/classic.ts'
 import { type DecompressionBudget, gunzipBody, readStoredHeader } from '../../../broker/api/messages.ts'
-import { Encoding } from '../../../rpc/generated/apache-enums.ts'
-import { addressBytes, IPV4_ADDRESS_BYTES, IPV6_ADDRESS_BYTES } from './address.ts'
-import { SYS_FLAG_BORN_IPV6, SYS_FLAG_COMMIT, SYS_FLAG_STORE_IPV6 } from './format.ts'
+import {
+  addressBytes,
+  IPV4_ADDRESS_BYTES,
+  IPV6_ADDRESS_BYTES,
+} from '../../../messaging/classic/message/address.ts'
+import {
+  SYS_FLAG_BORN_IPV6,
+  SYS_FLAG_COMMIT,
+  SYS_FLAG_STORE_IPV6,
+} from '../../../messaging/classic/message/format.ts'
 import { type PropertySource, RecordProperties } from './record-properties.ts'
 
 /** One message for one classic client. */
@@ -35,10 +41,6 @@ export interface RecordSource extends PropertySource {
 const MAGIC = 0xdaa3_20a7
 const MAGIC_V2 = 0xdaa3_20ab
 const FIXED_BYTES = 75
-/** The fixed part, the addresses, the topic and the properties. */
-const OVERHEAD_BYTES_MAX = 33 * 1024
-/** A field of `SystemProperties`. */
-const BODY_ENCODING = 5
 const V1_TOPIC_BYTES_MAX = 127
 const NO_ADDRESS = new Uint8Array(IPV4_ADDRESS_BYTES)
 
@@ -96,18 +98,6 @@ export function encodeRecord(source: RecordSource, budget?: DecompressionBudget)
   at += record.write(source.topic, at, 'latin1')
   put(record, record.writeUInt16BE(text.length, at), text)
   return record
-}
-
-/** An upper bound of the size of a message's record. It is infinite if the body may have to be decompressed. */
-export function recordBytesMax(stored: Uint8Array): number {
-  const header = readStoredHeader(stored)
-  if (header === undefined) return Number.POSITIVE_INFINITY
-  const start = header.headerBytes + header.systemStart
-  const reader = new WireReader(stored, start, start + header.systemLength)
-  while (reader.next()) {
-    if (reader.field === BODY_ENCODING && reader.low === Encoding.GZIP) return Number.POSITIVE_INFINITY
-  }
-  return header.bodyLength + OVERHEAD_BYTES_MAX
 }
 
 /** A gRPC producer names its host as text. Consecutive messages mostly share it. */

@@ -2,7 +2,7 @@
 import { TLSSocket } from 'node:tls'
 import type { RemotingFrontEnd } from '../../../namesrv/server.ts'
 import { ResponseCode } from '../codes.ts'
-import { plainHost } from '../message/address.ts'
+import { plainHost } from '../../../messaging/classic/message/address.ts'
 import { callBroker } from './broker-call.ts'
 import { ClassicRoutes } from './classic-routes.ts'
 import { serveNameConnection } from './name-connection.ts'

@@ -1,9 +1,7 @@
 /** What the producer feature needs of its member. */
-import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { NameResolver } from '../../../broker/api/catalog.ts'
 import type { ClassicBroker } from '../../../broker/api/classic.ts'
-import type { ReplicatedLog } from '../../../broker/api/lifecycle.ts'
 import type { MachineView } from '../../../broker/api/state.ts'
 import type { WriteQuotas } from '../../../core/quotas/quotas.ts'
 import type { GroupLinks } from '../../../routing/groups/api.ts'
@@ -15,22 +13,17 @@ export interface ProducerOptions {
   readonly broker: {
     readonly classic: ClassicBroker
     readonly machine: MachineView
-    readonly log: Pick<ReplicatedLog, 'propose'>
-    readonly names: Pick<NameResolver, 'topic' | 'confirm'>
+    readonly names: Pick<NameResolver, 'topic'>
     storeTime(): number
   }
   readonly clients: Pick<ClassicClients, 'noteSend' | 'send' | 'request'>
   readonly quotas: WriteQuotas
   readonly links: Pick<GroupLinks, 'directory' | 'isAvailable' | 'calls'>
-  /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
-  readonly groupClients: () => GroupClients | undefined
   readonly clock: Pick<Clock, 'wall'>
   readonly cluster: string
   readonly brokerName: string
   /** The address that message ids name, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
-  readonly autoCreateTopics: boolean
   readonly delayLevelsMs: readonly number[]
-  readonly delayMsMax: number
   readonly checkAfterMs: number
 }

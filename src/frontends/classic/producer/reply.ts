@@ -2,41 +2,28 @@
  * Request-reply: a responder's reply (324, 325) is pushed to the requester (326), on any member of any broker group of the
  * cluster. Replies are not stored, because nobody can use one after its request has timed out.
  */
-import { onTopic, onSome } from '../../../auth/permission.ts'
+import { onSome, onTopic } from '../../../auth/permission.ts'
+import { splitClientId } from '../../../base/access/client-id.ts'
 import { Reader, Writer } from '../../../base/bytes.ts'
-import { ownedClientId, splitClientId } from '../../../base/access/client-id.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { MESSAGE_BODY_BYTES_MAX } from '../../../base/limits.ts'
 import { NO_TOKEN } from '../../../broker/api/classic.ts'
+import { addressText, offsetMessageId, plainHost } from '../../../messaging/classic/message/address.ts'
+import { REGION, SENT_PROPERTIES_BYTES_MAX } from '../../../messaging/classic/message/format.ts'
+import { PropertyScan } from '../../../messaging/classic/message/property-scan.ts'
+import { OWNED_REQUESTER } from '../../../messaging/classic/message/requester.ts'
+import { classicUsage } from '../../../messaging/classic/send-request.ts'
 import type { Call } from '../../../routing/calls/call.ts'
 import { byteLengthOf, FLAG, json } from '../../../routing/calls/codecs.ts'
 import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { addressText, offsetMessageId, plainHost } from '../message/address.ts'
-import { REGION, SENT_PROPERTIES_BYTES_MAX } from '../message/format.ts'
-import { PropertyScan } from '../message/property-scan.ts'
 import type { ProducerOptions } from './options.ts'
 import { fieldNames, sendHeaderOf } from './send-header.ts'
-import { writeOf } from './send-quotas.ts'
 
 /** A responder waits 3 s by default. */
 const PUSH_MS = 2_000
 const REPLY_SUFFIX = '_REPLY_TOPIC'
-
-/** Marks a REPLY_TO_CLIENT that holds an owned client id. Clients begin their ids with an address or a host name. */
-const OWNED = 'user:'
-/** Where the value of REPLY_TO_CLIENT begins in a message's properties, unless it is owned already. */
-const BARE_REQUESTER = new RegExp(`(?<=(?:^|\u0002)REPLY_TO_CLIENT\u0001)(?!${OWNED})`, 'g')
-
-/**
- * Writes the sender's user into the return address of a request. The responder copies the address, so the reply can reach
- * only that user, even if another user presents the same client id.
- */
-export function withOwnedRequester(properties: string, user: string): string {
-  if (!properties.includes('REPLY_TO_CLIENT')) return properties
-  return properties.replace(BARE_REQUESTER, () => OWNED + ownedClientId(user, ''))
-}
 
 interface Push {
   readonly clientId: string
@@ -90,7 +77,10 @@ async function reply(options: ProducerOptions, call: EntryCall, command: Command
   }
   const clientId = new PropertyScan(properties).text('REPLY_TO_CLIENT')
   if (clientId === undefined) return illegal('the reply lacks the property REPLY_TO_CLIENT')
-  if (options.quotas.isAnySet) options.quotas.admit(writeOf(call, command))
+  if (options.quotas.isAnySet) {
+    const usage = classicUsage({ ...header, isBatch: header.batch, payload: body })
+    options.quotas.admit({ ...usage, user: call.principal?.name, connection: call.connection })
+  }
   const { peer } = call
   const storeAddress = options.storeAddress()
   const storeTimestamp = Math.floor(options.clock.wall())
@@ -129,7 +119,9 @@ async function pushHere(
 ): Promise<boolean> {
   try {
     const request = { code: RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT, fields, body }
-    const requester = clientId.startsWith(OWNED) ? splitClientId(clientId.slice(OWNED.length)) : { clientId }
+    const requester = clientId.startsWith(OWNED_REQUESTER)
+      ? splitClientId(clientId.slice(OWNED_REQUESTER.length))
+      : { clientId }
     // A reply does not name the topic of its request, but a requester has Pub on at least one topic.
     const query = { ...requester, permission: onSome('Topic', 'Pub') }
     const { code, remark } = await clients.request(query, request, PUSH_MS)

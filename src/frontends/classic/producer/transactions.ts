@@ -1,13 +1,17 @@
 /** The end of a transaction (37), and check-back to a producer of its producer group (39). */
 import { onTopic } from '../../../auth/permission.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { parseToken, positionToken } from '../../../broker/api/classic.ts'
+import { positionToken } from '../../../broker/api/classic.ts'
 import { type CheckRelay, parseTransactionId } from '../../../broker/api/delivery.ts'
 import { messageIdOf, producerGroupOf } from '../../../broker/api/messages.ts'
-import type { Handler } from '../api.ts'
+import {
+  CLASSIC_END_TRANSACTION,
+  type ClassicTransactionEnd,
+} from '../../../messaging/classic/end-transaction.ts'
+import { offsetMessageId } from '../../../messaging/classic/message/address.ts'
+import type { ServiceHandler } from '../api.ts'
 import { bigintField, integerField, textField } from '../codec/fields.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
-import { offsetMessageId } from '../message/address.ts'
 import { encodeRecord } from '../message/record.ts'
 import type { ProducerOptions } from './options.ts'
 
@@ -15,30 +19,25 @@ const UNKNOWN = 0
 const COMMIT = 8
 const ROLLBACK = 12
 
-export function endTransactionHandler({ broker }: ProducerOptions): Handler {
-  return {
-    code: RequestCode.END_TRANSACTION,
-    at: 'leader',
-    // Version 4.9 names no topic, and a named one could differ from that of the token.
-    permissions: () => [],
-    async handle(call, command) {
-      const outcome = integerField(command, 'commitOrRollback')
-      if (outcome === UNKNOWN) return { code: ResponseCode.SUCCESS }
-      if (outcome !== COMMIT && outcome !== ROLLBACK) {
-        throw new BrokerError('BAD_REQUEST', 'the header field "commitOrRollback" is not 0, 8 or 12')
-      }
-      const token = bigintField(command, 'commitLogOffset')
-      const half = parseToken(token)?.kind === 'position' ? await broker.classic.message(token) : undefined
-      if (half !== undefined) call.require(onTopic(half.topic, 'Pub'))
-      if (half === undefined || producerGroupOf(half.stored) !== textField(command, 'producerGroup')) {
-        throw new BrokerError('INVALID_TRANSACTION_ID', 'the producer group has no such open transaction')
-      }
+export const END_TRANSACTION_HANDLER: ServiceHandler<ClassicTransactionEnd, void> = {
+  code: RequestCode.END_TRANSACTION,
+  at: 'service',
+  operation: CLASSIC_END_TRANSACTION,
+  decode(command) {
+    const outcome = integerField(command, 'commitOrRollback')
+    if (outcome === UNKNOWN)
+      return { resolution: 'unknown', producerGroup: '', token: 0n, messageId: undefined }
+    if (outcome !== COMMIT && outcome !== ROLLBACK)
+      throw new BrokerError('BAD_REQUEST', 'the header field "commitOrRollback" is not 0, 8 or 12')
+    return {
+      resolution: outcome === COMMIT ? 'commit' : 'rollback',
+      producerGroup: textField(command, 'producerGroup'),
+      token: bigintField(command, 'commitLogOffset'),
       // Clients echo the `transactionId` of the send's answer or of the check, which is the message id.
-      const messageId = command.fields['transactionId']
-      await broker.classic.endTransaction(token, outcome === COMMIT ? 'commit' : 'rollback', messageId)
-      return { code: ResponseCode.SUCCESS }
-    },
-  }
+      messageId: command.fields['transactionId'],
+    }
+  },
+  encode: () => ({ code: ResponseCode.SUCCESS }),
 }
 
 /**

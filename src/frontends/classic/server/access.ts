@@ -40,6 +40,10 @@ export class Caller {
     this.#code = code
   }
 
+  get identity(): Principal | AccessRefusal {
+    return this.#identity
+  }
+
   get principal(): Principal | undefined {
     return this.#identity instanceof AccessRefusal ? undefined : this.#identity
   }
@@ -68,17 +72,29 @@ export class Caller {
     try {
       this.#needs = identity.isSuper ? 'superUser' : permissions(command)
     } catch (error) {
-      const outcome = outcomeOf(error)
-      const message = outcome instanceof BrokerError ? outcome.message : (outcome.remark ?? '')
-      return this.#refuse(new AccessRefusal('malformed', message, identity.name))
+      return this.refuseMalformed(error)
     }
     this.#refuse(this.#control.authorize(identity, this.#needs))
   }
 
+  /** Throws `BrokerError` if the caller is refused whatever it asks for, so that its request need not be decoded. */
+  screen(): void {
+    if (this.#identity instanceof AccessRefusal && this.isEnforced) this.#refuse(this.#identity)
+  }
+
+  /** For a request whose permissions cannot be read. A super user needs none. Throws `BrokerError` if enforcing. */
+  refuseMalformed(error: unknown): void {
+    const identity = this.#identity
+    if (identity instanceof AccessRefusal) return this.#refuse(identity)
+    if (identity.isSuper) return
+    const outcome = outcomeOf(error)
+    const message = outcome instanceof BrokerError ? outcome.message : (outcome.remark ?? '')
+    this.#refuse(new AccessRefusal('malformed', message, identity.name))
+  }
+
   /** Decides again under the current users, before a long poll delivers. Throws `BrokerError`. */
   review(): void {
-    if (this.#identity instanceof AccessRefusal)
-      return this.isEnforced ? this.#refuse(this.#identity) : undefined
+    if (this.#identity instanceof AccessRefusal) return this.screen()
     const current = this.#control.refresh(this.#identity)
     if (current === this.#identity) return
     this.#identity = current

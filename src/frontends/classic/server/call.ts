@@ -18,7 +18,6 @@ export interface CallFacts {
   /** Absent if access control is off, or if a member makes the request on its own behalf. */
   readonly caller: Caller | undefined
   readonly isConfined: boolean
-  readonly acceptsReferences?: boolean
   readonly dueMono: number
   readonly checked?: Command | undefined
 }
@@ -29,7 +28,6 @@ export class RunningCall implements Call, CallFacts {
   readonly requestKey: Uint8Array
   readonly caller: Caller | undefined
   readonly isConfined: boolean
-  readonly acceptsReferences: boolean
   readonly dueMono: number
   /** The request as the client sent it, if this member has checked its fields. */
   readonly checked: Command | undefined
@@ -45,7 +43,6 @@ export class RunningCall implements Call, CallFacts {
     this.requestKey = facts.requestKey
     this.caller = facts.caller
     this.isConfined = facts.isConfined
-    this.acceptsReferences = facts.acceptsReferences === true
     this.dueMono = facts.dueMono
     this.checked = facts.checked
     this.#clock = clock
@@ -77,10 +74,11 @@ export class RunningCall implements Call, CallFacts {
     const cancelTimer = this.#clock.timer(this.remainingMs(), () =>
       aborter.abort(new BrokerError('TIMEOUT', 'the request deadline has passed')),
     )
-    const unfollow = this.follow(cancel)
+    if (this.#parent?.aborted === true) cancel()
+    else this.#parent?.addEventListener('abort', cancel, { once: true })
     this.#cleanUp = () => {
       cancelTimer()
-      unfollow()
+      this.#parent?.removeEventListener('abort', cancel)
     }
     return aborter
   }
@@ -88,12 +86,5 @@ export class RunningCall implements Call, CallFacts {
   /** Releases the timer and the listeners. */
   finish(): void {
     this.#cleanUp?.()
-  }
-
-  /** Has `cancel` called when nobody waits for the result any more. Returns the function that undoes this. */
-  protected follow(cancel: () => void): () => void {
-    if (this.#parent?.aborted === true) cancel()
-    else this.#parent?.addEventListener('abort', cancel, { once: true })
-    return () => this.#parent?.removeEventListener('abort', cancel)
   }
 }

@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net'
 import type { Principal } from '../../../auth/principal.ts'
 import { BytesError } from '../../../base/bytes.ts'
-import { asBrokerError } from '../../../base/health/defects.ts'
 import { BrokerError } from '../../../base/errors.ts'
+import { asBrokerError } from '../../../base/health/defects.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import { BUDGET_EXHAUSTED, type ByteBudget, ClientBytes } from '../../../rpc/limits/byte-budget.ts'
 import { sentBytesOf } from '../../../rpc/limits/sent-bytes.ts'
@@ -21,6 +21,7 @@ import {
 } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, encodeHead, FRAME_BYTES_MAX } from '../codec/frame.ts'
 import { ResponseCode } from '../codes.ts'
+import { ConnectionSignal } from './connection-signal.ts'
 import { FrameReader } from './frame-reader.ts'
 import { type Answer, answerOf } from './status.ts'
 
@@ -61,6 +62,8 @@ export class RemotingConnection implements Connection {
   readonly id = ++lastId
   readonly peer: PeerAddress
   readonly listener: ListenerName
+  /** The server aborts it when the connection closes or the member stops. */
+  readonly signal = new ConnectionSignal()
   readonly gate: PortGate
   /** The last authenticated caller. The connection is closed when those credentials are revoked. */
   principal: Principal | undefined
@@ -146,10 +149,6 @@ export class RemotingConnection implements Connection {
   onClose(listener: () => void): void {
     if (this.#isClosed) listener()
     else this.#closeListeners.add(listener)
-  }
-
-  offClose(listener: () => void): void {
-    this.#closeListeners.delete(listener)
   }
 
   /** Counts a request towards backpressure until `leave`. */

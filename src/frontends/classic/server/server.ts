@@ -1,12 +1,12 @@
 /**
- * Serves the Remoting protocol on sockets that a port has accepted: it admits, authorizes and dispatches each request, and
+ * Serves the Remoting protocol on sockets that a port has accepted: it admits, authenticates and dispatches each request, and
  * answers it exactly once. Listening, TLS and the connection limit belong to the port (rpc/transport/server.ts).
  */
 import { BlockList, isIPv6 } from 'node:net'
 import type { AccessControl } from '../../../auth/access-control.ts'
 import { AccessRefusal } from '../../../auth/refusal.ts'
-import { asBrokerError } from '../../../base/health/defects.ts'
 import { BrokerError } from '../../../base/errors.ts'
+import { asBrokerError } from '../../../base/health/defects.ts'
 import {
   CLIENT_MEMORY_BYTES_DEFAULT,
   RECEIVERS_PARKED_MAX,
@@ -15,22 +15,33 @@ import {
 } from '../../../base/limits.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import { repeat, type Repeater } from '../../../base/tasks/repeat.ts'
+import type { Messaging } from '../../../messaging/service.ts'
 import type { Family } from '../../../observe/prometheus.ts'
 import { RequestMeter } from '../../../observe/request-meter.ts'
 import { Admission } from '../../../routing/admission.ts'
 import { RequestKeys } from '../../../routing/request-keys.ts'
 import { BUDGET_EXHAUSTED, ByteBudget } from '../../../rpc/limits/byte-budget.ts'
 import type { OtherProtocol } from '../../../rpc/transport/server.ts'
-import type { Command, EntryCall, EntryHandler, LeaderHandler, ListenerName, Reply, Request } from '../api.ts'
+import type {
+  Command,
+  EntryCall,
+  EntryHandler,
+  LeaderHandler,
+  ListenerName,
+  Reply,
+  Request,
+  ServiceHandler,
+} from '../api.ts'
 import { commandOf, RemotingError } from '../codec/command.ts'
 import { checkFields } from '../codec/field-rules.ts'
 import { requestName, ResponseCode } from '../codes.ts'
+import type { LeaderFrames } from '../frames/leader-frames.ts'
 import { Caller } from './access.ts'
 import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
 import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnection } from './connection.ts'
-import type { GroupRequests } from './group-requests.ts'
 import { type HandlerTable, unsupported } from './handler-table.ts'
 import { RequestTimers, UNSUPPORTED } from './request-timers.ts'
+import { ServiceCall } from './service-call.ts'
 import { answerOf, outcomeOf } from './status.ts'
 
 /** Idle connections and revoked credentials are looked for at this interval. */
@@ -44,8 +55,8 @@ export interface RemotingServerOptions {
   readonly handlers: HandlerTable
   readonly clock: Clock
   readonly logger: Logger
-  /** Absent on a name server, which has only `entry` handlers. */
-  readonly group?: GroupRequests
+  readonly messaging: Pick<Messaging, 'call'>
+  readonly frames: LeaderFrames
   /** Absent: no request is checked. */
   readonly access?: AccessControl
   /** Default: one of its own, of the default size. */
@@ -65,10 +76,8 @@ export class RemotingServer implements ConnectionHost {
   readonly #connections = new Set<RemotingConnection>()
   readonly #requests = new Admission(REQUESTS_WAITING_MAX, Number.POSITIVE_INFINITY)
   readonly #polls = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
-  /** Admits pulls and pops separately, so that other long requests cannot use up their shares (`GroupRequests`). */
+  /** Admits pulls and pops separately, so that other long requests cannot use up their shares (`WaitingReceives`). */
   readonly #receives = new Admission(RECEIVERS_PARKED_MAX, Number.POSITIVE_INFINITY)
-  /** Cancels each call whose signal is in use. */
-  readonly #waiting = new Set<() => void>()
   readonly #requestCounts = new Map<number, number>()
   readonly #responseCounts = new Map<number, number>()
   readonly #closeCounts = new Map<CloseReason, number>()
@@ -96,6 +105,7 @@ export class RemotingServer implements ConnectionHost {
       this.#connections.add(connection)
       this.#sweeps.start()
       connection.onClose(() => {
+        connection.signal.abort()
         this.#connections.delete(connection)
         if (this.#connections.size === 0) this.#sweeps.stop()
       })
@@ -106,7 +116,7 @@ export class RemotingServer implements ConnectionHost {
   /** Answers the waiting polls, and refuses new requests. Other running requests finish. */
   stop(): void {
     this.#isStopping = true
-    for (const cancel of this.#waiting) cancel()
+    for (const { signal } of this.#connections) signal.abort()
   }
 
   /** Makes all clients reconnect, because their address now leads to another member. */
@@ -126,10 +136,7 @@ export class RemotingServer implements ConnectionHost {
   }
 
   received(connection: RemotingConnection, command: Command, frameBytes: number, isTruncated: boolean): void {
-    this.#serve(connection, command, frameBytes, isTruncated).catch((error: unknown) => {
-      // The response could not be written, so closing is the only answer left.
-      connection.closeFor('unavailable', asBrokerError(error, { request: command.code }).message)
-    })
+    void this.#serve(connection, command, frameBytes, isTruncated)
   }
 
   closing(reason: CloseReason): void {
@@ -175,6 +182,7 @@ export class RemotingServer implements ConnectionHost {
     ]
   }
 
+  /** Never rejects. Rule: nothing is awaited before a request starts, so requests start in the order of their arrival. */
   async #serve(
     connection: RemotingConnection,
     command: Command,
@@ -193,50 +201,83 @@ export class RemotingServer implements ConnectionHost {
       if (handler === undefined) throw unsupported(command.code)
       if (this.#isStopping) throw stopping(command)
       if (isTruncated) throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
-      outcome = await this.#run(connection, handler, command, frameBytes)
+      const caller = this.#authenticate(connection, command)
+      if (frameBytes > REQUEST_BYTES_MAX)
+        throw new RemotingError(
+          ResponseCode.MESSAGE_ILLEGAL,
+          `a request has at most ${REQUEST_BYTES_MAX} bytes`,
+        )
+      checkFields(command)
+      if (handler.at === 'service') {
+        const call = new ServiceCall(
+          handler,
+          command,
+          { connection, caller, signal: connection.signal },
+          startMono,
+        )
+        const admission = handler.operation.kind === 'poll' ? this.#receives : this.#requests
+        this.#admit(admission, connection, frameBytes)
+        try {
+          outcome = await call.run(this.#options.messaging)
+        } catch (error) {
+          outcome = call.outcomeOf(error)
+        } finally {
+          this.#release(admission, connection, frameBytes)
+        }
+      } else outcome = await this.#run(connection, caller, handler, command, frameBytes)
     } catch (error) {
-      outcome = orEmptyPoll(handler, command, outcomeOf(error))
+      outcome = outcomeOf(error)
     }
-    const answer = answerOf(command, outcome)
-    this.#timers.end(timer, command, answer, this.clock.mono() - startMono)
-    if (answer !== 'silence') count(this.#responseCounts, answer.code)
-    else
-      this.logger.debug({ request: requestName(code), peer: connection.peer }, 'failed request not answered')
-    connection.answer(command, answer)
+    try {
+      const answer = answerOf(command, outcome)
+      this.#timers.end(timer, command, answer, this.clock.mono() - startMono)
+      if (answer !== 'silence') count(this.#responseCounts, answer.code)
+      else
+        this.logger.debug(
+          { request: requestName(code), peer: connection.peer },
+          'failed request not answered',
+        )
+      connection.answer(command, answer)
+    } catch (error) {
+      // The response could not be written, so closing is the only answer left.
+      connection.closeFor('unavailable', asBrokerError(error, { request: command.code }).message)
+    }
   }
 
-  #handlerOf(code: number): ClientHandler | undefined {
-    const { entry, leader } = this.#options.handlers
-    const handler = entry.get(code) ?? leader.get(code)
-    return handler?.permissions === 'internal' ? undefined : handler
+  #handlerOf(code: number): ServiceHandler | ClientHandler | undefined {
+    const { service, entry, leader } = this.#options.handlers
+    const handler = service.get(code) ?? entry.get(code) ?? leader.get(code)
+    return handler?.at === 'leader' && handler.permissions === 'internal' ? undefined : handler
   }
 
-  /** Rule: nothing is awaited before the handler starts, so requests start in the order of their arrival. */
-  async #run(
-    connection: RemotingConnection,
-    handler: ClientHandler,
-    command: Command,
-    frameBytes: number,
-  ): Promise<Reply> {
-    const caller = this.#authenticate(connection, command)
-    if (frameBytes > REQUEST_BYTES_MAX) {
-      throw new RemotingError(
-        ResponseCode.MESSAGE_ILLEGAL,
-        `a request has at most ${REQUEST_BYTES_MAX} bytes`,
-      )
-    }
-    checkFields(command)
-    const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
-    const dueMono = this.clock.mono() + timeoutMs
-    const isReceive = handler.at === 'leader' && handler.emptyPoll !== undefined
-    const isPoll = isReceive || timeoutMs > LONG_REQUEST_MS
-    const admission = isReceive ? this.#receives : isPoll ? this.#polls : this.#requests
+  /** Throws BUSY. */
+  #admit(admission: Admission, connection: RemotingConnection, frameBytes: number): void {
     admission.enter(0)
     if (!this.budget.acquire(frameBytes)) {
       admission.leave(0)
       throw new BrokerError('BUSY', BUDGET_EXHAUSTED)
     }
-    if (!isPoll) connection.enter(frameBytes)
+    if (admission === this.#requests) connection.enter(frameBytes)
+  }
+
+  #release(admission: Admission, connection: RemotingConnection, frameBytes: number): void {
+    admission.leave(0)
+    this.budget.release(frameBytes)
+    if (admission === this.#requests) connection.leave(frameBytes)
+  }
+
+  async #run(
+    connection: RemotingConnection,
+    caller: Caller | undefined,
+    handler: ClientHandler,
+    command: Command,
+    frameBytes: number,
+  ): Promise<Reply> {
+    const timeoutMs = handler.timeoutMs?.(command) ?? REQUEST_MS
+    const dueMono = this.clock.mono() + timeoutMs
+    const isPoll = timeoutMs > LONG_REQUEST_MS
+    const admission = isPoll ? this.#polls : this.#requests
+    this.#admit(admission, connection, frameBytes)
     let call: ClientCall | undefined
     let result = 'error'
     try {
@@ -259,7 +300,7 @@ export class RemotingServer implements ConnectionHost {
         dueMono,
         checked: command,
       }
-      call = new ClientCall(facts, this.clock, connection, this.#options.group, this.#waiting)
+      call = new ClientCall(facts, this.clock, connection, this.#options.frames)
       const reply = await (handler.at === 'entry' ? handler.handle(call, command) : call.toLeader(command))
       result = reply.code === ResponseCode.SUCCESS ? 'ok' : `response code ${reply.code}`
       if (isPoll) caller?.review()
@@ -271,9 +312,7 @@ export class RemotingServer implements ConnectionHost {
       if (call !== undefined && handler.change !== undefined)
         caller?.auditChange(handler.change, command, result)
       call?.finish()
-      admission.leave(0)
-      this.budget.release(frameBytes)
-      if (!isPoll) connection.leave(frameBytes)
+      this.#release(admission, connection, frameBytes)
     }
   }
 
@@ -297,10 +336,7 @@ export class RemotingServer implements ConnectionHost {
     const { access } = this.#options
     if (access?.isBehind !== true || caller.principal === undefined || handler.isStatus === true)
       return undefined
-    const { peer, listener } = connection
-    const facts = { peer, listener, requestKey: this.#keys.next(), caller, isConfined: false, dueMono }
-    const wait = new ClientCall(facts, this.clock, connection, undefined, this.#waiting)
-    return access.untilCurrent(dueMono, wait.signal).finally(() => wait.finish())
+    return access.untilCurrent(dueMono, connection.signal)
   }
 
   #sweep(): void {
@@ -317,48 +353,16 @@ export class RemotingServer implements ConnectionHost {
 
 class ClientCall extends RunningCall implements EntryCall {
   readonly connection: RemotingConnection
-  readonly #group: GroupRequests | undefined
-  readonly #waiting: Set<() => void>
+  readonly #frames: LeaderFrames
 
-  constructor(
-    facts: CallFacts,
-    clock: Clock,
-    connection: RemotingConnection,
-    group: GroupRequests | undefined,
-    waiting: Set<() => void>,
-  ) {
-    super(facts, clock)
+  constructor(facts: CallFacts, clock: Clock, connection: RemotingConnection, frames: LeaderFrames) {
+    super(facts, clock, connection.signal)
     this.connection = connection
-    this.#group = group
-    this.#waiting = waiting
+    this.#frames = frames
   }
 
   toLeader(request: Request): Promise<Reply> {
-    const command = request === this.checked ? this.checked : commandOf(request)
-    return this.#group?.route(this, command, this.connection) ?? Promise.reject(unsupported(request.code))
-  }
-
-  protected override follow(cancel: () => void): () => void {
-    this.#waiting.add(cancel)
-    this.connection.onClose(cancel)
-    return () => {
-      this.#waiting.delete(cancel)
-      this.connection.offClose(cancel)
-    }
-  }
-}
-
-/** A long poll that ends without a result has its empty answer. */
-function orEmptyPoll(
-  handler: ClientHandler | undefined,
-  command: Command,
-  outcome: Reply | BrokerError,
-): Reply | BrokerError {
-  const isOver = outcome.code === 'CANCELLED' || outcome.code === 'TIMEOUT' || outcome.code === 'NO_LEADER'
-  try {
-    return (isOver && handler?.at === 'leader' ? handler.emptyPoll?.(command) : undefined) ?? outcome
-  } catch (malformed) {
-    return outcomeOf(malformed)
+    return this.#frames.route(this, request === this.checked ? this.checked : commandOf(request))
   }
 }
 

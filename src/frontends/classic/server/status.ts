@@ -2,9 +2,8 @@
  * What a classic client gets when its request fails. Rule: no failure is answered with something that the client takes
  * for success or for absence. The rows cite Java 4.9.8 and 5.3, rocketmq-client-go 2.1.2 and rocketmq-client-cpp. Pure.
  */
-import { BytesError } from '../../../base/bytes.ts'
-import { asBrokerError } from '../../../base/health/defects.ts'
-import { BrokerError, clientMessageOf, type ErrorCode } from '../../../base/errors.ts'
+import { BrokerError, clientMessageOf, type ErrorCode, type ErrorDetail } from '../../../base/errors.ts'
+import { requestErrorOf } from '../../../messaging/refusal.ts'
 import { type Command, RemotingError, type Reply } from '../codec/command.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 
@@ -52,6 +51,15 @@ const ERRORS: Readonly<Partial<Record<ErrorCode, readonly [Failure, code: number
   WRONG_MESSAGE_TYPE: ['invalid', ResponseCode.MESSAGE_ILLEGAL],
 }
 
+/** The refusals that have a response code of their own, whatever an earlier attempt did. */
+const DETAILS: ReadonlyMap<ErrorDetail | undefined, number> = new Map([
+  ['illegal-message', ResponseCode.MESSAGE_ILLEGAL],
+  ['illegal-filter', ResponseCode.SUBSCRIPTION_PARSE_FAILED],
+  ['subscription-missing', ResponseCode.SUBSCRIPTION_NOT_EXIST],
+  ['subscription-outdated', ResponseCode.SUBSCRIPTION_NOT_LATEST],
+  ['logical-queue-elsewhere', ResponseCode.NOT_LEADER_FOR_QUEUE],
+])
+
 /** The failures after which the thing that was asked for may well exist. */
 function undecided(answer: Answer): Partial<Record<Failure, Answer>> {
   return { transient: answer, unknown: answer, forbidden: answer }
@@ -89,7 +97,7 @@ const ROWS: readonly Row[] = [
     },
   },
   {
-    // Every client pulls again from the same offset after an error. See also `LeaderHandler.emptyPoll`.
+    // Every client pulls again from the same offset after an error. See also `ServiceHandler.emptyPoll`.
     requests: ['PULL_MESSAGE', 'LITE_PULL_MESSAGE'],
   },
   {
@@ -235,8 +243,9 @@ export function hasFailureRow(requestCode: number): boolean {
 export function outcomeOf(error: unknown): Reply | BrokerError {
   if (error instanceof RemotingError)
     return { code: error.code, remark: error.message.slice(0, REMARK_LENGTH_MAX) }
-  if (error instanceof BytesError) return new BrokerError('BAD_REQUEST', error.message, { cause: error })
-  return asBrokerError(error)
+  const failure = requestErrorOf(error)
+  const code = DETAILS.get(failure.detail)
+  return code === undefined ? failure : { code, remark: failure.message.slice(0, REMARK_LENGTH_MAX) }
 }
 
 export function clientOf({ language, version }: Pick<Command, 'language' | 'version'>): Client {

@@ -10,14 +10,16 @@ import type {
   Reply,
   Request,
 } from '../../../../src/frontends/classic/api.ts'
-import { commandOf, RemotingError } from '../../../../src/frontends/classic/codec/command.ts'
+import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { consumerFeature } from '../../../../src/frontends/classic/consumer/consumers.ts'
 import type { ConsumerContext } from '../../../../src/frontends/classic/consumer/context.ts'
-import { addressBytes } from '../../../../src/frontends/classic/message/address.ts'
+import { outcomeOf } from '../../../../src/frontends/classic/server/status.ts'
 import { ClassicClients } from '../../../../src/frontends/classic/session/classic-clients.ts'
+import { addressBytes } from '../../../../src/messaging/classic/message/address.ts'
 import type { TopicRoute } from '../../../../src/routing/groups/api.ts'
+import { type ClassicPair, classicPair } from '../../../support/classic-member.ts'
 import { requestKey, SimBroker, type SimBrokerOptions } from '../../../support/sim-broker.ts'
 
 export class FakeConnection implements Connection {
@@ -67,13 +69,19 @@ export class ConsumerHarness {
   route: TopicRoute | undefined
   readonly readCounts = new Map<string, number>()
   readonly #frontEnds = new Map<NodeId, FrontEnd>()
-
+  /** Operations enter at a follower, so each test also covers their layouts. */
+  readonly #pair: ClassicPair
   readonly #stableAddressKind: ConsumerContext['stableAddressKind']
 
   private constructor(sim: SimBroker, stableAddressKind: ConsumerContext['stableAddressKind']) {
     this.sim = sim
     this.#stableAddressKind = stableAddressKind
+    this.#pair = classicPair(sim, {
+      storeAddress: () => addressBytes('127.0.0.1', 10_911),
+      delayLevelsMs: [100, 200, 300, 400],
+    })
     for (const id of [1, 2]) this.#frontEnds.set(nodeId(id), this.#frontEnd(nodeId(id)))
+    this.#pair.handlers.add(this.member(1).handlers)
   }
 
   static async start(
@@ -103,6 +111,7 @@ export class ConsumerHarness {
 
   async begin(request: Request, connection = new FakeConnection()): Promise<Command> {
     const { handlers } = this.member(connection.member)
+    if (this.#pair.handlers.service.has(request.code)) return this.#pair.follower.ask(request, { connection })
     const entry = handlers.find(({ code, at }) => code === request.code && at === 'entry')
     return commandOf(await this.#run(entry ?? this.#handler(1, 'leader', request), request, connection))
   }
@@ -131,6 +140,7 @@ export class ConsumerHarness {
   }
 
   async #run(handler: Handler, request: Request, connection = new FakeConnection()): Promise<Reply> {
+    if (handler.at === 'service') throw new Error('a service handler needs the messaging service')
     const { clock } = this.sim
     const command = commandOf(request)
     const untilMono =
@@ -152,8 +162,9 @@ export class ConsumerHarness {
     try {
       return await handler.handle(call, command)
     } catch (error) {
-      if (error instanceof RemotingError) return { code: error.code, remark: error.message }
-      throw error
+      const outcome = outcomeOf(error)
+      if (outcome instanceof BrokerError) throw error
+      return outcome
     }
   }
 
@@ -174,14 +185,12 @@ export class ConsumerHarness {
       broker,
       clients,
       members,
-      budget: undefined,
+      messaging: this.#pair.follower.messaging,
       cluster: 'c',
       brokerName: 'a',
       readCounts: async (group) => this.readCounts.get(group),
       routes: { cached: () => this.route, lookUp: async () => this.route, onChange: () => () => undefined },
       stableAddressKind: this.#stableAddressKind,
-      storeAddress: () => addressBytes('127.0.0.1', 10_911),
-      delayLevelsMs: [100, 200, 300, 400],
       clock,
       logger,
     })

@@ -4,7 +4,7 @@ import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
 import { UNCONNECTED_MS_MAX } from '../../../../src/frontends/classic/consumer/departures.ts'
-import { addressBytes } from '../../../../src/frontends/classic/message/address.ts'
+import { addressBytes } from '../../../../src/messaging/classic/message/address.ts'
 import { adminClients } from '../../../../src/frontends/classic/session/admin-clients.ts'
 import { ConsumerHarness, FakeConnection } from './harness.ts'
 

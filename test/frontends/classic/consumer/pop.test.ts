@@ -3,7 +3,7 @@ import { millis, queueOffset } from '../../../../src/base/brand.ts'
 import { MODE_IDLE_MS } from '../../../../src/broker/classic/consume-modes.ts'
 import { queueLag } from '../../../../src/broker/consume/group-lags.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import { issueHandle, readHandle } from '../../../../src/frontends/grpc/receive/issued-handle.ts'
+import { issueReceipt, redeemHandle } from '../../../../src/messaging/consume/handle.ts'
 import type { Command, Request } from '../../../../src/frontends/classic/api.ts'
 import { decodeFastjson, encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
@@ -213,7 +213,9 @@ test('a gRPC handle of another cluster neither acknowledges nor dead-letters a m
   })
   const [groupId = 0, queue = 0] = [machine.group('g')?.id, machine.topic('t')?.queues[0]]
   const first = { groupId, queue, offset: queueOffset(0), attempt: 1, deadline: millis(0) }
-  const receipts = [lost, group].map((one) => readHandle(issuer(group), issueHandle(issuer(one), first)))
+  const receipts = [lost, group].map((one) =>
+    redeemHandle(issuer(group), { receipt: issueReceipt(issuer(one), first), issuer: undefined }),
+  )
   const forward = { clientId: '', group: 'g', topic: 't', messageId: '', receipt: receipts[0] }
   expect(await group.sim.finish(deadLetters.forward({ requestKey: requestKey(), ...forward }))).toBe(true)
   expect(machine.topic('%DLQ%g')?.name).toBeUndefined()

@@ -234,7 +234,11 @@ test.each([
 
 test('only a pull that waits gets "no new message" when its time is over, and keeps its offset', async () => {
   const handler = (await withMessages()).member(1).handlers.find(({ code }) => code === pull().code)
-  const emptyPoll = handler?.at === 'leader' ? handler.emptyPoll : undefined
+  const emptyPoll =
+    handler?.at === 'service'
+      ? (command: ReturnType<typeof commandOf>) =>
+          handler.emptyPoll?.(handler.decode(command, { host: '', port: 0 }))
+      : undefined
   const waiting = pull({ queueOffset: 1, sysFlag: 2, suspendTimeoutMillis: 1_000 })
   expect(emptyPoll?.(commandOf(waiting))).toMatchObject({ code: 19, fields: { nextBeginOffset: 1 } })
   expect(emptyPoll?.(commandOf(pull()))).toBeUndefined()

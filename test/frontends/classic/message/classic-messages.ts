@@ -1,7 +1,7 @@
 /** Builds classic sends and decodes records as the Java client does, independently of the code under test. */
 import { MESSAGE_TYPE_NORMAL } from '../../../../src/broker/machine/index.ts'
-import { addressBytes } from '../../../../src/frontends/classic/message/address.ts'
-import { type ClassicSend, storeMessages } from '../../../../src/frontends/classic/message/store-message.ts'
+import { addressBytes } from '../../../../src/messaging/classic/message/address.ts'
+import { type ClassicSend, storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
 
 export const NOW_MS = 1_790_000_000_123
 

@@ -1,20 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { crc32, deflateSync, gzipSync } from 'node:zlib'
-import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { retryMessage } from '../../../../src/broker/classic/retry-message.ts'
+import { encodeRecord, type RecordSource } from '../../../../src/frontends/classic/message/record.ts'
+import { addressBytes, offsetMessageId } from '../../../../src/messaging/classic/message/address.ts'
+import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/messaging/classic/message/format.ts'
 import { cutSendRequest } from '../../../../src/messaging/send/cut-message.ts'
-import { addressBytes, offsetMessageId } from '../../../../src/frontends/classic/message/address.ts'
-import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/frontends/classic/message/format.ts'
-import {
-  encodeRecord,
-  recordBytesMax,
-  type RecordSource,
-} from '../../../../src/frontends/classic/message/record.ts'
 import type { Draft } from '../../../../src/rpc/draft.ts'
 import type { Message } from '../../../../src/rpc/generated/apache-definition.ts'
 import { sendBytes } from '../../grpc/support/facade-world.ts'
 import { type DecodedRecord, decodeRecord, NOW_MS, storedOne } from './classic-messages.ts'
+import fc from 'fast-check'
 
 const ADDED = { CLUSTER: 'east', MSG_REGION: 'DefaultRegion', TRACE_ON: 'true' }
 
@@ -149,12 +145,6 @@ describe('a gRPC message', () => {
   test('cannot add a property through a separator in its id', () => {
     const { properties } = read(grpcStored({ systemProperties: { messageId: 'a\u0002PGROUP\u0001x' } }))
     expect(properties).toEqual({ UNIQ_KEY: 'a?PGROUP\u0001x', ...ADDED })
-  })
-
-  test('has no size bound before it is encoded, unlike a plain one', () => {
-    const body = gzipSync('plain')
-    expect(recordBytesMax(grpcStored({ systemProperties: { bodyEncoding: 2 }, body }))).toBe(Infinity)
-    expect(recordBytesMax(grpcStored({ body }))).toBe(body.length + 33 * 1024)
   })
 
   test.each([gzipSync, deflateSync])('is decompressed (%#)', (compress) => {

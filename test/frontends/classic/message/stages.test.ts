@@ -10,21 +10,22 @@ import { Queries } from '../../../../src/broker/query/queries.ts'
 import { WaitingMessages } from '../../../../src/broker/query/waiting-messages.ts'
 import type { AdminContext } from '../../../../src/frontends/classic/admin/context.ts'
 import { messageHandlers } from '../../../../src/frontends/classic/admin/messages.ts'
-import type { Command, EntryCall, Handler, Request } from '../../../../src/frontends/classic/api.ts'
+import type { Command, EntryCall, Request } from '../../../../src/frontends/classic/api.ts'
 import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import type { ConsumerContext } from '../../../../src/frontends/classic/consumer/context.ts'
 import { popHandler } from '../../../../src/frontends/classic/consumer/pop.ts'
 import { pullHandlers } from '../../../../src/frontends/classic/consumer/pull.ts'
-import { sendBackHandler } from '../../../../src/frontends/classic/consumer/send-back.ts'
-import { addressBytes, offsetMessageId } from '../../../../src/frontends/classic/message/address.ts'
-import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/frontends/classic/message/format.ts'
+import { SEND_BACK_HANDLER } from '../../../../src/frontends/classic/consumer/send-back.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
-import { recallHandler } from '../../../../src/frontends/classic/producer/recall.ts'
+import { RECALL_HANDLER } from '../../../../src/frontends/classic/producer/recall.ts'
 import { sendHandlers } from '../../../../src/frontends/classic/producer/send.ts'
 import {
   classicCheckRelay,
-  endTransactionHandler,
+  END_TRANSACTION_HANDLER,
 } from '../../../../src/frontends/classic/producer/transactions.ts'
+import { addressBytes, offsetMessageId } from '../../../../src/messaging/classic/message/address.ts'
+import { SENT_PROPERTIES_BYTES_MAX } from '../../../../src/messaging/classic/message/format.ts'
+import { type ClassicPair, classicPair } from '../../../support/classic-member.ts'
 import { requestKey, SimBroker } from '../../../support/sim-broker.ts'
 import { SimKv } from '../../../support/sim-kv.ts'
 import {
@@ -40,7 +41,7 @@ const HALF = { TRAN_MSG: 'true', PGROUP: 'shop' }
 
 let sim: SimBroker
 let options: ProducerOptions
-let handlers: Handler[]
+let pair: ClassicPair
 let checks: DecodedRecord[]
 let stopIndex: () => Promise<void>
 
@@ -68,17 +69,17 @@ beforeEach(async () => {
     return sim.finish(running)
   }
   checks = []
+  pair = classicPair(sim)
   const context = {
+    messaging: pair.leader.messaging,
     broker,
     clock,
     brokerName: 'a',
     cluster: 'east',
     clusterName: 'east',
     storeAddress: () => STORE_ADDRESS,
-    delayLevelsMs: [5_000],
-    delayMsMax: 3_600_000,
-    checkAfterMs: 3_600_000,
     clients: {
+      noteSend: () => undefined,
       send: async (_: unknown, request: Request) => checks.push(decodeRecord(commandOf(request).body)) > 0,
     },
     queries: new Queries({ view, reader, index, matcher: sim.broker.matcher }),
@@ -86,15 +87,15 @@ beforeEach(async () => {
     queryAdmin: { read: (query: (signal: AbortSignal) => unknown) => query(stop.signal) },
   }
   options = context as unknown as ProducerOptions
-  handlers = [
-    ...sendHandlers(options).filter(({ at }) => at === 'leader'),
-    endTransactionHandler(options),
-    recallHandler(options),
+  pair.handlers.add([
+    ...sendHandlers(options),
+    END_TRANSACTION_HANDLER,
+    RECALL_HANDLER,
     ...pullHandlers(context as unknown as ConsumerContext),
     popHandler(context as unknown as ConsumerContext),
-    sendBackHandler(context as unknown as ConsumerContext),
+    SEND_BACK_HANDLER,
     ...messageHandlers(context as unknown as AdminContext),
-  ]
+  ])
 })
 
 afterEach(async () => {
@@ -103,6 +104,8 @@ afterEach(async () => {
 })
 
 async function ask(request: Request, caller: Partial<EntryCall> = {}): Promise<Command> {
+  const { service, entry, leader } = pair.handlers
+  if (service.has(request.code)) return sim.finish(pair.leader.ask(request))
   const call = {
     peer: { host: '10.1.2.3', port: 40_000 },
     requestKey: requestKey(),
@@ -111,7 +114,7 @@ async function ask(request: Request, caller: Partial<EntryCall> = {}): Promise<C
     remainingMs: () => 10_000,
     ...caller,
   }
-  const handler = handlers.find(({ code }) => code === request.code)
+  const handler = entry.get(request.code) ?? leader.get(request.code)
   return commandOf(
     (await sim.finish(Promise.resolve(handler?.handle(call as never, commandOf(request))))) ?? { code: -1 },
   )

@@ -1,29 +1,32 @@
-import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { GroupClients } from '../../../../src/cluster/fan-out/group-client.ts'
-import { onSome, onTopic, type Permission } from '../../../../src/auth/permission.ts'
+import { onSome, onTopic } from '../../../../src/auth/permission.ts'
 import { millis } from '../../../../src/base/brand.ts'
-import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
+import { parseToken } from '../../../../src/broker/classic/message-token.ts'
+import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
 import {
+  encodeCommand,
   encodeTransactionId,
   PERMISSION_READ_WRITE,
   TOPIC_TYPE_MIXED,
 } from '../../../../src/broker/machine/index.ts'
-import { parseToken } from '../../../../src/broker/classic/message-token.ts'
 import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
-import { ALL_MESSAGES } from '../../../../src/broker/filter/tag-filter.ts'
-import type { Command, EntryCall, Handler, Reply, Request } from '../../../../src/frontends/classic/api.ts'
+import type { GroupClients } from '../../../../src/cluster/fan-out/group-client.ts'
+import type { Command, EntryCall, Reply, Request } from '../../../../src/frontends/classic/api.ts'
 import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
-import { addressBytes } from '../../../../src/frontends/classic/message/address.ts'
 import { encodeRecord } from '../../../../src/frontends/classic/message/record.ts'
 import { producerHandlers } from '../../../../src/frontends/classic/producer/handlers.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { classicCheckRelay } from '../../../../src/frontends/classic/producer/transactions.ts'
 import type { ClientQuery } from '../../../../src/frontends/classic/session/classic-clients.ts'
+import { addressBytes } from '../../../../src/messaging/classic/message/address.ts'
+import type { Calls } from '../../../../src/routing/calls/calls.ts'
 import type { CreateTopicRequest } from '../../../../src/rpc/generated/admin-types.ts'
+import { World } from '../../../auth/support/world.ts'
 import { knownGroup } from '../../../broker/machine/support/cluster.ts'
+import { callerOf, type ClassicPair, classicPair } from '../../../support/classic-member.ts'
 import { SimBroker } from '../../../support/sim-broker.ts'
+import { leaderCalls } from '../../../support/test-calls.ts'
 import {
   batchBody,
   decodeRecord,
@@ -31,8 +34,6 @@ import {
   type Properties,
   propertiesText,
 } from '../message/classic-messages.ts'
-import type { Calls } from '../../../../src/routing/calls/calls.ts'
-import { leaderCalls } from '../../../support/test-calls.ts'
 
 const signal = new AbortController().signal
 
@@ -40,14 +41,14 @@ const signal = new AbortController().signal
 class Group {
   readonly pushed: Command[] = []
   readonly queries: ClientQuery[] = []
-  /** Who makes the calls, and what they required beyond their request. */
+  /** Who makes the calls. */
   user: string | undefined
-  readonly required: Permission[] = []
+  readonly #world = new World()
   readonly clientIds = new Set<string>()
   cluster: GroupClients | undefined
   readonly sim: SimBroker
   readonly options: ProducerOptions
-  readonly #handlers: Handler[]
+  readonly #pair: ClassicPair
 
   constructor(sim: SimBroker, brokerName: string, links: Map<string, Calls>, autoCreateTopics: boolean) {
     this.sim = sim
@@ -73,17 +74,21 @@ class Group {
         isAvailable: () => true,
         calls: leaderCalls(links, brokerName),
       },
-      groupClients: () => this.cluster,
       clock: { wall: () => 1000 },
       cluster: 'east',
       brokerName,
       storeAddress: () => addressBytes('192.0.2.1', 10_911),
-      autoCreateTopics,
       delayLevelsMs: [1000, 5000],
-      delayMsMax: 3600_000,
       checkAfterMs: 6000,
     }
-    this.#handlers = producerHandlers(this.options)
+    this.#pair = classicPair(sim, {
+      access: this.#world.control,
+      context: { brokerName, checkAfterMs: 6000 },
+      delayLevelsMs: this.options.delayLevelsMs,
+      groupClients: () => this.cluster,
+      autoCreatesTopics: () => autoCreateTopics,
+    })
+    this.#pair.handlers.add(producerHandlers(this.options))
   }
 
   static async start(name = 'a', links = new Map<string, Calls>(), autoCreate = true): Promise<Group> {
@@ -91,22 +96,14 @@ class Group {
   }
 
   async handle(request: Request, isConfined = false): Promise<Reply> {
-    const run = async (call: EntryCall, at: string, command: Command): Promise<Reply> => {
-      const ofCode = this.#handlers.filter(({ code }) => code === command.code)
-      const handler = ofCode.find((one) => one.at === at) ?? ofCode[0]
-      if (handler === undefined || handler.at === 'member') throw new Error('no handler')
-      return handler.handle(call, command)
-    }
-    const call = {
-      peer: { host: '10.1.2.3', port: 40_000 },
-      requestKey: randomBytes(16),
-      isConfined,
-      remainingMs: () => 1000,
-      principal: this.user === undefined ? undefined : { name: this.user },
-      require: (permission: Permission) => this.required.push(permission),
-      toLeader: (forwarded: Request) => run(call, 'leader', commandOf(forwarded)),
-    } as unknown as EntryCall
-    return run(call, 'entry', commandOf(request))
+    const { handlers, follower } = this.#pair
+    const user = isConfined ? 'confined' : this.user
+    if (user !== undefined) this.#world.put(user, [isConfined ? 'Pub,Sub *' : 'Pub,Sub,Create *'])
+    const caller = user === undefined ? undefined : callerOf(this.#world.control, user, request)
+    const entry = handlers.entry.get(request.code)
+    if (entry === undefined) return follower.ask(request, { caller })
+    const call = { peer: { host: '10.1.2.3', port: 40_000 }, principal: caller?.principal }
+    return entry.handle(call as EntryCall, commandOf(request))
   }
 
   async ask(request: Request, isConfined = false): Promise<Command> {
@@ -134,7 +131,7 @@ test('pipelined sends create their topic once, keep their order, and store a rep
   const group = await Group.start()
   const sends = ['A', 'B', 'A'].map((UNIQ_KEY) => group.handle(send({ UNIQ_KEY })))
   const replies = await group.sim.finish(Promise.all(sends))
-  expect(replies.map(({ fields }) => fields?.['queueOffset'])).toEqual([0, 1, 2])
+  expect(replies.map(({ fields }) => fields?.['queueOffset'])).toEqual(['0', '1', '2'])
   expect(await group.ids()).toEqual(['A', 'B', 'A'])
   const topic = group.sim.broker.machine.topic('orders')
   expect([topic?.messageType, topic?.queues.length]).toEqual([TOPIC_TYPE_MIXED, 4])
@@ -274,7 +271,6 @@ test('a transaction is checked with, and ended by, its own producer group only',
   expect(group.pushed.map(({ body }) => decodeRecord(body).properties['PGROUP'])).toEqual(['shop'])
 
   expect(group.queries).toEqual([{ producerGroup: 'shop', permission: onTopic('orders', 'Pub') }])
-  expect(group.required).toEqual([onTopic('orders', 'Pub')])
 
   await end(kept, 0)
   await end(dropped, 12)

@@ -80,9 +80,9 @@ test('the reference lists exactly the requests that are served, and marks the au
     ...producerHandlers(parts as unknown as ProducerOptions),
     ...adminHandlers({ ...parts, admin: {} } as unknown as AdminContext),
   ].flatMap((one) =>
-    one.at === 'member' || one.permissions === 'internal'
+    one.at === 'member' || (one.at === 'leader' && one.permissions === 'internal')
       ? []
-      : `\`${requestName(one.code)}\`${one.change === undefined ? '' : ' ●'}`,
+      : `\`${requestName(one.code)}\`${one.at === 'service' || one.change === undefined ? '' : ' ●'}`,
   )
   const reference = readFileSync(
     new URL('../../../../docs/reference/permissions.md', import.meta.url),

@@ -1,6 +1,8 @@
 /** A Remoting server on loopback, whose member leads or forwards to a second one in the same process. */
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { RemotingClient, type RemotingClientOptions } from '../../../../src/frontends/classic/client.ts'
 import { AccessControl } from '../../../../src/auth/access-control.ts'
 import { AuditLog } from '../../../../src/auth/audit-log.ts'
 import { onTopic } from '../../../../src/auth/permission.ts'
@@ -10,22 +12,26 @@ import { broken } from '../../../../src/base/assert.ts'
 import { nodeId } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/ports.ts'
-import type { Handler, LeaderHandler } from '../../../../src/frontends/classic/api.ts'
-import { GroupRequests } from '../../../../src/frontends/classic/server/group-requests.ts'
+import type { Handler, LeaderHandler, Request } from '../../../../src/frontends/classic/api.ts'
+import { RemotingClient, type RemotingClientOptions } from '../../../../src/frontends/classic/client.ts'
+import { pullHandlers } from '../../../../src/frontends/classic/consumer/pull.ts'
+import { sendHandlers } from '../../../../src/frontends/classic/producer/send.ts'
 import { HandlerTable } from '../../../../src/frontends/classic/server/handler-table.ts'
 import { RemotingServer } from '../../../../src/frontends/classic/server/server.ts'
+import { CLASSIC_PULL } from '../../../../src/messaging/classic/pull.ts'
+import { CLASSIC_SEND } from '../../../../src/messaging/classic/send.ts'
+import type { LeaderCall } from '../../../../src/messaging/leader-operation.ts'
+import type { Calls } from '../../../../src/routing/calls/calls.ts'
 import { BUDGET_EXHAUSTED } from '../../../../src/rpc/limits/byte-budget.ts'
-import { sleepOn } from '../../../../src/store/sleep.ts'
+import { WAITING_CALL_BYTES, WaitingReceives } from '../../../../src/rpc/limits/waiting-receives.ts'
 import { loadOrCreateCertificate } from '../../../../src/rpc/tls/certificate.ts'
 import { startRpcServer } from '../../../../src/rpc/transport/server.ts'
+import { sleepOn } from '../../../../src/store/sleep.ts'
+import { entryOf } from '../../../auth/support/world.ts'
+import { ClassicMember } from '../../../support/classic-member.ts'
 import { recordDefects } from '../../../support/defects.ts'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import type { Calls } from '../../../../src/routing/calls/calls.ts'
-import { testCalls } from '../../../support/test-calls.ts'
 import { steppedClock as clock } from '../../../support/stepped-clock.ts'
-import { WAITING_CALL_BYTES, WaitingReceives } from '../../../../src/rpc/limits/waiting-receives.ts'
+import { testCalls } from '../../../support/test-calls.ts'
 
 const ignore = (): void => undefined
 const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => logger }
@@ -43,6 +49,58 @@ const echo = onLeader(10, (call, { body }) => ({
   fields: { user: call.principal?.name, isConfined: call.isConfined },
 }))
 
+const [SEND] = sendHandlers({ clients: { noteSend: ignore } } as never)
+const [PULL] = pullHandlers({ broker: { machine: { topic: ignore } } } as never)
+
+/** The real send, with `store` in place of the broker. */
+function sends(store: (body: string, call: LeaderCall) => void): Handler {
+  const run = vi.spyOn(CLASSIC_SEND, 'run').mockImplementation(async (_, { payload }, call) => {
+    store(Buffer.from(payload).toString(), call)
+    return {
+      storeAddress: Buffer.alloc(8),
+      queueId: 0,
+      offset: 0,
+      messageId: '',
+      tokens: [],
+      staged: undefined,
+      recall: undefined,
+    }
+  })
+  onTestFinished(() => run.mockRestore())
+  return { ...SEND, timeoutMs: () => 60_000 }
+}
+
+/** The real pull, on a broker that moves the offset unless the pull waits. */
+function pulls(onWait = ignore): Handler {
+  const run = vi.spyOn(CLASSIC_PULL, 'run').mockImplementation(async (_, { topic, waitMs }, { signal }) => {
+    onWait()
+    if (waitMs > 0) await sleepOn(clock, 60_000, signal)
+    return {
+      status: 'moved',
+      topic,
+      storeAddress: Buffer.alloc(8),
+      nextOffset: 0,
+      minOffset: 0,
+      maxOffset: 0,
+      messages: [],
+    }
+  })
+  onTestFinished(() => run.mockRestore())
+  return PULL
+}
+
+function sendOf(body: string): Request {
+  return { code: 10, fields: { producerGroup: 'p', topic: 'orders', queueId: 0 }, body: Buffer.from(body) }
+}
+
+function pullOf(suspendTimeoutMillis: number): Request {
+  const queue = { topic: 'orders', queueId: 0, queueOffset: 0 }
+  return {
+    code: 11,
+    fields: { ...queue, consumerGroup: 'g', sysFlag: 2, maxMsgNums: 1, suspendTimeoutMillis },
+  }
+}
+
 async function start(
   list: readonly Handler[],
   {
@@ -51,14 +109,7 @@ async function start(
     waiting = new Map<number, WaitingReceives>(),
   } = {},
 ) {
-  const entries = [
-    {
-      resource: { type: 'Topic', pattern: 'Literal', name: 'orders' },
-      actions: ['Pub'],
-      sourceIps: [],
-      decision: 'Allow',
-    },
-  ] as const
+  const entries = ['Pub,Sub Topic:orders', 'Sub Group:g'].map(entryOf)
   const ann: User = {
     name: 'ann',
     type: 'Normal',
@@ -86,20 +137,18 @@ async function start(
   })
   const handlers = new HandlerTable().add(list)
   const leaderCalls: Calls = testCalls({ id: 2, clock })
-  const member = (id: number, place: 'here' | 'elsewhere'): GroupRequests =>
-    new GroupRequests({
-      ownId: nodeId(id),
-      members: () => [nodeId(1), nodeId(2)],
-      cluster: { leaderPlace: () => place, leaderChange: (signal) => sleepOn(clock, 60_000, signal) },
+  const member = (id: number): ClassicMember =>
+    new ClassicMember({
+      id,
+      context: { clock },
       calls: id === 2 ? leaderCalls : testCalls({ id, clock, leader: () => 2, route: () => leaderCalls }),
       handlers,
       access,
       waitingReceives: waiting.get(id),
-      clock,
     })
-  const leader = member(2, 'here')
-  const group = forwards ? member(1, 'elsewhere') : leader
-  const server = new RemotingServer({ handlers, group, access, clock, logger })
+  const leader = member(2)
+  const { group, messaging } = forwards ? member(1) : leader
+  const server = new RemotingServer({ handlers, messaging, frames: group.frames, access, clock, logger })
   const port = await startRpcServer({
     host: '127.0.0.1',
     port: 0,
@@ -157,18 +206,18 @@ test.each([true, false])(
     const stored = new Map<string, string | undefined>()
     let attempts = 0
     let isDeposed = false
-    const send: LeaderHandler['handle'] = ({ requestKey }, { fields }) => {
+    const send = (n: string, { requestKey }: LeaderCall): void => {
       if (isDeposed) throw new BrokerError('NOT_LEADER', 'deposed')
-      stored.set(Buffer.from(requestKey).toString('hex'), fields['n'])
-      if (++attempts !== 100) return { code: 0 }
+      stored.set(Buffer.from(requestKey).toString('hex'), n)
+      if (++attempts !== 100) return
       isDeposed = true
       setImmediate(() => (isDeposed = false))
       throw new BrokerError('NOT_LEADER', 'deposed', { outcome: 'unknown' })
     }
-    const { connect } = await start([onLeader(10, send, { orderKey: () => 'queue' })], { forwards })
+    const { connect } = await start([sends(send)], { forwards })
     using client = await connect()
     const numbers = Array.from({ length: 600 }, (_, n) => String(n))
-    const responses = await Promise.all(numbers.map((n) => client.request({ code: 10, fields: { n } })))
+    const responses = await Promise.all(numbers.map((n) => client.request(sendOf(n))))
     expect(responses.filter(({ code }) => code !== 0)).toEqual([])
     expect([...stored.values()]).toEqual(numbers)
   },
@@ -179,16 +228,14 @@ test.each([true, false])(
   async (forwards) => {
     const defects = recordDefects()
     const handled: string[] = []
-    const handle: LeaderHandler['handle'] = (_call, { body }) => {
-      handled.push(String(body))
-      return String(body) === 'bad' ? broken('a rule') : { code: 0 }
+    const handle = (body: string): void => {
+      handled.push(body)
+      if (body === 'bad') broken('a rule')
     }
-    const { connect } = await start([onLeader(10, handle, { orderKey: () => 'queue' })], { forwards })
+    const { connect } = await start([sends(handle)], { forwards })
     using client = await connect()
     const bodies = ['a', 'bad', 'c']
-    const replies = await Promise.all(
-      bodies.map((text) => client.request({ code: 10, body: Buffer.from(text) })),
-    )
+    const replies = await Promise.all(bodies.map((text) => client.request(sendOf(text))))
     expect(replies.map(({ code }) => code === 0)).toEqual([true, false, true])
     expect(replies[1]?.remark).toMatch(/^outcome unknown: the request failed with an internal error/)
     expect([handled, defects]).toEqual([bodies, ['a rule']])
@@ -242,14 +289,9 @@ test.each(['json', 'binary'] as const)(
 
 test('a stopping member answers waiting pulls and sends newer clients away', async () => {
   let isWaiting = false
-  const pull: LeaderHandler['handle'] = async ({ signal }) => {
-    isWaiting = true
-    await sleepOn(clock, 60_000, signal)
-    return { code: 0 }
-  }
-  const { connect, server } = await start([onLeader(11, pull, { emptyPoll: () => ({ code: 19 }) })])
+  const { connect, server } = await start([pulls(() => void (isWaiting = true))])
   using client = await connect()
-  const pulled = client.request({ code: 11 })
+  const pulled = client.request(pullOf(60_000))
   await vi.waitFor(() => expect(isWaiting).toBe(true), WAIT)
   server.stop()
   expect((await pulled).code).toBe(19)
@@ -331,25 +373,19 @@ test.each([1, 2])(
   'the waiting pulls of one connection leave room for another on member %i',
   async (limitedId) => {
     const waiting = new WaitingReceives(36 * WAITING_CALL_BYTES)
-    const pull: LeaderHandler['handle'] = async ({ signal }, { fields }) => {
-      if (fields['waits'] !== undefined) await sleepOn(clock, 60_000, signal)
-      return { code: 0 }
-    }
-    const { connect, server } = await start([onLeader(11, pull, { emptyPoll: () => ({ code: 19 }) })], {
+    const { connect, server } = await start([pulls()], {
       mode: 'enforce',
       waiting: new Map([[limitedId, waiting]]),
     })
     using greedy = await connect({ user: ANN })
     using other = await connect({ user: ANN })
-    const pulls = Array.from({ length: 36 }, () =>
-      greedy.request({ code: 11, fields: { topic: 'orders', waits: 1 } }),
-    )
-    expect(await Promise.race(pulls)).toMatchObject({
+    const waits = Array.from({ length: 36 }, () => greedy.request(pullOf(60_000)))
+    expect(await Promise.race(waits)).toMatchObject({
       code: 14,
       remark: expect.stringContaining('of user "ann" has used its share'),
     })
-    expect((await other.request({ code: 11, fields: { topic: 'orders' } })).code).toBe(0)
+    expect((await other.request(pullOf(0))).code).toBe(21)
     server.stop()
-    await Promise.all(pulls)
+    await Promise.all(waits)
   },
 )

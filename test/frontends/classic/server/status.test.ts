@@ -8,8 +8,8 @@ import { RequestCode, requestName } from '../../../../src/frontends/classic/code
 import { producerHandlers } from '../../../../src/frontends/classic/producer/handlers.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { type Answer, answerOf, hasFailureRow } from '../../../../src/frontends/classic/server/status.ts'
-import { ConsumerHarness } from '../consumer/harness.ts'
 import { testCalls } from '../../../support/test-calls.ts'
+import { ConsumerHarness } from '../consumer/harness.ts'
 
 const JAVA_4 = { language: 'JAVA', version: 409 }
 const JAVA_5 = { language: 'JAVA', version: 413 }
@@ -50,7 +50,9 @@ test('every request that a client can send has a row', async () => {
     ...producerHandlers(parts as unknown as ProducerOptions),
     ...adminHandlers({ ...parts, admin: {} } as unknown as AdminContext),
   ]
-  const served = handlers.filter((one) => one.at !== 'member' && one.permissions !== 'internal')
+  const served = handlers.filter(
+    (one) => one.at !== 'member' && (one.at !== 'leader' || one.permissions !== 'internal'),
+  )
   expect(served.length).toBeGreaterThan(50)
   expect(served.filter(({ code }) => !hasFailureRow(code)).map(({ code }) => requestName(code))).toEqual([])
 })

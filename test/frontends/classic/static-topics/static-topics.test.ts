@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest'
-import type { EntryCall, LeaderHandler, Request } from '../../../../src/frontends/classic/api.ts'
-import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { encodeFastjson } from '../../../../src/frontends/classic/codec/fastjson.ts'
 import { RequestCode } from '../../../../src/frontends/classic/codes.ts'
-import { withLogicalQueues } from '../../../../src/frontends/classic/static-topics/logical-queues.ts'
 import {
   LOGICAL_BROKER,
   mappingDetailOf,
@@ -12,7 +9,6 @@ import {
 import { ConsumerHarness } from '../consumer/harness.ts'
 
 const MAPPING = { epoch: 7, totalQueues: 4, logicalIds: [3, 1] }
-const JAVA_5 = { language: 'JAVA', version: 513 }
 
 /** Topic `t` holds the logical queues 3 and 1 of four. */
 async function start(): Promise<ConsumerHarness> {
@@ -46,32 +42,6 @@ test('a static topic grows only with its mapping, whose queues never move', asyn
   await expect(set({ epoch: 6 })).rejects.toThrow(/older/)
   await set({ epoch: 8, totalQueues: 5, logicalIds: [3, 1, 4] })
   expect(sim.broker.machine.topic('t')?.queues).toHaveLength(3)
-})
-
-test('Java 5 names logical queues, and clients that know no mapping name queues', async () => {
-  const { sim } = await start()
-  const echo: LeaderHandler = {
-    code: RequestCode.SEND_MESSAGE_V2,
-    at: 'leader',
-    permissions: 'internal',
-    handle: (_, { fields }) => ({
-      code: 0,
-      remark: fields['e'],
-      fields: { queueId: Math.max(0, Number(fields['e'])) },
-    }),
-  }
-  const [handler] = withLogicalQueues([echo], sim.broker.machine) as LeaderHandler[]
-  const send = async (e: number, client: Partial<Request> = JAVA_5): Promise<unknown> => {
-    const command = commandOf({ code: echo.code, fields: { b: 't', e }, ...client })
-    const reply = await handler?.handle({} as EntryCall, command)
-    return [reply?.remark, reply?.fields?.['queueId']]
-  }
-  expect([await send(3), await send(-1)]).toEqual([
-    ['0', 3],
-    ['-1', 3],
-  ])
-  expect(await send(0, { language: 'JAVA', version: 409 })).toEqual(['0', 0])
-  await expect(send(0)).rejects.toThrow(/does not hold the logical queue 0/)
 })
 
 test('locks and assignments name logical queues', async () => {

@@ -5,7 +5,7 @@ import { encodeCommand } from '../../../../src/broker/machine/index.ts'
 import { relayBacklog } from '../../../../src/broker/machine/mqtt/addressed-sends.ts'
 import { RELAY, RELAY_CHECKED } from '../../../../src/frontends/mqtt/groups/relay-call.ts'
 import { RelayJob } from '../../../../src/frontends/mqtt/groups/relay-job.ts'
-import { storeInParts } from '../../../../src/frontends/classic/message/store-message.ts'
+import { storeInParts } from '../../../../src/messaging/classic/message/store-message.ts'
 import { batchBody, classicSend, storedOne } from '../../classic/message/classic-messages.ts'
 import { MqttWorld } from './mqtt-world.ts'
 

@@ -1,27 +1,37 @@
 /** Finds the topic of a send on the leader, and creates it where a RocketMQ broker would. */
-import type { GroupClients } from '../../../cluster/fan-out/group-client.ts'
-import { createTopic } from '../../../cluster/fan-out/topic-creation.ts'
-import { findTopic } from '../../../cluster/fan-out/topics.ts'
-import { BrokerError } from '../../../base/errors.ts'
-import { checkNewTopic } from '../../../base/text/request-rules.ts'
+import type { GroupClients } from '../../cluster/fan-out/group-client.ts'
+import { createTopic } from '../../cluster/fan-out/topic-creation.ts'
+import { findTopic } from '../../cluster/fan-out/topics.ts'
+import { BrokerError } from '../../base/errors.ts'
+import { checkNewTopic } from '../../base/text/request-rules.ts'
 import {
   autoQueueCount,
   autoTopicRefusal,
   expectReply,
   isDraining,
   TOPIC_TYPE_MIXED,
-} from '../../../broker/api/catalog.ts'
-import { encodeCommand, type TopicView } from '../../../broker/api/state.ts'
-import type { ProducerOptions } from './options.ts'
-import type { SendHeader } from './send-header.ts'
+} from '../../broker/api/catalog.ts'
+import { encodeCommand, type TopicView } from '../../broker/api/state.ts'
+import type { Broker } from '../../broker/api/lifecycle.ts'
 
-const DEFAULT_TOPIC = 'TBW102'
+export interface TopicCreationOptions {
+  readonly broker: Pick<Broker, 'machine' | 'log' | 'names'>
+  readonly autoCreatesTopics: () => boolean
+  /** The member's own clients of all broker groups; `undefined` outside a joined cluster. */
+  readonly groupClients: () => GroupClients | undefined
+}
+
+export interface WantedTopic {
+  readonly topic: string
+  /** The number of queues that the producer asks for if the topic is new; `undefined` if it asks for no creation. */
+  readonly newQueueCount: number | undefined
+}
 
 export class TopicCreation {
-  readonly #options: ProducerOptions
+  readonly #options: TopicCreationOptions
   readonly #pending = new Map<string, Promise<TopicView>>()
 
-  constructor(options: ProducerOptions) {
+  constructor(options: TopicCreationOptions) {
     this.#options = options
   }
 
@@ -29,17 +39,16 @@ export class TopicCreation {
    * Synchronous for a known topic. Sends that arrive during a creation share its promise, so they keep their order.
    * Throws ILLEGAL_TOPIC or TOPIC_NOT_FOUND.
    */
-  resolve(header: SendHeader, isConfined: boolean): TopicView | Promise<TopicView> {
-    const { topic: name } = header
+  resolve({ topic: name, newQueueCount }: WantedTopic, isConfined: boolean): TopicView | Promise<TopicView> {
     const { machine, names } = this.#options.broker
     const found = this.#pending.get(name) ?? machine.topic(name)
     if (found !== undefined) return found
     checkNewTopic(name)
-    const isEnabled = this.#options.autoCreateTopics && header.defaultTopic === DEFAULT_TOPIC
+    const isEnabled = this.#options.autoCreatesTopics() && newQueueCount !== undefined
     const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(machine) })
     if (refusal !== undefined)
       return names.confirm().then(() => machine.topic(name) ?? Promise.reject(refusal))
-    const queueCount = autoQueueCount(name, header.defaultTopicQueueNums)
+    const queueCount = autoQueueCount(name, newQueueCount ?? 0)
     const creation = this.#create(name, queueCount).finally(() => this.#pending.delete(name))
     this.#pending.set(name, creation)
     return creation

@@ -1,29 +1,28 @@
-/** Deadlines of forwarded requests, on a follower whose leader answers only when the test says so. */
+/** Sends through a follower whose leader runs 1.0.0, and answers only when the test says so. */
 import { expect, test } from 'vitest'
-import { nodeId } from '../../../../src/base/brand.ts'
 import { Reader } from '../../../../src/base/bytes.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
-import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
-import { REQUEST_MS, RunningCall } from '../../../../src/frontends/classic/server/call.ts'
+import { sendHandlers } from '../../../../src/frontends/classic/producer/send.ts'
+import { REQUEST_MS } from '../../../../src/frontends/classic/server/call.ts'
 import {
   decodeBatch,
-  encodeResults,
   decodeResults,
+  encodeResults,
   type Result,
-} from '../../../../src/frontends/classic/server/forward-codec.ts'
-import { GroupRequests } from '../../../../src/frontends/classic/server/group-requests.ts'
+} from '../../../../src/frontends/classic/frames/forward-codec.ts'
 import { HandlerTable } from '../../../../src/frontends/classic/server/handler-table.ts'
-import { ChangeSignal } from '../../../../src/routing/change-signal.ts'
 import { GivenClock } from '../../../namesrv/given-clock.ts'
+import { ClassicMember } from '../../../support/classic-member.ts'
 import { testCalls } from '../../../support/test-calls.ts'
 
 function follower() {
   const clock = new GivenClock()
   const forwarded: { count: number; answer: (result?: Result) => void }[] = []
-  const group = new GroupRequests({
-    ownId: nodeId(1),
-    members: () => [nodeId(1), nodeId(2)],
-    cluster: { leaderPlace: () => 'elsewhere', leaderChange: (signal) => new ChangeSignal().next(signal) },
+  const [handler] = sendHandlers({ clients: { noteSend: () => undefined } } as never)
+  let nextTimeoutMs = 0
+  const member = new ClassicMember({
+    id: 1,
+    context: { clock, view: { level: 16 } as never },
     calls: testCalls({
       leader: () => 2,
       route: ({ body }) =>
@@ -34,23 +33,11 @@ function follower() {
           forwarded.push({ count: requests.length, answer })
         }),
     }),
-    handlers: new HandlerTable().add([
-      { code: 10, at: 'leader', permissions: () => [], orderKey: () => 'queue', handle: () => ({ code: 0 }) },
-    ]),
-    access: undefined,
-    clock,
+    handlers: new HandlerTable().add([{ ...handler, timeoutMs: () => nextTimeoutMs }]),
   })
-  const connection = {}
   const send = (timeoutMs: number): Promise<string> => {
-    const facts = {
-      peer: { host: '', port: 0 },
-      listener: 'main' as const,
-      requestKey: group.keys.next(),
-      caller: undefined,
-      isConfined: false,
-      dueMono: clock.mono() + timeoutMs,
-    }
-    return group.route(new RunningCall(facts, clock), commandOf({ code: 10 }), connection).then(
+    nextTimeoutMs = timeoutMs
+    return member.ask({ code: 10, fields: { producerGroup: 'p', topic: 't', queueId: 0 } }).then(
       () => 'stored',
       (error) => `${error.code} ${error.outcome}`,
     )
@@ -70,8 +57,9 @@ test('a batch that times out is not forwarded again for each of its deadlines', 
 test('a request with a much later deadline outlives the timeout of its batch', async () => {
   const { clock, forwarded, send } = follower()
   const results = [send(REQUEST_MS), send(2 * REQUEST_MS)]
-  await clock.pass(REQUEST_MS)
-  forwarded[1]?.answer()
+  await clock.pass(0)
+  await clock.pass(REQUEST_MS + 10)
+  forwarded[0]?.answer()
   expect(await Promise.all(results)).toEqual(['TIMEOUT unknown', 'stored'])
 })
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { plainHost } from '../../../../src/frontends/classic/message/address.ts'
+import { plainHost } from '../../../../src/messaging/classic/message/address.ts'
 
 test.each([
   ['[fe80::1%eth0]', 'fe80::1'],

@@ -14,10 +14,10 @@ import {
   wordsOf,
 } from '../../../../src/broker/query/message-words.ts'
 import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
-import { IllegalMessage } from '../../../../src/frontends/classic/message/illegal-message.ts'
-import { type ClassicSend, storeMessages } from '../../../../src/frontends/classic/message/store-message.ts'
+import { IllegalMessage } from '../../../../src/messaging/classic/message/illegal-message.ts'
+import { type ClassicSend, storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
 import { MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
-import { batchBody, classicSend, NOW_MS, type Properties, storedOf, storedOne } from './classic-messages.ts'
+import { batchBody, classicSend, NOW_MS, type Properties, storedOf, storedOne } from '../../../frontends/classic/message/classic-messages.ts'
 
 const { NORMAL, DELAY, TRANSACTION, FIFO, PRIORITY } = MessageType
 

@@ -13,12 +13,12 @@ import { asBrokerError } from '../../../base/health/defects.ts'
 import { REQUEST_KEY_BYTES } from '../../../broker/api/state.ts'
 import { bodyOf, type Command, type Reply, type Request } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, decodeFrame, encodeHead } from '../codec/frame.ts'
-import type { CallFacts } from './call.ts'
+import type { CallFacts } from '../server/call.ts'
 
+/** Members of 1.0.0 also set 8, which offers to take references in place of messages. The offer is ignored. */
 const CONFINED = 1
 const ALIAS = 2
 const HAS_CALLER = 4
-const ACCEPTS_REFERENCES = 8
 const MESSAGE_LENGTH_MAX = 2_048
 
 /** A request as the leader decodes it. `identity` is absent where `CallFacts.caller` is, and has no user if the caller had none. */
@@ -30,8 +30,8 @@ export interface Forwarded extends Omit<CallFacts, 'caller' | 'dueMono'> {
 /** The result of one request. */
 export type Result = Reply | BrokerError
 
-interface Outgoing {
-  readonly call: CallFacts
+export interface Outgoing {
+  readonly call: Omit<CallFacts, 'dueMono'>
   readonly command: Command
 }
 
@@ -40,12 +40,11 @@ export function encodeBatch<One extends Outgoing>(
   remainingMs: number,
   requests: readonly One[],
   failed: (request: One, error: BrokerError) => void,
-  acceptsReferences = false,
 ): Uint8Array[] {
   const chunks = [new Writer(4).uint32(remainingMs).done()]
   for (const request of requests) {
     try {
-      pushRequest(chunks, request, acceptsReferences)
+      pushRequest(chunks, request)
     } catch (error) {
       failed(request, asBrokerError(error, { request: request.command.code }))
     }
@@ -53,12 +52,11 @@ export function encodeBatch<One extends Outgoing>(
   return chunks
 }
 
-function pushRequest(chunks: Uint8Array[], { call, command }: Outgoing, acceptsReferences: boolean): void {
+function pushRequest(chunks: Uint8Array[], { call, command }: Outgoing): void {
   const identity = call.caller?.principal?.identity
   const flags =
     (call.isConfined ? CONFINED : 0) |
     (call.listener === 'alias' ? ALIAS : 0) |
-    (acceptsReferences ? ACCEPTS_REFERENCES : 0) |
     (call.caller ? HAS_CALLER : 0)
   const writer = new Writer(512)
     .raw(call.requestKey)
@@ -86,7 +84,6 @@ export function decodeBatch(bytes: Uint8Array): {
       peer,
       listener: (flags & ALIAS) === 0 ? 'main' : 'alias',
       isConfined: (flags & CONFINED) !== 0,
-      acceptsReferences: (flags & ACCEPTS_REFERENCES) !== 0,
       identity: (flags & HAS_CALLER) === 0 ? undefined : identity,
       command: decodeFrame(bodyOf({ body: reader.bytes32() })),
     })
@@ -137,6 +134,10 @@ export function decodeResults(bytes: Uint8Array): Result[] {
     }
   }
   return results
+}
+
+export function noResult(): BrokerError {
+  return new BrokerError('NO_LEADER', 'the other member sent no result', { outcome: 'unknown' })
 }
 
 function pushFrame(

@@ -4,6 +4,6 @@ import { BrokerError } from '../../../base/errors.ts'
 /** A producer receives it as MESSAGE_ILLEGAL, which it does not retry. */
 export class IllegalMessage extends BrokerError {
   constructor(message: string) {
-    super('BAD_REQUEST', message)
+    super('BAD_REQUEST', message, { detail: 'illegal-message' })
   }
 }
