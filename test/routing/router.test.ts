@@ -1,13 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { BrokerError, type ErrorCode, type Outcome } from '../../src/base/errors.ts'
-import type { Signal } from '../../src/base/signal.ts'
-import { Admission } from '../../src/routing/admission.ts'
 import type { CallHead } from '../../src/frontends/grpc/legacy/call-head.ts'
+import { Admission } from '../../src/routing/admission.ts'
 import type { LeaderPlace } from '../../src/routing/cluster.ts'
 import { Deadline } from '../../src/routing/deadline.ts'
 import { Router, type RoutedCall, type RunHere } from '../../src/routing/router.ts'
-import { ManualClock, settle } from '../support/manual-clock.ts'
 import { FakeCluster, headFor } from '../frontends/grpc/support/facade-world.ts'
+import { ManualClock, settle } from '../support/manual-clock.ts'
 
 const REQUEST = Uint8Array.from([1, 2, 3])
 const REPLY = [Uint8Array.from([9])]
@@ -16,7 +15,7 @@ class Case {
   readonly clock = new ManualClock()
   readonly cluster: FakeCluster
   readonly admission: Admission
-  readonly here: { readonly head: CallHead; readonly request: Uint8Array; readonly signal: Signal }[] = []
+  readonly here: { readonly head: CallHead; readonly request: Uint8Array }[] = []
   onHere: RunHere = () => Promise.resolve(REPLY)
   readonly #router: Router
 
@@ -26,9 +25,9 @@ class Case {
     this.#router = new Router({
       cluster: this.cluster,
       clock: this.clock,
-      runHere: (head, request, signal) => {
-        this.here.push({ head, request, signal })
-        return this.onHere(head, request, signal)
+      runHere: (head, request) => {
+        this.here.push({ head, request })
+        return this.onHere(head, request)
       },
     })
   }
@@ -39,7 +38,7 @@ class Case {
     const deadline = new Deadline(this.clock, this.clock.mono() + 2500)
     const call = { head: headFor('sendMessage'), request: REQUEST, deadline, admission: this.admission }
     void this.#router
-      .call({ ...call, reserveMs: 0, repeatable: true, abortable: false, ...changes })
+      .call({ ...call, repeatable: true, ...changes })
       .then(
         (reply) => (kept.result = reply),
         (error: unknown) => (kept.result = error),
@@ -64,10 +63,10 @@ function failing(code: ErrorCode, outcome: Outcome): () => Promise<never> {
 describe('a call', () => {
   test('is answered here while this node leads, in the time that is left', async () => {
     const at = new Case('here')
-    const call = at.call({ reserveMs: 30 })
+    const call = at.call()
     await settle()
     expect(call.result).toBe(REPLY)
-    expect(at.here[0]).toMatchObject({ request: REQUEST, head: { remainingMs: 2470 } })
+    expect(at.here[0]).toMatchObject({ request: REQUEST, head: { remainingMs: 2500 } })
     expect(at.admission.count).toBe(0)
   })
 

@@ -309,7 +309,7 @@ export class LedgerService {
     const deadline = new Deadline(clock, dueMonoOf(context.deadlineMono, clock.mono()))
     try {
       const head = { method: request.type, remainingMs: 0, term: 0 }
-      const call = { head, request, deadline, reserveMs: 0, repeatable, abortable: false }
+      const call = { head, request, deadline, repeatable }
       return await this.#router.call({ ...call, admission: this.#admission })
     } finally {
       deadline.close()
