@@ -1,8 +1,6 @@
 /** What the leader offers to the classic protocol: sends to a queue, pulls, pops, offsets and locks. */
 export type { ClassicBroker } from '../classic/classic-broker.ts'
 export type {
-  ClassicPopRequest,
-  ClassicPullResult,
   ClassicSendRequest,
   ClassicSendResult,
   ClassicSubscription,

@@ -15,9 +15,6 @@ export type { DeliveryMask } from '../consume/delivery-mask.ts'
 export { queueBacklog, queueLag, topicsReadBy } from '../consume/group-lags.ts'
 export type {
   OffsetOperations,
-  OffsetPolicy,
-  PulledMessage,
-  PullRequest,
   QueueName,
 } from '../consume/offset-operations.ts'
 export { endsReply, fitsReply } from '../consume/reply-size.ts'
@@ -37,7 +34,6 @@ export { LITE_TOPICS_LISTED_MAX } from '../lite/lite-status.ts'
 export { ClaimHeap, type Timed } from '../machine/consume/claim-heap.ts'
 export { attemptOf } from '../machine/consume/delivery-number.ts'
 export { HANDLE_TEXT_BYTES, putReceiptHandle, receiptHandleAt } from '../machine/consume/receipt-handle.ts'
-export type { LiteAction } from '../machine/lite/lite-commands.ts'
 export { readTimer, TIMER_ROWS_END, timerRowKey } from '../machine/timer/timers.ts'
 export { parseTransactionId } from '../machine/transaction/transaction-id.ts'
 export {
