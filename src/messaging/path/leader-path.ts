@@ -83,7 +83,17 @@ export class LeaderPath {
     let batch: PendingCall[] = []
     let bytes = 0
     for (const pending of calls) {
-      const { orderKey } = pending.call
+      const { orderKey, client } = pending.call
+      // A batch holds its keys until its slowest call ends, so ordered calls share one only with those of their client.
+      const fits =
+        orderKey === undefined
+          ? bytes + pending.call.bytes <= UNORDERED_BYTES_MAX
+          : client.clientId === batch[0]?.call.client.clientId
+      if (!fits && batch.length > 0) {
+        this.#start(batch)
+        batch = []
+        bytes = 0
+      }
       if (orderKey !== undefined) {
         const lane = this.#lanes.get(orderKey)
         if (lane === undefined) this.#lanes.set(orderKey, { batch, behind: [] })
@@ -91,10 +101,6 @@ export class LeaderPath {
           lane.behind.push(pending)
           continue
         }
-      } else if (batch.length > 0 && bytes + pending.call.bytes > UNORDERED_BYTES_MAX) {
-        this.#start(batch)
-        batch = []
-        bytes = 0
       }
       bytes += pending.call.bytes
       if (batch.push(pending) < BATCH_CALLS_MAX && bytes < CALL_BATCH_BYTES_MAX) continue

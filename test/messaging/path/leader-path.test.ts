@@ -40,6 +40,7 @@ class World {
     void this.path
       .call({
         operation: { name: 'test', kind },
+        client: { clientId: 'client' },
         request,
         encode: (result) => `<${result}>`,
         onLost,
@@ -172,6 +173,16 @@ describe('an order key', () => {
     expect(at.forwarded).toEqual(['a', 'x', 'a'])
     await at.end(2, 1)
     expect(at.forwarded).toEqual(['a', 'x', 'a', 'bc'])
+  })
+
+  test("is not held by another client's slow call", async () => {
+    const at = new World()
+    at.call('a', { orderKey: 'k' })
+    at.call('x', { orderKey: 'other', client: { clientId: 'slow' } })
+    await at.end(0, 1)
+    at.call('b', { orderKey: 'k' })
+    await settle()
+    expect(at.forwarded).toEqual(['a', 'x', 'b'])
   })
 
   test('refuses a call that has expired behind it, without an attempt', async () => {
