@@ -1,5 +1,5 @@
 /** Runs operations on the leader, for its own clients and for other members. */
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, notLeader } from '../base/errors.ts'
 import { BufferLoan } from '../base/memory/buffer-loan.ts'
 import type { Signal } from '../base/signal.ts'
 import type { WireCaller } from '../routing/calls/envelope.ts'
@@ -71,7 +71,7 @@ export class Leader {
     { group, requestBytes, signal }: Arrival,
     use: (result: Result) => Used,
   ): Promise<Used> {
-    const { context, access, quotas, polls } = this.#options
+    const { context, leadership, access, quotas, polls } = this.#options
     const client = this.#clientOf(forwarded, group)
     const isForeign = group !== context.brokerName
     if (isForeign) {
@@ -79,6 +79,8 @@ export class Leader {
         throw new BrokerError('FORBIDDEN', `${operation.name} is served only within a broker group`)
       access?.authorize(operation, client, request)
     }
+    // The classic operations, which have no `method`, draw conclusions from the state before they reach the log.
+    if (operation.method === undefined && leadership.leaderPlace() !== 'here') throw notLeader()
     operation.check?.(request)
     if (isForeign && quotas?.isAnySet === true && operation.usage !== undefined)
       await this.#admit(quotas, operation.usage(request), group, signal)

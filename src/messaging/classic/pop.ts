@@ -4,6 +4,7 @@ import { asBrokerError } from '../../base/health/defects.ts'
 import type { PoppedMessage } from '../../broker/api/classic.ts'
 import { queueBacklog } from '../../broker/api/delivery.ts'
 import type { Receipt } from '../../broker/api/state.ts'
+import { RELEASE } from '../consume/claim-reports.ts'
 import { ISSUED_RECEIPT, issueReceipt, ownIssuer } from '../consume/handle.ts'
 import type { LeaderContext } from '../leader-context.ts'
 import { BYTES_THAT_FOLLOW } from '../leader-operation.ts'
@@ -54,7 +55,7 @@ export const POP: Operation<MessagePop, PopResult> = {
   wire: {
     id: 38,
     hasMessages: true,
-    // A failed pop keeps its claims until they expire.
+    // A client pauses for seconds after a failed pop.
     waitsForMemory: true,
     request: struct<MessagePop>({
       topic: TEXT,
@@ -88,6 +89,11 @@ export const POP: Operation<MessagePop, PopResult> = {
   },
   permissions: consumesFrom,
   creates: createsGroup,
+
+  undo(routes, { client, request: { group } }, result) {
+    const handles = result?.messages.map(({ receipt }) => ({ receipt, issuer: result.issuer })) ?? []
+    if (handles.length > 0) routes.notify(RELEASE, client, { group, handles })
+  },
 
   async run(context, request, call) {
     const { broker } = classicOf(context)
