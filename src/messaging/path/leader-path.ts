@@ -56,7 +56,7 @@ export class LeaderPath {
         reject,
       )
       if (call.operation.kind !== 'batched') this.#start([pending])
-      else if (this.#gathered.push(pending) === 1) queueMicrotask(this.#flush)
+      else if (this.#gathered.push(pending) === 1) void Promise.resolve().then(this.#flush)
     })
   }
 

@@ -59,7 +59,7 @@ export class SendCombiner {
       }
       const merge: Merge = [send]
       this.#latest.set(topic, merge)
-      if (this.#merges.push(merge) === 1) queueMicrotask(this.#startAll)
+      if (this.#merges.push(merge) === 1) void Promise.resolve().then(this.#startAll)
     })
   }
 
