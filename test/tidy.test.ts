@@ -60,7 +60,18 @@ const LAYERS: Layers = {
   health: [...FOUNDATIONS, 'raft', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
   cluster: ['base', 'config', 'rpc', 'dledger', ...BROKER, 'client', 'routing', 'admin'],
   messaging: ['base', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', 'cluster'],
-  core: ['base', 'config', 'observe', 'rpc', 'dledger', ...BROKER, 'auth', 'routing', ...SERVICES, 'messaging'],
+  core: [
+    'base',
+    'config',
+    'observe',
+    'rpc',
+    'dledger',
+    ...BROKER,
+    'auth',
+    'routing',
+    ...SERVICES,
+    'messaging',
+  ],
 
   'frontends/grpc': [...CORE, 'config', 'observe'],
   'frontends/http': [...CORE, 'observe'],
@@ -311,7 +322,9 @@ describe('the import graph', () => {
 
   test('front ends reach the operations of the broker only through the messaging service', () => {
     const faults = faultsOf((file, text) =>
-      file.startsWith('frontends/') || file.startsWith('console/') ? (text.match(BROKER_OPERATION) ?? []).map((use) => `${file} uses ${use}`) : [],
+      file.startsWith('frontends/') || file.startsWith('console/')
+        ? (text.match(BROKER_OPERATION) ?? []).map((use) => `${file} uses ${use}`)
+        : [],
     )
     expect(faults).toEqual([])
   })
@@ -319,7 +332,11 @@ describe('the import graph', () => {
   test('only the adapters know how an operation reaches the leader', () => {
     const faults = [...graph]
       .filter(([file]) => /^frontends\/(?:grpc|http|classic)\//.test(file) && !ADAPTERS.test(file))
-      .flatMap(([file, targets]) => [...targets].filter((target) => WAY_TO_LEADER.test(target)).map((target) => `${file} imports ${target}`))
+      .flatMap(([file, targets]) =>
+        [...targets]
+          .filter((target) => WAY_TO_LEADER.test(target))
+          .map((target) => `${file} imports ${target}`),
+      )
     expect(faults).toEqual([])
   })
 
