@@ -290,3 +290,9 @@ test('an open stream carries nothing while its member is behind, and an idle one
   await idle.write('a')
   expect(idle.sent).toEqual(['a'])
 })
+
+test('an open method serves a caller without credentials', async () => {
+  const world = new World()
+  expect(await guarded<'unary'>(world, echo, { requires: 'open' })(world.call(), A)).toBe(A)
+  expect(world.records).toEqual([])
+})

@@ -1,6 +1,6 @@
 /** Every classic operation on each of its three ways: on the leader, as a typed call, and as a frame of 1.0.0. */
 import { gzipSync } from 'node:zlib'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { decoded, encoded } from '../../../src/base/encoding/layout.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { NEVER_ABORTED } from '../../../src/base/signal.ts'
@@ -225,8 +225,10 @@ describe.each(WAYS)('$way', ({ way, kinds }) => {
 })
 
 test('an unknown user is refused before its request is decoded, and a malformed request is audited', async () => {
-  const { ask, world } = await start('on the leader')
+  const { ask, world, handlers } = await start('on the leader')
+  const decode = vi.spyOn(handlers.service.get(310) ?? expect.unreachable(), 'decode')
   await expect(ask({ code: 310 }, 'nobody')).rejects.toMatchObject({ code: 'FORBIDDEN' })
+  expect(decode).not.toHaveBeenCalled()
   await expect(ask({ code: 310 })).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(world.records).toMatchObject([{ result: 'unauthenticated' }, { result: 'malformed' }])
 })

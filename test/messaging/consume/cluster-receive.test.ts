@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import { MEMBER_CLIENT } from '../../../src/messaging/caller.ts'
-import { HEARTBEAT } from '../../../src/messaging/clients/client-life.ts'
+import { HEARTBEAT, TERMINATE } from '../../../src/messaging/clients/client-life.ts'
 import { clusterReceive } from '../../../src/messaging/consume/cluster-receive.ts'
 import { RECEIVE } from '../../../src/messaging/consume/receive.ts'
 import { SYNC_LITE } from '../../../src/messaging/consume/sync-lite.ts'
@@ -11,9 +11,11 @@ import type { GroupPaths } from '../../../src/messaging/groups/group-paths.ts'
 import type { Operation } from '../../../src/messaging/operation.ts'
 import { type OperationCall, unchanged } from '../../../src/messaging/path/operation-call.ts'
 import { Refusal } from '../../../src/messaging/refusal.ts'
+import { QUERY_ASSIGNMENT } from '../../../src/messaging/topics/query-assignment.ts'
 import { Admission } from '../../../src/routing/admission.ts'
 import { Deadline } from '../../../src/routing/deadline.ts'
 import { Code, Permission } from '../../../src/rpc/generated/apache-enums.ts'
+import { FakeView, GROUP } from '../../frontends/grpc/support/facade-world.ts'
 import { ManualClock, settle } from '../../support/manual-clock.ts'
 
 const MESSAGE = 'a reply with messages'
@@ -22,16 +24,17 @@ const NAMES = { topic: 't', group: 'g' }
 
 type Call = OperationCall<unknown, unknown>
 
-/** A member of group `a` in a cluster whose groups `a` and `b` hold every topic. */
+/** A member of group `a` in a cluster of the groups `a` and `b`. The `holders` hold every topic. */
 class Scene {
   readonly clock = new ManualClock()
+  readonly view = new FakeView()
   readonly calls: string[] = []
   readonly lostAt: string[] = []
   readonly consumers: ClusterConsumers
 
-  constructor(answer: (group: string, method: string, call: Call) => unknown) {
-    const shards = ['a', 'b'].map((group) => ({ group, permission: Permission.READ_WRITE }))
-    const directory = { groups: new Map(shards.map((shard) => [shard.group, shard])) }
+  constructor(answer: (group: string, method: string, call: Call) => unknown, holders = ['a', 'b']) {
+    const shards = holders.map((group) => ({ group, queueCount: 4, permission: Permission.READ_WRITE }))
+    const directory = { groups: new Map(['a', 'b'].map((group) => [group, { group }])) }
     const groups = {
       links: { ownGroup: 'a', directory, isAvailable: () => true },
       routes: { cached: () => ({ shards }), onChange: () => () => {} },
@@ -46,8 +49,12 @@ class Scene {
     this.consumers = new ClusterConsumers(groups, this.clock, undefined)
   }
 
-  route(operation: Operation<object, void>, request: object): Promise<unknown> {
-    const routes = { cluster: this.consumers, own: this.consumers.groups.pathTo('a') }
+  route(operation: Operation<object, unknown>, request: object): Promise<unknown> {
+    const routes = {
+      context: { view: this.view.asView() },
+      cluster: this.consumers,
+      own: this.consumers.groups.pathTo('a'),
+    }
     return operation.route(routes, this.call(operation, request, 1_000))
   }
 
@@ -124,4 +131,31 @@ test.each(['a', 'b'])('a lite subscription that only group %s refuses is refused
   const refused = new Refusal(Code.LITE_SUBSCRIPTION_QUOTA_EXCEEDED, 'over the quota')
   const scene = new Scene((group) => (group === refusing ? Promise.reject(refused) : undefined))
   await expect(scene.route(SYNC_LITE, { ...NAMES, action: 'add', names: ['one'] })).rejects.toBe(refused)
+})
+
+test("a termination reaches the groups of the client's topics, or all groups if no topic is known", async () => {
+  const scene = new Scene(() => undefined, ['b'])
+  scene.consumers.reads(CALLER.clientId, 't')
+  await scene.route(TERMINATE, { group: 'g' })
+  expect(scene.calls.splice(0)).toEqual(['b notifyTermination'])
+  await scene.route(TERMINATE, { group: 'g' })
+  expect(scene.calls.sort()).toEqual(['a notifyTermination', 'b notifyTermination'])
+})
+
+test.each([
+  ['fifo', 4],
+  ['plain', undefined],
+  ['absent', undefined],
+])('only a FIFO group is assigned each queue of every broker group: %s', async (group, queueCount) => {
+  const scene = new Scene(() => undefined)
+  for (const fifo of [true, false])
+    scene.view.groupsByName.set(fifo ? 'fifo' : 'plain', {
+      ...GROUP,
+      fifo,
+      policy: { ...GROUP.policy, fifo },
+    })
+  expect(await scene.route(QUERY_ASSIGNMENT, { ...NAMES, group })).toMatchObject([
+    { queueCount },
+    { queueCount },
+  ])
 })

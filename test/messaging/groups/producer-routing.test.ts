@@ -342,3 +342,14 @@ describe('QueryRoute', () => {
     expect((await route(setUp(), 'missing')).status?.code).toBe(Code.TOPIC_NOT_FOUND)
   })
 })
+
+test('concurrent sends are merged for each broker group', async () => {
+  const { net, leader, attempts, start, homeOf } = setUp()
+  const homes: string[] = []
+  for (const id of IDS) homes.push(await homeOf(id))
+  attempts.length = 0
+  await net.finish(Promise.all(IDS.map((id) => start('SendMessage', sendBytes(plain(id))))))
+  expect(attempts.sort()).toEqual(NAMES)
+  for (const name of NAMES)
+    expect(leader(name).operations.sends.at(-1)?.count).toBe(homes.filter((home) => home === name).length)
+})

@@ -150,3 +150,14 @@ test('after a defect, which may have stored the merge, a refusal does not claim 
   )
   expect(await sendAll('ab')).toEqual(['DISK_FULL unknown', 'DISK_FULL unknown'])
 })
+
+test('a merge ends at the earliest deadline of its sends', async () => {
+  const { clock, calls, send } = setUp(() => new Promise(() => undefined))
+  const results: string[] = []
+  for (const [id, dueMono] of Object.entries({ a: 2_502, b: 2_500, c: 2_504 }))
+    void send(requestOf(id), 'client', dueMono).then((result) => results.push(result))
+  await settle()
+  clock.advance(2_500)
+  await settle()
+  expect([calls, results[0]]).toEqual([['abc'], 'TIMEOUT unknown'])
+})

@@ -5,7 +5,7 @@ import type { Requeue } from '../../../../src/broker/machine/classic/classic-com
 import { CLASSIC_LOCKS_MAX } from '../../../../src/broker/machine/classic/classic-group.ts'
 import type { Command } from '../../../../src/broker/machine/commands.ts'
 import { plainPolicy } from '../../../../src/broker/machine/index.ts'
-import { CLASSIC_LEVEL } from '../../../../src/broker/machine/levels.ts'
+import { CLASSIC_LEVEL, NEWEST_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { Harness } from '../support/harness.ts'
 import { requestKey, storedMessage } from '../support/messages.ts'
 
@@ -151,3 +151,15 @@ test('a lease is never shortened, and is deleted only after it has expired', () 
   harness.one(set(0), 600)
   expect(harness.machine.leases.size).toBe(0)
 })
+
+test.each([CLASSIC_LEVEL, NEWEST_LEVEL])(
+  'at level %i, a half message in a normal topic waits for its commit',
+  (level) => {
+    const harness = start(level)
+    const messages = storedMessage(4, 'half', { messageType: 4, value: 0 })
+    expect(harness.one({ type: 'sendToQueue', topicId: 1, count: 1, queueId: 0, messages })).toMatchObject({
+      messages: [{ transaction: expect.any(Number) }],
+    })
+    expect(endOf(harness, 't')).toBe(3)
+  },
+)

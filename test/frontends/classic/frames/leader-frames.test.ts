@@ -17,7 +17,7 @@ import { testCalls } from '../../../support/test-calls.ts'
 
 function follower() {
   const clock = new GivenClock()
-  const forwarded: { count: number; answer: (result?: Result) => void }[] = []
+  const forwarded: { count: number; answer: (result?: Result) => void; fail: (error: Error) => void }[] = []
   const [handler] = sendHandlers({ clients: { noteSend: () => undefined } } as never)
   let nextTimeoutMs = 0
   const member = new ClassicMember({
@@ -26,11 +26,11 @@ function follower() {
     calls: testCalls({
       leader: () => 2,
       route: ({ body }) =>
-        new Promise((resolve) => {
+        new Promise((resolve, fail) => {
           const { requests } = decodeBatch(body)
           const answer = (result: Result = { code: 0 }) =>
             resolve(Buffer.concat(encodeResults(requests.map(() => result))))
-          forwarded.push({ count: requests.length, answer })
+          forwarded.push({ count: requests.length, answer, fail })
         }),
     }),
     handlers: new HandlerTable().add([{ ...handler, timeoutMs: () => nextTimeoutMs }]),
@@ -98,5 +98,19 @@ test.each([
   await clock.pass(0)
   await clock.pass(100)
   forwarded[1]?.answer(new BrokerError('TOPIC_NOT_FOUND', 'deleted'))
+  expect(await result).toBe(expected)
+})
+
+test.each([
+  ['NOT_LEADER', 'stored'],
+  ['NOT_IMPLEMENTED', 'LIMIT_REACHED none'],
+] as const)('after a whole batch fails with %s, its request is %s', async (code, expected) => {
+  const { clock, forwarded, send } = follower()
+  const result = send(REQUEST_MS)
+  await clock.pass(0)
+  forwarded[0]?.fail(new BrokerError(code, 'refused'))
+  await clock.pass(0)
+  await clock.pass(100)
+  forwarded[1]?.answer()
   expect(await result).toBe(expected)
 })

@@ -387,3 +387,16 @@ test('a confined send to a retry topic does not create its group', async () => {
   const retry = send({ RETRY_TOPIC: 'orders' }, { b: '%RETRY%billing', e: 0 })
   await expect(group.ask(retry, true)).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
 })
+
+test.each([{ DELAY: '1' }, { TRAN_MSG: 'true', PGROUP: 'shop' }])(
+  'a small batch with a message of %o is refused whole',
+  async (properties) => {
+    const group = await Group.start()
+    await group.sim.run(3_000)
+    const item = { flag: 0, body: Buffer.from('body'), properties: {} }
+    const body = batchBody([item, { ...item, properties }])
+    const { remark } = await group.ask({ ...send({}, { m: true }, 320), body })
+    expect(remark).toContain('a batch cannot contain delayed or transactional messages')
+    expect((await group.ask(send({}))).fields['queueOffset']).toBe('0')
+  },
+)
