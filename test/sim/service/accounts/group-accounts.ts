@@ -131,9 +131,9 @@ export class GroupAccounts {
     if (queue.justCut.length > 0) this.#cluster.tally.add('accounted: gap')
     const isUnchanged = cursor === debt.cursor && heldCount === debt.heldCount && queue.justCut.length === 0
     if (isUnchanged && step.reply.type !== 'acked') return true
-    const end = cursor ?? queue.nextOffset
-    for (let offset = debt.cursor; offset < end; offset++) if (!queue.cut.has(offset)) held.add(offset)
-    for (const offset of queue.justCut) if (offset >= debt.cursor) held.add(offset)
+    const [start, end] = [debt.cursor, cursor ?? queue.nextOffset]
+    for (let offset = start; offset < end; offset++) if (!queue.cut.has(offset)) held.add(offset)
+    for (const offset of queue.justCut) if (offset >= start) held.add(offset)
     Object.assign(debt, { cursor: end, heldCount })
     for (const offset of held) {
       if (
@@ -151,7 +151,9 @@ export class GroupAccounts {
       if (discharge === false && !wasPulled) lost.push(copy)
       if (now - (debt.keptSince ?? now) > PLANNED_MS_MAX && !(debt.ended.has(offset) && offset < keptFrom)) {
         const facts = { group: debt.group, message: describe(copy), by: step.command.type }
-        assert(discharge !== false || hasExpired(step, copy), 'no kept message is lost', facts)
+        // A message that is in flight or parked stays kept, whatever offset the group stores.
+        const hasEnded = discharge !== false || (wasPulled && offset >= start) || hasExpired(step, copy)
+        assert(hasEnded, 'no kept message is lost', facts)
         if (copy.position < step.machine.floors.position)
           this.#cluster.tally.add('accounted: kept beyond its segment')
       }
