@@ -119,6 +119,12 @@ export class WireWriter {
 
   /** Writes a tag and the number or length after it. */
   #head(tag: number, value: number): this {
+    // Most tags and lengths have one byte.
+    if (tag < 0x80 && value >= 0 && value < 0x80 && this.#at + 2 <= this.#bytes.length) {
+      this.#bytes[this.#at++] = tag
+      this.#bytes[this.#at++] = value
+      return this
+    }
     this.#room(TAG_BYTES_MAX + VARINT_BYTES_MAX)
     this.#at = putVarint(this.#bytes, putVarint(this.#bytes, this.#at, tag), value)
     return this

@@ -1,8 +1,8 @@
 /**
- * Proposes classic sends, and gives consecutive ones to the same queue one command, because a command costs every member
+ * Proposes classic sends, and gives those that start together for one queue one command, because a command costs every member
  * more than a small message does. No send waits for a later turn of the event loop.
  *
- * Rule: sends enter the log in the order of their calls.
+ * Rule: the sends to one queue enter the log in the order of their calls.
  */
 import { BrokerError } from '../../base/errors.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
@@ -35,7 +35,8 @@ interface Run {
 
 export class QueueSends {
   readonly #context: Pick<ClassicContext, 'view' | 'log'>
-  #open: Run | undefined
+  /** By topic id and queue id. */
+  #open = new Map<string, Run>()
 
   constructor(context: Pick<ClassicContext, 'view' | 'log'>) {
     this.#context = context
@@ -46,19 +47,23 @@ export class QueueSends {
     // A delayed message needs the position of its command, and `apply` limits half messages for a whole command.
     const { messageTypes } = request
     const isAlone = messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)
-    if (this.#open === undefined) void Promise.resolve().then(this.flush)
-    else if (isAlone || !fits(this.#open, topicId, queueId, request)) this.flush()
+    if (this.#open.size === 0) void Promise.resolve().then(this.flush)
     return new Promise((resolve, reject) => {
-      this.#open = extend(this.#open ?? emptyRun(topicId, queueId), { request, resolve, reject })
+      const send = { request, resolve, reject }
+      const key = `${topicId} ${queueId}`
+      const open = this.#open.get(key)
+      if (open !== undefined && !isAlone && fits(open, request)) return void extend(open, send)
+      if (open !== undefined) void this.#propose(open)
+      this.#open.set(key, extend(emptyRun(topicId, queueId), send))
       if (isAlone) this.flush()
     })
   }
 
   /** Proposes the sends that were added so far. */
   readonly flush = (): void => {
-    const run = this.#open
-    this.#open = undefined
-    if (run !== undefined) void this.#propose(run)
+    const runs = this.#open
+    this.#open = new Map()
+    for (const run of runs.values()) void this.#propose(run)
   }
 
   async #propose(run: Run): Promise<void> {
@@ -93,9 +98,8 @@ function emptyRun(topicId: TopicId, queueId: number): Run {
   return { topicId, queueId, sends: [], messages: [], count: 0, bytes: 0 }
 }
 
-function fits(run: Run, topicId: TopicId, queueId: number, { count, bytes }: SendRequest): boolean {
-  const isSameQueue = run.topicId === topicId && run.queueId === queueId
-  return isSameQueue && run.count + count <= RUN_MESSAGES_MAX && run.bytes + bytes <= RUN_BYTES_MAX
+function fits(run: Run, { count, bytes }: SendRequest): boolean {
+  return run.count + count <= RUN_MESSAGES_MAX && run.bytes + bytes <= RUN_BYTES_MAX
 }
 
 function extend(run: Run, send: Send): Run {

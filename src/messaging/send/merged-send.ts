@@ -47,11 +47,10 @@ export async function sendMerged(
   let at = 0
   let base = 0
   for (const send of sends) {
-    const result: Stored[] = []
-    while (result.length < send.count) {
-      const { idStart, idEnd, offset, transactionId, recallHandle } =
-        stored[at++] ?? broken('a send has a result for each message')
-      result.push({ idStart: idStart - base, idEnd: idEnd - base, offset, transactionId, recallHandle })
+    const result = stored.slice(at, (at += send.count))
+    for (let i = 0; i < result.length; i++) {
+      const { idStart, idEnd, offset, transactionId, recallHandle } = result[i] as Stored
+      result[i] = { idStart: idStart - base, idEnd: idEnd - base, offset, transactionId, recallHandle }
     }
     send.result = result
     base += send.request.payload.length
