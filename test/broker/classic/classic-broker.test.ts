@@ -247,7 +247,7 @@ describe('sends', () => {
     const proposals = vi.spyOn(world.sim.broker.log, 'propose')
     const results = await sendAll(to('a'), to('x', 9), to('b'), to('c', 1), to('d', 1), to('e'))
     expect(results).toEqual(['0:0', 'BAD_REQUEST', '0:1', '1:0', '1:1', '0:2'])
-    expect(proposals.mock.calls.map(([command]) => sentCount(command)).filter(Boolean)).toEqual([2, 2, 1])
+    expect(proposals.mock.calls.map(([command]) => sentCount(command)).filter(Boolean)).toEqual([3, 2])
     const members = [{ id: 1, peer: 'h:1', client: 'h:2' }]
     const group = { name: 'broker-a', clusterId: 'c', state: 'draining', members } as const
     await world.propose({ type: 'setBrokerGroup', group, isOwn: true })
@@ -273,8 +273,9 @@ describe('sends', () => {
       )
     const members = [{ id: 1, peer: 'h:1', client: 'h:2' }]
     const group = { name: 'broker-a', clusterId: 'c', state: 'draining', members } as const
-    // The send to another queue proposes the original before the group starts to drain.
-    const [original] = [send('a'), send('x', 1)]
+    const original = send('a')
+    // The original is proposed in a microtask, before the group starts to drain.
+    await Promise.resolve()
     void sim.broker.log.propose(encodeCommand({ type: 'setBrokerGroup', group, isOwn: true }))
     const results = await sim.finish(Promise.all([original, send('a'), send('b')]))
     expect(results).toEqual([0, 0, 'WRONG_BROKER_GROUP'])

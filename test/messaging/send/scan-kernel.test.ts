@@ -7,11 +7,7 @@ import * as limits from '../../../src/base/limits.ts'
 import { MESSAGE_IDENTITY_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { cutInJavaScript, cutSendRequest } from '../../../src/messaging/send/cut-message.ts'
 import { loadScanKernel } from '../../../src/messaging/send/scan-kernel.ts'
-import {
-  NANOS_MAX,
-  SECONDS_MAX,
-  SPECIAL_PROPERTIES,
-} from '../../../src/messaging/send/scan-message.ts'
+import { NANOS_MAX, SECONDS_MAX, SPECIAL_PROPERTIES } from '../../../src/messaging/send/scan-message.ts'
 import { codecOf } from '../../../src/rpc/protos.ts'
 
 type Field = readonly [field: number, value: number | string | Uint8Array]

@@ -17,7 +17,14 @@ import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
 import { IllegalMessage } from '../../../../src/messaging/classic/message/illegal-message.ts'
 import { type ClassicSend, storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
 import { MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
-import { batchBody, classicSend, NOW_MS, type Properties, storedOf, storedOne } from '../../../frontends/classic/message/classic-messages.ts'
+import {
+  batchBody,
+  classicSend,
+  NOW_MS,
+  type Properties,
+  storedOf,
+  storedOne,
+} from '../../../frontends/classic/message/classic-messages.ts'
 
 const { NORMAL, DELAY, TRANSACTION, FIFO, PRIORITY } = MessageType
 
