@@ -95,9 +95,9 @@ export class Leader {
       signal,
       loan: isPoll ? new BufferLoan() : undefined,
     }
-    return await (isPoll
+    return isPoll
       ? polls.charge(client, requestBytes, () => this.run(operation, request, call, use))
-      : this.run(operation, request, call, use))
+      : this.run(operation, request, call, use)
   }
 
   #clientOf({ clientId, hasSession, caller }: ForwardedCall, group: string): Client {

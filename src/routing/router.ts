@@ -27,7 +27,7 @@ export interface RouterOptions<Head, Request, Reply> {
   readonly clock: Clock
 }
 
-export interface RoutedCall<Head, Request, Reply> extends RetriedCall {
+export interface RoutedCall<Head, Request> extends RetriedCall {
   readonly head: Head
   readonly request: Request
   /** Counts the call until it and all its attempts have finished. */
@@ -47,7 +47,7 @@ export class Router<Head extends RoutedHead, Request extends Sized, Reply> {
    * so far at the deadline, and any error of the leader part that is unrelated to leadership.
    * Rule: once an attempt may have succeeded, a transient refusal is never reported as a definite failure.
    */
-  call(call: RoutedCall<Head, Request, Reply>): Promise<Reply> {
+  call(call: RoutedCall<Head, Request>): Promise<Reply> {
     const { cluster, clock } = this.#options
     return retryAtLeader(cluster, clock, call, new RoutedAttempts(this.#options, call))
   }
@@ -56,11 +56,11 @@ export class Router<Head extends RoutedHead, Request extends Sized, Reply> {
 class RoutedAttempts<Head extends RoutedHead, Request extends Sized, Reply> implements Attempts<Reply> {
   isUnknown = false
   readonly #options: RouterOptions<Head, Request, Reply>
-  readonly #call: RoutedCall<Head, Request, Reply>
+  readonly #call: RoutedCall<Head, Request>
   /** The last attempt, unless it has failed. */
   #running: Promise<Reply> | undefined
 
-  constructor(options: RouterOptions<Head, Request, Reply>, call: RoutedCall<Head, Request, Reply>) {
+  constructor(options: RouterOptions<Head, Request, Reply>, call: RoutedCall<Head, Request>) {
     this.#options = options
     this.#call = call
   }

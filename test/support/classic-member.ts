@@ -71,7 +71,7 @@ export class ClassicMember {
     const call = new ServiceCall(handler, commandOf(request), from, context.clock.mono())
     const outcome = await call.run(this.messaging).catch((error: unknown) => call.outcomeOf(error))
     if (outcome instanceof BrokerError) throw outcome
-    return commandOf(await outcome)
+    return commandOf(outcome)
   }
 }
 

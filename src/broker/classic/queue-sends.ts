@@ -52,7 +52,10 @@ export class QueueSends {
       const send = { request, resolve, reject }
       const key = `${topicId} ${queueId}`
       const open = this.#open.get(key)
-      if (open !== undefined && !isAlone && fits(open, request)) return void extend(open, send)
+      if (open !== undefined && !isAlone && fits(open, request)) {
+        extend(open, send)
+        return
+      }
       if (open !== undefined) void this.#propose(open)
       this.#open.set(key, extend(emptyRun(topicId, queueId), send))
       if (isAlone) this.flush()

@@ -42,7 +42,7 @@ function setUp(holders: readonly string[], answer = async (name: string) => name
       count: 1,
       bytes: 10,
     }
-    return await routeSend(groups, { topic: 't', orderedKeys: [], spread, isBackup }, call, (group) =>
+    return routeSend(groups, { topic: 't', orderedKeys: [], spread, isBackup }, call, (group) =>
       groups.pathTo(group),
     ).finally(() => deadline.close())
   }

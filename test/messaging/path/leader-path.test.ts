@@ -50,7 +50,7 @@ class World {
       .catch(({ code, outcome }) => `${code} ${outcome}`)
       .then((answer) => {
         this.answers[request] = answer
-        deadline.close()
+        return deadline.close()
       })
   }
 

@@ -19,7 +19,7 @@ export async function runLeaderCall(
   const group = context.brokerName
   const calls = testCalls({ group })
   grpcMember({ context, calls })
-  return await calls.registry.handlerOf(CLIENT_CALL)({ head, request }, signal, { group, id: 2 })
+  return calls.registry.handlerOf(CLIENT_CALL)({ head, request }, signal, { group, id: 2 })
 }
 
 /** Decodes a request, runs its operation on a leader and returns the response. Throws every error. */
@@ -32,7 +32,7 @@ export async function runOperation(
   const call = { ...headFor(codec.operation.name), isConfined: false, hasSession: true, caller: undefined }
   const arrival = { group: context.brokerName, requestBytes: bytes.length, signal: NEVER_ABORTED }
   const { leader } = grpcMember({ context }).messaging
-  return await leader.serve(codec.operation, request, call, arrival, (result) => encode(result, request))
+  return leader.serve(codec.operation, request, call, arrival, (result) => encode(result, request))
 }
 
 /** The response of a follower; `undefined` if it has asked the leader. */
