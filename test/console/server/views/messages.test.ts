@@ -37,7 +37,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await admin.close()
-  await facade.proxy.close()
+  await facade.messaging.close()
 })
 
 const rpc = {
