@@ -2,14 +2,24 @@
  * Raises the group to the highest format level that all members support, and refuses commands that need a higher one
  * (docs/decisions/state-machine.md).
  */
+import { randomBytes } from 'node:crypto'
+import { CLASSIC_ISOLATION_OFF } from '../base/attributes/settings.ts'
 import type { NodeId } from '../base/brand.ts'
 import { BrokerError } from '../base/errors.ts'
 import { PHRASES } from '../base/health/event-phrases.ts'
+import { expectReply } from './catalog/name-resolver.ts'
 import type { BrokerContext } from './context.ts'
 import { LeaderJob } from './leader-job.ts'
+import { REQUEST_KEY_BYTES } from './machine/codec/command-encode.ts'
 import { encodeCommand, levelOf } from './machine/index.ts'
-import { NEWEST_LEVEL } from './machine/levels.ts'
+import {
+  CLASSIC_NAMESPACES_LEVEL,
+  ignoresClassicNamespaces,
+  NEWEST_LEVEL,
+  SETTINGS_LEVEL,
+} from './machine/levels.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
+import type { GroupSettings } from './settings/group-settings.ts'
 
 const CHECK_INTERVAL_MS = 1_000
 
@@ -24,6 +34,7 @@ export interface PeerLevels {
 export interface ActivationOptions extends Pick<BrokerContext, 'view' | 'clock' | 'logger'> {
   readonly log: Pick<ReplicatedLog, 'leading' | 'propose'>
   readonly levels: PeerLevels
+  readonly settings: Pick<GroupSettings, 'isolatesClassicByDefault'>
 }
 
 export class Activation extends LeaderJob {
@@ -69,7 +80,19 @@ export class Activation extends LeaderJob {
     const known = levels.peers().map((peer) => levels.levelOf(peer) ?? 0)
     const level = Math.min(NEWEST_LEVEL, ...known)
     if (level <= view.level) return
+    if (level >= CLASSIC_NAMESPACES_LEVEL) await this.#keepClassicNames()
     await log.propose(encodeCommand({ type: 'activate', level }))
     logger.info({ level }, PHRASES.formatLevelRaised)
+  }
+
+  /** Precedes the activation in the log, so that no member isolates the clients of an upgraded group even briefly. */
+  async #keepClassicNames(): Promise<void> {
+    const { view, log, settings } = this.#options
+    if (!ignoresClassicNamespaces(view.level) || !settings.isolatesClassicByDefault) return
+    if (view.level < SETTINGS_LEVEL)
+      await log.propose(encodeCommand({ type: 'activate', level: SETTINGS_LEVEL }))
+    const request = randomBytes(REQUEST_KEY_BYTES)
+    const command = encodeCommand({ type: 'changeSettings', request, changes: [CLASSIC_ISOLATION_OFF] })
+    expectReply((await log.propose(command)).reply, 'done')
   }
 }

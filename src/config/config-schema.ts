@@ -203,6 +203,9 @@ export const brokerSchema = section({
       .describe(
         'Give each client namespace its own topics and consumer groups. Use the same value on all members.',
       ),
+    isolateClassic: flagSetting('namespaces.isolateClassic')
+      .optional()
+      .meta({ defaultText: '`namespaces.isolate`' }),
   }).prefault({}),
   transport: choice(TRANSPORTS, TRANSPORTS.join(' or '))
     .default(DEFAULTS.transport)

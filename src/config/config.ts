@@ -302,7 +302,7 @@ export interface BrokerConfig {
   /** `undefined` is the same as an empty section. */
   readonly console?: ConsoleConfig | undefined
   /** `isolate`: each client namespace has its own topics and consumer groups. */
-  readonly namespaces: { readonly isolate: boolean }
+  readonly namespaces: { readonly isolate: boolean; readonly isolateClassic?: boolean | undefined }
   readonly transport: TransportName
   readonly proxyProtocol?: ProxyProtocolConfig | undefined
   /** `undefined`: routes list the members. */

@@ -70,3 +70,18 @@ test('attributes are refused until all members know them, and a group with the d
   await sim.run(1_500)
   for (const change of changes) await sim.finish(change())
 })
+
+test.each([
+  ['a new group isolates classic namespaces', 1, { isolate: true }, 1],
+  ['an upgrade does not isolate classic namespaces', 16, { isolate: true }, 0],
+  ['nor does an upgrade from a level without settings', 8, { isolate: true }, 0],
+  ['an upgrade isolates them if the file says so', 16, { isolate: true, isolateClassic: true }, 1],
+])('%s', async (_, level, namespaces, value) => {
+  const peerLevels = others(level)
+  const sim = await SimBroker.start({ peerLevels, namespaces })
+  const { machine, settings } = sim.broker
+  expect(settings.value('namespaces.isolateClassic')).toBe(Number(level === 1))
+  peerLevels.known[0] = NEWEST_LEVEL
+  await sim.run(1_500)
+  expect([machine.level, settings.value('namespaces.isolateClassic')]).toEqual([NEWEST_LEVEL, value])
+})

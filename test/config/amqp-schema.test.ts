@@ -40,6 +40,6 @@ test.each([
   ['amqp: { autoCreateTopics: true }', true],
   ['topics: { autoCreate: true }\namqp: { autoCreateTopics: false }', false],
 ])('with "%s", the creation of destinations is %s', (text, expected) => {
-  const settings = new GroupSettings(parse(text), { settingsVersion: 0, setting: () => undefined })
+  const settings = new GroupSettings(parse(text), { level: 1, settingsVersion: 0, setting: () => undefined })
   expect(settings.createsAmqpTopics).toBe(expected)
 })

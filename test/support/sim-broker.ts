@@ -3,7 +3,12 @@ import type { GroupRequest } from '../../src/broker/catalog/catalog-admin.ts'
 import { policyUpdateOf } from '../../src/broker/catalog/policy-update.ts'
 import { plainPolicy } from '../../src/broker/machine/catalog/group-policy.ts'
 import { nodeId } from '../../src/base/brand.ts'
-import { CONFIG_DEFAULTS, type RetentionConfig, type TransactionConfig } from '../../src/config/config.ts'
+import {
+  type BrokerConfig,
+  CONFIG_DEFAULTS,
+  type RetentionConfig,
+  type TransactionConfig,
+} from '../../src/config/config.ts'
 import { utf8 } from '../../src/base/bytes.ts'
 import { crc32 } from '../../src/base/crc32.ts'
 import { CatalogAdmin } from '../../src/broker/catalog/catalog-admin.ts'
@@ -58,6 +63,7 @@ export interface SimBrokerOptions {
   /** Clocks of others, who are there for nothing else. */
   readonly peerClocks?: PeerClocks
   /** What the programs of others know, who are there for nothing else. */
+  readonly namespaces?: BrokerConfig['namespaces']
   readonly peerLevels?: PeerLevels
   readonly transactions?: TransactionConfig
   readonly diskReserveBytes?: number
@@ -102,6 +108,7 @@ export class SimBroker {
     logLimits = SMALL_LOG,
     retention = CONFIG_DEFAULTS.retention,
     peerClocks = ALONE,
+    namespaces = CONFIG_DEFAULTS.namespaces,
     peerLevels = { peers: () => [], levelOf: () => undefined },
     transactions = CONFIG_DEFAULTS.transactions,
     diskReserveBytes = 0,
@@ -179,7 +186,12 @@ export class SimBroker {
         clock,
         logger,
         tickMs,
-        configured: { ...CONFIG_DEFAULTS, retention, transactions },
+        configured: {
+          ...CONFIG_DEFAULTS,
+          retention,
+          transactions,
+          namespaces,
+        },
         foundedAt,
         diskReserveBytes,
         labelSetsMax,

@@ -112,6 +112,14 @@ export const GROUP_SETTINGS = {
       zh: '主题或 broker 组停止写入后，仍然存储经典客户端所发消息的时长。在线设置也会缩短进行中的宽限期。',
     },
   },
+  'namespaces.isolateClassic': {
+    ...GROUP_FLAG,
+    label: { en: 'Isolate classic namespaces', zh: '隔离经典客户端的命名空间' },
+    help: {
+      en: 'Isolate the namespaces that classic clients set with setNamespaceV2. Stop those clients before a change; their backlog stays under the old names.',
+      zh: '隔离经典客户端通过 setNamespaceV2 设置的命名空间。更改前请先停止这些客户端；其积压消息仍保留在原名称下。',
+    },
+  },
   'groups.autoCreate': {
     ...GROUP_FLAG,
     label: { en: 'Create consumer groups automatically', zh: '自动创建消费者组' },
@@ -217,6 +225,14 @@ export type GroupSettingKey = keyof typeof GROUP_SETTINGS
 export type QuotaKey = keyof typeof QUOTA_SETTINGS
 
 export const GROUP_SETTING_KEYS = Object.keys(GROUP_SETTINGS) as readonly GroupSettingKey[]
+
+/** Stored by an upgrade, so that classic clients keep the topics that hold their backlog until the operator isolates them. */
+export const CLASSIC_ISOLATION_OFF: Setting = {
+  scope: 'group',
+  name: '',
+  key: 'namespaces.isolateClassic',
+  value: 0,
+}
 
 /** The row that records a group's last backup. `view.settings()` omits it, so nothing lists or copies it. */
 export const LAST_BACKUP_KEY = 'backup.lastAtMs'

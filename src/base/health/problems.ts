@@ -59,6 +59,7 @@ export const PROBLEMS = {
   'count-limit': 'A limit on a count is nearly reached',
   backup: 'The last backup is too old',
   'write-permission': 'The broker group is closed to sends',
+  'ignored-namespaces': 'Classic clients state a namespace that is not isolated',
   'shared-names': 'Clients of different namespaces share topics or consumer groups',
 } as const
 
@@ -102,6 +103,12 @@ export function failingJobText(job: string, failures: number, error?: string): s
 /** The start of the sentence of `subscriptions-differ`, which names no topic. */
 export function differingSubscriptionsText(consumerGroup: string): string {
   return `members of consumer group ${consumerGroup} differ in what they subscribe to`
+}
+
+/** `clients` is left out for a reader who may not see every name. */
+export function ignoredNamespacesText(clients?: string): string {
+  const named = clients === undefined ? '' : ` (${clients})`
+  return `the namespaces that classic clients set with setNamespaceV2 are ignored${named}, so they share topics and consumer groups: to isolate them, let them finish their backlog, stop them, and use "config set namespaces.isolateClassic=true" (docs/using/namespaces.md)`
 }
 
 function isProblemCode(code: string): code is ProblemCode {

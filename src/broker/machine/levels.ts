@@ -255,7 +255,14 @@ export const MQTT_RELAY_CHECK_LEVEL = 17
 export const SUBSCRIPTIONS_LEVEL = 17
 /** A topic records whether its retention outranks the size limit (`RETENTION_KINDS`). */
 export const RETENTION_KIND_LEVEL = 17
+/** Every member can isolate the namespace in the header of a classic request (`namespaces.isolateClassic`). */
+export const CLASSIC_NAMESPACES_LEVEL = 17
 /** Every member serves batches of typed operations (`messaging/path/batch-codec.ts`). */
 export const OPERATIONS_LEVEL = 17
 /** One `ack` can carry several requests, each with its own key. */
 export const MERGED_ACKS_LEVEL = 17
+
+/** Whether a group at this level serves classic clients, but cannot isolate their namespaces. */
+export function ignoresClassicNamespaces(level: number): boolean {
+  return level >= CLASSIC_LEVEL && level < CLASSIC_NAMESPACES_LEVEL
+}

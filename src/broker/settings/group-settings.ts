@@ -9,6 +9,7 @@ import {
   type RemotingConfig,
   type RetentionConfig,
 } from '../../config/config.ts'
+import { ignoresClassicNamespaces } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 const RECOVERY_POINT_MS_DEFAULT = 60_000
@@ -20,6 +21,7 @@ export interface GroupConfig
     'retention' | 'transactions' | 'messages' | 'topics' | 'groups' | 'backup' | 'standby'
   > {
   readonly remoting?: Pick<RemotingConfig, 'autoCreateTopics' | 'routeGraceMs'> | undefined
+  readonly namespaces?: BrokerConfig['namespaces']
   readonly amqp?: Pick<AmqpConfig, 'autoCreateTopics'> | undefined
 }
 
@@ -28,7 +30,7 @@ type Values = {
   readonly [Key in GroupSettingKey]: Key extends 'retention.bytes' ? number | undefined : number
 }
 
-type SettingsView = Pick<MachineView, 'setting' | 'settingsVersion'>
+type SettingsView = Pick<MachineView, 'setting' | 'settingsVersion' | 'level'>
 
 /** Values change as entries are applied, so a caller reads one where it uses it. */
 export class GroupSettings {
@@ -47,6 +49,7 @@ export class GroupSettings {
   }
 
   value<Key extends GroupSettingKey>(key: Key): Values[Key] {
+    if (key === 'namespaces.isolateClassic' && ignoresClassicNamespaces(this.#view.level)) return 0
     if (this.#version !== this.#view.settingsVersion) {
       this.#values = valuesOf(this.#configured, (one) => this.#stored(one))
       this.#version = this.#view.settingsVersion
@@ -61,6 +64,12 @@ export class GroupSettings {
   /** Whether the first use of an AMQP address creates its topic. */
   get createsAmqpTopics(): boolean {
     return this.#configured.amqp?.autoCreateTopics ?? this.isOn('topics.autoCreate')
+  }
+
+  /** Whether `namespaces.isolateClassic` follows `namespaces.isolate: true`, because the operator has not chosen a value. */
+  get isolatesClassicByDefault(): boolean {
+    const { isolate = false, isolateClassic } = this.#configured.namespaces ?? {}
+    return isolate && isolateClassic === undefined && this.#stored('namespaces.isolateClassic') === undefined
   }
 
   /** A configured value that equals the default counts as the default. */
@@ -78,6 +87,7 @@ export class GroupSettings {
     const view = this.#view
     return new GroupSettings(this.#configured, {
       settingsVersion: 0,
+      level: view.level,
       setting: (scope, name, key) => {
         const change = changes.find((one) => one.scope === scope && one.name === name && one.key === key)
         return change === undefined ? view.setting(scope, name, key) : change.value
@@ -110,6 +120,9 @@ function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number 
     'remoting.routeGraceMs':
       stored('remoting.routeGraceMs') ??
       (remoting === undefined ? 0 : (remoting.routeGraceMs ?? REMOTING_DEFAULTS.routeGraceMs)),
+    'namespaces.isolateClassic':
+      stored('namespaces.isolateClassic') ??
+      Number(config.namespaces?.isolateClassic ?? config.namespaces?.isolate ?? false),
     'groups.autoCreate': stored('groups.autoCreate') ?? Number(config.groups.autoCreate),
     'messages.delayMsMax': stored('messages.delayMsMax') ?? config.messages.delayMsMax,
     'transactions.checkAfterMs': stored('transactions.checkAfterMs') ?? transactions.checkAfterMs,

@@ -118,7 +118,7 @@ function addMaintenance(parts: Earlier): Activation {
   jobs.add('leader', new LiteCleanup({ ...context, liveness, space, expiryTime: () => grace.expiryTime() }))
   jobs.add('leader', new Forwarder({ ...context, space: parts.sendSpace, room }))
   jobs.add('leader', new BulkDriver(context))
-  const activation = jobs.add('leader', new Activation({ ...context, levels: options.peerLevels }))
+  const activation = jobs.add('leader', new Activation({ ...context, settings, levels: options.peerLevels }))
   jobs.add('leader', new UserMaintenance({ ...context, firstUser }))
   return activation
 }

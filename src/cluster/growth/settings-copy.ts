@@ -1,8 +1,8 @@
 /** Copies settings and quotas between groups. A copy never makes retention delete messages. */
 import { checkScope, settingName, settingText } from '../../base/attributes/setting-values.ts'
-import type { SettingChange } from '../../base/attributes/settings.ts'
+import { CLASSIC_ISOLATION_OFF, type SettingChange } from '../../base/attributes/settings.ts'
 import { SETTING_CHANGES_MAX } from '../../base/limits.ts'
-import { SETTINGS_LEVEL } from '../../broker/machine/levels.ts'
+import { ignoresClassicNamespaces, SETTINGS_LEVEL } from '../../broker/machine/levels.ts'
 import type { ClusterChanges, GroupInventory, SettingInventory } from '../../rpc/generated/cluster-types.ts'
 import { batches, namesText, namesTexts } from './catalog-copy.ts'
 import { type ClusterAccess, namesOfTopics, ownOf } from './survey.ts'
@@ -28,7 +28,7 @@ export async function copySettings(
   const held = new Set(namesOfTopics(target))
   const deciders = decidersOf(sources)
   const wanted = sources.flatMap((source, at) =>
-    source.settings.filter(({ scope, name }) =>
+    settingsFor(target, source).filter(({ scope, name }) =>
       scope === 'topic' ? held.has(name) && deciders.get(name) === source : at === 0,
     ),
   )
@@ -90,6 +90,17 @@ export function settingsOfTopic(groups: Iterable<GroupInventory>, topic: string)
     settings.filter(({ scope, name }) => scope === 'topic' && name === topic),
   )
   return (copies.find((settings) => settings.length > 0) ?? []).map(changeOf)
+}
+
+/** During an upgrade, a group that could isolate classic namespaces follows a source that cannot yet. */
+function settingsFor(target: GroupInventory, source: GroupInventory): readonly SettingInventory[] {
+  const others = source.settings.filter(({ key }) => key !== CLASSIC_ISOLATION_OFF.key)
+  if (ignoresClassicNamespaces(target.formatLevel)) return others
+  const isHeld =
+    source.isolatesNamespaces &&
+    ignoresClassicNamespaces(source.formatLevel) &&
+    target.formatLevel > source.formatLevel
+  return isHeld ? [...others, CLASSIC_ISOLATION_OFF] : source.settings
 }
 
 /** By topic, the first of `sources` that holds it. */

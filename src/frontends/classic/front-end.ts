@@ -14,6 +14,7 @@ import type { FloatingAddress } from './failover/floating-address.ts'
 import { openFloatingAddress } from './failover/open-floating-address.ts'
 import { drainClassicClients } from './failover/planned-stop.ts'
 import { advertisedAddresses } from './failover/route-presence.ts'
+import { ClientNamespaces } from './namespace/client-namespaces.ts'
 import { GroupRequests } from './server/group-requests.ts'
 import { HandlerTable } from './server/handler-table.ts'
 import { RemotingServer } from './server/server.ts'
@@ -35,6 +36,7 @@ class RemotingFrontEnd implements FrontEnd {
   readonly clientPortProtocol: OtherProtocol | undefined
   readonly #core: Core
   readonly #logger: Logger
+  readonly #namespaces: ClientNamespaces
   readonly #server: RemotingServer
   readonly #features: RemotingFeatures
   readonly #floating: FloatingAddress | undefined
@@ -62,10 +64,12 @@ class RemotingFrontEnd implements FrontEnd {
     })
     this.#core = core
     this.#logger = logger
+    this.#namespaces = new ClientNamespaces(core.broker, clock)
     this.#server = new RemotingServer({
       handlers,
       messaging,
       frames: group.frames,
+      namespaces: this.#namespaces,
       access,
       budget,
       meter: core.requests,
@@ -105,6 +109,7 @@ class RemotingFrontEnd implements FrontEnd {
         holdsAddress,
       },
       jobs: this.#floating?.jobs ?? [],
+      securityNotes: this.#namespaces.notes(),
     }
   }
 

@@ -68,6 +68,7 @@ function classicRegistration({
       .map(({ id }) => id),
     autoCreateTopics: broker.settings.isOn('remoting.autoCreateTopics'),
     autoCreateGroups: broker.settings.isOn('groups.autoCreate'),
+    ...(broker.settings.value('namespaces.isolateClassic') !== 0 && { isolatesNamespaces: true }),
     draining: isGroupClosed(broker.machine),
     consumerGroups: leads ? Array.from(broker.machine.groups(), ({ name }) => name) : [],
   }

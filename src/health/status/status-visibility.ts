@@ -1,6 +1,11 @@
 /** Removes from a member's status the names of topics and consumer groups that a caller may not list. Pure. */
 import { hideNames, type Visibility } from '../../base/access/hidden-names.ts'
-import { differingSubscriptionsText, failingJobText, type Problem } from '../../base/health/problems.ts'
+import {
+  differingSubscriptionsText,
+  failingJobText,
+  ignoredNamespacesText,
+  type Problem,
+} from '../../base/health/problems.ts'
 import type { MemberStatus, QuotaRefusal, TopicPlacementSummary } from '../../rpc/generated/admin-types.ts'
 import { problemsIn, sentenceFields, type SentenceList } from './member-problems.ts'
 
@@ -71,6 +76,7 @@ function withoutUnquotedNames(problem: Problem, caller: StatusReader): Problem {
     return { code, text: code === 'subscriptions-differ' ? text : problem.text }
   }
   if (caller.seesEveryTopic) return problem
+  if (code === 'ignored-namespaces') return { code, text: ignoredNamespacesText() }
   // The error of a job is arbitrary text, and the subscriptions name topics.
   if (code === 'job-failing') return { ...problem, text: failingJobText(job ?? '', failures) }
   if (code === 'subscriptions-differ' && consumerGroup !== undefined)

@@ -63,6 +63,8 @@ export interface ClassicRegistration {
   readonly draining: boolean
   /** Sent by the leader only. */
   readonly consumerGroups: readonly string[]
+  /** The setting `namespaces.isolateClassic`. Absent: off. */
+  readonly isolatesNamespaces?: boolean
 }
 
 export interface TopicEntry {

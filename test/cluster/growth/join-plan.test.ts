@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
+import { CLASSIC_ISOLATION_OFF } from '../../../src/base/attributes/settings.ts'
 import { planJoin, referenceOf } from '../../../src/cluster/growth/join-plan.ts'
 import {
   MESSAGE_TYPE_FIFO,
   MESSAGE_TYPE_LITE,
   MESSAGE_TYPE_NORMAL,
 } from '../../../src/broker/machine/index.ts'
+import { copySettings } from '../../../src/cluster/growth/settings-copy.ts'
 import type { GroupInventory, GroupRecord, TopicInventory } from '../../../src/rpc/generated/cluster-types.ts'
 
 function record(name: string, clusterId = `${name}-1`): GroupRecord {
@@ -116,4 +118,15 @@ test('a failover of all groups is not reported as their loss', () => {
   expect(planJoin(referenceOf(groups), groups).warnings).toEqual([
     'where the groups differ, the users, placements and forwards of a prevail, whose state of 1970-01-01T00:00:01.000Z is the most recent',
   ])
+})
+
+test.each([
+  ['an upgraded cluster', 17, [CLASSIC_ISOLATION_OFF], 17, 1],
+  ['a cluster before its upgrade', 16, [], 17, 1],
+  ['a new cluster', 17, [], 17, 0],
+  ['a newer cluster, unless it lacks the key', 17, [CLASSIC_ISOLATION_OFF], 16, 0],
+])('a group takes the classic isolation of %s', async (_, formatLevel, settings, ownLevel, count) => {
+  const [source, target] = [group('a', { formatLevel, settings }), group('b', { formatLevel: ownLevel })]
+  const { changes } = await copySettings({} as never, [source], target, { mode: 'differing', dryRun: true })
+  expect(changes.filter((text) => text.includes('namespaces.isolateClassic'))).toHaveLength(count)
 })

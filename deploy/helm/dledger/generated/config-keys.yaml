@@ -30,6 +30,7 @@ console:
   hosts: true
 namespaces:
   isolate: true
+  isolateClassic: true
 transport: true
 proxyProtocol:
   from: true

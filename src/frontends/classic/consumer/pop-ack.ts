@@ -68,12 +68,16 @@ function ackHandler(
 }
 
 /** For a message of the retry topic, Java names that topic in the header. */
-function poppedOf(command: Command): GroupOfTopic & PopReceipt {
+export function poppedTopicOf(command: Command): string {
   const [group, named] = [textField(command, 'consumerGroup'), textField(command, 'topic')]
   const retryPrefix = ['+', '_']
     .map((joint) => RETRY_PREFIX + group + joint)
     .find((one) => named.startsWith(one))
-  const topic = named.slice(retryPrefix?.length)
+  return named.slice(retryPrefix?.length)
+}
+
+function poppedOf(command: Command): GroupOfTopic & PopReceipt {
+  const [group, topic] = [textField(command, 'consumerGroup'), poppedTopicOf(command)]
   return { ...readPopReceipt(textField(command, 'extraInfo')), group, topic }
 }
 

@@ -27,6 +27,7 @@ export interface MessageRecord {
   readonly storeAddress: Buffer
   readonly reconsumeTimes: number
   readonly body: Buffer
+  readonly topic: Buffer
   /** In wire form. */
   readonly properties: Buffer
 }
@@ -61,7 +62,7 @@ export function readRecord(from: Buffer): MessageRecord {
   const storeAddress = take(sysFlag & SYS_FLAG_STORE_IPV6 ? IPV6_ADDRESS_BYTES : IPV4_ADDRESS_BYTES)
   const reconsumeTimes = take(12).readInt32BE()
   const body = sized(4)
-  sized(topicLengthBytes)
+  const topic = sized(topicLengthBytes)
   const properties = sized(2)
   if (at !== head.readUInt32BE(0)) throw new BytesError('a message record has the wrong size')
   return {
@@ -76,6 +77,7 @@ export function readRecord(from: Buffer): MessageRecord {
     storeAddress,
     reconsumeTimes,
     body,
+    topic,
     properties,
   }
 }

@@ -4,8 +4,10 @@
  */
 import { HALF_TOPIC, SCHEDULE_TOPIC, TRACE_TOPIC } from '../../../base/text/system-names.ts'
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
+import { checkNamespace } from '../../../messaging/namespace/qualified-name.ts'
 import type { GroupRegistrations, RouteTable } from '../../../namesrv/route-table.ts'
 import type { ClassicRegistration, TopicEntry } from '../../../rpc/generated/namesrv-types.ts'
+import { clientName, storedName } from '../namespace/names.ts'
 import { type ClassicBroker, classicBroker, MASTER_ID } from './broker-addresses.ts'
 
 /** RocketMQ's `PermName` bits. */
@@ -25,7 +27,7 @@ const REPLY_SUFFIX = '_REPLY_TOPIC'
 const ALIAS_SUFFIX = '-w1'
 
 /** The queues of a topic under one broker name. */
-export interface RoutePart extends Pick<ClassicBroker, 'cluster' | 'name' | 'addresses'> {
+export interface RoutePart extends Pick<ClassicBroker, 'cluster' | 'name' | 'addresses' | 'settings'> {
   readonly queueCount: number
   /** Absent: all queues. */
   readonly writeQueueCount?: number | undefined
@@ -62,22 +64,34 @@ export class ClassicRoutes {
       .holders(topic, this.#now())
       .flatMap(([group, entry]) => this.#storedParts(group, entry))
     const implicit = stored.length > 0 && !isOnEveryBroker(topic) ? [] : this.#implicitParts(topic)
-    // A client keys its tables by broker name, so a name must not repeat even if two installations use it.
-    const parts = new Map([...implicit, ...stored].map((part) => [part.name, part]))
-    return [...parts.values()].sort(byName)
+    return distinct([...implicit, ...stored])
+  }
+
+  /** As `route`, for a client that states a namespace. Throws `Refusal` if an illegal namespace would apply. */
+  routeIn(namespace: string, topic: string): RoutePart[] {
+    if (namespace === '' || !this.brokers().some(isolates)) return this.route(topic)
+    const shared = this.route(topic).filter((part) => !isolates(part))
+    if (shared.length === 0) checkNamespace(namespace)
+    const own = this.route(storedName(namespace, topic))
+    // The topics that are named after a cluster or broker, such as the reply topic, belong to all namespaces.
+    const isolated = own.length > 0 || topic.startsWith(RETRY_PREFIX) ? own : this.#implicitParts(topic)
+    return distinct([...shared, ...isolated.filter(isolates)])
   }
 
   /** The stored topics and a retry topic for each consumer group, sorted; with `cluster`, of that cluster only. */
-  topics(cluster?: string): string[] {
+  topics(cluster?: string, namespace = ''): string[] {
     const names = this.#table.registrations(this.#now()).flatMap((group) => {
       const broker = classicBroker(group)
       if (broker === undefined || (cluster !== undefined && broker.cluster !== cluster)) return []
       // Tools would take the redrive topic %RETRY%group+topic for another consumer group.
       const stored = (group.leader?.topics ?? []).filter(({ name }) => !name.startsWith(RETRY_PREFIX))
-      return [
+      const all = [
         ...stored.map(({ name }) => name),
         ...broker.settings.consumerGroups.map((name) => RETRY_PREFIX + name),
       ]
+      return namespace !== '' && isolates(broker)
+        ? all.flatMap((name) => clientName(namespace, name) ?? [])
+        : all
     })
     return [...new Set(names)].sort()
   }
@@ -127,6 +141,15 @@ export class ClassicRoutes {
     })
     return known.length > 0 ? known : brokers.filter(({ settings }) => settings.autoCreateGroups)
   }
+}
+
+/** A client keys its tables by broker name, so a name must not repeat even if two installations use it. */
+function distinct(parts: readonly RoutePart[]): RoutePart[] {
+  return [...new Map(parts.map((part) => [part.name, part])).values()].sort(byName)
+}
+
+function isolates({ settings }: Pick<ClassicBroker, 'settings'>): boolean {
+  return settings.isolatesNamespaces === true
 }
 
 /** Whether a broker that has not stored the topic yet serves it all the same. */

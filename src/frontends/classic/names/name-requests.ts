@@ -8,6 +8,7 @@ import { type Command, type Reply, RemotingError } from '../codec/command.ts'
 import { encodeFastjson } from '../codec/fastjson.ts'
 import { textField } from '../codec/fields.ts'
 import { RequestCode, requestName, ResponseCode } from '../codes.ts'
+import { statedNamespace } from '../namespace/names.ts'
 import { mappingInfoOf } from '../static-topics/mapping-bodies.ts'
 import type { ClassicRoutes, RoutePart } from './classic-routes.ts'
 
@@ -57,9 +58,9 @@ function answer({ routes, listenPort }: NameFacts, command: Command): Reply {
     case RequestCode.GET_BROKER_CLUSTER_INFO:
       return success(clusterBody(routes))
     case RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER:
-      return success({ topicList: routes.topics() })
+      return success({ topicList: routes.topics(undefined, statedNamespace(command)) })
     case RequestCode.GET_TOPICS_BY_CLUSTER:
-      return success({ topicList: routes.topics(textField(command, 'cluster')) })
+      return success({ topicList: routes.topics(textField(command, 'cluster'), statedNamespace(command)) })
     case RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_NS:
       return success(systemTopicsBody(routes))
     case GET_UNIT_TOPIC_LIST:
@@ -89,7 +90,7 @@ export function success(body: unknown): Reply {
 
 function routeBody(routes: ClassicRoutes, command: Command): unknown {
   const topic = textField(command, 'topic')
-  const parts = routes.route(topic)
+  const parts = routes.routeIn(statedNamespace(command), topic)
   if (parts.length === 0) {
     const cause =
       routes.brokers().length > 0

@@ -21,6 +21,7 @@ import {
 } from '../codec/command.ts'
 import { bodyBytesOf, chunksOf, encodeHead, FRAME_BYTES_MAX } from '../codec/frame.ts'
 import { ResponseCode } from '../codes.ts'
+import { unqualifyRequest } from '../namespace/translation.ts'
 import { ConnectionSignal } from './connection-signal.ts'
 import { FrameReader } from './frame-reader.ts'
 import { type Answer, answerOf } from './status.ts'
@@ -67,6 +68,8 @@ export class RemotingConnection implements Connection {
   readonly gate: PortGate
   /** The last authenticated caller. The connection is closed when those credentials are revoked. */
   principal: Principal | undefined
+  /** The isolated namespace of the last request, or empty. The server's own requests use its names. */
+  namespace = ''
   readonly #socket: Socket
   readonly #host: ConnectionHost
   readonly #reader = new FrameReader((command, bytes, isTruncated) =>
@@ -115,7 +118,10 @@ export class RemotingConnection implements Connection {
   }
 
   send(request: Request): boolean {
-    return this.#takesRequests && this.#write(request, this.#nextOpaque(), ONE_WAY_FLAG, this.#encoding)
+    return (
+      this.#takesRequests &&
+      this.#write(unqualifyRequest(this.namespace, request), this.#nextOpaque(), ONE_WAY_FLAG, this.#encoding)
+    )
   }
 
   request(request: Request, timeoutMs: number): Promise<Command> {
@@ -124,7 +130,7 @@ export class RemotingConnection implements Connection {
     if (
       !this.#takesRequests ||
       this.#awaited.size >= AWAITED_MAX ||
-      !this.#write(request, opaque, 0, this.#encoding)
+      !this.#write(unqualifyRequest(this.namespace, request), opaque, 0, this.#encoding)
     ) {
       return Promise.reject(new BrokerError('BUSY', 'the client has too many unanswered requests'))
     }

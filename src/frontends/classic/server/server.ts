@@ -36,6 +36,9 @@ import { commandOf, RemotingError } from '../codec/command.ts'
 import { checkFields } from '../codec/field-rules.ts'
 import { requestName, ResponseCode } from '../codes.ts'
 import type { LeaderFrames } from '../frames/leader-frames.ts'
+import type { ClientNamespaces } from '../namespace/client-namespaces.ts'
+import { statedNamespace } from '../namespace/names.ts'
+import { qualifyCommand, unqualifyReply } from '../namespace/translation.ts'
 import { Caller } from './access.ts'
 import { type CallFacts, REQUEST_MS, RunningCall } from './call.ts'
 import { CLOSE_REASONS, type CloseReason, type ConnectionHost, RemotingConnection } from './connection.ts'
@@ -57,6 +60,8 @@ export interface RemotingServerOptions {
   readonly logger: Logger
   readonly messaging: Pick<Messaging, 'call' | 'flush'>
   readonly frames: LeaderFrames
+  /** Absent: namespaces are ignored. */
+  readonly namespaces?: Pick<ClientNamespaces, 'resolve'>
   /** Absent: no request is checked. */
   readonly access?: AccessControl
   /** Default: one of its own, of the default size. */
@@ -207,11 +212,14 @@ export class RemotingServer implements ConnectionHost {
           ResponseCode.MESSAGE_ILLEGAL,
           `a request has at most ${REQUEST_BYTES_MAX} bytes`,
         )
-      checkFields(command)
+      const namespace = this.#namespaceOf(connection, caller, command)
+      const qualified = namespace === '' ? command : qualifyCommand(namespace, command)
+      checkFields(qualified)
+      connection.namespace = namespace
       if (handler.at === 'service') {
         const call = new ServiceCall(
           handler,
-          command,
+          qualified,
           { connection, caller, signal: connection.signal },
           startMono,
         )
@@ -224,7 +232,9 @@ export class RemotingServer implements ConnectionHost {
         } finally {
           this.#release(admission, connection, frameBytes)
         }
-      } else outcome = await this.#run(connection, caller, handler, command, frameBytes)
+      } else outcome = await this.#run(connection, caller, handler, qualified, frameBytes)
+      if (namespace !== '' && !(outcome instanceof BrokerError))
+        outcome = unqualifyReply(namespace, code, outcome)
     } catch (error) {
       outcome = outcomeOf(error)
     }
@@ -242,6 +252,14 @@ export class RemotingServer implements ConnectionHost {
       // The response could not be written, so closing is the only answer left.
       connection.closeFor('unavailable', asBrokerError(error, { request: command.code }).message)
     }
+  }
+
+  /** Empty unless the request's names must be qualified. */
+  #namespaceOf(connection: RemotingConnection, caller: Caller | undefined, command: Command): string {
+    const stated = statedNamespace(command)
+    if (stated === '') return ''
+    caller?.screen()
+    return this.#options.namespaces?.resolve(stated, connection.peer.host) ?? ''
   }
 
   #handlerOf(code: number): ServiceHandler | ClientHandler | undefined {

@@ -22,7 +22,7 @@ export interface RequestSource {
 }
 
 export class ServiceCall implements MessagingCaller {
-  /** Classic clients qualify their names themselves. */
+  /** The client or the server has already qualified the names. */
   readonly namespace = ''
   readonly hasSession = false
   readonly command: Command

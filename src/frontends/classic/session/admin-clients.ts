@@ -9,6 +9,7 @@ import type { Request } from '../api.ts'
 import { decodeFastjson } from '../codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { encodeRecord, type RecordSource } from '../message/record.ts'
+import { INNER_PRODUCER_GROUP } from '../namespace/names.ts'
 import { clientVersion } from './client-version.ts'
 import type { ClassicClient, Registrations } from './registrations.ts'
 
@@ -73,8 +74,7 @@ function rolesOf(client: ClassicClient): ConnectedClient[] {
         expression: subString,
       })),
   }))
-  // Every Java client has this producer for its own use.
-  if (client.producerGroups.every((group) => group === 'CLIENT_INNER_PRODUCER')) return consumers
+  if (client.producerGroups.every((group) => group === INNER_PRODUCER_GROUP)) return consumers
   return [{ ...common, ...rest, kind: 'producer', group: '', topics, subscriptions: [] }, ...consumers]
 }
 

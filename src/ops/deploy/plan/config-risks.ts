@@ -99,6 +99,12 @@ const MEMBER_RULES = [
     (from, to) => from && !to,
     'all namespaces share their topics and consumer groups',
   ),
+  memberRule(
+    'namespaces.isolateClassic',
+    (c) => c.namespaces.isolateClassic ?? true,
+    (from, to) => from && !to,
+    'classic clients of all namespaces share their topics and consumer groups',
+  ),
   memberRule('console.enabled', (c) => c.console?.enabled ?? true, isTurnedOn, 'the web console is served'),
   memberRule('console.hosts', (c) => c.console?.hosts, gainsItem, 'the console answers under further names'),
   memberRule(

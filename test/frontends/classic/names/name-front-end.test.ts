@@ -136,3 +136,22 @@ test('the route of a static topic has its latest mapping and no alias', () => {
     topicQueueMappingByBroker: { a: { bname: 'a', epoch: 2, totalQueues: 4, currIdMap: { 3: 0, 1: 1 } } },
   })
 })
+
+test('routes and topic lists follow the namespace only where the broker group isolates it', () => {
+  const topics = ['t', 'live%t'].map((name, at) => ({ name, messageType: 1, queueCount: 2 + at }))
+  const ask = (isolatesNamespaces: boolean, ns: string, topic: string, code = 105): string => {
+    const routes = routesOf({}, { ...member(2, 2, 1, { isolatesNamespaces }), topics })
+    const reply = commandOf(
+      answerNameRequest({ routes, listenPort: 1 }, commandOf({ code, fields: { ns, topic } })),
+    )
+    return reply.remark + reply.body.toString()
+  }
+  expect(ask(true, 'live', 't')).toContain('"readQueueNums":3')
+  expect(ask(true, '', 't')).toContain('"readQueueNums":2')
+  expect(ask(false, 'a.b', 't')).toContain('"readQueueNums":2')
+  expect(ask(true, 'a.b', 't')).toContain('may contain only')
+  expect(ask(true, 'staging', 't')).toContain('No topic route')
+  expect(ask(true, 'live', '%RETRY%g')).toContain('No topic route')
+  for (const common of ['TBW102', 'c_REPLY_TOPIC']) expect(ask(true, 'live', common)).toContain('queueDatas')
+  expect(ask(true, 'live', '', 206)).toBe('{"topicList":["t"]}')
+})

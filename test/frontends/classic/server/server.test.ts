@@ -148,7 +148,16 @@ async function start(
     })
   const leader = member(2)
   const { group, messaging } = forwards ? member(1) : leader
-  const server = new RemotingServer({ handlers, messaging, frames: group.frames, access, clock, logger })
+  const namespaces = { resolve: (stated: string): string => stated }
+  const server = new RemotingServer({
+    handlers,
+    namespaces,
+    messaging,
+    frames: group.frames,
+    access,
+    clock,
+    logger,
+  })
   const port = await startRpcServer({
     host: '127.0.0.1',
     port: 0,
@@ -389,3 +398,28 @@ test.each([1, 2])(
     await Promise.all(waits)
   },
 )
+
+test('a signed request in a namespace needs the permission for its stored name', async () => {
+  const { connect } = await start([echo], { mode: 'enforce' })
+  using client = await connect({ user: ANN })
+  const { code, remark } = await client.request({ code: 10, fields: { topic: 'orders', ns: 'live' } })
+  expect([code, remark]).toEqual([16, expect.stringContaining('live%orders')])
+})
+
+test("replies and the server's requests have the names of the client's namespace", async () => {
+  const { connect } = await start([
+    {
+      code: 343,
+      at: 'entry',
+      permissions: () => [],
+      handle: ({ connection }, { fields }) => {
+        connection.send({ code: 40, fields: { consumerGroup: fields['group'] } })
+        return { code: 0, remark: fields['group'], body: Buffer.from('{"topicList":["live%t","u"]}') }
+      },
+    },
+  ])
+  using client = await connect()
+  const { remark, body } = await client.request({ code: 343, fields: { group: 'g', ns: 'live' } })
+  expect([remark, body.toString()]).toEqual(['live%g', '{"topicList":["t"]}'])
+  expect(client.received).toMatchObject([{ fields: { consumerGroup: 'g' } }])
+})

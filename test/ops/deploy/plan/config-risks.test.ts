@@ -18,6 +18,7 @@ test.each([
   ['tls.caKey', `tls: {${TLS}}`, `tls: {${TLS}, caKey: /x}`],
   ['peerTls.mode', `tls: {${TLS}}, peerTls: {mode: required}`, `tls: {${TLS}}, peerTls: {mode: prefer}`],
   ['peerTls.names', 'peerTls: {names: [x]}', 'peerTls: {names: [x, y]}'],
+  ['namespaces.isolateClassic', '', 'namespaces: {isolateClassic: false}'],
   ['namespaces.isolate', 'namespaces: {isolate: true}', ''],
   ['console.enabled', 'console: {enabled: false}', ''],
   ['console.hosts', '', 'console: {hosts: [x]}'],

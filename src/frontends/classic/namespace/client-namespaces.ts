@@ -1,0 +1,61 @@
+/** Decides whether the namespace of a request applies, and remembers for `status` the clients whose namespace is ignored. */
+import { BrokerError } from '../../../base/errors.ts'
+import { ignoredNamespacesText, type Problem } from '../../../base/health/problems.ts'
+import type { Clock } from '../../../base/ports.ts'
+import type { Broker } from '../../../broker/api/lifecycle.ts'
+import { CLASSIC_LEVEL } from '../../../broker/machine/levels.ts'
+import { NAMESPACE_LENGTH_MAX } from '../../../messaging/namespace/qualified-name.ts'
+
+/** Running clients send a heartbeat every 30 s. */
+const REMEMBERED_MS = 120_000
+const CLIENTS_NAMED_MAX = 20
+
+export class ClientNamespaces {
+  readonly #broker: Pick<Broker, 'machine' | 'settings'>
+  readonly #clock: Clock
+  /** By namespace and host, the time of the last request whose namespace was ignored. */
+  readonly #ignored = new Map<string, number>()
+
+  constructor(broker: Pick<Broker, 'machine' | 'settings'>, clock: Clock) {
+    this.#broker = broker
+    this.#clock = clock
+  }
+
+  /** The namespace in effect for a request that states one: that namespace, or empty. Throws BUSY. */
+  resolve(stated: string, host: string): string {
+    const { machine, settings } = this.#broker
+    if (settings.value('namespaces.isolateClassic') === 0) {
+      this.#remember(`${JSON.stringify(stated.slice(0, NAMESPACE_LENGTH_MAX))} at ${host}`)
+      return ''
+    }
+    // An empty member cannot tell a new group from an upgraded one.
+    if (machine.level < CLASSIC_LEVEL)
+      throw new BrokerError(
+        'BUSY',
+        `a namespace needs format level ${CLASSIC_LEVEL}, which this member has not reached yet`,
+      )
+    return stated
+  }
+
+  notes(): Problem[] {
+    this.#expire()
+    if (this.#ignored.size === 0 || this.#broker.settings.value('namespaces.isolateClassic') !== 0) return []
+    const named = [...this.#ignored.keys()].sort().slice(0, CLIENTS_NAMED_MAX)
+    const more = this.#ignored.size > named.length ? ' and more' : ''
+    return [{ code: 'ignored-namespaces', text: ignoredNamespacesText(named.join(', ') + more) }]
+  }
+
+  /** Keeps one client more than a note names, to know that there are more. */
+  #remember(client: string): void {
+    if (!this.#ignored.has(client)) {
+      this.#expire()
+      if (this.#ignored.size > CLIENTS_NAMED_MAX) return
+    }
+    this.#ignored.set(client, this.#clock.mono())
+  }
+
+  #expire(): void {
+    const oldest = this.#clock.mono() - REMEMBERED_MS
+    for (const [client, mono] of this.#ignored) if (mono < oldest) this.#ignored.delete(client)
+  }
+}
