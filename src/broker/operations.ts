@@ -21,6 +21,7 @@ import type {
   SendResult,
 } from './leader-port.ts'
 import type { RetainedBudget } from './retention/retained-budget.ts'
+import { LEGACY_FILTER } from './filter/legacy.ts'
 import type { Command, Receipt, Reply, SentMessage } from './machine/commands.ts'
 import {
   encodeCommand,
@@ -170,7 +171,8 @@ export class Operations implements LeaderOperations {
     this.#requireLeading()
     const topic = await this.#names.topic(request.topic)
     requireReadable(topic)
-    const { protocols, receivers } = this.#options
+    const { protocols, receivers, view } = this.#options
+    LEGACY_FILTER[view.level]?.checkFilter?.(request.filter)
     const isGrpc = request.isPop !== true
     if (isGrpc && protocols.isClassic(request.group)) await protocols.admitGrpc(request.group)
     const { clientId, isSessionless, filter } = request

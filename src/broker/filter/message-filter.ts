@@ -6,6 +6,8 @@ import type { ParsedMessage } from './parsed-message.ts'
 export interface MessageFilter {
   /** The expression, as a subscription records it. */
   readonly text: FilterText
+  /** Whether the expression needs `QUOTED_NAMES_LEVEL`. */
+  readonly hasQuotedName?: boolean
   /**
    * Whether a message with this tag hash (as stored in a pointer; 0 without a tag) may match. False is definitive; true
    * is not.

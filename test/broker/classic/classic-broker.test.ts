@@ -15,6 +15,7 @@ import type { Readiness } from '../../../src/broker/consume/watchers.ts'
 import { TIME_TO_LIVE_PROPERTY } from '../../../src/broker/consume/time-to-live.ts'
 import { drainProgress } from '../../../src/broker/groups/drain-progress.ts'
 import { STALE_OFFSETS_MS } from '../../../src/broker/machine/classic/subscriptions.ts'
+import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { ALL_MESSAGES } from '../../../src/broker/filter/tag-filter.ts'
 import type { SendRequest } from '../../../src/broker/leader-port.ts'
 import type { Command } from '../../../src/broker/machine/commands.ts'
@@ -926,5 +927,46 @@ describe('a change of protocol', () => {
     expect([await world.offset(), await world.lag()]).toEqual([1, 2])
     await world.restart()
     expect((await world.pull(0, RETRY)).messages).toEqual([])
+  })
+})
+
+describe('a filter with a quoted name', () => {
+  const QUOTED = `"ce-type" = 'paid'`
+
+  async function consumersAt(level: number) {
+    const world = await World.start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+    const { sim, classic } = world
+    const read = { topic: 'orders', filter: parseFilter('sql', QUOTED), messagesMax: 32 }
+    const pull = { ...read, group: 'g', queueId: 0, offset: 0, pollUntilMono: 0 }
+    const subscription = { topic: 'orders', expressionType: 'SQL92', version: 1 }
+    return {
+      world,
+      join: (expression = QUOTED) =>
+        sim.finish(classic.register('g', memberOf('a'), [{ ...subscription, expression }])),
+      pull: () => sim.finish(classic.pull({ ...pull, signal: new AbortController().signal })),
+      receive: () => sim.finish(sim.receive({ ...read, group: 'h', pollUntilMono: sim.clock.mono() + 500 })),
+    }
+  }
+
+  test('selects messages at level 17', async () => {
+    const { world, join, pull, receive } = await consumersAt(17)
+    await join()
+    await receive()
+    for (const type of ['created', 'paid']) {
+      const stored = storedFor({ messageId: type }, { 'ce-type': type }, type, world.sim.broker.storeTime())
+      await world.send({ ...message('orders', type), messages: [stored], bytes: stored.byteLength })
+    }
+    for (const messages of [(await pull()).messages, await receive()])
+      expect(messages.map(({ stored }) => Buffer.from(stored).includes('paid'))).toEqual([true])
+  })
+
+  test('is refused at level 16 and stays out of the log', async () => {
+    const { world, join, pull, receive } = await consumersAt(16)
+    const { calls } = vi.spyOn(world.sim.broker.log, 'propose').mock
+    for (const use of [join, pull, receive]) await expect(use()).rejects.toThrow('needs format level 17')
+    await join(`a = '"b"'`)
+    await join('a = "illegal"')
+    const proposed = Buffer.concat(calls.flatMap(([command]) => command))
+    expect([proposed.includes('"b"'), proposed.includes('ce-type')]).toEqual([true, false])
   })
 })

@@ -5,19 +5,23 @@ import type { MessageFilter } from '../message-filter.ts'
 import { compileSql, type PropertyTexts, type SqlProgram } from './evaluate.ts'
 import { MessageProperties } from './message-properties.ts'
 import { parseSql } from './parse.ts'
+import { SqlTree } from './tree.ts'
 import { ParsedMessage } from '../parsed-message.ts'
 
 /** A message matches when the expression is true for it: not when it is unknown or cannot be evaluated. */
 export class SqlFilter implements MessageFilter {
   readonly readsMessage = true
   readonly text: FilterText
+  readonly hasQuotedName: boolean
   readonly #program: SqlProgram
   readonly #properties: MessageProperties
 
   /** Throws `SqlFault`. */
   constructor(expression: string) {
     this.text = filterText('sql', expression)
-    this.#program = compileSql(parseSql(expression))
+    const tree = new SqlTree()
+    this.#program = compileSql(parseSql(expression, tree))
+    this.hasQuotedName = tree.hasQuotedName
     this.#properties = new MessageProperties(this.#program.names)
   }
 

@@ -15,9 +15,9 @@ Equality = first:Comparison rest:EqualityTail*
   { return rest.reduce((left, tail) => tail(left), first) }
 
 EqualityTail
-  = "=" _ right:Comparison
+  = "=" _ Unquoted right:Comparison
     { const at = offset(); return (left) => options.tree.equal(left, right, at) }
-  / "<>" _ right:Comparison
+  / "<>" _ Unquoted right:Comparison
     { const at = offset(); return (left) => options.tree.notEqual(left, right, at) }
   / IS_ not:NOT_? NULL_
     { return (left) => options.tree.isNull(left, not !== null) }
@@ -26,7 +26,7 @@ Comparison = first:Unary rest:ComparisonTail*
   { return rest.reduce((left, tail) => tail(left), first) }
 
 ComparisonTail
-  = operator:Order right:Unary
+  = operator:Order Unquoted right:Unary
     { const at = offset(); return (left) => options.tree.order(operator, left, right, at) }
   / not:NOT_? tail:NegatableTail
     { const at = offset(); return (left) => tail(left, not !== null, at) }
@@ -36,7 +36,7 @@ Order = @(">=" / "<=" / ">" / $("<" !">")) _
 NegatableTail
   = how:Search text:String
     { return (left, not) => options.tree.search(how, left, text, not) }
-  / BETWEEN_ low:Unary AND_ high:Unary
+  / BETWEEN_ Unquoted low:Unary AND_ Unquoted high:Unary
     { return (left, not, at) => options.tree.between(left, low, high, not, at) }
   / IN_ "(" _ texts:Texts ")" _
     { return (left, not, at) => options.tree.in(left, texts, not, at) }
@@ -58,6 +58,7 @@ Primary
   / FALSE_ { return options.tree.constant(false) }
   / NULL_ { return options.tree.constant(null) }
   / name:Name { return options.tree.property(name) }
+  / name:QuotedName { return options.tree.quotedProperty(name) }
   / Open inside:Or Close { return inside }
 
 Open = "(" _ { options.tree.open(offset()) }
@@ -76,6 +77,12 @@ String = "'" parts:("''" { return "'" } / $[^']+)* "'" _
 
 Name = !Keyword @$([A-Za-z_$] NamePart*) _
 NamePart = [A-Za-z0-9_$]
+
+QuotedName = '"' parts:('""' { return '"' } / $[^"]+)+ '"' _
+  { return parts.join("") }
+
+// In `a = "x"`, the author almost always means a string. Read as a name, it would silently filter out every message.
+Unquoted = ('"' { options.tree.misquoted(offset()) })?
 
 Keyword = ("NOT"i / "AND"i / "OR"i / "BETWEEN"i / "IN"i / "TRUE"i / "FALSE"i / "NULL"i / "IS"i
   / "CONTAINS"i / "STARTSWITH"i / "ENDSWITH"i) !NamePart

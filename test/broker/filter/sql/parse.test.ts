@@ -6,6 +6,7 @@ import { SqlFault, type TruthNode } from '../../../../src/broker/filter/sql/tree
 import { expressions, naively, propertySets, sqlOf } from './naive.ts'
 
 const READS_PER_CHARACTER_MAX = 50
+const MISQUOTED = `write a string as 'text', or a quoted name on this side as ("name")`
 
 function faultOf(sql: string): SqlFault {
   try {
@@ -33,6 +34,17 @@ describe('what is no filter is refused with its place', () => {
     ['a = 9223372036854775808', 4, 'the integer has more than 64 bits'],
     ['a = 1e999', 4, 'the number is out of range'],
     ["'x'", 0, 'a text is neither true nor false'],
+    [
+      "ce-type = 'x'",
+      2,
+      '"-" is not expected here; write a name with a hyphen in double quotes, as in "ce-type"',
+    ],
+    ['a = "x"', 4, MISQUOTED],
+    ['a <> "x"', 5, MISQUOTED],
+    ['a > "1"', 4, MISQUOTED],
+    ['a BETWEEN "1" AND 2', 10, MISQUOTED],
+    ['a BETWEEN 1 AND "2"', 16, MISQUOTED],
+    ['"a = 1', 6, 'the filter ends too early'],
     ['a = 😀', 4, '"😀" is not expected here'],
   ])('%j at %i: %s', (sql, at, message) => {
     expect({ at: faultOf(sql).at, message: faultOf(sql).message }).toEqual({ at, message })
@@ -66,6 +78,7 @@ describe('the cost of a filter is bounded', () => {
       '-',
       "'",
       "''",
+      '"',
       '--',
       '/*',
       '*/',
@@ -141,4 +154,14 @@ test('an expression is what the slow evaluator says', () => {
     }),
     { numRuns: 1_000 },
   )
+})
+
+test.each([
+  [`"ce-type" = 'x'`, ['ce-type']],
+  [`"in" IN ('x') AND NOT ("a.b ""é""--" IS NULL)`, ['in', 'a.b "é"--']],
+  ['"a-b" = ("c-d")', ['a-b', 'c-d']],
+  [`a <> '"b"' /* "c" */ AND-1 < 0 AND a--"d"\n= 'x'`, ['a']],
+])('%j names the properties %j', (sql, expected) => {
+  const { names, evaluate } = compileSql(parseSql(sql))
+  expect([names, evaluate(names.map(() => 'x'))]).toEqual([expected, true])
 })
