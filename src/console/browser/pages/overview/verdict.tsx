@@ -2,9 +2,10 @@
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-preact'
 import type { JSX } from 'preact'
 import type { BrokerGroupStatus, ClusterStatus } from '../../../../rpc/generated/monitor-types.ts'
-import { Badge, Button, href, Notice, visible } from '../../kit/index.ts'
+import { Badge, Button, CodeBlock, CopyButton, href, Notice, visible } from '../../kit/index.ts'
 import { summaryText, verdictName, verdictTone, worstFirst } from '../raft/status.tsx'
 import { mayHaveHiddenLeader } from '../raft/topology.ts'
+import { type AdviceStep, adviceSteps } from './advice-steps.ts'
 import { t } from './strings.ts'
 
 const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: CircleAlert }
@@ -42,7 +43,7 @@ export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Ele
       )}
       <Findings title={t.reasons} sentences={sentences(({ reasons }) => reasons)} />
       <Findings title={t.warnings} sentences={sentences(({ warnings }) => warnings)} />
-      <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} />
+      <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} List={Advice} />
       {groups.map((group) => (
         <Standby key={group.group} group={group} isNamed={groups.length > 1} />
       ))}
@@ -78,7 +79,8 @@ function Standby({
           {isNamed && `${group}: `}
           {points.join(' ')}
         </p>
-        {standby.reasons.length > 0 && <Sentences sentences={[...standby.reasons, ...standby.advice]} />}
+        {standby.reasons.length > 0 && <Sentences sentences={standby.reasons} />}
+        {standby.advice.length > 0 && <Advice sentences={standby.advice} />}
       </div>
     </div>
   )
@@ -87,9 +89,11 @@ function Standby({
 function Findings({
   title,
   sentences,
+  List = Sentences,
 }: {
   readonly title: string
   readonly sentences: readonly string[]
+  readonly List?: typeof Sentences
 }): JSX.Element | null {
   if (sentences.length === 0) return null
   const rest = sentences.slice(SENTENCES_SHOWN)
@@ -97,11 +101,11 @@ function Findings({
     <div class="verdict-findings">
       <h3>{title}</h3>
       <div>
-        <Sentences sentences={sentences.slice(0, SENTENCES_SHOWN)} />
+        <List sentences={sentences.slice(0, SENTENCES_SHOWN)} />
         {rest.length > 0 && (
           <details>
             <summary>{t.more(rest.length)}</summary>
-            <Sentences sentences={rest} />
+            <List sentences={rest} />
           </details>
         )}
       </div>
@@ -116,5 +120,30 @@ function Sentences({ sentences }: { readonly sentences: readonly string[] }): JS
         <li key={at}>{visible(text)}</li>
       ))}
     </ul>
+  )
+}
+
+function Advice({ sentences }: { readonly sentences: readonly string[] }): JSX.Element {
+  return (
+    <div class="stack">
+      {sentences.map(adviceSteps).map((steps, at) => {
+        const items = steps.map((step, index) => <Step key={index} {...step} />)
+        return steps.length > 1 ? <ol key={at}>{items}</ol> : <ul key={at}>{items}</ul>
+      })}
+    </div>
+  )
+}
+
+function Step({ text, commands }: AdviceStep): JSX.Element {
+  return (
+    <li>
+      <span lang="en">{visible(text)}</span>
+      {commands.map((command) => (
+        <div key={command} class="verdict-command">
+          <CodeBlock value={command} />
+          <CopyButton value={command} />
+        </div>
+      ))}
+    </li>
   )
 }
