@@ -1,8 +1,18 @@
 /** Starts HTTP requests to an object store: directly, through a proxy's tunnel, or forwarded by a proxy. */
-import { type ClientRequest, request as httpRequest, type OutgoingHttpHeaders } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import {
+  type ClientRequest,
+  Agent as HttpAgent,
+  request as httpRequest,
+  type OutgoingHttpHeaders,
+} from 'node:http'
+import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https'
 import { isIP } from 'node:net'
 import { bareHost, type HttpProxy } from './s3-proxy.ts'
+
+/** Node's global agents have these options too, but with NODE_USE_ENV_PROXY they choose a proxy by their own rules. */
+const AGENT_OPTIONS = { keepAlive: true, timeout: 5_000 }
+const httpAgent = new HttpAgent(AGENT_OPTIONS)
+const httpsAgent = new HttpsAgent(AGENT_OPTIONS)
 
 /** `headers` includes `Host`. */
 export type Route = (head: {
@@ -17,7 +27,7 @@ export async function routeTo(
   proxy: HttpProxy | undefined,
   { ca, timeout }: { readonly ca: string | undefined; readonly timeout: number },
 ): Promise<Route> {
-  if (proxy === undefined) return (head) => requestOf(url)(url, { ...head, ca, timeout })
+  if (proxy === undefined) return (head) => directRequest(url, { ...head, ca, timeout })
   if (url.protocol === 'https:') {
     const { HttpsProxyAgent } = await import('https-proxy-agent')
     const agent = new HttpsProxyAgent(proxy.url, { headers: proxy.headers, keepAlive: true, timeout })
@@ -26,7 +36,7 @@ export async function routeTo(
   // Most proxies open tunnels only to port 443, so plain HTTP is forwarded (RFC 9112, section 3.2.2).
   const host = bareHost(proxy.url.hostname)
   return ({ method, path, headers }) =>
-    requestOf(proxy.url)(proxy.url, {
+    directRequest(proxy.url, {
       method,
       path: url.origin + path,
       headers: { ...headers, ...proxy.headers },
@@ -36,6 +46,8 @@ export async function routeTo(
     })
 }
 
-function requestOf({ protocol }: URL): typeof httpsRequest {
-  return protocol === 'https:' ? httpsRequest : httpRequest
+function directRequest(url: URL, options: RequestOptions): ClientRequest {
+  return url.protocol === 'https:'
+    ? httpsRequest(url, { ...options, agent: httpsAgent })
+    : httpRequest(url, { ...options, agent: httpAgent })
 }

@@ -1,10 +1,10 @@
 /** Which proxy the environment selects, and requests to a mock bucket through a local one. */
 import { once } from 'node:events'
-import { createServer, request } from 'node:http'
+import { createServer, globalAgent, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { inspect } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { putFile } from '../../../src/backup/storage/backup-store.ts'
 import { proxyFor } from '../../../src/backup/storage/s3-proxy.ts'
 import { openStore } from '../../../src/ops/backup/store-options.ts'
@@ -166,4 +166,12 @@ test.each([
 
 test.each(['localhost:9000', 'b.localhost', '127.0.0.2', '[::1]'])('%s is reached directly', (host) => {
   expect(proxyFor(new URL(`http://${host}`), { HTTP_PROXY: 'socks5://a' })).toBeUndefined()
+})
+
+test("a direct request avoids Node's global agent, which NODE_USE_ENV_PROXY points at a proxy", async () => {
+  const connecting = vi.spyOn(globalAgent, 'createConnection')
+  onTestFinished(() => connecting.mockRestore())
+  const store = (await MockBucket.start()).open('a')
+  await store.withLock(() => putFile(store, 'a', [Buffer.from('abc')]))
+  expect([await text(store.read('a')), connecting.mock.calls.length]).toEqual(['abc', 0])
 })
