@@ -186,6 +186,8 @@ export interface HttpService {
   pathOf(target: string): string
   /** Why an admitted request fails whatever its body is. The port then discards the body, and passes the error to `handle`. */
   screen?(request: HttpRequest): Error | undefined
+  /** Whether the request must be undone if its client may have gone, as a receive must. */
+  needsReader?(target: string): boolean
   /** Answers a complete, decompressed request, or reports why the port has refused it. */
   handle(request: HttpRequest, body: Buffer | Error): Promise<HttpReply>
 }

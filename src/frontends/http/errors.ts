@@ -17,6 +17,7 @@ const REFUSALS = {
   tooLarge: [413, 'PAYLOAD_TOO_LARGE'],
   busy: [429, 'TOO_MANY_REQUESTS'],
   malformed: [400, 'BAD_REQUEST'],
+  unsupportedCoding: [415, 'BAD_REQUEST'],
   headersTooLarge: [431, 'REQUEST_HEADER_FIELDS_TOO_LARGE'],
 } as const
 

@@ -2,7 +2,7 @@
 import type { Core } from '../../core/core.ts'
 import type { FrontEnd } from '../../core/front-end.ts'
 import type { HttpService } from '../../rpc/service.ts'
-import { grpcPathOf } from './routes.ts'
+import { grpcPathOf, needsReader } from './routes.ts'
 import { screen } from './screen.ts'
 import { ServiceCalls, type ServiceParts } from './service-calls.ts'
 import { HttpWorkers } from './workers.ts'
@@ -20,6 +20,7 @@ export function restFrontEnd(core: ServiceParts & Pick<Core, 'ownId'>): FrontEnd
     clients: workers,
     http: {
       pathOf: grpcPathOf,
+      needsReader,
       screen: (request) => screen(request, service),
       handle: (request, body) => (loaded ?? load)(request, body),
     },

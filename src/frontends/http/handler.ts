@@ -87,6 +87,7 @@ function replyOf({ method, target }: HttpRequest, status: number, { json, onLost
   }
   if (status === 401) headers['www-authenticate'] = 'Basic realm="dledger", charset="UTF-8"'
   if (status === 405) headers['allow'] = methodsOf(target).join(', ')
+  if (status === 415) headers['accept-encoding'] = 'gzip'
   if (status === 429 || status === 503) headers['retry-after'] = '1'
   return { status, headers, body: method === 'HEAD' ? Buffer.alloc(0) : body, onLost }
 }

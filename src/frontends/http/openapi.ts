@@ -40,6 +40,7 @@ const FAILURES = Object.entries({
   403: 'A permission is missing, TLS is required, or the request has an Origin header.',
   404: 'The topic or consumer group does not exist.',
   413: 'The request or a message is too large.',
+  415: 'The body has a compression other than gzip.',
   429: 'A quota or limit was reached, and nothing was stored. See Retry-After.',
   431: 'The URL and the headers are too large.',
   503: 'The broker is unavailable, and nothing was stored. See Retry-After.',

@@ -41,3 +41,8 @@ export function grpcPathOf(target: string): string {
   const route = routeOf(target)
   return route === undefined ? '' : MESSAGING_PATH + METHODS[route.action]
 }
+
+/** Messages that are claimed for a client that has gone would stay invisible, and lose an attempt. */
+export function needsReader(target: string): boolean {
+  return routeOf(target)?.action === 'receive'
+}

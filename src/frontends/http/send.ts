@@ -8,6 +8,7 @@ import { SEND } from '../../messaging/send/send.ts'
 import { QUERY_ROUTE } from '../../messaging/topics/query-route.ts'
 import { durationOf } from '../../rpc/durations.ts'
 import { MessageType } from '../../rpc/generated/apache-enums.ts'
+import { decodeCloudEvent } from './cloud-event.ts'
 import { badRequest, type HttpError } from './errors.ts'
 import { parse, parseJson, parseQuery } from './input.ts'
 import { keptHeaders } from './kept-headers.ts'
@@ -28,9 +29,9 @@ const ZERO_MAY_BE_UNSET = ['delay', 'priority'] as const
 export async function sendOne(call: RestCall): Promise<RestResult> {
   const query = call.query === '' ? undefined : parseQuery(SEND_QUERY, call.query)
   const key = keyOf(call)
-  const properties = keptHeaders(call.forEachHeader, query?.header)
+  const { properties, body } = decodeCloudEvent(keptHeaders(call.forEachHeader, query?.header), call.body)
   const fields = { ...query, keys: query?.key, properties }
-  const message = { fields, body: call.body, messageId: key ?? randomUUID() }
+  const message = { fields, body, messageId: key ?? randomUUID() }
   const [json = {}] = await store(call, [message], key !== undefined)
   return { json }
 }

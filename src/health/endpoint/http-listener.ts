@@ -43,9 +43,14 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
       request.socket.destroy()
       return
     }
-    response.once('close', pools.beginRequest(socket, options.poolOf(request)))
+    const pool = options.poolOf(request)
+    response.once('close', pools.beginRequest(socket, pool))
+    // A browser never half-closes, so the end of its stream cancels its requests.
+    if (pool === 'console') request.socket.off('end', endSocket).on('end', endSocket)
     options.handle(request, response)
   })
+  // Without this property, which has no option, Node drops the response to a client that has half-closed.
+  Object.assign(http, { httpAllowHalfOpen: true })
   http.timeout = IDLE_MS_MAX
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
     const key = connectionKey(socket)
@@ -79,4 +84,8 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
         pools.closeAll()
       }),
   }
+}
+
+function endSocket(this: Socket): void {
+  this.end()
 }

@@ -6,6 +6,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { messageOf } from '../../base/errors.ts'
 import type { ServerTls } from '../../rpc/transport/port-gate.ts'
 import type { ProxyGate } from '../../rpc/transport/proxy-gate.ts'
+import { originFormOf } from '../../rpc/transport/request-target.ts'
 import { type HttpListener, startHttpListener } from './http-listener.ts'
 
 const MONITORING_PATHS: ReadonlySet<string> = new Set(['/metrics', '/livez', '/readyz'])
@@ -61,7 +62,7 @@ export function startMetricsEndpoint(
 
 /** The request target without its query. */
 export function pathOf({ url = '' }: IncomingMessage): string {
-  return url.split('?')[0] ?? ''
+  return originFormOf(url).split('?')[0] ?? ''
 }
 
 function send(response: ServerResponse, { statusCode, text }: Answer, version = ''): void {

@@ -126,6 +126,22 @@ export class HttpCall {
     decompressions.set(ends, started)
   }
 
+  /**
+   * The client has closed its side of the connection. TCP does not show whether it still reads, so every request is
+   * answered, but one that needs a reader is cancelled first.
+   */
+  halfClosed(): void {
+    if (this.#state === 'reading' && !this.#hasInputEnded) {
+      const cause = 'the client closed its side of the connection before the end of the body'
+      this.#run(this.#refusal ?? new UnreadableRequest('malformed', cause))
+    } else if (this.isReplyPending && this.#service.needsReader?.(this.#request.target) === true) {
+      const cause =
+        'the client closed its side of the connection, which cancels this request; keep it open until the response'
+      this.#refusal ??= new UnreadableRequest('malformed', cause)
+      this.#aborter.abort(new BrokerError('CANCELLED', cause))
+    }
+  }
+
   closed(isDelivered: boolean): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
@@ -159,7 +175,7 @@ export class HttpCall {
     this.#isGzip = encoding === 'gzip' || encoding === 'x-gzip'
     if (this.#isGzip || !COMPRESSION.test(encoding)) return undefined
     return new UnreadableRequest(
-      'malformed',
+      'unsupportedCoding',
       `Content-Encoding ${encoding} is not supported; use gzip or none`,
     )
   }
@@ -249,6 +265,11 @@ export class HttpCall {
     this.#host.budget.overdraw(bytes)
     try {
       const reply = await this.#service.handle(this.#request, body)
+      // `halfClosed` has cancelled the request while the service handled it.
+      if (this.#refusal !== undefined && !(body instanceof Error)) {
+        reply.onLost?.()
+        return await this.#answer(this.#refusal)
+      }
       if (this.#hold(reply.body.length)) return this.#write(reply)
       reply.onLost?.()
       // A refusal means that nothing happened, which holds only if the work was undone.

@@ -6,6 +6,7 @@ import type { HttpReply, HttpService } from '../service.ts'
 import { HttpCall, type HttpHost } from './http-call.ts'
 import { type BodyReader, Http1FastPath, type RequestHead, responseHead } from './http1-fast-path.ts'
 import { headersTooLarge, UnreadableRequest } from './request-refused.ts'
+import { originFormOf } from './request-target.ts'
 import { type CallGate, type Ends, endsOf, type Overflow, type TransportConnection } from './transport.ts'
 
 /** Over ten minutes, so that a load balancer closes an idle connection first and never sends into a closing one. */
@@ -28,6 +29,7 @@ export class Http1Connection implements TransportConnection {
   /** The pings since the last progress of a request. */
   #pings = 0
   #isDraining = false
+  #isHalfClosed = false
   /** The requests that arrived behind the last one that a draining connection answers. */
   #ignoredCount = 0
   /** The newest request, until the end of its body. */
@@ -47,6 +49,9 @@ export class Http1Connection implements TransportConnection {
     socket.once('close', () => {
       for (const call of this.#calls) call.closed(false)
     })
+    socket.allowHalfOpen = true
+    // Node's parser can report the end of the last body after the end of the socket.
+    socket.once('end', () => setImmediate(() => this.#halfClosed()))
     const fastPath: Http1FastPath = new Http1FastPath(socket, {
       // With TLS, the next request can arrive before the write of the last response is confirmed.
       isReady: () => this.#adopt === undefined && this.#calls.size <= 1 && !this.#isDraining,
@@ -104,10 +109,14 @@ export class Http1Connection implements TransportConnection {
 
   #parseWithNode(unread: Buffer): void {
     const serve = this.#serve.bind(this)
+    const endListeners = this.#socket.rawListeners('end')
     createServer({ keepAliveTimeout: 0 }, serve)
       .on('checkContinue', serve)
       .on('clientError', (error) => this.#failed(error))
       .emit('connection', this.#socket)
+    // Node's own listener would end the socket before the pending responses are written.
+    for (const listener of this.#socket.rawListeners('end'))
+      if (!endListeners.includes(listener)) this.#socket.off('end', listener as () => void)
     // Behind an unread response Node pauses after the first chunk, and a second one would fail its assertion.
     const chunk = this.#adopt === undefined ? unread : Buffer.concat([PLACEHOLDER_REQUEST, unread])
     this.#socket.resume().emit('data', chunk)
@@ -122,9 +131,11 @@ export class Http1Connection implements TransportConnection {
       request.resume()
       return
     }
+    // HTTP/1.0 has no interim responses (RFC 9110, 10.1.1).
+    if (request.httpVersion !== '1.1') delete request.headers.expect
     const call: HttpCall = new HttpCall(this.#host, this.#service, {
       method: request.method ?? '',
-      target: request.url ?? '',
+      target: originFormOf(request.url ?? ''),
       ends: this.ends,
       header: (name) => request.headers[name]?.toString(),
       forEachHeader: (visit) => {
@@ -162,7 +173,16 @@ export class Http1Connection implements TransportConnection {
 
   #respond(call: HttpCall, response: ServerResponse, { status, headers, body }: HttpReply): void {
     if (this.#isLast(call)) response.shouldKeepAlive = false
-    response.writeHead(status, headers).end(body)
+    response.writeHead(status, headers)
+    // In a response that waits for its turn, `end` would queue the head in front of `100 Continue`.
+    if (response.socket === null) response.flushHeaders()
+    response.end(body)
+  }
+
+  #halfClosed(): void {
+    this.#isHalfClosed = true
+    for (const call of this.#calls) call.halfClosed()
+    if (this.#calls.size === 0) this.#socket.end()
   }
 
   /** Whether the connection closes after the response to `call`. */
@@ -176,12 +196,13 @@ export class Http1Connection implements TransportConnection {
     this.#answeredBytes = this.#socket.bytesRead
     call.closed(!this.#socket.destroyed)
     this.#reportFault()
+    if (this.#isHalfClosed && this.#calls.size === 0) this.#socket.end()
     if (this.#isDraining && isRequestComplete) this.drain()
   }
 
   /** Node's own response has no body, and is lost because Node closes at once. Each later read repeats the error. */
   #failed({ code = '', message }: NodeJS.ErrnoException): void {
-    if (!code.startsWith('HPE_') || code === 'HPE_INVALID_EOF_STATE') return this.destroy()
+    if (!code.startsWith('HPE_')) return this.destroy()
     const { bytesRead } = this.#socket
     if (this.#fault !== undefined) {
       if (bytesRead - this.#fault.bytesRead > this.#host.requestBytesMax) this.destroy()

@@ -50,10 +50,7 @@ export class Http1FastPath {
   constructor(socket: Socket, user: FastPathUser) {
     this.#socket = socket
     this.#user = user
-    socket
-      .on('data', this.#read)
-      .on('end', this.#ended)
-      .on('error', () => socket.destroy())
+    socket.on('data', this.#read).on('error', () => socket.destroy())
   }
 
   /** `written` learns whether the whole request has arrived. */
@@ -94,12 +91,9 @@ export class Http1FastPath {
     if (end < chunk.length) this.#read(chunk.subarray(end))
   }
 
-  /** As in Node's server, a client that closes its side gives up its request. */
-  readonly #ended = (): void => void this.#socket.end()
-
   /** Node's parser reads past the socket's buffer, so it gets the buffered bytes before any others can arrive. */
   #fallBack(chunk: Buffer): void {
-    const socket = this.#socket.off('data', this.#read).off('end', this.#ended).pause()
+    const socket = this.#socket.off('data', this.#read).pause()
     const unread = socket.readableLength === 0 ? chunk : Buffer.concat([chunk, socket.read() as Buffer])
     this.#user.fallBack(unread)
   }

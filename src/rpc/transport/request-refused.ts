@@ -29,7 +29,7 @@ export function tooManyConnections(): RequestRefused {
 
 /** A plain HTTP request that the port cannot read. */
 export class UnreadableRequest extends Error {
-  readonly reason: 'malformed' | 'headersTooLarge'
+  readonly reason: 'malformed' | 'headersTooLarge' | 'unsupportedCoding'
 
   constructor(reason: UnreadableRequest['reason'], message: string) {
     super(message)

@@ -39,6 +39,31 @@ test('HEAD of the OpenAPI file, as a load balancer sends it, has the headers of 
   expect([status, headers.get('content-length')]).toEqual([200, String(byteLength)])
 })
 
+test.each(['1.1', '1.0'])(
+  'after a half-close in HTTP/%s, a send succeeds and a receive is undone',
+  async (version) => {
+    const { http, lost } = scriptedApi(
+      receiving(async (_, { signal }) => {
+        await until(() => signal.aborted)
+        return receivedOf({ body: Buffer.from('x') })
+      }),
+      clock,
+    )
+    await using server = await serve([], { http })
+    const responseTo = async (action: string, length = 2): Promise<string> => {
+      const { socket, closed } = await plainSocket(server.port)
+      socket.end(
+        `POST /v1/topics/t/${action} HTTP/${version}\r\nHost: h\r\nContent-Length: ${length}\r\n\r\n{}`,
+      )
+      return String(await closed)
+    }
+    expect(await responseTo('messages')).toMatch(/^HTTP\/1.1 200.*messageId/s)
+    expect(await responseTo('messages', 3)).toMatch(/^HTTP\/1.1 400.*before the end of the body/s)
+    expect(await responseTo('groups/g/receive')).toMatch(/^HTTP\/1.1 400.*keep it open/s)
+    expect(lost).toEqual([0])
+  },
+)
+
 describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   async function setUp(answers: object = {}, options = {}) {
     const { http, lost } = scriptedApi(answers, clock)
@@ -154,7 +179,7 @@ describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
       ['gzip', gzipSync(Buffer.alloc(600_001)), 413, 'after decompression'],
       ['gzip', gzipSync(Buffer.alloc(600_000)), 429, 'memory'],
       ['gzip', gzipSync('text').subarray(0, -4), 400, 'not valid gzip'],
-      ['br', 'x', 400, 'Content-Encoding br'],
+      ['br', 'x', 415, 'Content-Encoding br'],
     ] as const) {
       const error = { message: expect.stringContaining(cause) }
       expect(await open('messages', { 'content-encoding': encoding }).finish(body)).toMatchObject({

@@ -551,3 +551,32 @@ test.each(['messages', 'messages?delay=5'])(
     expect(sent[0].systemProperties.orphanedTransactionRecoveryDuration).toBeFalsy()
   },
 )
+
+describe('a CloudEvent', () => {
+  const event = { 'ce-specversion': '1.0', 'ce-id': 'e-1' }
+  const sentWith = async (headers: object, body = 'x') =>
+    (await call('/v1/topics/t/messages', body, { headers })).sent[0]
+
+  test.each([
+    ['Euro%20%E2%82%ac', 'Euro €'],
+    ['%2541+b', '%41+b'],
+    [String.raw`"a \"b\"%21"`, 'a "b"!'],
+    ['100%', '100%'],
+    ['%C0%A0', '%C0%A0'],
+    ['a%0Ab', 'a%0Ab'],
+  ])('with the header value %s has the attribute %s', async (value, attribute) => {
+    const { userProperties } = await sentWith({ ...event, 'ce-subject': value, 'content-type': 'a/%41' })
+    expect(userProperties).toMatchObject({ 'ce-subject': attribute, 'content-type': 'a/%41' })
+  })
+
+  test('without data is stored in the JSON event format, whatever the order of its headers', async () => {
+    const { body, userProperties } = await sentWith({ ...event, 'content-type': 'text/plain' }, '')
+    expect(String(body)).toBe('{"datacontenttype":"text/plain","id":"e-1","specversion":"1.0"}')
+    expect({ ...userProperties }).toEqual({ ...event, 'content-type': 'application/cloudevents+json' })
+  })
+
+  test('is recognized only by ce-specversion', async () => {
+    const { body, userProperties } = await sentWith({ 'ce-id': '%41' }, '')
+    expect([body.length, userProperties['ce-id']]).toEqual([0, '%41'])
+  })
+})

@@ -75,3 +75,10 @@ test('tls.mode mutual needs a certificate of the CA, also on connections from be
   await expect(world.ask('/', { isTls: true, ...foreign, ca: own.ca })).rejects.toMatchObject(closed)
   expect((await world.ask('/', { isTls: true, ...own })).status).toBe(200)
 })
+
+test.each(['/metrics', 'http://localhost/metrics'])('a scraper that half-closes gets %s', async (target) => {
+  const world = await ConsoleWorld.start('off')
+  const { socket, closed } = await plainSocket(world.port)
+  socket.end(get(target))
+  expect(String(await closed)).toContain('up 1')
+})

@@ -1,10 +1,11 @@
 /** The fast path must be indistinguishable from Node's parser, which a connection uses after its first GET. */
+import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { HttpRequest, HttpService } from '../../../src/rpc/service.ts'
 import { createAuthority } from '../../../src/rpc/tls/authority.ts'
 import { Http1Connection } from '../../../src/rpc/transport/http1-connection.ts'
@@ -136,12 +137,57 @@ async function withHeldRequest(isTls = false) {
   return { socket, requests, release, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() }
 }
 
-test.each(['', post('next')])('a disconnect after %j cancels the unanswered request', async (ahead) => {
+const statusesOf = (output: string): string => (output.match(/(?<=HTTP\/1\.1 )\d+/g) ?? []).join(' ')
+
+test.each(['', post('next')])('a reset after %j cancels the unanswered request', async (ahead) => {
   await using held = await withHeldRequest()
-  held.socket.end(ahead)
+  held.socket.write(ahead)
+  await until(() => held.requests.length === (ahead === '' ? 1 : 2))
+  held.socket.resetAndDestroy()
   await until(() => held.requests[0].context.signal.aborted)
   held.release()
-  expect(await held.socket.toArray()).toEqual([])
+  expect(held.socket.bytesRead).toBe(0)
+})
+
+describe.each([false, true])('a client that half-closes (TLS: %s)', (isTls) => {
+  test.each([
+    ['one request', '', /first$/],
+    ['a pipelined request', post('next'), /firstHTTP.*next$/s],
+    ['half a head', 'POST /', /first$/],
+    ['half a body', post('next').slice(0, -1), /firstHTTP.*before the end of the body$/s],
+    ['a malformed request', post('x', 'A : 1\r\n'), /firstHTTP.*not valid HTTP/s],
+  ])('after %s gets its responses', async (_, ahead, expected) => {
+    await using held = await withHeldRequest(isTls)
+    await once(held.socket.end(ahead), 'finish')
+    for (let turn = 0; turn < 10; turn++) await setImmediate()
+    expect(held.requests[0].context.signal.aborted).toBe(false)
+    held.release()
+    expect((await held.socket.toArray()).join('')).toMatch(expected)
+  })
+})
+
+test('100 Continue precedes a response that is ready before its turn', async () => {
+  await using held = await withHeldRequest()
+  held.socket.write(post('next', 'Expect: 100-continue\r\nConnection: close\r\n'))
+  await until(() => held.requests.length === 2)
+  for (let turn = 0; turn < 10; turn++) await setImmediate()
+  held.release()
+  expect(statusesOf((await held.socket.toArray()).join(''))).toBe('200 100 200')
+})
+
+test('an HTTP/1.0 client gets no 100 Continue', async () => {
+  const request = post('x', 'Expect: 100-continue\r\n').replace('1.1', '1.0')
+  expect(statusesOf(await responsesTo([request], false))).toBe('200')
+})
+
+test.each([
+  ['http://h:1/a?b', '/a?b'],
+  ['HTTPS://[::1]/a/../%2F', '/a/../%2F'],
+  ['http://h?b', '/?b'],
+  ['/a?http://h/b', '/a?http://h/b'],
+])('the target %s is served as %s', async (target, path) => {
+  const request = post('x', 'Connection: close\r\n').replace('/a?b', target)
+  expect(await responsesTo([request], false)).toContain(`\r\n\r\n${path} host=h`)
 })
 
 test.each([false, true])(

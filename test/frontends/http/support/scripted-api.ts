@@ -1,7 +1,7 @@
 /** The HTTP API on a messaging service whose results the test supplies. */
 import type { Clock } from '../../../../src/base/ports.ts'
 import { restHandler } from '../../../../src/frontends/http/handler.ts'
-import { grpcPathOf } from '../../../../src/frontends/http/routes.ts'
+import { grpcPathOf, needsReader } from '../../../../src/frontends/http/routes.ts'
 import { screen } from '../../../../src/frontends/http/screen.ts'
 import { ServiceCalls, type ServiceParts } from '../../../../src/frontends/http/service-calls.ts'
 import { HttpWorkers } from '../../../../src/frontends/http/workers.ts'
@@ -49,6 +49,7 @@ export function scriptedApi(answers: object, clock: Clock) {
   const workers = new HttpWorkers(1, clock)
   const http: HttpService = {
     pathOf: grpcPathOf,
+    needsReader,
     screen: (request) => screen(request, service),
     handle: restHandler(service, workers, clock),
   }
