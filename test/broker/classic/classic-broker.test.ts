@@ -966,7 +966,7 @@ describe('a filter with a quoted name', () => {
     for (const use of [join, pull, receive]) await expect(use()).rejects.toThrow('needs format level 17')
     await join(`a = '"b"'`)
     await join('a = "illegal"')
-    const proposed = Buffer.concat(calls.flatMap(([command]) => command))
+    const proposed = Buffer.concat(calls.flatMap(([{ chunks }]) => chunks))
     expect([proposed.includes('"b"'), proposed.includes('ce-type')]).toEqual([true, false])
   })
 })
