@@ -1,8 +1,10 @@
 /** The request and the result of a classic send, and their layouts. Pure. */
+import { utf8 } from '../../base/bytes.ts'
 import { BYTES, FLAG, list, NUMBER, optional, struct, TEXT } from '../../base/encoding/layout.ts'
 import { BYTES_THAT_FOLLOW, type Usage, type WithPayload } from '../leader-operation.ts'
 import { LONG_TEXT, MESSAGE_TOKEN, SIGNED } from './layouts.ts'
 import { NAMED_QUEUE_FIELDS, type NamedQueue } from './logical-queues.ts'
+import { BatchProperties } from './message/batch-properties.ts'
 import { countBatch } from './message/batch.ts'
 import { IllegalMessage } from './message/illegal-message.ts'
 import type { WantedTopic } from './topic-creation.ts'
@@ -67,19 +69,14 @@ export function classicUsage(
   send: Pick<ProducerSend, 'topic' | 'properties' | 'isBatch' | 'payload'>,
 ): Usage {
   const { topic, properties, isBatch, payload } = send
-  return {
-    topic,
-    messages: isBatch ? batchSize(payload) : 1,
-    bytes: payload.length + Buffer.byteLength(properties),
-  }
-}
-
-/** A malformed batch counts as one message. The leader refuses it with a code that clients do not retry. */
-function batchSize(body: Uint8Array): number {
+  const bytes = payload.length + Buffer.byteLength(properties)
+  if (!isBatch) return { topic, messages: 1, bytes }
   try {
-    return countBatch(body)
+    const { inheritedBytes } = new BatchProperties(utf8(properties), payload)
+    return { topic, messages: countBatch(payload), bytes: bytes + inheritedBytes }
   } catch (error) {
-    if (error instanceof IllegalMessage) return 1
+    // A malformed batch counts as one message. The leader refuses it with a code that clients do not retry.
+    if (error instanceof IllegalMessage) return { topic, messages: 1, bytes }
     throw error
   }
 }

@@ -9,6 +9,7 @@ import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import {
   MESSAGE_TYPE_DELAY,
   MESSAGE_TYPE_NORMAL,
+  MESSAGE_TYPE_PRIORITY,
   MESSAGE_TYPE_TRANSACTION,
   RETRY_PREFIX,
   wouldCreateGroup,
@@ -24,6 +25,8 @@ import { localQueueId, logicalIdsOf } from './logical-queues.ts'
 import { addressBytes, plainHost } from './message/address.ts'
 import { countBatch } from './message/batch.ts'
 import { IllegalMessage } from './message/illegal-message.ts'
+import { typeOf } from './message/message-type.ts'
+import { priorityQueueId } from './message/priority-queue.ts'
 import { PropertyScan } from './message/property-scan.ts'
 import { withOwnedRequester } from './message/requester.ts'
 import { type ClassicSend, type StoredSend, storeInParts, storeMessages } from './message/store-message.ts'
@@ -65,7 +68,10 @@ export const CLASSIC_SEND: Operation<ProducerSend, SentMessages> = {
       if (isRetry(request.topic)) return await sendRetry(context, request, call)
       const found = topics.resolve(request, call.isConfined)
       const topic = found instanceof Promise ? await found : found
-      const send = sendOf(context, request, call, topic.name, topic.messageType)
+      let send = sendOf(context, request, call, topic.name, topic.messageType)
+      if (topic.messageType === MESSAGE_TYPE_PRIORITY)
+        send = { ...send, queueId: priorityQueueId(send, topic.writableCount) }
+      if (send.isBatch) requireBatchable(typeOf(new PropertyScan(send.properties), send).type)
       if (isStaged(send)) return await sendStaged(context, request, call, send)
       const stored = storeMessages(send)
       if (send.isBatch) requirePlainBatch(stored)
@@ -211,7 +217,11 @@ function batchIdOf({ properties }: ClassicSend): string | undefined {
 }
 
 function requirePlainBatch({ messageTypes }: StoredSend): void {
-  if (messageTypes.has(MESSAGE_TYPE_DELAY) || messageTypes.has(MESSAGE_TYPE_TRANSACTION)) {
+  for (const type of messageTypes) requireBatchable(type)
+}
+
+function requireBatchable(type: number): void {
+  if (type === MESSAGE_TYPE_DELAY || type === MESSAGE_TYPE_TRANSACTION) {
     throw new IllegalMessage('a batch cannot contain delayed or transactional messages')
   }
 }

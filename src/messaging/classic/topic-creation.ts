@@ -46,8 +46,11 @@ export class TopicCreation {
     checkNewTopic(name)
     const isEnabled = this.#options.autoCreatesTopics() && newQueueCount !== undefined
     const refusal = autoTopicRefusal({ name, isEnabled, isConfined, isDraining: isDraining(machine) })
-    if (refusal !== undefined)
+    if (refusal !== undefined) {
+      if (!isEnabled && this.#options.autoCreatesTopics())
+        refusal.message = `only a producer with the default createTopicKey creates topics: ${refusal.message}`
       return names.confirm().then(() => machine.topic(name) ?? Promise.reject(refusal))
+    }
     const queueCount = autoQueueCount(name, newQueueCount ?? 0)
     const creation = this.#create(name, queueCount).finally(() => this.#pending.delete(name))
     this.#pending.set(name, creation)

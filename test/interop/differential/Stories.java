@@ -11,12 +11,14 @@ import org.apache.rocketmq.client.impl.MQClientAPIImpl;
 import org.apache.rocketmq.client.producer.*;
 import org.apache.rocketmq.client.utils.MessageUtil;
 import org.apache.rocketmq.common.TopicConfig;
+import org.apache.rocketmq.common.UtilAll;
 import org.apache.rocketmq.common.compression.CompressionType;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.*;
+import org.apache.rocketmq.remoting.protocol.LanguageCode;
 import org.apache.rocketmq.remoting.protocol.subscription.SubscriptionGroupConfig;
 
-/** Stories NAME_SERVER BROKER: takes messages through every stage with the stock client. Each story has its own topic and group. */
+/** Stories NAME_SERVER BROKER [STORY...]: takes messages through every stage with the stock client. Each story has its own topic and group. */
 @SuppressWarnings("deprecation")
 public final class Stories {
   private static final String BROKER_NAME = "broker-a";
@@ -53,6 +55,12 @@ public final class Stories {
     PLOTS.put("orderly", Stories::orderly);
     PLOTS.put("request", Stories::request);
     PLOTS.put("pop", Stories::popped);
+    PLOTS.put("start-time", Stories::startTime);
+    PLOTS.put("batch-hook", Stories::hookedBatch);
+    PLOTS.put("batch-auto", Stories::automaticBatch);
+    PLOTS.put("priority", Stories::priority);
+    PLOTS.put("settings", Stories::settings);
+    PLOTS.put("lite-pull", Stories::litePull);
   }
 
   public static void main(String[] args) throws Exception {
@@ -62,12 +70,14 @@ public final class Stories {
     producer = started(new DefaultMQProducer("producer"));
     reader = configured(new DefaultMQPullConsumer("reader"));
     reader.start();
-    Set<String> names = PLOTS.keySet();
+    Set<String> names = args.length > 2 ? Set.of(Arrays.copyOfRange(args, 2, args.length)) : PLOTS.keySet();
     for (String name : names) {
       for (String topic : List.of(name, name + "-next")) {
         // A transactional send cannot choose its queue.
         int queues = Set.of("commit", "check", "rollback").contains(topic) ? 1 : 2;
-        api().createTopic(broker, "TBW102", new TopicConfig(topic, queues, queues, 6), CALL_MS);
+        TopicConfig config = new TopicConfig(topic, queues, queues, 6);
+        if (topic.equals("priority")) config.setAttributes(Map.of("+message.type", "PRIORITY"));
+        api().createTopic(broker, "TBW102", config, CALL_MS);
       }
     }
     // The first send is slow, and Apache gives it the commit log offset 0, which elsewhere means none.
@@ -301,6 +311,97 @@ public final class Stories {
     });
     next(received);
     next(received);
+  }
+
+  /** The property that ons-client's setStartDeliverTime sets. */
+  private static void startTime(Story story) throws Exception {
+    for (int hours : new int[] {1, -1}) {
+      Message message = message(story);
+      message.setKeys(hours > 0 ? "future" : "past");
+      message.putUserProperty("__STARTDELIVERTIME", String.valueOf(System.currentTimeMillis() + hours * 3_600_000L));
+      producer.send(message, queue(story.name));
+    }
+    story.see("first", Map.of("keys", read(queue(story.name), 0).getKeys()));
+  }
+
+  /** A tracing agent's hook sees the batch, whose messages are already encoded. */
+  private static void hookedBatch(Story story) throws Exception {
+    DefaultMQProducer sender = new DefaultMQProducer("producer-" + story.name);
+    sender.getDefaultMQProducerImpl().registerSendMessageHook(new SendMessageHook() {
+      public String hookName() { return "agent"; }
+      public void sendMessageBefore(SendMessageContext context) { context.getMessage().putUserProperty("traceparent", "span"); }
+      public void sendMessageAfter(SendMessageContext context) {}
+    });
+    started(sender).send(List.of(message(story), message(story)), queue(story.name));
+    for (int i = 0; i < 2; i++) story.see("pulled " + i, read(queue(story.name), i));
+  }
+
+  private static void automaticBatch(Story story) throws Exception {
+    DefaultMQProducer sender = new DefaultMQProducer("producer-" + story.name);
+    sender.setAutoBatch(true);
+    story.see("result", started(sender).send(message(story), queue(story.name)));
+    story.see("pulled", read(queue(story.name), 0));
+  }
+
+  private static void priority(Story story) throws Exception {
+    for (String topic : List.of(story.name, story.name + "-next")) {
+      for (int priority : new int[] {0, 9}) {
+        Message message = new Message(topic, bytes("job"));
+        message.setPriority(priority);
+        MessageQueue opposite = new MessageQueue(topic, BROKER_NAME, priority == 0 ? 1 : 0);
+        SendResult result = story.see(topic + " result " + priority, producer.send(message, opposite));
+        story.see(topic + " pulled " + priority, read(result.getMessageQueue(), 0));
+      }
+    }
+  }
+
+  /** Settings that change the requests of a producer and a push consumer, and that no other story uses. */
+  private static void settings(Story story) throws Exception {
+    DefaultMQProducer sender = new DefaultMQProducer("producer-" + story.name);
+    DefaultMQPushConsumer consumer = consumer(story);
+    for (ClientConfig client : List.of(sender, consumer)) {
+      // The unit name gives these clients an instance of their own.
+      client.setUnitName("unit");
+      client.setUnitMode(true);
+      client.setUseHeartbeatV2(true);
+      client.setEnableStreamRequestType(true);
+      client.setLanguage(LanguageCode.OTHER);
+      client.setSendLatencyEnable(true);
+      client.setStartDetectorEnable(true);
+    }
+    started(sender).send(new Message(story.name, "other", bytes("filtered")), queue(story.name));
+    Message message = message(story);
+    message.setWaitStoreMsgOK(false);
+    message.setBuyerId("buyer");
+    message.setInstanceId("instance");
+    story.see("result", sender.send(message, queue(story.name)));
+    read(queue(story.name), 1);
+    consumer.subscribe(story.name, "paid");
+    consumer.setPostSubscriptionWhenPull(true);
+    consumer.setPullBatchSizeInBytes(1);
+    consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+      story.see("pushed", messages.get(0));
+      context.setDelayLevelWhenNextConsume(-1);
+      return ConsumeConcurrentlyStatus.RECONSUME_LATER;
+    });
+    consumer.start();
+    story.see("dead letter", read(new MessageQueue("%DLQ%" + story.name, BROKER_NAME, 0), 0));
+  }
+
+  private static void litePull(Story story) throws Exception {
+    producer.send(new Message(story.name, "other", bytes("filtered")), queue(story.name));
+    producer.send(message(story), queue(story.name));
+    read(queue(story.name), 1);
+    DefaultLitePullConsumer consumer = configured(new DefaultLitePullConsumer(story.name));
+    consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_TIMESTAMP);
+    consumer.setConsumeTimestamp(UtilAll.timeMillisToHumanString3(System.currentTimeMillis() - 3_600_000));
+    consumer.setSubExpressionForAssign(story.name, "paid");
+    consumer.setPullBatchSize(1);
+    consumer.start();
+    consumer.setConnectBrokerByUser(true);
+    consumer.setDefaultBrokerId(1);
+    consumer.assign(List.of(queue(story.name)));
+    story.see("polled", consumer.poll(WAIT_MS));
   }
 
   private static MessageExt deadLetter(Story story, SendResult sent) throws Exception {

@@ -11,7 +11,7 @@ interface Rule {
 
 const TRANSACTIONS = '(commit|check|rollback)'
 const DELAYS = '(level|timer-delay|timer-time)'
-const RETRIES = '(retry|retry-level|retry-timer|retry-send|orderly)'
+const RETRIES = '(retry|retry-level|retry-timer|retry-send|orderly|settings)'
 const PLACE = 'queueId|queueOffset|commitLogOffset|offsetMsgId|storeTimestamp|storeSize'
 
 export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
@@ -55,7 +55,12 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
       field: 'bornHost|queueId|commitLogOffset|offsetMsgId|storeTimestamp|properties.ORIGIN_GROUP',
     },
   ],
-  Batches: [{ stage: 'batch: .*', field: 'properties.(CLUSTER|MSG_REGION|TRACE_ON)', apache: ABSENT }],
+  Batches: [
+    { stage: 'batch.*', field: 'properties.(CLUSTER|MSG_REGION|TRACE_ON)', apache: ABSENT },
+    { stage: 'batch-hook: .*', field: 'properties.traceparent', apache: ABSENT, dledger: 'span' },
+  ],
+  'Start times': [{ stage: 'start-time: first', field: 'keys', apache: 'future', dledger: 'past' }],
+  Priorities: [{ stage: 'priority: priority-next .*', field: 'messageQueue|queueId' }],
   Pulls: [{ stage: 'long-pull: 100 wanted', field: 'nextBeginOffset', apache: '32', dledger: '40' }],
 }
 

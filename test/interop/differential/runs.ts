@@ -22,6 +22,8 @@ export interface Run {
   readonly classPath: string
   /** For data and logs. */
   readonly folder: string
+  /** Empty means all. */
+  readonly stories: readonly string[]
 }
 
 export async function runOnApache(run: Run): Promise<Recording> {
@@ -62,10 +64,14 @@ export async function runOnDledger(run: Run): Promise<Recording> {
   }
 }
 
-async function record({ classPath, folder }: Run, nameServer: string, broker: string): Promise<Recording> {
+async function record(
+  { classPath, folder, stories }: Run,
+  nameServer: string,
+  broker: string,
+): Promise<Recording> {
   const home = join(folder, 'client')
   const lines: Line[] = []
-  const args = [...SMALL_JVM, '-Dfile.encoding=UTF-8', 'Stories', nameServer, broker]
+  const args = [...SMALL_JVM, '-Dfile.encoding=UTF-8', 'Stories', nameServer, broker, ...stories]
   const client = startJava(classPath, home, args, (line) => {
     if (line.startsWith('{')) lines.push(JSON.parse(line) as Line)
   })

@@ -98,7 +98,7 @@ export async function sendTo(broker: Broker, send: NewSend): Promise<readonly Se
   const topicType = broker.machine.topic(topic)?.messageType ?? MESSAGE_TYPE_NORMAL
   const times = { nowMs, delayMsMax: DELAY_LIMIT_MS, checkAfterMs: CHECK_AFTER_MS }
   const body = isBatch ? batchBody(items) : first.body
-  const request = classicSend(first.properties, {
+  const request = classicSend(isBatch ? {} : first.properties, {
     ...times,
     requestKey,
     topic,

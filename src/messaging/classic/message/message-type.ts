@@ -62,8 +62,14 @@ export function typeOf(properties: PropertyScan, rules: TypeRules): Typed {
     return { type: MESSAGE_TYPE_FIFO, value: 0, hash: hash64(key ?? utf8(queueMessageGroup(rules.queueId))) }
   }
   if (topicType !== MESSAGE_TYPE_PRIORITY) return NORMAL
-  const priority = wholeNumber(properties, '_SYS_MSG_PRIORITY_') ?? rules.queueId
-  return { type: MESSAGE_TYPE_PRIORITY, value: Math.min(Math.max(0, priority), 0x7fff_ffff), hash: 0n }
+  const priority = priorityOf(properties) ?? Math.max(0, rules.queueId)
+  return { type: MESSAGE_TYPE_PRIORITY, value: Math.min(priority, 0x7fff_ffff), hash: 0n }
+}
+
+/** The value of `setPriority`, at least 0. Throws `IllegalMessage`. */
+export function priorityOf(properties: PropertyScan): number | undefined {
+  const priority = wholeNumber(properties, '_SYS_MSG_PRIORITY_')
+  return priority === undefined ? undefined : Math.max(0, priority)
 }
 
 /** The message group that gRPC consumers see for an ordered message without a sharding key. */
@@ -79,12 +85,21 @@ function dueMsOf(
   const level = wholeNumber(properties, 'DELAY') ?? 0
   if (level > 0) return Math.ceil(nowMs + (delayLevelsMs[Math.min(level, delayLevelsMs.length) - 1] ?? 0))
   const delayMs = pendingDelayMsOf(properties)
-  const dueMs = delayMs === undefined ? wholeNumber(properties, 'TIMER_DELIVER_MS') : nowMs + delayMs
+  const dueMs = delayMs === undefined ? deliveryTimeOf(properties, nowMs) : nowMs + delayMs
   if (dueMs === undefined) return undefined
   if (dueMs > nowMs + delayMsMax) {
     throw new IllegalMessage(`a message can be delayed by at most ${delayMsMax / 3600_000} hours`)
   }
   return Math.max(0, Math.ceil(dueMs))
+}
+
+/**
+ * `__STARTDELIVERTIME` is from ons-client's `setStartDeliverTime`. It is a user property and stays on a message that is sent on,
+ * so a past time must not keep the message out of a batch, a transaction or its message group.
+ */
+function deliveryTimeOf(properties: PropertyScan, nowMs: number): number | undefined {
+  const startMs = wholeNumber(properties, '__STARTDELIVERTIME') ?? 0
+  return startMs > nowMs ? startMs : wholeNumber(properties, 'TIMER_DELIVER_MS')
 }
 
 /** A consumer that sends a due message on also sends its delay. As in RocketMQ, that delay does not start again. */

@@ -29,6 +29,7 @@ import {
   writeClassicPart,
   writeStoredHeader,
 } from '../../../broker/api/messages.ts'
+import { BatchProperties } from './batch-properties.ts'
 import { type BatchItem, splitBatch } from './batch.ts'
 import {
   RECORD_PROPERTIES_BYTES_MAX,
@@ -54,7 +55,7 @@ export interface ClassicSend extends TypeRules {
   /** The producer's IP address as text, and with its port as `addressBytes`. */
   readonly bornHost: string
   readonly bornAddress: Uint8Array
-  /** In wire form. Those of a batch only name the batch, because each of its messages has its own. */
+  /** In wire form. The messages of a batch have their own, and inherit the user properties among these. */
   readonly properties: Uint8Array
   readonly isBatch: boolean
   /** A consumer returns a message that it received. Absent means false. */
@@ -102,14 +103,17 @@ const nested = new WireWriter(256)
 
 /** Throws `IllegalMessage`; then nothing of the request may be stored. The result holds views of `send.body`. */
 export function storeMessages(send: ClassicSend): StoredSend {
-  return storeItems(send, send.isBatch ? [...splitBatch(send.body)].flat() : [send], 0)
+  if (!send.isBatch) return storeItems(send, [send], 0)
+  const shared = new BatchProperties(send.properties, send.body)
+  return storeItems(send, shared.addTo([...splitBatch(send.body)].flat()), 0)
 }
 
 /** The same for a batch, converted on demand in parts of about `partBytes` as sent. */
 export function* storeInParts(send: ClassicSend, partBytes: number): Generator<StoredSend> {
+  const shared = new BatchProperties(send.properties, send.body)
   let firstIndex = 0
   for (const items of splitBatch(send.body, partBytes)) {
-    yield storeItems(send, items, firstIndex)
+    yield storeItems(send, shared.addTo(items), firstIndex)
     firstIndex += items.length
   }
 }

@@ -8,6 +8,7 @@ import {
   encodeCommand,
   encodeTransactionId,
   PERMISSION_READ_WRITE,
+  MESSAGE_TYPE_PRIORITY,
   TOPIC_TYPE_MIXED,
 } from '../../../../src/broker/machine/index.ts'
 import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
@@ -233,6 +234,44 @@ test('a batch and a send with long field names go to the chosen queue', async ()
   const fields = { producerGroup: 'go', topic: 'orders', queueId: 2, properties: 'UNIQ_KEY\u0001C' }
   await group.ask({ code: 10, fields, body: Buffer.from('x') })
   expect(await group.ids()).toEqual(['A', 'B', 'C'])
+})
+
+function batchOf(own: readonly Properties[], shared: Properties = {}): Request {
+  const items = own.map((properties) => ({ flag: 0, body: Buffer.from('x'), properties }))
+  return { ...send(shared, {}, 320), body: batchBody(items) }
+}
+
+function priority(value: number): Properties {
+  return { _SYS_MSG_PRIORITY_: String(value) }
+}
+
+test('a priority chooses the queue of a PRIORITY topic, and of no other', async () => {
+  const group = await Group.start()
+  await group.sim.run(3_000)
+  await group.sim.finish(group.sim.admin.createTopic('orders', MESSAGE_TYPE_PRIORITY, 4))
+  for (const [request, queueId] of [
+    [send(priority(0)), '0'],
+    [send(priority(9)), '3'],
+    [send({}), '2'],
+    [send({ ...priority(1), DELAY: '1' }), '1'],
+    [batchOf([priority(3), priority(9)]), '3'],
+    [send(priority(0), { b: 'mixed' }), '2'],
+  ] as const) {
+    expect((await group.ask(request)).fields['queueId']).toBe(queueId)
+  }
+  expect((await group.ask(batchOf([priority(0), priority(1)]))).remark).toContain('setPriority')
+})
+
+test.each<Properties>([{ DELAY: '1' }, { TRAN_MSG: 'true' }])(
+  'a batch that itself has %o is refused',
+  async (shared) => {
+    const { remark } = await (await Group.start()).ask(batchOf([{}], shared))
+    expect(remark).toContain('delayed or transactional')
+  },
+)
+
+test('a send that creates no topic because of its createTopicKey says so', async () => {
+  await expect((await Group.start()).ask(send({}, { c: 'template' }))).rejects.toThrow('createTopicKey')
 })
 
 test('a delayed message arrives in its queue when it is due, unless it was recalled', async () => {

@@ -15,7 +15,12 @@ import {
 } from '../../../../src/broker/query/message-words.ts'
 import { messageIdOf } from '../../../../src/broker/queue/stored-field.ts'
 import { IllegalMessage } from '../../../../src/messaging/classic/message/illegal-message.ts'
-import { type ClassicSend, storeMessages } from '../../../../src/messaging/classic/message/store-message.ts'
+import {
+  type ClassicSend,
+  storeInParts,
+  storeMessages,
+} from '../../../../src/messaging/classic/message/store-message.ts'
+import { classicUsage } from '../../../../src/messaging/classic/send-request.ts'
 import { MessageType } from '../../../../src/rpc/generated/apache-enums.ts'
 import {
   batchBody,
@@ -35,6 +40,11 @@ test.each<[Properties, Partial<ClassicSend>, number, number]>([
   [{ TIMER_DELAY_SEC: '3' }, {}, DELAY, NOW_MS + 3000],
   [{ TIMER_DELAY_MS: '30' }, {}, DELAY, NOW_MS + 30],
   [{ TIMER_DELIVER_MS: '-4' }, {}, DELAY, 0],
+  [{ __STARTDELIVERTIME: String(NOW_MS + 30) }, {}, DELAY, NOW_MS + 30],
+  [{ __STARTDELIVERTIME: String(NOW_MS + 30), TIMER_DELIVER_MS: '5' }, {}, DELAY, NOW_MS + 30],
+  [{ __STARTDELIVERTIME: String(NOW_MS) }, { topicType: FIFO }, FIFO, 0],
+  [{ __STARTDELIVERTIME: '0', TRAN_MSG: 'true' }, {}, TRANSACTION, 6000],
+  [{ __STARTDELIVERTIME: 'soon', DELAY: '1' }, { isRetry: true }, DELAY, NOW_MS + 1000],
   [{ TRAN_MSG: 'true' }, {}, TRANSACTION, 6000],
   [{ TRAN_MSG: 'true', CHECK_IMMUNITY_TIME_IN_SECONDS: '20' }, {}, TRANSACTION, 20_000],
   [{ TRAN_MSG: 'true', DELAY: '1' }, { reconsumeTimes: 1 }, DELAY, NOW_MS + 1000],
@@ -49,6 +59,9 @@ test.each<[Properties, Partial<ClassicSend>, number, number]>([
 test.each<[string, Properties, Partial<ClassicSend>]>([
   ['DELAY must be a whole number', { DELAY: 'soon' }, {}],
   ['at most 1 hours', { TIMER_DELAY_SEC: '3601' }, {}],
+  ['__STARTDELIVERTIME must be a whole number', { __STARTDELIVERTIME: 'soon' }, {}],
+  ['at most 1 hours', { __STARTDELIVERTIME: String(NOW_MS + 3600_001) }, {}],
+  ['repeated in each', { sw8: 'v'.repeat(30_000) }, { isBatch: true, body: Buffer.alloc(22 * 200) }],
   ['cannot be delayed', { TRAN_MSG: 'true', DELAY: '1' }, {}],
   ['recall handle', { TIMER_DEL_UNIQKEY: 'ID0' }, {}],
   ['MESSAGE_TTL_MS', { MESSAGE_TTL_MS: '0' }, {}],
@@ -61,6 +74,23 @@ test.each<[string, Properties, Partial<ClassicSend>]>([
   ['at most 190650 messages', {}, { isBatch: true, body: Buffer.alloc(22 * 190_651) }],
 ])('a send is refused with "%s"', (text, properties, rest) => {
   expect(() => storeMessages(classicSend(properties, rest))).toThrow(text)
+})
+
+test('each message of a batch gets the user properties of the batch that it lacks', () => {
+  const own: Properties[] = [{ UNIQ_KEY: 'A' }, { UNIQ_KEY: 'B', KEYS: 'b', traceparent: 'own' }]
+  const body = batchBody(own.map((properties) => ({ flag: 0, body: Buffer.from('x'), properties })))
+  const send = classicSend({ KEYS: 'all', traceparent: 'p', TRACE_CONTEXT: 'c' }, { isBatch: true, body })
+  const names = ['UNIQ_KEY', 'KEYS', 'traceparent', 'TRACE_CONTEXT']
+  expect(storedOf(send).map((stored) => new MessageProperties(names).read(stored))).toEqual([
+    ['A', null, 'p', 'c'],
+    ['B', 'b', 'own', 'c'],
+  ])
+  expect(Array.from(storeInParts(send, 1), ({ messages }) => Buffer.concat(messages))).toEqual(storedOf(send))
+})
+
+test('a quota counts the user properties of a batch for each message', () => {
+  const batch = { topic: 'orders', isBatch: true, payload: Buffer.alloc(22 * 100) }
+  expect(classicUsage({ ...batch, properties: 'sw8\u0001trace' }).bytes).toBe(2200 + 9 + 100 * 10)
 })
 
 test('filters and queries read a classic message', () => {
