@@ -61,6 +61,8 @@ export interface Core {
   /** The connections to the other broker groups. */
   readonly links: Links
   readonly routes: TopicRouteCache
+  /** Registers this member with the name servers: `poke` reports a change, and `flush` waits until they have it. */
+  readonly registrar: { readonly pokeCount: number; poke(): void; flush(): Promise<void> }
   /** Finds the broker group that stores MQTT and AMQP state. */
   readonly homeGroup: GroupLocator
   /** Calls that other members make on a client's behalf. */
@@ -81,6 +83,8 @@ export interface Core {
 /** The parts of the process, which survive a reopening of the member. */
 export interface MemberProcess {
   readonly journal: Journal
+  /** The address that `updateBrokerConfig` has set in place of `remoting.advertise`. */
+  readonly classicMapping: { address?: string }
   /** The current TLS settings of the peer port. */
   readonly peerTls: () => PeerTls | undefined
   readonly setLogLevel: (level: LogLevel) => void

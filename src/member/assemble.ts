@@ -76,6 +76,7 @@ export interface MemberSetup extends ProcessParts {
   readonly rebuilds: Rebuilds
   readonly monitoring: Monitoring
   readonly journal: Journal
+  readonly classicMapping?: MemberProcess['classicMapping']
   readonly platform?: Platform
 }
 
@@ -377,6 +378,7 @@ export async function assemble(
     logger,
     process: {
       journal,
+      classicMapping: setup.classicMapping ?? {},
       peerTls: () => tls.peers.current,
       setLogLevel,
       effectiveConfig,

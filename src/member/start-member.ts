@@ -33,6 +33,7 @@ export async function startMember(
   const journal = new Journal(randomUUID(), clock)
   journal.addEvent('memberStarted', { version: PROGRAM_VERSION })
   const rebuilds = new Rebuilds()
+  const classicMapping = {}
   const monitoring = new Monitoring(clock, logger)
   await monitoring.listen({ config, tls, access, clock, logger })
   const reopenable = new ReopenableMember(config, monitoring, async (current, reopen) => {
@@ -70,6 +71,7 @@ export async function startMember(
       tls,
       access,
       journal,
+      classicMapping,
     }
     return openMember(setup, frontEnds)
   })

@@ -73,6 +73,10 @@ export class Registrar {
     replaced.abort()
   }
 
+  get pokeCount(): number {
+    return this.#pokes
+  }
+
   /** Registers at once: the leader, the members or the topics have changed. */
   poke(): void {
     this.#pokes++
@@ -293,7 +297,10 @@ function connectionFailure(error: BrokerError): BrokerError {
   const isClosed = cause.includes('before secure TLS connection')
   const message = isClosed
     ? 'the connection was closed during the TLS handshake; the name server may have no tls.cert'
-    : cause
+    : cause.replace(
+        /^self.signed certificate(?! in).*/s,
+        'its certificate is self-signed; the name server may have no tls.cert',
+      )
   return new BrokerError(error.code, message, {
     outcome: error.outcome,
     cause: error.cause,

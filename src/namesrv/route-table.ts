@@ -298,6 +298,7 @@ function checkedBytes(request: RegisterRequest): number {
   for (const address of [classic.address, classic.stableAddress, classic.aliasAddress]) {
     bytes += check('an endpoint', address.length)
   }
+  if (classic.directAddress !== undefined) bytes += check('an endpoint', classic.directAddress.length)
   for (const name of classic.consumerGroups) bytes += check('a consumer group name', name.length)
   return bytes
 }

@@ -3,22 +3,30 @@
  * server knows no users (docs/decisions/security.md).
  */
 import { X509Certificate } from 'node:crypto'
-import { BrokerError } from '../base/errors.ts'
+import { BrokerError, messageOf } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import type { NamesrvConfig, PeerTlsConfig } from '../config/config.ts'
 import { RefusalLog } from '../rpc/limits/refusal-log.ts'
 import type { Admit, CallContext } from '../rpc/service.ts'
 import { failureOf } from '../rpc/status.ts'
+import { createSelfSigned } from '../rpc/tls/authority.ts'
 import { CertificateHolder, type CertificateOrigin } from '../rpc/tls/certificate-holder.ts'
 import { memberCertificateFault } from '../rpc/tls/member-certificate.ts'
 import { serverIdentities } from '../rpc/tls/server-identity.ts'
-import type { ServerTls } from '../rpc/transport/port-gate.ts'
+import type { KeyAndCertificate, ServerTls } from '../rpc/transport/port-gate.ts'
 import type { RegistrationGuard } from './service.ts'
 
 const REGISTER_PATH = '/dledger.v1.NameServer/Register'
 const OFF: PeerTlsConfig = { mode: 'off' }
 
 export type SecurityConfig = Partial<Pick<NamesrvConfig, 'tls' | 'peerTls'>>
+
+/** How a name server checks the certificate of a member to which it relays a request. */
+export interface RelayTls {
+  /** Trusted in addition to the public CAs. */
+  readonly ca: string | Buffer | undefined
+  readonly verifies: boolean
+}
 
 export class NameServerSecurity implements RegistrationGuard {
   /** Called when `tls` has changed. */
@@ -29,6 +37,9 @@ export class NameServerSecurity implements RegistrationGuard {
   readonly #refusals: RefusalLog
   #peerTls = OFF
   #holder: CertificateHolder | undefined
+  /** Served while no certificate is configured. */
+  #selfSigned: KeyAndCertificate | undefined
+  #hasCa = false
   /** The cluster in the name server's own certificate. Without one, members of every cluster can register. */
   #cluster: string | undefined
 
@@ -40,7 +51,16 @@ export class NameServerSecurity implements RegistrationGuard {
   }
 
   get tls(): ServerTls | undefined {
-    return this.#holder && { ...this.#holder.current, mode: 'optional' }
+    const material = this.#holder?.current ?? this.#selfSigned
+    return material && { ...material, mode: 'optional' }
+  }
+
+  /**
+   * Members are verified, because the signature of a request can be replayed. The exception is a name server without TLS
+   * settings: a client that has accepted its self-signed certificate verifies no server.
+   */
+  get relayTls(): RelayTls {
+    return { ca: this.#holder?.current.ca, verifies: this.#holder !== undefined || this.#hasCa }
   }
 
   get isEnforcing(): boolean {
@@ -60,10 +80,22 @@ export class NameServerSecurity implements RegistrationGuard {
     return () => {
       void this.#holder?.close()
       this.#holder = holder
+      this.#hasCa = config.tls?.ca !== undefined
       this.#peerTls = config.peerTls ?? OFF
       holder?.onChange(() => this.#changed())
       this.#changed()
       for (const warning of this.#openNotes()) this.#logger.warn({ warning }, 'the name server is open')
+    }
+  }
+
+  /** Generates a certificate in memory if `config` has none. After a failure the port still serves plaintext. */
+  async ensureCertificate(config: SecurityConfig): Promise<void> {
+    if (certificateOrigin(config) !== undefined || this.#selfSigned !== undefined) return
+    try {
+      this.#selfSigned = await createSelfSigned(this.#clock.wall())
+      this.onChange()
+    } catch (error) {
+      this.#logger.warn({ error: messageOf(error) }, 'cannot generate a certificate; TLS needs tls.cert')
     }
   }
 
@@ -117,7 +149,7 @@ export class NameServerSecurity implements RegistrationGuard {
   }
 }
 
-/** `undefined` for a name server without TLS. */
+/** `undefined` for a name server without a configured certificate. */
 export function certificateOrigin({
   tls = {},
   peerTls = OFF,

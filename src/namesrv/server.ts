@@ -12,18 +12,14 @@ import { grpcJsTransport } from '../rpc/grpc-js/transport.ts'
 import { PROTO_FOLDER } from '../rpc/protos.ts'
 import { type OtherProtocol, type RpcServer, startRpcServer } from '../rpc/transport/server.ts'
 import { RouteTable } from './route-table.ts'
-import { NameServerSecurity, type SecurityConfig } from './security.ts'
+import { NameServerSecurity, type RelayTls, type SecurityConfig } from './security.ts'
 import { nameService } from './service.ts'
 
 /** Room for the largest registration. A request is decoded, into far more memory, before its parts can be counted. */
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024
 
-/** Creates what serves each Remoting connection from the route table. `trustedCa` gives the current `tls.ca`. */
-export type RemotingFrontEnd = (
-  table: RouteTable,
-  clock: Clock,
-  trustedCa: () => string | Buffer | undefined,
-) => OtherProtocol
+/** Creates what serves each Remoting connection from the route table. */
+export type RemotingFrontEnd = (table: RouteTable, clock: Clock, relayTls: () => RelayTls) => OtherProtocol
 
 /** What the process gives. */
 export interface NameServerDependencies {
@@ -60,7 +56,7 @@ export async function startNameServer(
     clock,
     logger,
     methods: checkedMethods(nameService({ clock, logger, table, guard: security })),
-    otherProtocol: dependencies.remoting?.(table, clock, () => security.tls?.ca),
+    otherProtocol: dependencies.remoting?.(table, clock, () => security.relayTls),
     statusPaths,
     requestBytesMax: REQUEST_BYTES_MAX,
     transport,
@@ -73,6 +69,9 @@ export async function startNameServer(
     throw error
   })
   security.onChange = () => server.setTls(security.tls)
+  // Only classic clients accept a self-signed certificate. Members can already register while it is generated.
+  const servesClassic = dependencies.remoting !== undefined
+  if (servesClassic) await security.ensureCertificate(config)
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
   const close = async (graceMs: number): Promise<void> => {
     await security.close()
@@ -81,7 +80,10 @@ export async function startNameServer(
   return {
     port: server.port,
     close,
-    prepareReload: (next) => security.prepare(next),
+    prepareReload: async (next) => {
+      if (servesClassic) await security.ensureCertificate(next)
+      return security.prepare(next)
+    },
     [Symbol.asyncDispose]: () => close(0),
   }
 }

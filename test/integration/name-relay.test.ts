@@ -1,4 +1,4 @@
-/** The requests that a name server relays, to a group that requires TLS and credentials. */
+/** The requests that a name server relays and the routes of a member, in a group that requires TLS and credentials. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -131,4 +131,34 @@ test('the write permission and the values outlast the name server, and an older 
   )
   await must(names.address, writePermission(true))
   await vi.waitFor(async () => expect((await route()).perm).toBe(6), WAIT)
+})
+
+test('a member gives any user the route that the name server gives', async () => {
+  const user = await userWith('sender', { resource: 'Topic:orders', actions: ['Pub'] })
+  const query = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, fields: { topic: 'orders' } }
+  expect((await ask(member, query, user)).body.toString()).toBe(
+    (await must(names.address, query)).body.toString(),
+  )
+  expect((await ask(member, query)).code).toBe(NO_PERMISSION)
+  const list = { code: RequestCode.GET_ALL_TOPIC_LIST_FROM_NAMESERVER }
+  expect((await ask(member, list, user)).code).toBe(NO_PERMISSION)
+  expect((await must(member, list)).body.toString()).toContain('orders')
+})
+
+test('a super user advertises a mapped port, which the name server need not reach', async () => {
+  const port = await freePort()
+  const change = { code: RequestCode.UPDATE_BROKER_CONFIG, body: Buffer.from(`listenPort=${port}`) }
+  const user = await userWith('mapper', { resource: 'Topic:orders', actions: ['Update'] })
+  expect((await ask(member, change, user)).code).toBe(NO_PERMISSION)
+  await must(member, change)
+  for (const address of [member, names.address]) {
+    await vi.waitFor(async () => {
+      const { body } = await must(address, { code: RequestCode.GET_BROKER_CLUSTER_INFO })
+      expect(body.toString()).toContain(`"127.0.0.1:${port}"`)
+    }, WAIT)
+  }
+  const fields = { a: 'shop', b: 'orders', c: 'TBW102', d: 1, e: 0, f: 0, g: 5, h: 0 }
+  const sent = await must(member, { code: RequestCode.SEND_MESSAGE_V2, fields, body: Buffer.from('m') })
+  expect(Buffer.from(sent.fields['msgId'] ?? '', 'hex').readUInt32BE(4)).toBe(port)
+  await must(names.address, onKey(RequestCode.PUT_KV_CONFIG, 'mapped', 'v'))
 })

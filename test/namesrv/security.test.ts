@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { PeerTlsMode, TlsFiles } from '../../src/config/config.ts'
+import { RemotingClient } from '../../src/frontends/classic/client.ts'
+import { nameFrontEnd } from '../../src/frontends/classic/names/name-front-end.ts'
 import { NameServerClients } from '../../src/namesrv/client.ts'
 import { NameServerSecurity } from '../../src/namesrv/security.ts'
 import { type NameServer, startNameServer } from '../../src/namesrv/server.ts'
@@ -118,4 +120,26 @@ test('a name server that is open to the network has a note until it requires cer
   const apply = await security.prepare({ tls, peerTls: { mode: 'required' } })
   apply()
   expect(security.note).toBeUndefined()
+})
+
+test('without a certificate, a classic client can use TLS, and members do not trust it', async () => {
+  await using server = await startNameServer(
+    { listen: '127.0.0.1:0' },
+    { clock, logger, remoting: nameFrontEnd },
+  )
+  using client = await RemotingClient.connect(server.port, { tls: { rejectUnauthorized: false } })
+  expect((await client.request({ code: 106 })).code).toBe(0)
+  await expect(member(server, 'required').register()).rejects.toThrow('may have no tls.cert')
+  const lenient = member(server, 'prefer')
+  await lenient.register()
+  expect(lenient.clients.securityNotes).toEqual([expect.stringContaining('is plaintext')])
+}, 120_000)
+
+test('a name server with TLS settings verifies the members that it relays to', async () => {
+  const security = new NameServerSecurity(true, clock, logger)
+  onTestFinished(() => security.close())
+  expect(security.relayTls.verifies).toBe(false)
+  const apply = await security.prepare({ tls })
+  apply()
+  expect(security.relayTls.verifies).toBe(true)
 })

@@ -7,12 +7,16 @@ import type { GroupClients } from '../../cluster/fan-out/group-client.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../../config/remoting-schema.ts'
 import type { Core } from '../../core/core.ts'
 import { groupClients } from '../../core/group-clients.ts'
+import { registration } from '../../health/status/registration.ts'
 import { serveReadCounts } from '../../routing/groups/read-counts.ts'
 import { adminHandlers } from './admin/admin-handlers.ts'
+import type { AdminContext } from './admin/context.ts'
 import { memberCounters } from './admin/counters.ts'
 import { Rates } from './admin/rates.ts'
 import type { Members } from './api.ts'
 import { type ConsumerFeature, consumerFeature } from './consumer/consumers.ts'
+import { MemberRoutes } from './names/member-routes.ts'
+import { routeHandlers } from './names/route-handlers.ts'
 import { producerHandlers } from './producer/handlers.ts'
 import type { ProducerOptions } from './producer/options.ts'
 import { classicCheckRelay } from './producer/transactions.ts'
@@ -27,6 +31,7 @@ export interface FeatureParts {
   readonly clients: ClassicClients
   /** The address in offset message ids. */
   readonly storeAddress: () => Uint8Array
+  readonly advertise: AdminContext['advertise']
   readonly logger: Logger
 }
 
@@ -93,6 +98,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
       ...producerHandlers(producer),
       ...consumers.handlers,
       ...administration,
+      ...routeHandlers(openRoutes(core, own.logger)),
     ],
     clients: adminClients({ local: clients.local, brokerName, cluster, storeAddress }),
     checkRelay: (grpc) => classicCheckRelay(producer, grpc),
@@ -106,4 +112,27 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
       rates.stop()
     },
   }
+}
+
+function openRoutes({ links, members, registrar, facts, clock }: Core, logger: Logger): MemberRoutes {
+  const groups = (): Map<string, number[]> => {
+    const ids = new Map<string, number[]>()
+    for (const [name, recorded] of links.directory.groups)
+      ids.set(
+        name,
+        (links.leaderReport(name) ?? recorded).members.map(({ id }) => id),
+      )
+    return ids.set(
+      links.ownGroup,
+      members.members.map(({ id }) => id),
+    )
+  }
+  return new MemberRoutes({
+    links,
+    groups,
+    registration: () => registration(facts()),
+    changeCount: () => registrar.pokeCount,
+    clock,
+    logger,
+  })
 }

@@ -1,6 +1,7 @@
 /** The entry point of the Remoting front end: its server, its features and its listeners. */
 import { BrokerError } from '../../base/errors.ts'
 import type { Logger } from '../../base/ports.ts'
+import { Mutex } from '../../base/tasks/mutex.ts'
 import { REMOTING_DEFAULTS } from '../../config/config.ts'
 import type { LocalClients } from '../../admin/client-admin.ts'
 import type { Core } from '../../core/core.ts'
@@ -42,6 +43,8 @@ class RemotingFrontEnd implements FrontEnd {
   readonly #floating: FloatingAddress | undefined
   readonly #listeners: RpcServer[] = []
   readonly #ports = new Map<ListenerName, number>()
+  /** Keeps a slow DNS answer from replacing the store address of a later change. */
+  readonly #resolutions = new Mutex()
   #storeAddress = addressBytes('', 0)
   #name: MemberName | undefined
   #isLeaving = false
@@ -80,6 +83,7 @@ class RemotingFrontEnd implements FrontEnd {
       members: group,
       clients: new ClassicClients({ members: group, access, clock }),
       storeAddress: () => this.#storeAddress,
+      advertise: (address) => this.#advertise(address),
       logger,
     })
     handlers.add(withAliasAnswers(this.#features.handlers))
@@ -103,7 +107,7 @@ class RemotingFrontEnd implements FrontEnd {
     const holdsAddress = this.#floating?.isHeld
     return {
       classic: {
-        ...advertisedAddresses(remoting, port),
+        ...advertisedAddresses(remoting, port, this.#core.process.classicMapping.address),
         isLeaving: this.#isLeaving,
         connections,
         holdsAddress,
@@ -140,7 +144,11 @@ class RemotingFrontEnd implements FrontEnd {
     this.#ports.set('main', isShared ? port : await this.#bind('main', host, port, tls))
     if (remoting.aliasPort !== undefined)
       this.#ports.set('alias', await this.#bind('alias', host, remoting.aliasPort, tls))
-    const { address, stableAddress } = advertisedAddresses(remoting, this.#ports.get('main') ?? port)
+    const { address, stableAddress } = advertisedAddresses(
+      remoting,
+      this.#ports.get('main') ?? port,
+      this.#core.process.classicMapping.address,
+    )
     const { name, dnsListen = '' } = remoting.failover ?? {}
     if (name === undefined) await this.#resolveStoreAddress(stableAddress || address)
     else await this.#answerName(name, dnsListen, address)
@@ -187,6 +195,14 @@ class RemotingFrontEnd implements FrontEnd {
       void resetOnClose(gate.socket, this.#logger)
       return serve(socket, gate)
     }
+  }
+
+  async #advertise(address: string): Promise<void> {
+    const { process, registrar } = this.#core
+    process.classicMapping.address = address
+    this.#logger.info({ address }, 'advertised address changed until the next start')
+    registrar.poke()
+    await Promise.all([this.#resolutions.run(() => this.#resolveStoreAddress(address)), registrar.flush()])
   }
 
   /** The name has no fixed address, so offset message ids get that of this member. */

@@ -39,6 +39,8 @@ import { quotaRefusals } from './quota-refusals.ts'
 
 /** How a member serves classic clients. */
 export interface ClassicFacts {
+  /** The configured address, while `updateBrokerConfig` has replaced it. */
+  readonly directAddress?: string
   /** The advertised address of the classic listener. */
   readonly address: string
   /** What routes give as broker id 0 in place of the leader's address, or empty. */

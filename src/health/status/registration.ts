@@ -60,6 +60,7 @@ function classicRegistration({
   const leads = broker.log.role.leader === config.id
   return {
     address: classic.address,
+    ...(classic.directAddress !== undefined && { directAddress: classic.directAddress }),
     stableAddress: classic.stableAddress,
     aliasAddress: classic.aliasAddress,
     leaving: classic.isLeaving,

@@ -63,6 +63,8 @@ export interface ClassicRegistration {
   readonly draining: boolean
   /** Sent by the leader only. */
   readonly consumerGroups: readonly string[]
+  /** Where a name server connects to this member, if `address` is a port mapping for clients. */
+  readonly directAddress?: string
   /** The setting `namespaces.isolateClassic`. Absent: off. */
   readonly isolatesNamespaces?: boolean
 }

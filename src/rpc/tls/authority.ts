@@ -78,6 +78,16 @@ export async function issueCertificate(
   return { key, cert: await signWith(authority, leafContent(subject, publicKey), nowMs, days * DAY_MS, sign) }
 }
 
+/** A self-signed server certificate, for clients that encrypt without verifying. It lasts as long as a CA. */
+export async function createSelfSigned(nowMs: number): Promise<CertificatePair> {
+  const { privateKey: key, publicKey } = newKeyPair(false)
+  const content = leafContent({ type: 'server', hosts: [] }, publicKey)
+  return {
+    key,
+    cert: await signCertificate({ content, issuer: { key }, ...period(nowMs, AUTHORITY_DAYS * DAY_MS) }),
+  }
+}
+
 /** A certificate with the same key, names and extensions as `cert`, and by default the same lifetime from now. */
 export function renewCertificate(
   authority: CertificatePair,

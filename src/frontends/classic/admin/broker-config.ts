@@ -1,4 +1,4 @@
-/** The configuration under RocketMQ's names. Only the replicated settings and the write permission can be changed remotely. */
+/** The configuration under RocketMQ's names. The replicated settings, the write permission and the advertised address can change. */
 import { onCluster } from '../../../auth/permission.ts'
 import { deletesData, parseSetting, settingText } from '../../../base/attributes/setting-values.ts'
 import {
@@ -15,6 +15,7 @@ import type { SettingUpdate } from '../../../rpc/generated/settings-types.ts'
 import type { Command, EntryCall, Handler, Reply } from '../api.ts'
 import { RequestCode, ResponseCode } from '../codes.ts'
 import { type AdminContext, adminHandler, caughtUp, SUCCESS } from './context.ts'
+import { ADDRESS_PROPERTIES, addressProperties, requestedAddress } from './mapped-address.ts'
 
 const CONFIG_BODY_BYTES_MAX = 64 * 1024
 const PERMISSION = 'brokerPermission'
@@ -41,7 +42,7 @@ const ONLINE: ReadonlyMap<string, OnlineProperty> = new Map(
     ),
   ]),
 )
-const ONLINE_NAMES = [PERMISSION, ...ONLINE.keys()]
+const ONLINE_NAMES = [PERMISSION, ...ADDRESS_PROPERTIES, ...ONLINE.keys()]
 
 export function configHandlers(context: AdminContext): Handler[] {
   return [
@@ -53,9 +54,12 @@ export function configHandlers(context: AdminContext): Handler[] {
           const text = shownValue(context, property)
           return text === undefined ? [] : [[name, text]]
         })
-        const lines = [...fixedProperties(context), [PERMISSION, permissionOf(context)], ...online].map(
-          (pair) => `${pair.join('=')}\n`,
-        )
+        const lines = [
+          ...fixedProperties(context),
+          ...addressProperties(context.facts().classic),
+          [PERMISSION, permissionOf(context)],
+          ...online,
+        ].map((pair) => `${pair.join('=')}\n`)
         return { code: ResponseCode.SUCCESS, body: Buffer.from(lines.join('')) }
       },
     ),
@@ -82,11 +86,12 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
       'BAD_REQUEST',
       `nothing was changed: ${PERMISSION} is 6 (read and write) or 4 (read only)`,
     )
+  const address = requestedAddress(properties, context.facts().classic)
   const fixed = fixedProperties(context)
   const changes = new Map<string, SettingUpdate>()
   const refused: string[] = []
   for (const [name, text] of properties) {
-    if (name === PERMISSION) continue
+    if (name === PERMISSION || ADDRESS_PROPERTIES.includes(name)) continue
     const online = ONLINE.get(name)
     if (online === undefined) {
       if (!isInEffect(name, text, fixed.get(name))) refused.push(name.slice(0, SHOWN_KEY_LENGTH_MAX))
@@ -120,6 +125,7 @@ async function update(context: AdminContext, call: EntryCall, command: Command):
     if (reply.code !== ResponseCode.SUCCESS) return reply
   }
   if (changes.size > 0) await settings.change({ ...request, requestId: '', acceptDataLoss: false })
+  if (address !== undefined) await context.advertise(address)
   return SUCCESS
 }
 

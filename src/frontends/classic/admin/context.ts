@@ -38,12 +38,14 @@ export interface AdminContext {
   readonly clock: Clock
   readonly facts: () => Pick<
     MemberFacts,
-    'config' | 'storage' | 'startedMono' | 'securityModes' | 'members' | 'connected'
+    'config' | 'storage' | 'startedMono' | 'securityModes' | 'members' | 'connected' | 'classic'
   >
   /** The other broker groups, for look-ups; `undefined` unless this one has joined a cluster. */
   readonly cluster: (signal: Signal) => GroupClients | undefined
   /** The store host of records, from `addressBytes`. */
   readonly storeAddress: () => Uint8Array
+  /** Replaces this member's address in routes and offset message ids, until the process ends. */
+  readonly advertise: (address: string) => Promise<void>
 }
 
 export const SUCCESS: Reply = { code: ResponseCode.SUCCESS }

@@ -52,7 +52,7 @@ export function plainAclHandlers(context: AdminContext): Handler[] {
       const fields = {
         version: JSON.stringify(version),
         allAclFileVersion: JSON.stringify({ users: version }),
-        brokerAddr: context.facts().config.remoting?.advertise ?? '',
+        brokerAddr: context.facts().classic?.address ?? '',
         brokerName: context.brokerName,
         clusterName: context.clusterName,
       }

@@ -71,7 +71,7 @@ export function progressHandlers(context: AdminContext): Handler[] {
       await caughtUp(context)
       const group = view.group(textField(command, 'group'))
       const topicList = group === undefined ? [] : [...topicsReadBy(view, group)].map(({ name }) => name)
-      return jsonReply({ brokerAddr: context.facts().config.remoting?.advertise, topicList })
+      return jsonReply({ brokerAddr: context.facts().classic?.address, topicList })
     }),
     adminHandler(RequestCode.QUERY_SUBSCRIPTION_BY_CONSUMER, describesGroup, async (_call, command) => {
       const [group, topic] = [textField(command, 'group'), topicOf(command)]
@@ -144,7 +144,7 @@ async function allConsumeStats(context: AdminContext, call: Call): Promise<Reply
     }
     consumeStatsList.push(new Map([[group.name, [stats]]]))
   }
-  const brokerAddr = context.facts().config.remoting?.advertise
+  const brokerAddr = context.facts().classic?.address
   return jsonReply({ brokerAddr, consumeStatsList, totalDiff, totalInflightDiff })
 }
 

@@ -2,16 +2,21 @@
 import type { ClassicFacts } from '../../../health/status/describe-member.ts'
 import { failoverHost, joinEndpoint, type RemotingConfig, splitEndpoint } from '../../../config/config.ts'
 
-/** `boundPort` replaces an advertised port 0. */
+/** `boundPort` replaces an advertised port 0. `mapped` is the address from `updateBrokerConfig`. */
 export function advertisedAddresses(
   { advertise, aliasPort, stableAddress = '', failover }: RemotingConfig,
   boundPort: number,
-): Pick<ClassicFacts, 'address' | 'stableAddress' | 'aliasAddress'> {
+  mapped?: string,
+): Pick<ClassicFacts, 'address' | 'stableAddress' | 'aliasAddress' | 'directAddress'> {
   const { host = '', port = 0 } = splitEndpoint(advertise) ?? {}
   const ownPort = port === 0 ? boundPort : port
+  const direct = joinEndpoint(host, ownPort)
+  const address = mapped ?? direct
   return {
-    address: joinEndpoint(host, ownPort),
+    address,
+    ...(address !== direct && { directAddress: direct }),
     stableAddress: failover === undefined ? stableAddress : joinEndpoint(failoverHost(failover), ownPort),
-    aliasAddress: aliasPort === undefined ? '' : joinEndpoint(host, aliasPort),
+    aliasAddress:
+      aliasPort === undefined ? '' : joinEndpoint(splitEndpoint(address)?.host ?? host, aliasPort),
   }
 }

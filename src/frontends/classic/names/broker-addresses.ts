@@ -11,6 +11,8 @@ export interface ClassicBroker {
   readonly name: string
   /** By broker id, ascending. Rule: has `MASTER_ID`. Every other id is the id of a member. */
   readonly addresses: ReadonlyMap<number, string>
+  /** The configured addresses of the members whose entry in `addresses` is a port mapping for clients. */
+  readonly directAddresses: readonly string[]
   /** Where the write-only alias is served; `undefined` if the group has none. */
   readonly aliasAddress: string | undefined
   /** The settings and state of the group, by the word of its leader if there is one. */
@@ -48,6 +50,7 @@ export function classicBroker({ members, leader }: GroupRegistrations): ClassicB
       [MASTER_ID, stableAddress || address],
       ...numbered.map(({ id, classic }) => [id, classic.address] as const),
     ]),
+    directAddresses: live.flatMap(({ classic }) => classic.directAddress ?? []),
     aliasAddress: [...others, master, ...serving].find(({ classic }) => classic.aliasAddress !== '')?.classic
       .aliasAddress,
     settings: leader?.classic ?? master.classic,

@@ -4,6 +4,7 @@ import { connect as connectTls, rootCertificates } from 'node:tls'
 import { BrokerError, messageOf } from '../../../base/errors.ts'
 import { NAME_VALUES_BYTES_MAX } from '../../../base/limits.ts'
 import { splitEndpoint } from '../../../config/config.ts'
+import type { RelayTls } from '../../../namesrv/security.ts'
 import { HARDENED_TLS_OPTIONS } from '../../../rpc/tls/tls-options.ts'
 import type { Command } from '../codec/command.ts'
 import { decodeFrame, encodeFrame, frameBytesAt, PREFIX_BYTES } from '../codec/frame.ts'
@@ -13,11 +14,6 @@ const CONNECT_MS_MAX = 1_500
 const CALL_MS_MAX = 5_000
 /** The largest key-value list, even if JSON escapes every byte. */
 const RESPONSE_BYTES_MAX = 7 * NAME_VALUES_BYTES_MAX
-
-/** The member's certificate must be of `ca` or of a public CA, because the signature of a request can be replayed. */
-export interface RelayTls {
-  readonly ca: string | Buffer | undefined
-}
 
 /** Returns the response. Rejects with `BrokerError` CLOSED, whose outcome is `none` if the request was not sent. */
 export function callBroker(address: string, command: Command, tls: RelayTls | undefined): Promise<Command> {
@@ -32,6 +28,7 @@ export function callBroker(address: string, command: Command, tls: RelayTls | un
             ...HARDENED_TLS_OPTIONS,
             host,
             port,
+            rejectUnauthorized: tls.verifies,
             ...(isIP(host) === 0 && { servername: host }),
             ...(tls.ca !== undefined && { ca: [tls.ca, ...rootCertificates] }),
           })

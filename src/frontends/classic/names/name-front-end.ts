@@ -10,7 +10,7 @@ import { answerNameRequest, errorReply } from './name-requests.ts'
 import { RELAYED_REQUESTS_MAX, RELAYS } from './relayed-requests.ts'
 
 /** For `NameServerDependencies.remoting`. */
-export const nameFrontEnd: RemotingFrontEnd = (table, clock, trustedCa) => {
+export const nameFrontEnd: RemotingFrontEnd = (table, clock, relayTls) => {
   const routes = new ClassicRoutes(table, () => clock.mono())
   let relayedCount = 0
   return (socket, gate) => {
@@ -26,7 +26,7 @@ export const nameFrontEnd: RemotingFrontEnd = (table, clock, trustedCa) => {
         return { code: ResponseCode.SYSTEM_BUSY, remark }
       }
       // A client uses TLS for brokers exactly if it does for name servers, and so does its relayed request.
-      const tls = socket instanceof TLSSocket ? { ca: trustedCa() } : undefined
+      const tls = socket instanceof TLSSocket ? relayTls() : undefined
       relayedCount++
       return relay(routes.brokers(), command, (address) =>
         callBroker(address, { ...command, remark: origin }, tls),

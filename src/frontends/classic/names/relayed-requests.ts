@@ -115,12 +115,12 @@ async function* holders(brokers: readonly ClassicBroker[], send: SendToMember): 
 
 /** Tries the members until one can be reached. Throws `RemotingError` unless the answer is a success or `tolerated`. */
 async function ask(
-  { name, addresses }: ClassicBroker,
+  { name, addresses, directAddresses }: ClassicBroker,
   send: SendToMember,
   tolerated: readonly number[],
 ): Promise<Command> {
   let cause = ''
-  for (const address of addresses.values()) {
+  for (const address of [...directAddresses, ...addresses.values()]) {
     try {
       const answer = await send(address)
       if (answer.code === SUCCESS || tolerated.includes(answer.code)) return answer

@@ -133,6 +133,17 @@ const ROWS: readonly Row[] = [
     ],
   },
   {
+    // A client keeps its last route after an error, and a tool reports the remark.
+    requests: [
+      'GET_ROUTEINFO_BY_TOPIC',
+      'GET_BROKER_CLUSTER_INFO',
+      'GET_SYSTEM_TOPIC_LIST_FROM_NS',
+      'GET_ALL_TOPIC_LIST_FROM_NAMESERVER',
+      'GET_TOPICS_BY_CLUSTER',
+      'DELETE_TOPIC_IN_NAMESRV',
+    ],
+  },
+  {
     // Java (MQAdminImpl.queryMessage) reports "no message" after an error and after a timeout. No answer is safe.
     requests: ['QUERY_MESSAGE'],
   },

@@ -22,6 +22,7 @@ import { World } from '../../../auth/support/world.ts'
 
 let sim: SimBroker
 let rates: Rates
+let classic: { address: string; stableAddress: string; directAddress?: string }
 let requests: RequestMeter
 let access: AccessAdmin
 let handlers: EntryHandler[]
@@ -57,7 +58,11 @@ async function start(started: SimBroker): Promise<void> {
   const settings = new SettingsAdmin({ operations: new SettingsOperations(broker), calls, serving })
   requests = new RequestMeter()
   rates = new Rates(broker.machine, clock, () => memberCounters(broker, requests))
+  classic = { address: 'inner:10911', stableAddress: '' }
   const context = {
+    advertise: async (address: string) => {
+      classic = { ...classic, address, directAddress: 'inner:10911' }
+    },
     brokerName: 'a',
     clusterName: 'c',
     broker,
@@ -88,6 +93,7 @@ async function start(started: SimBroker): Promise<void> {
     facts: () => ({
       config: { cluster: 'c', group: 'a', nameServers: ['x:1', 'y:1'] },
       securityModes: {},
+      classic,
       storage: { log: { end: 0, lastIndex: 0 } },
       members: { members: [] },
       startedMono: 0,
@@ -179,11 +185,24 @@ test('byte rates and send-backs are added up over the members, and message rates
   await expect(ask(315, { statsName: 'TOPIC_PUT_NUMS', statsKey: '*' })).rejects.toThrow('only these')
 })
 
+test('brokerIP1 and listenPort change the advertised address, unless they are invalid or clients use a stable one', async () => {
+  const hosts = ['', '0.0.0.0', '::', 'a:1', 'a b', '*.a', 'a'.repeat(254)].map((host) => `brokerIP1=${host}`)
+  for (const line of [...hosts, ...['', '0', '65536', '1e3'].map((port) => `listenPort=${port}`)])
+    await expect(askText(25, {}, line)).rejects.toThrow(`nothing was changed: ${line.split('=')[0]} is`)
+  expect(await askText(26)).not.toContain('brokerIP1')
+  await askText(25, {}, 'brokerIP1=fd00::1')
+  await askText(25, {}, 'listenPort=24911')
+  expect(classic.address).toBe('[fd00::1]:24911')
+  expect(await askText(26)).toContain('brokerIP1=fd00::1\nlistenPort=24911\n')
+  classic.stableAddress = 'balancer:1'
+  await expect(askText(25, {}, 'listenPort=1')).rejects.toThrow('cannot replace balancer:1')
+})
+
 test('a configuration change is applied whole or not at all, and what was read can be sent back', async () => {
   const before = await askText(26)
-  await expect(askText(25, {}, 'fileReservedTime=100\nlistenPort=1\nbrokerName=b')).rejects.toThrow(
-    'listenPort, brokerName cannot be changed online',
-  )
+  await expect(
+    askText(25, {}, 'fileReservedTime=100\nlistenPort=1\nhaListenPort=1\nbrokerName=b'),
+  ).rejects.toThrow('haListenPort, brokerName cannot be changed online')
   await expect(askText(25, {}, 'fileReservedTime=100\ntransactionCheckMax=0')).rejects.toThrow(
     /nothing was changed: transactionCheckMax .*checksMax/,
   )
@@ -207,7 +226,7 @@ test('a configuration change is applied whole or not at all, and what was read c
 
 test('brokerPermission takes and gives the write permission, unless another key is refused', async () => {
   await expect(askText(25, {}, 'brokerPermission=2')).rejects.toThrow('read only')
-  await expect(askText(25, {}, 'brokerPermission=4\nlistenPort=1')).rejects.toThrow('listenPort')
+  await expect(askText(25, {}, 'brokerPermission=4\nhaListenPort=1')).rejects.toThrow('haListenPort')
   expect(await askText(26)).toContain('brokerPermission=6')
   for (const value of [4, 6]) {
     await askText(25, {}, `brokerPermission=${value}`)
@@ -254,8 +273,8 @@ test('a group lists the topics that it reads, and the subscription of its own co
   await sim.finish(sim.admin.createTopic('unread', 0, 1))
   await sim.send('orders', ['a'])
   await sim.finish(sim.receive({ topic: 'orders', group: 'g' }))
-  expect(await ask(343, { group: 'g' })).toEqual({ topicList: ['orders'] })
-  expect(await ask(343, { group: 'unknown' })).toEqual({ topicList: [] })
+  expect(await ask(343, { group: 'g' })).toEqual({ brokerAddr: 'inner:10911', topicList: ['orders'] })
+  expect(await ask(343, { group: 'unknown' })).toEqual({ brokerAddr: 'inner:10911', topicList: [] })
   expect(await ask(345, { group: 'g', topic: 'orders' })).toMatchObject({
     subscriptionData: { subString: 'g' },
   })

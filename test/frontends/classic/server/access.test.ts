@@ -7,6 +7,8 @@ import type { AdminContext } from '../../../../src/frontends/classic/admin/conte
 import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { RequestCode, requestName } from '../../../../src/frontends/classic/codes.ts'
 import { copyHandlers } from '../../../../src/frontends/classic/producer/copies.ts'
+import type { MemberRoutes } from '../../../../src/frontends/classic/names/member-routes.ts'
+import { routeHandlers } from '../../../../src/frontends/classic/names/route-handlers.ts'
 import { producerHandlers } from '../../../../src/frontends/classic/producer/handlers.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { Caller } from '../../../../src/frontends/classic/server/access.ts'
@@ -77,6 +79,7 @@ test('the reference lists exactly the requests that are served, and marks the au
   const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { calls: testCalls() } }
   const served = [
     ...group.member(1).handlers,
+    ...routeHandlers({} as MemberRoutes),
     ...producerHandlers(parts as unknown as ProducerOptions),
     ...adminHandlers({ ...parts, admin: {} } as unknown as AdminContext),
   ].flatMap((one) =>

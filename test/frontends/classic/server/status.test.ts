@@ -5,6 +5,8 @@ import { adminHandlers } from '../../../../src/frontends/classic/admin/admin-han
 import type { AdminContext } from '../../../../src/frontends/classic/admin/context.ts'
 import { commandOf } from '../../../../src/frontends/classic/codec/command.ts'
 import { RequestCode, requestName } from '../../../../src/frontends/classic/codes.ts'
+import type { MemberRoutes } from '../../../../src/frontends/classic/names/member-routes.ts'
+import { routeHandlers } from '../../../../src/frontends/classic/names/route-handlers.ts'
 import { producerHandlers } from '../../../../src/frontends/classic/producer/handlers.ts'
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { type Answer, answerOf, hasFailureRow } from '../../../../src/frontends/classic/server/status.ts'
@@ -47,6 +49,7 @@ test('every request that a client can send has a row', async () => {
   const parts = { broker: group.sim.broker, clock: group.sim.clock, links: { calls: testCalls() } }
   const handlers = [
     ...group.member(1).handlers,
+    ...routeHandlers({} as MemberRoutes),
     ...producerHandlers(parts as unknown as ProducerOptions),
     ...adminHandlers({ ...parts, admin: {} } as unknown as AdminContext),
   ]
