@@ -7,7 +7,7 @@ import type { Broker } from '../broker/api/lifecycle.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import { AccessAdmin } from './access/access-admin.ts'
 import { BrokerAdmin, READ_MS_MAX } from './broker-admin.ts'
-import { ClientAdmin, type ClientSource } from './client-admin.ts'
+import { ClientAdmin, type ClientAdminOptions, type ClientSource } from './client-admin.ts'
 import { MemberAdmin } from './member-admin.ts'
 import type { MemberChanges } from './member-changes.ts'
 import { SettingsAdmin } from './settings/settings-admin.ts'
@@ -27,6 +27,7 @@ export interface AdministrationOptions {
   readonly changes: MemberChanges
   readonly calls: Calls
   readonly clientSources: () => readonly ClientSource[]
+  readonly refusals: ClientAdminOptions['refusals']
   readonly facts: () => MembershipFacts
   /** As in `BrokerAdminOptions`. */
   readonly routesPublished: () => Promise<void>
@@ -67,6 +68,7 @@ export class Administration {
       members: () => [...members(), ...(options.standbys?.() ?? [])],
       broker,
       sources: options.clientSources,
+      refusals: options.refusals,
       calls,
       clock,
       logger,

@@ -17,6 +17,7 @@ import type { LiteTaken, MachineView } from '../broker/api/state.ts'
 import type {
   ClientList,
   ConnectedClient,
+  ConsumerRefusal,
   ListClientsRequest,
   VerifyMessageRequest,
   VerifyMessageResponse,
@@ -55,6 +56,12 @@ const RECEIVERS = memberCall(
   'clients/receivers',
   json(z.object({ group: z.string() })),
   json(z.array(z.string())),
+  LIST_MS_MAX,
+)
+const REFUSALS = memberCall(
+  'clients/refusals',
+  json(z.object({ group: z.string() })),
+  json<readonly ConsumerRefusal[]>(),
   LIST_MS_MAX,
 )
 const LITE_TAKEN = memberCall('clients/liteTaken', json(takeovers), EMPTY_JSON, LIST_MS_MAX)
@@ -98,6 +105,8 @@ export interface ClientAdminOptions {
   readonly broker: Broker
   /** One for each front end that has clients. */
   readonly sources: () => readonly ClientSource[]
+  /** What this member has recently refused the consumers of a group. */
+  readonly refusals: (group: string) => readonly ConsumerRefusal[]
   readonly calls: Calls
   readonly clock: Clock
   readonly logger: Logger
@@ -113,6 +122,7 @@ export class ClientAdmin {
     const { calls } = options
     calls.serve(LIST, () => this.connectedHere())
     calls.serve(RECEIVERS, ({ group }) => receiversOf(options.broker, group))
+    calls.serve(REFUSALS, ({ group }) => options.refusals(group))
     calls.serve(LITE_TAKEN, (request) => this.#tellTaken(request))
     calls.serve(STACK, async ({ clientId }) => ({ text: await this.#sourceOf(clientId).stack(clientId) }))
     calls.serve(VERIFY, ({ clientId, stored, topic, queueId, offset }) =>
@@ -162,13 +172,29 @@ export class ClientAdmin {
 
   /** The clients of all members that can be reached. */
   async list(request: ListClientsRequest): Promise<ClientList> {
-    const { problems, ...list } = await this.#survey(request)
-    return { ...list, warnings: problems.map(({ text }) => text) }
+    const [{ problems, ...list }, refusals] = await Promise.all([
+      this.#survey(request),
+      this.#refusals(request.group),
+    ])
+    return { ...list, refusals, warnings: problems.map(({ text }) => text) }
+  }
+
+  /** A member that is unreachable or runs 1.0.0 reports none. */
+  async #refusals(group: string): Promise<ConsumerRefusal[]> {
+    if (group === '') return []
+    const { members, calls } = this.#options
+    const answers = members().map((member) =>
+      calls.toMember(REFUSALS, member, { group }).catch((error: unknown) => {
+        if (!(error instanceof BrokerError)) throw error
+        return []
+      }),
+    )
+    return (await Promise.all(answers)).flat()
   }
 
   async #survey(
     request: ListClientsRequest,
-  ): Promise<Omit<ClientList, 'warnings'> & { readonly problems: readonly Problem[] }> {
+  ): Promise<Omit<ClientList, 'warnings' | 'refusals'> & { readonly problems: readonly Problem[] }> {
     const { members, broker, calls } = this.#options
     if (request.role !== undefined && !['producer', 'consumer', 'grouped'].includes(request.role))
       throw new BrokerError('BAD_REQUEST', 'the role must be producer, consumer or grouped')

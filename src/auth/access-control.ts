@@ -236,10 +236,10 @@ export class AccessControl {
     return this.#mode === 'enforce' && principal?.isSuper === false ? principal.name : ''
   }
 
-  /** As `may` for a Create permission, and within the user's shares of the catalog. */
-  mayAutoCreate(principal: Principal | undefined, permission: Permission): boolean {
-    if (!this.may(principal, permission)) return false
-    const { type, name = '' } = permission.resource
+  /** Whether a first use may create the permission's resource, within the user's shares of the catalog. */
+  mayAutoCreate(principal: Principal | undefined, { resource }: Permission): boolean {
+    if (!this.may(principal, { actions: ['AutoCreate'], resource })) return false
+    const { type, name = '' } = resource
     return this.creationRefusal(principal, { type: type === 'Group' ? type : 'Topic', name }) === undefined
   }
 
@@ -298,7 +298,14 @@ export class AccessControl {
       const isHidden = permission.isLookedUp === true && !principal.may(lists(permission.resource))
       const message = `user "${name}" lacks the permission ${permissionText(permission, isHidden)}`
       return this.#refusal(
-        new AccessRefusal('denied', message, name, resourceText(permission.resource), 'permission-missing'),
+        new AccessRefusal(
+          'denied',
+          message,
+          name,
+          resourceText(permission.resource),
+          'permission-missing',
+          consumingGroups(needs),
+        ),
       )
     }
     return undefined
@@ -334,6 +341,12 @@ export class AccessControl {
   #proven(credentials: Credentials, secret: string | undefined): string | undefined {
     return credentials.proves(secret ?? this.#decoySecret) ? secret : undefined
   }
+}
+
+function consumingGroups(needs: readonly Permission[]): string[] {
+  return needs.flatMap(({ actions, resource: { type, name } }) =>
+    type === 'Group' && name !== undefined && actions.includes('Sub') ? [name] : [],
+  )
 }
 
 /** The current and the previous secret, each if it is accepted now. */

@@ -1,6 +1,9 @@
 /** The audit log: administrative changes and refusals, each with its own rate limit, so neither crowds out the other. */
+import { BrokerError, type ErrorCode } from '../base/errors.ts'
 import { Counter } from '../base/health/metrics.ts'
 import type { Clock, Logger } from '../base/ports.ts'
+import { type Resource, resourceText } from './permission.ts'
+import { RecentRefusals } from './recent-refusals.ts'
 import type { AccessRefusal, RefusalReason } from './refusal.ts'
 
 export const AUDIT_WINDOW_MS = 10_000
@@ -9,6 +12,23 @@ export const AUDIT_CHANGES_MAX = 10_000
 export const AUDIT_REFUSALS_MAX = 100
 /** So that one noisy client does not hide the refusals of the others. */
 export const AUDIT_REFUSALS_PER_HOST_MAX = 20
+
+const DETAIL_LENGTH_MAX = 1_024
+/** The errors that last until an operator or the application changes something. */
+const LASTING: ReadonlySet<ErrorCode> = new Set([
+  'BAD_REQUEST',
+  'FORBIDDEN',
+  'GROUP_NOT_FOUND',
+  'TOPIC_NOT_FOUND',
+  'ILLEGAL_GROUP',
+  'ILLEGAL_TOPIC',
+  'ILLEGAL_LITE_TOPIC',
+  'ILLEGAL_OPERATION',
+  'WRONG_MESSAGE_TYPE',
+  'LIMIT_REACHED',
+  'LITE_TOPIC_QUOTA',
+  'LITE_SUBSCRIPTION_QUOTA',
+])
 
 /** A call, as a record names it. */
 export interface AuditedCall {
@@ -39,6 +59,7 @@ export class AuditLog {
   }
   /** Records that a rate limit dropped. */
   readonly dropped = new Counter()
+  readonly recent: RecentRefusals
   readonly #clock: Clock
   readonly #sink: Pick<Logger, 'info' | 'warn'>
   #window: Window | undefined
@@ -46,6 +67,7 @@ export class AuditLog {
   constructor(clock: Clock, sink: Pick<Logger, 'info' | 'warn'>) {
     this.#clock = clock
     this.#sink = sink
+    this.recent = new RecentRefusals(clock)
   }
 
   changed(change: AuditedChange): void {
@@ -57,13 +79,54 @@ export class AuditLog {
     else this.#drop(window)
   }
 
-  /** `isEnforced` is false if the call proceeds anyway. */
-  refused(call: AuditedCall, { reason, message, user, resource }: AccessRefusal, isEnforced: boolean): void {
+  /** `isEnforced` is false if the call proceeds anyway. `group` is the consumer group that the request names. */
+  refused(
+    call: AuditedCall,
+    { reason, message, user, resource, groups }: AccessRefusal,
+    isEnforced: boolean,
+    group?: string,
+  ): void {
     this.refusals[reason].add()
+    if (isEnforced && reason !== 'unavailable') {
+      // The claimed name of an unauthenticated caller would reveal that the user exists.
+      const refused = {
+        user: reason === 'unauthenticated' ? '' : (user ?? ''),
+        address: call.address,
+        code: 'FORBIDDEN',
+        reason: message,
+      }
+      for (const name of groups ?? (group === undefined ? [] : [group])) this.recent.add(name, refused)
+    }
     const window = this.#openWindow()
     if (!window.takesRefusal(call.address)) return this.#drop(window)
     const record = { user, ...call, resource, result: reason, detail: message }
     this.#sink.warn(record, isEnforced ? 'access refused' : 'access would be refused')
+  }
+
+  /** Records a lasting error of an authorized request, once in a window, because client libraries hide it and retry. */
+  failed(call: AuditedCall, user: string | undefined, subject: Resource, error: unknown): void {
+    if (!(error instanceof BrokerError) || !LASTING.has(error.code)) return
+    // A pull can overtake the heartbeat that carries its subscription, or follow an outdated route.
+    if (
+      error.detail === 'subscription-missing' ||
+      error.detail === 'subscription-outdated' ||
+      error.detail === 'logical-queue-elsewhere'
+    )
+      return
+    const { code, message } = error
+    const { address } = call
+    if (subject.type === 'Group' && subject.name !== undefined)
+      this.recent.add(subject.name, { user: user ?? '', address, code, reason: message })
+    const resource = resourceText(subject)
+    const window = this.#openWindow()
+    const key = `${address} ${code} ${resource}`
+    if (window.failures.has(key)) return
+    if (window.failures.size >= AUDIT_REFUSALS_MAX) return this.#drop(window)
+    window.failures.add(key)
+    this.#sink.warn(
+      { user, ...call, resource, result: code, detail: message.slice(0, DETAIL_LENGTH_MAX) },
+      'request refused',
+    )
   }
 
   /** Ends the current window and reports what it dropped. */
@@ -89,6 +152,7 @@ export class AuditLog {
 class Window {
   changes = 0
   dropped = 0
+  readonly failures = new Set<string>()
   readonly cancelTimer: () => void
   #anonymousChanges = 0
   #refusals = 0

@@ -90,5 +90,5 @@ function holds(principal: Principal, { type, name, subscriber }: CatalogItem): b
   if (subscriber !== undefined) return subscriber === principal.name
   const queue = type === 'Group' ? topicOfQueueGroup(name) : undefined
   if (queue !== undefined && principal.may(onTopic(queue, 'Sub'))) return true
-  return principal.may({ actions: ['Create'], resource: { type, name } })
+  return principal.may({ actions: ['Create', 'AutoCreate'], resource: { type, name } })
 }

@@ -57,8 +57,9 @@ function decide(
   let isAmongDerived = false
   let isAllowed = false
   for (const { resource: selector, actions, decision } of entries) {
+    const hasAction = actions.includes(action) || (action === 'AutoCreate' && actions.includes('Create'))
     // `All` does not grant Backup, but it denies it.
-    if (!actions.includes(action) && !(decision === 'Deny' && includesAll(actions))) continue
+    if (!hasAction && !(decision === 'Deny' && includesAll(actions))) continue
     if (resource.isSome === true) {
       if (decision === 'Allow') isAllowed ||= overlaps(selector, cluster, resource)
       else if (covers(selector, cluster, resource)) return 'denied'

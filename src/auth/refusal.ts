@@ -21,6 +21,8 @@ export class AccessRefusal {
   readonly resource: string | undefined
   /** The detail of the error that reports this refusal. */
   readonly detail: ErrorDetail | undefined
+  /** The consumer groups in which the refused request wanted to consume. */
+  readonly groups: readonly string[] | undefined
 
   constructor(
     reason: RefusalReason,
@@ -28,11 +30,13 @@ export class AccessRefusal {
     user?: string,
     resource?: string,
     detail?: ErrorDetail,
+    groups?: readonly string[],
   ) {
     this.reason = reason
     this.message = message
     this.user = user
     this.resource = resource
     this.detail = detail
+    this.groups = groups
   }
 }

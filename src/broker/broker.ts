@@ -67,6 +67,7 @@ import { openLog } from './wiring/log.ts'
 import { wireOperations } from './wiring/operations.ts'
 import { wireProtocols } from './wiring/protocols.ts'
 import { wireRetention } from './wiring/retention.ts'
+import type { TransactionChecker } from './transaction/transaction-checker.ts'
 
 export class Broker {
   readonly machine: BrokerMachine
@@ -93,6 +94,7 @@ export class Broker {
   readonly deadLetters: DeadLetters
   readonly offsetReset: OffsetReset
   readonly activation: Activation
+  readonly transactionChecker: TransactionChecker
   /** The users in the applied state, for access decisions. */
   readonly users: UserWatch
   /** The broker groups in the applied state. A change of a placement is reported by `catalogChanged`. */
@@ -191,6 +193,7 @@ export class Broker {
 
     const shared = { ...retention, ...wireOperations(retention) }
     this.activation = shared.activation
+    this.transactionChecker = shared.checker
     this.names = shared.names
     this.arrivals = shared.arrivals
     this.queueReads = shared.queueReads

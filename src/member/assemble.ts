@@ -274,6 +274,7 @@ export async function assemble(
     catalog: new CatalogAdmin(machine, broker.log, broker.settings.retention, broker.creationTimes),
     changes,
     calls,
+    refusals: (group) => setup.access.audit.recent.of(group),
     clientSources: () => frontEnds.clients(),
     facts,
     routesPublished: () => registrar.flush(),

@@ -1,6 +1,7 @@
 /** Access control for messaging operations: decides and audits. The mode `log` refuses nothing. */
 import type { AccessControl } from '../auth/access-control.ts'
-import type { Permission } from '../auth/permission.ts'
+import type { AuditedCall } from '../auth/audit-log.ts'
+import type { Permission, Resource } from '../auth/permission.ts'
 import { Principal } from '../auth/principal.ts'
 import { AccessRefusal, type RefusalReason } from '../auth/refusal.ts'
 import { BrokerError, type ErrorCode, messageOf } from '../base/errors.ts'
@@ -50,7 +51,7 @@ export class MessagingAccess {
     identity = client.identity,
   ): void {
     if (identity === undefined || operation.permissions === undefined) return
-    if (identity instanceof AccessRefusal) return this.#refuse(operation, client, identity)
+    if (identity instanceof AccessRefusal) return this.#refuse(operation, client, identity, groupOf(request))
     const unready = this.control.checkReady(identity)
     if (unready !== undefined) return this.#refuse(operation, client, unready)
     if (identity.isSuper) return
@@ -88,8 +89,19 @@ export class MessagingAccess {
     )
   }
 
-  #refuse(operation: Pick<Guarded<never>, 'method'>, client: Client, refusal: AccessRefusal): void {
-    this.#audit(operation, client, refusal)
+  /** See `AuditLog.failed`. */
+  failed(operation: Pick<Guarded<never>, 'method'>, client: Client, subject: Resource, error: unknown): void {
+    if (error instanceof AccessError) return
+    this.control.audit.failed(auditedCall(operation, client), principalOf(client)?.name, subject, error)
+  }
+
+  #refuse(
+    operation: Pick<Guarded<never>, 'method'>,
+    client: Client,
+    refusal: AccessRefusal,
+    group?: string,
+  ): void {
+    this.#audit(operation, client, refusal, group)
     if (this.control.mode !== 'enforce') return
     if (client.via === undefined) throw accessErrorOf(refusal)
     const { reason, message, detail } = refusal
@@ -98,11 +110,29 @@ export class MessagingAccess {
     })
   }
 
-  #audit({ method }: Pick<Guarded<never>, 'method'>, client: Client, refusal: AccessRefusal): void {
-    const { host, via } = client
-    const call = { address: host, method: client.method ?? `${MESSAGING_PATH}${method}`, ...(via && { via }) }
-    this.control.audit.refused(call, refusal, this.control.mode === 'enforce')
+  #audit(
+    operation: Pick<Guarded<never>, 'method'>,
+    client: Client,
+    refusal: AccessRefusal,
+    group?: string,
+  ): void {
+    this.control.audit.refused(
+      auditedCall(operation, client),
+      refusal,
+      this.control.mode === 'enforce',
+      group,
+    )
   }
+}
+
+function auditedCall({ method }: Pick<Guarded<never>, 'method'>, client: Client): AuditedCall {
+  const { host, via } = client
+  return { address: host, method: client.method ?? `${MESSAGING_PATH}${method}`, ...(via && { via }) }
+}
+
+function groupOf(request: unknown): string | undefined {
+  const hasGroup = typeof request === 'object' && request !== null && 'group' in request
+  return hasGroup && typeof request.group === 'string' ? request.group : undefined
 }
 
 /** A refusal by the access control of the entry member. */

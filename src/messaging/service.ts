@@ -40,6 +40,7 @@ import type { QuotaPort } from './quota-port.ts'
 import { checkNameSizes, consumesFrom, type GroupOfTopic, publishesTo } from './rules.ts'
 import { SendPath } from './send/send-path.ts'
 import { Tasks } from './tasks.ts'
+import { isReadable, isRetryTopic } from '../broker/api/catalog.ts'
 
 /** The timeout of the calls for which no client waits. */
 const BACKGROUND_MS = 30_000
@@ -165,7 +166,12 @@ export class Messaging {
       } else access.authorize(operation, caller, request)
     }
     caller.onAuthorized?.(request)
-    operation.check?.(request)
+    try {
+      operation.check?.(request)
+    } catch (error) {
+      this.#failed(operation, caller, request, error)
+      throw error
+    }
 
     if (operation.usage !== undefined && this.#quotas?.isAnySet === true) {
       const { connection } = caller
@@ -203,6 +209,9 @@ export class Messaging {
     }
     try {
       return await (isPoll ? this.#poll(operation, call, timing?.brokerGroups) : this.#route(operation, call))
+    } catch (error) {
+      this.#failed(operation, caller, request, error)
+      throw error
     } finally {
       call.deadline.close()
     }
@@ -305,6 +314,26 @@ export class Messaging {
     this.#routes.own.close()
     for (const deadline of this.#backgroundDeadlines) deadline.abandon()
     await this.#tasks.idle()
+  }
+
+  /** Audits the errors that an application may never see: those of consumers, route queries and classic sends, which can be one-way. */
+  #failed<Request extends object, Result>(
+    operation: Operation<Request, Result>,
+    caller: Caller,
+    request: Request,
+    error: unknown,
+  ): void {
+    const { view } = this.#routes.context
+    const { topic = '', group = '' }: Names = request
+    const subject = operation.creates?.(request).resource ?? { type: 'Group', name: group }
+    if (subject.name === '') return
+    if (subject.type === 'Group') {
+      // An operator's pause is no fault, and a retry topic is missing until its first message.
+      const known = view.topic(topic)
+      if (view.group(group)?.policy.paused === true) return
+      if (known === undefined ? isRetryTopic(topic) : !isReadable(known)) return
+    }
+    this.#access?.failed(operation, caller, subject, error)
   }
 
   #qualified<Request extends object>(

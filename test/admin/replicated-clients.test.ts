@@ -18,7 +18,16 @@ async function start(...more: ClientSource[]) {
   const ownId = nodeId(1)
   const calls = testCalls({ clock, leader: () => ownId })
   const sources = () => [...more, amqpClients(broker.machine, 'group')]
-  const admin = new ClientAdmin({ ownId, members: () => [ownId], broker, sources, calls, clock, logger })
+  const admin = new ClientAdmin({
+    ownId,
+    members: () => [ownId],
+    broker,
+    sources,
+    refusals: () => [],
+    calls,
+    clock,
+    logger,
+  })
   const session = await amqp.session({ containerId: 'shop' })
   for (const address of ['orders.in', 'payroll']) await session.receiver(address)
   return { amqp, admin, list: (filters = {}) => amqp.sim.finish(admin.list({ ...ALL_CLIENTS, ...filters })) }

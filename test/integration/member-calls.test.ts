@@ -34,7 +34,7 @@ const ADDRESSES = {
     storage/previewPurge storage/purge storage/plan storage/compact storage/memberLogs inspectGroup skipMessage
     storage/scanTopic storage/restoreMessages storage/history storage/findOrigins storage/prepareReaders
     storage/resend storage/resendRecalls`,
-  'method member administrative': `clients/list clients/receivers clients/stack clients/verify clients/liteTaken
+  'method member administrative': `clients/list clients/receivers clients/refusals clients/stack clients/verify clients/liteTaken
     clients/reconnect`,
   'step leader administrative': `inventory readers backlog record replaceGroups setState forget progress place
     exportUsers importUsers deleteUsers exportConsumerGroups importConsumerGroups importSettings addTopic deleteTopic forwards

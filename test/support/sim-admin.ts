@@ -55,6 +55,7 @@ export async function simAdmin(
     throw new BrokerError('NOT_IMPLEMENTED', 'a simulated member has no data folder')
   }
   const administration = new Administration({
+    refusals: () => [],
     ownId: OWN,
     members,
     broker,

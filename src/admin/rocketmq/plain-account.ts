@@ -13,9 +13,11 @@ import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../broker/api/catalog.ts'
 import type { AclEntry } from '../../rpc/generated/access-types.ts'
 import { parseSettings } from './parse-shape.ts'
 
+/** In ACL 1.0 a send creates its topic and a consumer its group. Only an administrator creates one explicitly. */
+const SENDS = ['Pub', 'AutoCreate']
 const READS = ['Sub', 'Get']
 /** PUB on a group permits nothing in ACL 1.0. Here it would permit sends to the group's dead letters. */
-const ACTIONS = { Topic: ['Pub', ...READS], Group: READS }
+const ACTIONS = { Topic: [...SENDS, ...READS], Group: [...READS, 'AutoCreate'] }
 const MANAGES = ['Create', 'Update', 'Delete', 'List']
 
 /** YAML reads the secret of RocketMQ's own sample as a number. */
@@ -70,7 +72,21 @@ export function parsePlainAccount(value: unknown): AccountUser {
     ]),
     ...deadLetterDenials(defaults, listed, unsupported),
   ].filter(({ actions }) => actions.length > 0)
-  return { name: account.accessKey, type: isSuper ? 'Super' : 'Normal', secretKey, entries, unsupported }
+  return {
+    name: account.accessKey,
+    type: isSuper ? 'Super' : 'Normal',
+    secretKey,
+    // An administrator has Create, which a listed name must not restrict.
+    entries: account.admin === true ? withoutAutoCreate(entries) : entries,
+    unsupported,
+  }
+}
+
+/** The policy for a broker group whose format level lacks `AutoCreate`. */
+export function withoutAutoCreate(entries: readonly AclEntry[]): AclEntry[] {
+  return entries
+    .map((one) => ({ ...one, actions: one.actions.filter((action) => action !== 'AutoCreate') }))
+    .filter(({ actions }) => actions.length > 0)
 }
 
 /** The account that shows a user, without its secret. Entries that ACL 1.0 cannot express are left out. */
@@ -124,8 +140,8 @@ function listedActions({ groupPerms, topicPerms }: PlainAccount, unsupported: st
 function actionsOf(kind: Kind, permission: string | null | undefined): readonly string[] {
   const word = permission?.trim()
   if (word === 'PUB|SUB' || word === 'SUB|PUB') return ACTIONS[kind]
-  if (word === 'SUB') return READS
-  return word === 'PUB' && kind === 'Topic' ? ['Pub'] : []
+  if (word === 'SUB') return kind === 'Group' ? ACTIONS.Group : READS
+  return word === 'PUB' && kind === 'Topic' ? SENDS : []
 }
 
 /** Sub on a group includes its dead letters here. In ACL 1.0 they are a topic like any other. */

@@ -1,12 +1,27 @@
 /** The access control model: users and their policy entries, as in RocketMQ's ACL 2.0. Types and their closed sets only. */
 
 /** The position of each value in these lists is part of the log format: only append. */
-export const ACTIONS = ['Pub', 'Sub', 'Create', 'Update', 'Delete', 'Get', 'List', 'Backup'] as const
+export const ACTIONS = [
+  'Pub',
+  'Sub',
+  'Create',
+  'Update',
+  'Delete',
+  'Get',
+  'List',
+  'Backup',
+  'AutoCreate',
+] as const
 export const RESOURCE_TYPES = ['Any', 'Cluster', 'Namespace', 'Topic', 'Group', 'Ledger', 'Mqtt'] as const
 export const RESOURCE_PATTERNS = ['Any', 'Literal', 'Prefixed'] as const
 
-/** RocketMQ's `All` is stored as this list. A backup contains every secret, so `Backup` must be granted by name. */
-export const ALL_ACTIONS: readonly Action[] = ACTIONS.filter((action) => action !== 'Backup')
+/**
+ * RocketMQ's `All` is stored as this list. A backup contains every secret, so `Backup` must be granted by name.
+ * `AutoCreate`, the creation of a topic or group by its first use, is a part of `Create`.
+ */
+export const ALL_ACTIONS: readonly Action[] = ACTIONS.filter(
+  (action) => action !== 'Backup' && action !== 'AutoCreate',
+)
 
 /** In the name of an `Mqtt` resource, it stands for the id of the client. */
 export const CLIENT_ID_VARIABLE = '${clientId}'

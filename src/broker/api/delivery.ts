@@ -42,4 +42,4 @@ export {
   LIST_MAX,
   TransactionAdmin,
 } from '../transaction/transaction-admin.ts'
-export { type CheckRelay, unaskedTopics } from '../transaction/transaction-checker.ts'
+export type { CheckRelay } from '../transaction/transaction-checker.ts'

@@ -261,6 +261,8 @@ export const RETENTION_KIND_LEVEL = 17
 export const CLASSIC_NAMESPACES_LEVEL = 17
 /** Every member serves batches of typed operations (`messaging/path/batch-codec.ts`). */
 export const OPERATIONS_LEVEL = 17
+/** A policy entry can have the action `AutoCreate`. */
+export const AUTO_CREATE_ACTION_LEVEL = 17
 /** One `ack` can carry several requests, each with its own key. */
 export const MERGED_ACKS_LEVEL = 17
 

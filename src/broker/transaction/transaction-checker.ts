@@ -11,7 +11,6 @@ import type { TopicId } from '../machine/commands.ts'
 import { encodeCommand, encodeTransactionId } from '../machine/index.ts'
 import type { TransactionCheck, TransactionNumber } from '../machine/transaction/transaction-commands.ts'
 import { LeaderJob } from '../leader-job.ts'
-import type { MachineView } from '../machine/machine-view.ts'
 import type { TransactionView } from '../machine/view.ts'
 import type { GroupSettings } from '../settings/group-settings.ts'
 
@@ -27,16 +26,12 @@ const DEFERRED_MS = 10_000
 const ADVANCE_EVERY_MS = 5_000
 
 /** Transactions wait indefinitely for a producer. After this long, the operator is warned. */
-const UNCHECKED_WARN_MS = 3_600_000
+const UNCHECKED_WARN_MS = 60_000
 
-/** For operators: the topics with transactions whose checks have reached no producer for an hour. */
-export function unaskedTopics(
-  view: Pick<MachineView, 'checkTimes' | 'topicById'>,
-  now: Millis,
-): readonly string[] {
-  return [...view.checkTimes()]
-    .filter(([, dueAt]) => dueAt + UNCHECKED_WARN_MS <= now)
-    .map(([topicId]) => view.topicById(topicId)?.name ?? '')
+/** A transaction whose next check has reached no producer. */
+interface Unasked extends Pick<TransactionView, 'transaction' | 'checks'> {
+  readonly sinceMono: number
+  misses: number
 }
 
 /** Routes checks to producers, whichever member they are connected to. */
@@ -59,6 +54,8 @@ export class TransactionChecker extends LeaderJob {
   readonly #options: TransactionCheckerOptions
   /** The monotonic time until which each topic is skipped. */
   readonly #unreached = new Map<TopicId, number>()
+  /** One example for each topic. `misses` counts the topic's checks that have reached no producer since then. */
+  readonly #unasked = new Map<TopicId, Unasked>()
 
   constructor(options: TransactionCheckerOptions) {
     super({
@@ -73,11 +70,24 @@ export class TransactionChecker extends LeaderJob {
 
   override start(): void {
     this.#unreached.clear()
+    this.#unasked.clear()
     super.start()
+  }
+
+  /** For operators: the topics with a transaction about which this leader has long been unable to ask any producer. */
+  unaskedTopics(): string[] {
+    const { view, clock } = this.#options
+    return [...this.#unasked]
+      .filter(([, { sinceMono }]) => clock.mono() - sinceMono >= UNCHECKED_WARN_MS)
+      .flatMap(([topicId]) => view.topicById(topicId)?.name ?? [])
   }
 
   async #round(): Promise<void> {
     const { view, log, space, now, clock } = this.#options
+    for (const [topicId, { transaction, checks }] of this.#unasked) {
+      const current = view.transaction(transaction)
+      if (current?.checks !== checks || current.parked) this.#unasked.delete(topicId)
+    }
     const { open, parked } = view.transactionCounts
     // A check that cannot be recorded would be repeated immediately.
     if (!log.leading || space.isReserveExhausted || open === parked) return
@@ -112,6 +122,8 @@ export class TransactionChecker extends LeaderJob {
     const nextAt = millis(time + settings.value('transactions.checkIntervalMs'))
     const classic = unparked.filter(({ queueId }) => queueId !== undefined)
     if (classic.length > 0) await this.#checkClassic(name, classic, nextAt, items)
+    // A producer that has not declared the topic is found only by its own transaction, so the probes take turns.
+    toAsk.push(...toAsk.splice(0, (this.#unasked.get(topicId)?.misses ?? 0) % Math.max(1, toAsk.length)))
     for (let start = 0; start < toAsk.length; ) {
       // A single check probes for a producer first, because its half message is sent to every member that is asked.
       const some = toAsk.slice(start, start === 0 ? 1 : start + CHECKS_AT_ONCE_MAX)
@@ -147,12 +159,21 @@ export class TransactionChecker extends LeaderJob {
   }
 
   async #check(topic: string, { topicId, transaction }: TransactionView): Promise<boolean> {
-    const { view, reader, relay } = this.#options
+    const { view, reader, relay, clock } = this.#options
     const open = view.transaction(transaction)
     if (open === undefined) return true
     const { position, size, tagHash } = open
     // A copy, because the log may reuse its buffer while other members are queried.
     const stored = new Uint8Array(await reader.message({ position, size, tagHash }))
-    return relay.check(topic, encodeTransactionId({ topicId, transaction }), stored)
+    if (await relay.check(topic, encodeTransactionId({ topicId, transaction }), stored)) return true
+    const unasked = this.#unasked.get(topicId) ?? {
+      transaction,
+      checks: open.checks,
+      sinceMono: clock.mono(),
+      misses: 0,
+    }
+    unasked.misses++
+    this.#unasked.set(topicId, unasked)
+    return false
   }
 }

@@ -25,6 +25,7 @@ import type { RetentionParts } from './retention.ts'
 
 export interface OperationParts {
   readonly activation: Activation
+  readonly checker: TransactionChecker
   readonly names: NameResolver
   readonly arrivals: Arrivals
   readonly resets: RecentResets
@@ -41,7 +42,7 @@ type Earlier = Foundation & Delivery & RetentionParts
 
 export function wireOperations(parts: Earlier): OperationParts {
   const { options, context, settings, matcher, traffic, protocols, receivers, time, uses } = parts
-  const activation = addMaintenance(parts)
+  const { activation, checker } = addMaintenance(parts)
   const names = new NameResolver({
     ...context,
     settings,
@@ -85,6 +86,7 @@ export function wireOperations(parts: Earlier): OperationParts {
   })
   return {
     activation,
+    checker,
     names,
     arrivals,
     resets,
@@ -110,15 +112,15 @@ function wireFences({ options, context, jobs, time }: Earlier): OffsetFences {
   return new OffsetFences({ ...context, timeWithLeader, keeper })
 }
 
-/** Adds the leader's maintenance jobs. Returns the activation job, which other parts consult. */
-function addMaintenance(parts: Earlier): Activation {
+/** Adds the leader's maintenance jobs. Returns the jobs that other parts consult. */
+function addMaintenance(parts: Earlier): Pick<OperationParts, 'activation' | 'checker'> {
   const { options, context, jobs, settings, liveness, room, grace, groupSpace: space } = parts
   const { relay, firstUser = () => undefined } = options
-  jobs.add('leader', new TransactionChecker({ ...context, settings, relay, space }))
+  const checker = jobs.add('leader', new TransactionChecker({ ...context, settings, relay, space }))
   jobs.add('leader', new LiteCleanup({ ...context, liveness, space, expiryTime: () => grace.expiryTime() }))
   jobs.add('leader', new Forwarder({ ...context, space: parts.sendSpace, room }))
   jobs.add('leader', new BulkDriver(context))
   const activation = jobs.add('leader', new Activation({ ...context, settings, levels: options.peerLevels }))
   jobs.add('leader', new UserMaintenance({ ...context, firstUser }))
-  return activation
+  return { activation, checker }
 }

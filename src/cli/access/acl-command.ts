@@ -58,7 +58,7 @@ export function addAclCommand(program: Command): void {
     .argument('<RESOURCE...>', RESOURCES_HELP, commaList)
     .requiredOption(
       '-a, --actions <ACTION,...>',
-      'Pub, Sub, Create, Update, Delete, Get, List, All, or Backup, which All does not grant',
+      'Pub, Sub, Create, AutoCreate, Update, Delete, Get, List, All, or Backup, which All does not grant',
       commaList,
     )
     .option('--source-ips <CIDR,...>', 'apply only to clients at these addresses (default: any)', commaList)

@@ -53,6 +53,7 @@ export async function listClients(cluster: GroupClients, request: ListClientsReq
     // A group of version 0.2 ignores some filters.
     clients: clients.filter((one) => !isRocketMqClient(one) || isListed(one, request)),
     omitted: parts.flatMap(({ value }) => value.omitted),
+    refusals: parts.flatMap(({ value }) => value.refusals),
     warnings: [...new Set([...filteredOut, ...subscriptionWarnings(clients)])],
     unreachable: parts.find(({ group }) => group === cluster.ownGroup)?.value.unreachable ?? [],
     coverage: coverageOf(answers, silent),

@@ -76,6 +76,7 @@ export function openFeatures(core: Core, own: FeatureParts): RemotingFeatures {
   const stableAddressKind = remoting?.failover === undefined ? external : 'members'
   const consumers = consumerFeature({
     ...parts,
+    audit: access.audit,
     readCounts: serveReadCounts(links, broker.machine),
     stableAddressKind,
     cluster,

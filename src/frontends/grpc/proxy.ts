@@ -3,12 +3,13 @@
  * calls the messaging service and encodes the result. It needs no prior contact with a client.
  */
 import type { AccessControl } from '../../auth/access-control.ts'
+import { NAME_BYTES_MAX } from '../../base/limits.ts'
 import { bufferPool } from '../../base/memory/buffer-pool.ts'
 import type { Clock } from '../../base/ports.ts'
 import { readsLite } from '../../broker/api/catalog.ts'
 import type { MachineView } from '../../broker/api/state.ts'
 import { MESSAGING_PATH, AccessError } from '../../messaging/access.ts'
-import type { Client } from '../../messaging/caller.ts'
+import type { Client, Names } from '../../messaging/caller.ts'
 import { CONTACT } from '../../messaging/clients/client-life.ts'
 import { PULL } from '../../messaging/consume/pull.ts'
 import { handlesOf } from '../../messaging/consume/receive-request.ts'
@@ -78,7 +79,9 @@ export class Proxy {
       this.#served(ACK_CODEC),
       this.#served(CHANGE_CODEC),
       this.#served(RECALL_CODEC),
-      this.#served(END_TRANSACTION_CODEC),
+      this.#served(END_TRANSACTION_CODEC, ({ clientId }, { topic = '' }) => {
+        if (topic.length <= NAME_BYTES_MAX) this.sessions.addProducer(clientId, topic)
+      }),
       this.#served(routeCodec(advertised)),
       this.#served(assignmentCodec(advertised)),
       this.#served(DEAD_LETTER_CODEC),
@@ -182,12 +185,12 @@ export class Proxy {
 
   #served<Request extends object, Result>(
     codec: CallCodec<Request, Result>,
-    onAuthorized?: (client: Client) => void,
+    onAuthorized?: (client: Client, names: Names) => void,
   ): Method {
     return this.#unary(codec.operation, async (context, bytes, namespace) => {
       try {
         const caller = this.#callerOf(context, bytes, namespace)
-        if (onAuthorized !== undefined) caller.onAuthorized = () => onAuthorized(caller)
+        if (onAuthorized !== undefined) caller.onAuthorized = (names) => onAuthorized(caller, names)
         const { request, encode } = codec.decode(
           bytes,
           this.#telemetry.sessions.ofClient(caller.clientId)?.settings,

@@ -2,7 +2,7 @@
 import { displayName } from '../../base/text/display-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
 import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
-import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
+import type { ConnectedClient, ConsumerRefusal } from '../../rpc/generated/clients-types.ts'
 import { isRocketMqClient, subscriptionWarnings } from '../../admin/client-list.ts'
 import {
   type Cause,
@@ -24,6 +24,7 @@ const NAMED_QUEUES_MAX = 8
 export interface GroupFacts extends GroupInspection {
   readonly group: string
   readonly clients: readonly ConnectedClient[]
+  readonly refusals: readonly ConsumerRefusal[]
   /** False if a member did not report its clients, so that the absence of a client proves nothing. */
   readonly hasAllClients: boolean
   /** The id of each known consumer, by its form in `LaggingQueue.holder`. */
@@ -39,12 +40,35 @@ export function diagnoseGroup(facts: GroupFacts): Finding[] {
     ...groupStalls(facts),
     ...queues.flatMap((queue) => [obstacle(facts, queue), blockingMessage(facts, queue)]),
   ].filter((one) => one !== undefined)
-  const others = [...sideEffects(facts), ...unevenHolder(facts)]
+  const others = [
+    ...refusalFindings(facts.group, facts.refusals),
+    ...sideEffects(facts),
+    ...unevenHolder(facts),
+  ]
   // A failing message does not explain the backlog of an unordered group, whose other messages pass it.
   const isExplained =
     stalls.some(({ message }) => message === undefined) || (stalls.length > 0 && !queues.some(hasFreeBacklog))
   const all = [...stalls, ...others, ...(isExplained ? [] : [...unevenQueues(facts), pace(facts)])]
   return condensed(all.length > 1 ? all.filter(({ cause }) => cause !== 'none') : all)
+}
+
+/** One finding for each reason, the latest first. */
+export function refusalFindings(group: string, refusals: readonly ConsumerRefusal[]): Finding[] {
+  return refusals
+    .toSorted((one, other) => one.ageMs - other.ageMs)
+    .filter(({ reason }, at, all) => all.findIndex((one) => one.reason === reason) === at)
+    .map(({ user, address, code, reason, ageMs }) => {
+      const client = user === '' ? address : `${user}@${address}`
+      const text = {
+        en: `Consumer ${client} was refused ${timeText(ageMs)} ago: ${reason}`,
+        zh: `消费者 ${client} 在 ${timeText(ageMs)} 前被拒绝：${reason}`,
+      }
+      return finding(
+        'refused',
+        text,
+        code === 'GROUP_NOT_FOUND' ? ['group', 'create', group] : listClients(group),
+      )
+    })
 }
 
 function hasFreeBacklog({ progress, isOrdered, lag }: LaggingQueue): boolean {

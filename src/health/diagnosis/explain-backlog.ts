@@ -9,9 +9,9 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MqttCalls, MqttSessionDetail } from '../../rpc/generated/mqtt-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
-import { diagnoseGroup } from './diagnose-group.ts'
+import { diagnoseGroup, refusalFindings } from './diagnose-group.ts'
 import { diagnoseMqtt } from './diagnose-mqtt.ts'
-import type { Finding } from './finding.ts'
+import { condensed, type Finding } from './finding.ts'
 
 /** How many filters of a share, and how many sessions of each filter, are examined. */
 const SHARE_ROWS_MAX = 8
@@ -53,7 +53,8 @@ export async function explainBacklog(calls: DiagnosisCalls, name: string): Promi
     const found =
       (await explainGroup(calls, queueGroupName(storedName(name))).catch(ruledOut)) ??
       (await explainShare(calls, displayName(name)).catch(ruledOut)) ??
-      (await explainSession(calls, displayName(name)).catch(ruledOut))
+      (await explainSession(calls, displayName(name)).catch(ruledOut)) ??
+      (await explainMissingGroup(calls, storedName(name)).catch(ruledOut))
     if (found === undefined) throw error
     return found
   }
@@ -74,11 +75,13 @@ export async function explainSession(calls: DiagnosisCalls, clientId: string): P
 
 async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagnosis> {
   const inspection = await calls.InspectGroup({ group })
-  const { clients, unreachable, omitted, coverage } = await calls.List({ group }).catch((error: unknown) => {
-    if (!(error instanceof BrokerError)) throw error
-    const warnings = [`the clients could not be listed: ${error.message}`]
-    return { clients: [], unreachable: [], omitted: [], coverage: { missing: [], warnings } }
-  })
+  const { clients, unreachable, omitted, refusals, coverage } = await calls
+    .List({ group })
+    .catch((error: unknown) => {
+      if (!(error instanceof BrokerError)) throw error
+      const warnings = [`the clients could not be listed: ${error.message}`]
+      return { clients: [], unreachable: [], omitted: [], refusals: [], coverage: { missing: [], warnings } }
+    })
   const holders = new Map(inspection.receivers.map((id) => [hex(clientHash(id)), id]))
   for (const { clientId, connectionId } of clients)
     holders.set(
@@ -99,9 +102,24 @@ async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagn
   const { lag, deadLetters, queues } = inspection
   const unseen = queues.reduce((left, queue) => left - queue.lag, lag)
   if (unseen > 0) warnings.push(`${unseen} messages are in queues with less lag, which were not examined`)
-  const found = diagnoseGroup({ ...inspection, group, clients, hasAllClients, holders })
+  const found = diagnoseGroup({ ...inspection, group, clients, refusals, hasAllClients, holders })
   const findings = await Promise.all(found.map((one) => withMessageId(calls, one)))
   return { kind: 'group', name: group, lag, deadLetters, findings, warnings }
+}
+
+/** A group does not exist if all its consumers were refused. */
+async function explainMissingGroup(calls: DiagnosisCalls, group: string): Promise<Diagnosis | undefined> {
+  const { refusals } = await calls.List({ group })
+  if (refusals.length === 0) return undefined
+  const findings = condensed(refusalFindings(group, refusals))
+  return {
+    kind: 'group',
+    name: group,
+    lag: 0,
+    deadLetters: 0,
+    findings,
+    warnings: ['the consumer group does not exist'],
+  }
 }
 
 async function withMessageId(calls: DiagnosisCalls, finding: Finding): Promise<Finding> {

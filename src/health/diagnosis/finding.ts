@@ -3,6 +3,7 @@ import { shellWord } from '../../base/text/shell-word.ts'
 
 /** In the order in which findings are shown. */
 const CAUSES = [
+  'refused',
   'paused',
   'unreadable',
   'no-consumer',

@@ -5,7 +5,6 @@ import { shellWord } from '../../base/text/shell-word.ts'
 import type { AuthMode, PeerTlsMode, TlsMode } from '../../config/config.ts'
 import type { JobHealth } from '../../base/health/job-health.ts'
 import type { Clock, Disk } from '../../base/ports.ts'
-import { unaskedTopics } from '../../broker/api/delivery.ts'
 import type { Broker } from '../../broker/api/lifecycle.ts'
 import { ALL_GROUPS, NO_LOSSES } from '../../broker/api/state.ts'
 import { ACCESS_LEVEL, NEWEST_LEVEL } from '../../broker/machine/levels.ts'
@@ -271,7 +270,7 @@ function problemsOf(facts: MemberFacts): Problem[] {
     })
   }
   if (facts.broker.log.leading) {
-    for (const topic of unaskedTopics(facts.broker.machine, facts.broker.now())) {
+    for (const topic of facts.broker.transactionChecker.unaskedTopics()) {
       problems.push({
         code: 'transactions-unasked',
         topic,

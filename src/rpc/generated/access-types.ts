@@ -144,7 +144,7 @@ export interface AclEntry {
    * `Group:billing*`, `Mqtt:cars/${clientId}/*`.
    */
   readonly resource: string
-  /** Pub, Sub, Create, Update, Delete, Get, List, All, or Backup, which All does not grant. */
+  /** Pub, Sub, Create, AutoCreate, Update, Delete, Get, List, All, or Backup, which All does not grant. */
   readonly actions: readonly string[]
   /** IP addresses or CIDR blocks. Empty matches every source. */
   readonly sourceIps: readonly string[]

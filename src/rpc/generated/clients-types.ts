@@ -89,6 +89,19 @@ export interface ClientList {
   readonly coverage?: Coverage
   /** The matching clients that are not listed. MQTT and AMQP each list at most 1,000 clients and 1 MiB. */
   readonly omitted: readonly OmittedClients[]
+  /** Only for a request with `group`: what its consumers were refused in the last minute. The group need not exist. */
+  readonly refusals: readonly ConsumerRefusal[]
+}
+
+export interface ConsumerRefusal {
+  /** Empty if the consumer is not authenticated. */
+  readonly user: string
+  /** The IP address of the consumer. */
+  readonly address: string
+  /** The error code, such as FORBIDDEN or GROUP_NOT_FOUND, and the message. */
+  readonly code: string
+  readonly reason: string
+  readonly ageMs: number
 }
 
 export interface OmittedClients {

@@ -46,6 +46,16 @@ test('a user may publish and subscribe where its account could, and nowhere else
           expect(after).toBe(name.startsWith('%') ? before && after : before)
         }
       }
+      for (const name of GROUPS) {
+        expect(may(account, onGroup(name, 'AutoCreate'))).toBe(
+          admin || had(groupPerms, defaultGroupPerm, name, 'SUB'),
+        )
+        expect(may(account, onGroup(name, 'Create'))).toBe(admin)
+      }
+      for (const name of ['a', 'ab', 'new'])
+        expect(may(account, onTopic(name, 'AutoCreate'))).toBe(
+          admin || had(topicPerms, defaultTopicPerm, name, 'PUB'),
+        )
       expect(may(account, onTopic('new', 'Create'))).toBe(admin)
     }),
     { seed: 1, numRuns: 500 },

@@ -319,6 +319,8 @@ describe('sends', () => {
     await world.send(half('orders', 'present', 200))
     await world.wait(1_500)
     expect([...world.sim.broker.machine.transactions()].map(({ checks }) => checks)).toEqual([0, 1])
+    await world.sim.run(61_000, 500)
+    expect(world.sim.broker.transactionChecker.unaskedTopics()).toEqual(['orders'])
   })
 })
 

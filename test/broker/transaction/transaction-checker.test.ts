@@ -3,7 +3,6 @@ import { Prng } from '../../../src/base/prng.ts'
 import { parseTransactionId } from '../../../src/broker/machine/index.ts'
 import type { Resolution } from '../../../src/broker/machine/transaction/transaction-commands.ts'
 import { readStoredHeader } from '../../../src/broker/machine/queue/stored-message.ts'
-import { unaskedTopics } from '../../../src/broker/transaction/transaction-checker.ts'
 import { bodyText, half, SimBroker } from '../../support/sim-broker.ts'
 
 const CONFIG = { checkAfterMs: 6_000, checkIntervalMs: 30_000, checksMax: 3 }
@@ -14,6 +13,8 @@ class Case {
   reachable = true
   /** How often a message was offered, reachable or not. */
   offers = 0
+  /** The body of a message whose sender is gone. */
+  orphan: string | undefined
   readonly checks: {
     readonly topic: string
     readonly id: string
@@ -28,6 +29,7 @@ class Case {
       const header = readStoredHeader(stored)
       const bodyAt = header === undefined ? 0 : header.headerBytes + header.bodyStart
       const body = Buffer.from(stored.subarray(bodyAt)).toString()
+      if (body === this.orphan) return Promise.resolve(false)
       if (this.reachable) this.checks.push({ topic, id, body, at: this.sim.clock.mono() })
       return Promise.resolve(this.reachable)
     }
@@ -139,19 +141,25 @@ describe('a check', () => {
     expect(at.open(id)).toMatchObject({ checks: 1 })
   })
 
-  test('waits for a producer as long as it takes, and after an hour its topic is named to people', async () => {
-    const { machine } = at.sim.broker
-    const unasked = () => unaskedTopics(machine, at.sim.broker.now())
+  test('waits for a producer as long as it takes, and after a minute its topic is named to people', async () => {
+    const unasked = () => at.sim.broker.transactionChecker.unaskedTopics()
     at.reachable = false
     const id = await at.half('one')
-    await at.sim.run(3_500_000, 10_000)
+    await at.sim.run(60_000, 500)
     expect(unasked()).toEqual([])
-    await at.sim.run(200_000, 10_000)
+    await at.sim.run(10_000, 500)
     expect(unasked()).toEqual(['t'])
     at.reachable = true
     await at.sim.run(5_000, 100)
     expect(at.open(id)).toMatchObject({ checks: 1, parked: false })
     expect(unasked()).toEqual([])
+  })
+
+  test('is checked although the sender of an earlier one is gone', async () => {
+    at.orphan = 'one'
+    for (const body of ['one', 'two']) await at.half(body)
+    await at.sim.run(15_000, 500)
+    expect(at.checks.map(({ body }) => body)).toEqual(['two'])
   })
 
   test('is offered one at a time while no producer can be reached, and all at once when one can', async () => {

@@ -48,7 +48,7 @@ const causes = async (...clients: object[]) => (await why(...clients)).findings.
 async function why(...clients: object[]) {
   const calls = {
     InspectGroup: () => inspectGroup(sim.broker, sim.admin, 'g'),
-    List: async () => ({ clients, unreachable: [], omitted: [] }),
+    List: async () => ({ clients, unreachable: [], omitted: [], refusals: [] }),
     BrowseMessages: async () => ({ messages: [] }),
   }
   const diagnosis = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, 'g'))
@@ -214,4 +214,20 @@ test('the other failing messages are counted, even without the clients and the m
   const { findings, warnings } = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, 'g'))
   expect(findings.find(({ cause }) => cause === 'failing')?.text.en).toContain('one of 3 failing messages')
   expect(warnings).toEqual(['the clients could not be listed: no permission'])
+})
+
+test.each(['g', 'missing'])('the latest refusal of each reason comes first, for group %s', async (group) => {
+  await start(false)
+  const refusal = { user: 'shop', address: '10.0.0.1', code: 'GROUP_NOT_FOUND', reason: 'no Create' }
+  const refusals = [9_000, 2_000].map((ageMs) => ({ ...refusal, ageMs }))
+  const calls = {
+    InspectGroup: (request: { group: string }) => inspectGroup(sim.broker, sim.admin, request.group),
+    List: async () => ({ clients: [], unreachable: [], omitted: [], refusals }),
+    ListFilters: async () => ({ filters: [] }),
+    GetSession: () => Promise.reject(new BrokerError('CLIENT_NOT_FOUND', 'none')),
+  }
+  const { findings } = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, group))
+  await parseCommands(findings)
+  expect(findings[0].text.en).toBe('Consumer shop@10.0.0.1 was refused 2 s ago: no Create')
+  expect(findings.filter(({ cause }) => cause === 'refused')).toHaveLength(1)
 })

@@ -1,6 +1,5 @@
 /** The layouts that the commands and rows of users share. */
 import {
-  type Action,
   ACTIONS,
   type PolicyEntry,
   RESOURCE_PATTERNS,
@@ -18,23 +17,40 @@ export const SELECTOR = struct<ResourceSelector>({
   name: TEXT,
 })
 
-/** Bit n stands for `ACTIONS[n]`. */
-const ACTION_BITS = converted<readonly Action[], number>(
-  checked(U8, (bits) => bits >>> ACTIONS.length === 0, 'a policy entry has an unknown action'),
-  (actions) => actions.reduce((bits, action) => bits | (1 << ACTIONS.indexOf(action)), 0),
-  (bits) => ACTIONS.filter((_action, bit) => ((bits >>> bit) & 1) === 1),
-)
-
-/** Entries are compared as JSON, so reading keeps the order of keys that `PolicyEntry` has. */
+/**
+ * Bit n of `low` stands for `ACTIONS[n]`. Bit 0 of `high` is set for Deny, and its other bits continue `low`.
+ * Entries are compared as JSON, so reading keeps the order of keys that `PolicyEntry` has.
+ */
 export const POLICY_ENTRIES = list32(
-  converted<PolicyEntry, PolicyEntry>(
+  converted<PolicyEntry, Pick<PolicyEntry, 'resource' | 'sourceIps'> & Record<'high' | 'low', number>>(
     struct({
       resource: SELECTOR,
-      decision: choice(DECISIONS),
-      actions: ACTION_BITS,
+      high: checked(
+        U8,
+        (high) => actionBits(high, 0) >>> ACTIONS.length === 0,
+        'a policy entry has an unknown action',
+      ),
+      low: U8,
       sourceIps: list32(TEXT),
     }),
-    (entry) => entry,
-    ({ resource, actions, sourceIps, decision }) => ({ resource, actions, sourceIps, decision }),
+    ({ resource, actions, sourceIps, decision }) => {
+      const bits = actions.reduce((sum, action) => sum | (1 << ACTIONS.indexOf(action)), 0)
+      return {
+        resource,
+        high: ((bits >>> 8) << 1) | DECISIONS.indexOf(decision),
+        low: bits & 0xff,
+        sourceIps,
+      }
+    },
+    ({ resource, high, low, sourceIps }) => ({
+      resource,
+      actions: ACTIONS.filter((_action, bit) => ((actionBits(high, low) >>> bit) & 1) === 1),
+      sourceIps,
+      decision: (high & 1) === 0 ? 'Allow' : 'Deny',
+    }),
   ),
 )
+
+function actionBits(high: number, low: number): number {
+  return ((high >>> 1) << 8) | low
+}

@@ -2,13 +2,22 @@
 import type { Action, PolicyEntry, ResourceSelector } from '../../../base/access/access.ts'
 import { isExtendedMqtt } from '../../../base/access/access-limits.ts'
 import { BytesError } from '../../../base/bytes.ts'
-import { ACCESS_LEVEL, BACKUP_ACTION_LEVEL, MQTT_LEVEL, MQTT_RESOURCE_SYNTAX_LEVEL } from '../levels.ts'
+import {
+  ACCESS_LEVEL,
+  AUTO_CREATE_ACTION_LEVEL,
+  BACKUP_ACTION_LEVEL,
+  MQTT_LEVEL,
+  MQTT_RESOURCE_SYNTAX_LEVEL,
+} from '../levels.ts'
 
 /** Throws `BytesError` unless every member of a group at this level can decode the resource and the actions. */
 export function checkTermsAt(level: number, resource: ResourceSelector, actions: readonly Action[]): void {
   if (level < MQTT_LEVEL && resource.type === 'Mqtt')
     throw new BytesError('the resource type of a policy entry has an unknown value')
-  if (level < BACKUP_ACTION_LEVEL && actions.includes('Backup'))
+  if (
+    (level < BACKUP_ACTION_LEVEL && actions.includes('Backup')) ||
+    (level < AUTO_CREATE_ACTION_LEVEL && actions.includes('AutoCreate'))
+  )
     throw new BytesError('a policy entry has an unknown action')
 }
 
@@ -17,6 +26,8 @@ export function policyLevelOf(entries: readonly Pick<PolicyEntry, 'resource' | '
   readonly level: number
   readonly feature: string
 } {
+  if (entries.some(({ actions }) => actions.includes('AutoCreate')))
+    return { level: AUTO_CREATE_ACTION_LEVEL, feature: 'policies with AutoCreate' }
   if (entries.some(({ resource }) => isExtendedMqtt(resource)))
     return { level: MQTT_RESOURCE_SYNTAX_LEVEL, feature: 'Mqtt resources with +, blanks or non-ASCII text' }
   if (entries.some(({ resource }) => resource.type === 'Mqtt'))

@@ -2,10 +2,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type AccessAdmin, entryText } from '../../../admin/access/access-admin.ts'
 import { type ChangeRequest, commandOf, parseEntry } from '../../../admin/access/access-changes.ts'
-import { type AccountUser, parsePlainAccount, plainAccountOf } from '../../../admin/rocketmq/plain-account.ts'
+import {
+  type AccountUser,
+  parsePlainAccount,
+  plainAccountOf,
+  withoutAutoCreate,
+} from '../../../admin/rocketmq/plain-account.ts'
 import { userNameFault } from '../../../base/access/access-limits.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { unless } from '../../../base/tasks/unless.ts'
+import { policyLevelOf } from '../../../broker/api/catalog.ts'
+import type { MachineView } from '../../../broker/api/state.ts'
 import type { AclEntry } from '../../../rpc/generated/access-types.ts'
 import type { Command, Handler, Reply } from '../api.ts'
 import { booleanField, textField } from '../codec/fields.ts'
@@ -28,7 +35,7 @@ export function plainAclHandlers(context: AdminContext): Handler[] {
     adminHandler(
       RequestCode.UPDATE_AND_CREATE_ACL_CONFIG,
       superUser,
-      (_call, command) => upsert(access, command),
+      (_call, command) => upsert(access, context.broker.machine, command),
       audited,
     ),
     adminHandler(
@@ -75,12 +82,19 @@ export function plainAclHandlers(context: AdminContext): Handler[] {
 }
 
 /** As in RocketMQ, a field that the request omits keeps its value, except `admin`. */
-async function upsert(access: AccessAdmin, command: Command): Promise<Reply> {
+async function upsert(
+  access: AccessAdmin,
+  view: Pick<MachineView, 'level'>,
+  command: Command,
+): Promise<Reply> {
   const name = nameOf(command)
   const { user, entries: held = [] } = (await unless(['USER_NOT_FOUND'], access.getUser(name))) ?? {}
   const account = plainAccountOf(name, user?.type ?? 'Normal', held)
+  const expressed = canonical(parsePlainAccount(account).entries)
   // Rewriting such a policy could drop a restriction.
-  if (!isDeepStrictEqual(new Set(held), new Set(canonical(parsePlainAccount(account).entries))))
+  if (
+    ![expressed, withoutAutoCreate(expressed)].some((one) => isDeepStrictEqual(new Set(held), new Set(one)))
+  )
     refuse(`user "${name}" has a policy that ACL 1.0 cannot express; change it with dledger-cli acl`)
   const text = (field: string): string | undefined => command.fields[field] || undefined
   const list = (field: string): string[] | undefined =>
@@ -96,9 +110,10 @@ async function upsert(access: AccessAdmin, command: Command): Promise<Reply> {
     groupPerms: list('groupPerms') ?? account.groupPerms,
   })
   if (next.unsupported.length > 0) refuse(next.unsupported.join('; '))
+  const isStorable = view.level >= policyLevelOf(next.entries.map(parseEntry)).level
   const changes = [
     userChange(next, user !== undefined),
-    ...policyChanges(name, held, canonical(next.entries)),
+    ...policyChanges(name, held, canonical(isStorable ? next.entries : withoutAutoCreate(next.entries))),
   ]
   for (const change of changes) commandOf(change)
   for (const change of changes) await access.change(change)

@@ -1,4 +1,5 @@
 /** What the handlers of classic consumers work with. */
+import type { AuditLog } from '../../../auth/audit-log.ts'
 import type { Clock, Logger } from '../../../base/ports.ts'
 import type { QueueName } from '../../../broker/api/delivery.ts'
 import type { Broker } from '../../../broker/api/lifecycle.ts'
@@ -11,6 +12,7 @@ import type { ClassicClients } from '../session/classic-clients.ts'
 
 export interface ConsumerContext {
   readonly broker: Broker
+  readonly audit: AuditLog
   readonly clients: ClassicClients
   readonly members: Members
   readonly messaging: Pick<Messaging, 'release'>

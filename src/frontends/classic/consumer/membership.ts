@@ -108,7 +108,18 @@ export class Membership {
   /** A group that is refused does not keep the client out of its other groups. */
   async #joinAll(call: Call, command: Command): Promise<Reply> {
     const { clientID, consumerDataSet } = heartbeatOf(command)
-    const joins = consumerDataSet.map((data) => this.#join(call, command, clientID, data))
+    const audited = { address: call.peer.host, method: 'remoting/HEART_BEAT' }
+    const joins = consumerDataSet.map((data) =>
+      this.#join(call, command, clientID, data).catch((error: unknown) => {
+        this.#context.audit.failed(
+          audited,
+          call.principal?.name,
+          { type: 'Group', name: data.groupName },
+          error,
+        )
+        throw error
+      }),
+    )
     await Promise.allSettled(joins)
     await Promise.all(joins)
     return OK

@@ -17,6 +17,7 @@ export class Caller {
   readonly #control: AccessControl
   readonly #host: string
   readonly #code: number
+  readonly #group: string | undefined
   #identity: Principal | AccessRefusal
   #needs: readonly Permission[] | 'superUser' = []
 
@@ -25,7 +26,7 @@ export class Caller {
     const credentials = remotingCredentials(command)
     const identity =
       credentials instanceof AccessRefusal ? credentials : control.authenticate(credentials, host, known)
-    return new Caller(control, identity, host, command.code)
+    return new Caller(control, identity, host, command.code, command.fields['consumerGroup'])
   }
 
   constructor(
@@ -33,11 +34,13 @@ export class Caller {
     identity: Principal | AccessRefusal | undefined,
     host: string,
     code: number,
+    group?: string,
   ) {
     this.#control = control
     this.#identity = identity ?? NO_CALLER
     this.#host = host
     this.#code = code
+    this.#group = group
   }
 
   get identity(): Principal | AccessRefusal {
@@ -130,7 +133,7 @@ export class Caller {
 
   #refuse(refusal: AccessRefusal | undefined): void {
     if (refusal === undefined) return
-    this.#control.audit.refused(this.#audited, refusal, this.isEnforced)
+    this.#control.audit.refused(this.#audited, refusal, this.isEnforced, this.#group)
     if (!this.isEnforced) return
     const { reason, message } = refusal
     throw new BrokerError(

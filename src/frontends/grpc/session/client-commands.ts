@@ -12,6 +12,7 @@ import { CallerAccess } from '../access/caller-access.ts'
 import type { ClientSessions, Session } from './client-sessions.ts'
 import { telemetryCommands } from '../codecs.ts'
 import { deliveredMessage } from '../receive/deliver-message.ts'
+import { sentBy } from '../../../messaging/send/sent-by.ts'
 import { OK } from '../../../messaging/status.ts'
 import { statusBytes } from '../status-reply.ts'
 import { WireWriter } from '../../../base/encoding/wire-writer.ts'
@@ -58,6 +59,7 @@ export class ClientCommands {
    * contains the message, so it goes only to a producer that currently has Pub on the topic.
    */
   check(topic: string, transactionId: string, stored: Uint8Array): boolean {
+    this.#sessions.findProducer(topic, sentBy(topic, stored))
     const producers = this.#sessions.producersOf(topic, this.#clock.mono())
     if (producers.length === 0) return false
     const message = this.#messageBytes({ stored, queueId: 0, offset: 0 })

@@ -9,6 +9,7 @@ import type { Caller } from '../caller.ts'
 
 /** A producer that has been silent this long is asked last (RocketMQ: channelExpiredTimeout). */
 const SILENT_MS = 120_000
+const USED_TOPICS_MAX = 256
 
 /** One stream whose client has sent settings. */
 export interface Session {
@@ -28,6 +29,8 @@ export interface Session {
 export class ClientSessions {
   readonly #byClient = new Map<string, Session>()
   readonly #producers = new Map<string, Set<Session>>()
+  /** The topics in which a producer has had transactions, whether or not its settings declare them. */
+  readonly #usedTopics = new WeakMap<Session, Set<string>>()
 
   get count(): number {
     return this.#byClient.size
@@ -48,10 +51,24 @@ export class ClientSessions {
     if (before !== undefined) this.#unlist(before)
     session.settings = settings
     this.#byClient.set(clientId, session)
-    for (const topic of publishedTopics(settings)) {
-      const producers = this.#producers.get(topic)
-      if (producers === undefined) this.#producers.set(topic, new Set([session]))
-      else producers.add(session)
+    for (const topic of this.#topicsOf(session)) this.#list(session, topic)
+  }
+
+  /** Makes a client a producer of a topic in which it has a transaction. The Spring starter often declares no topic. */
+  addProducer(clientId: string, topic: string): void {
+    const session = this.#byClient.get(clientId)
+    if (session === undefined || session.settings.subscription !== undefined) return
+    const topics = this.#usedTopics.get(session) ?? new Set<string>()
+    if (topics.size >= USED_TOPICS_MAX) return
+    this.#usedTopics.set(session, topics.add(topic))
+    this.#list(session, topic)
+  }
+
+  /** As `addProducer`, for the client whose id passes the test, unless the topic already has a producer here. */
+  findProducer(topic: string, isSender: (clientId: string) => boolean): void {
+    if (this.#producers.has(topic)) return
+    for (const [clientId, { settings }] of this.#byClient) {
+      if (settings.subscription === undefined && isSender(clientId)) return this.addProducer(clientId, topic)
     }
   }
 
@@ -82,8 +99,16 @@ export class ClientSessions {
     return [...list.filter((session) => !isSilent(session)), ...list.filter(isSilent)]
   }
 
+  #topicsOf(session: Session): string[] {
+    return [...publishedTopics(session.settings), ...(this.#usedTopics.get(session) ?? [])]
+  }
+
+  #list(session: Session, topic: string): void {
+    this.#producers.set(topic, (this.#producers.get(topic) ?? new Set<Session>()).add(session))
+  }
+
   #unlist(session: Session): void {
-    for (const topic of publishedTopics(session.settings)) {
+    for (const topic of this.#topicsOf(session)) {
       const producers = this.#producers.get(topic)
       producers?.delete(session)
       if (producers?.size === 0) this.#producers.delete(topic)

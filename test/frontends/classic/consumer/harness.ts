@@ -21,6 +21,7 @@ import { addressBytes } from '../../../../src/messaging/classic/message/address.
 import type { TopicRoute } from '../../../../src/routing/groups/api.ts'
 import { type ClassicPair, classicPair } from '../../../support/classic-member.ts'
 import { requestKey, SimBroker, type SimBrokerOptions } from '../../../support/sim-broker.ts'
+import { AuditLog } from '../../../../src/auth/audit-log.ts'
 
 export class FakeConnection implements Connection {
   readonly id = 0
@@ -65,6 +66,7 @@ interface FrontEnd {
 /** Member 1 leads. Topic `t` has one queue. */
 export class ConsumerHarness {
   readonly sim: SimBroker
+  readonly audit: AuditLog
   /** What the cluster reports for every topic, once the broker group has joined one. */
   route: TopicRoute | undefined
   readonly readCounts = new Map<string, number>()
@@ -75,6 +77,7 @@ export class ConsumerHarness {
 
   private constructor(sim: SimBroker, stableAddressKind: ConsumerContext['stableAddressKind']) {
     this.sim = sim
+    this.audit = new AuditLog(sim.clock, sim.logger)
     this.#stableAddressKind = stableAddressKind
     this.#pair = classicPair(sim, {
       storeAddress: () => addressBytes('127.0.0.1', 10_911),
@@ -182,6 +185,7 @@ export class ConsumerHarness {
     }
     const clients = new ClassicClients({ members, clock })
     const feature = consumerFeature({
+      audit: this.audit,
       broker,
       clients,
       members,

@@ -13,7 +13,7 @@ import { producerHandlers } from '../../../../src/frontends/classic/producer/han
 import type { ProducerOptions } from '../../../../src/frontends/classic/producer/options.ts'
 import { Caller } from '../../../../src/frontends/classic/server/access.ts'
 import { World } from '../../../auth/support/world.ts'
-import { ConsumerHarness } from '../consumer/harness.ts'
+import { ConsumerHarness, FakeConnection } from '../consumer/harness.ts'
 import { testCalls } from '../../../support/test-calls.ts'
 
 /** The caller of a request that has been allowed with `needs`. */
@@ -33,6 +33,13 @@ const consumes = (group: string) => [
 test.each([
   ['a send without Create', [], [onTopic('t', 'Pub')], true],
   ['a send to a name with % without Create', [], [onTopic('%t', 'Pub')], true],
+  ['a send with AutoCreate', ['AutoCreate Topic:t'], [onTopic('t', 'Pub')], false],
+  [
+    'a send with AutoCreate and a Deny of Create',
+    ['AutoCreate *', '!Create Topic:t'],
+    [onTopic('t', 'Pub')],
+    true,
+  ],
   ['a send with Create', ['Create Topic:t'], [onTopic('t', 'Pub')], false],
   ['a consumer with Create on its topic only', ['Create Topic:*'], consumes('g'), true],
   ['a consumer of a group with % without Create', ['Create Topic:*'], consumes('%g'), true],
@@ -94,4 +101,12 @@ test('the reference lists exactly the requests that are served, and marks the au
   const section = reference.split('\n## ').find((one) => one.startsWith('Remoting requests')) ?? ''
   const listed = section.split('\n').flatMap((row) => row.split('|')[1]?.match(/`\w+`(?: ●)?/g) ?? [])
   expect(listed.sort()).toEqual(served.sort())
+})
+
+test('a refused heartbeat is remembered for its group', async () => {
+  const group = await ConsumerHarness.start()
+  await expect(group.heartbeat(new FakeConnection(), 'c', { groupName: 'a b' })).rejects.toMatchObject({
+    code: 'ILLEGAL_GROUP',
+  })
+  expect(group.audit.recent.of('a b')).toMatchObject([{ code: 'ILLEGAL_GROUP' }])
 })

@@ -8,6 +8,7 @@ import {
 import { encodeRecallHandle, parseRecallHandle } from '../../../../src/broker/message/recall-handle.ts'
 import { Code, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
 import { AccessWorld, receiveRequest, sendRequest } from '../support/access-world.ts'
+import { half } from '../../../support/sim-broker.ts'
 
 const SUB = ['Sub Topic:a', 'Sub Group:g']
 const topic = { name: 'a' }
@@ -159,4 +160,40 @@ describe('automatic creation', () => {
     await client.announce(settings)
     expect(at.sim.broker.machine.group('new')).toBeDefined()
   })
+})
+
+test('a producer that ends a transaction in an undeclared topic is asked about the others, while it has Pub', async () => {
+  const at = await AccessWorld.start()
+  await at.topic('tx', 4)
+  at.user('u', 'Pub Topic:tx')
+  await at.telemetry('u', { clientType: 1, publishing: { topics: [] } })
+  const check = () => at.proxy.commands.check('tx', 'id', Buffer.concat(half('tx', 'orphan').messages))
+  expect(check()).toBe(false)
+  const { entries } = await at.call('u', 'SendMessage', sendRequest('tx', 'm', { messageType: 4 }))
+  await at.call('u', 'EndTransaction', {
+    ...entries[0],
+    topic: { name: 'tx' },
+    resolution: TransactionResolution.COMMIT,
+  })
+  expect(check()).toBe(true)
+  at.user('u')
+  expect(check()).toBe(false)
+})
+
+test('each refusal of a consumer is remembered for its group, and AutoCreate lets it create the group', async () => {
+  const at = await AccessWorld.start()
+  const receive = (user: string) => at.receive(user, 'a', 'new')
+  await receive('')
+  at.user('u', 'Sub Group:new')
+  await receive('u')
+  at.user('u', 'Sub Group:new', 'Sub Topic:a')
+  await receive('u')
+  at.user('u', 'Sub Group:new', 'Sub Topic:a', 'AutoCreate Group:new')
+  await receive('u')
+  expect(at.control.audit.recent.of('new')).toMatchObject([
+    { user: '', code: 'FORBIDDEN' },
+    { user: 'u', reason: expect.stringContaining('Sub on Topic:a') },
+    { user: 'u', code: 'GROUP_NOT_FOUND' },
+  ])
+  expect(at.sim.broker.machine.group('new')).toBeDefined()
 })

@@ -76,6 +76,17 @@ describe('the check of a transaction', () => {
     expect(message?.systemProperties?.bodyDigest?.checksum).toMatch(/^[0-9A-F]{32}$/)
   })
 
+  test('reaches a sender that declared no topic, on a member that never saw the send', async () => {
+    const at = new Case()
+    const undeclared = { ...PRODUCER, publishing: { topics: [] } }
+    const [other, sender] = [await at.client('other', undeclared), await at.client('client', undeclared)]
+    expect(at.check()).toBe(true)
+    expect([other.sent.length, sender.sent.length]).toEqual([0, 1])
+    sender.halfClose()
+    await settle()
+    expect(at.telemetry.sessions.producersOf('orders', 0)).toEqual([])
+  })
+
   test('reaches no consumer and no producer of another topic', async () => {
     const at = new Case()
     await at.client('c', CONSUMER)
