@@ -5,7 +5,7 @@
 import { utf8, utf8Text } from '../../../base/bytes.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import { FNV_START, fnv, mix } from '../../../base/encoding/hash64.ts'
-import { MESSAGE_BODY_BYTES_MAX, MESSAGE_ID_BYTES_MAX } from '../../../base/limits.ts'
+import { MESSAGE_BODY_BYTES_MAX, MESSAGE_ID_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../base/limits.ts'
 import { isUtf8, WIRE_BYTES } from '../../../base/encoding/wire.ts'
 import { varintBytes, WireWriter, writeMillis } from '../../../base/encoding/wire-writer.ts'
 import {
@@ -139,6 +139,11 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
     messageIds.push(messageId)
     bytes += head.length + item.body.length
   }
+  // The messages must fit one log entry, and properties can make them much larger than their request.
+  if (bytes > REQUEST_BYTES_MAX)
+    throw new IllegalMessage(
+      `the batch has ${bytes} bytes as stored, at most ${REQUEST_BYTES_MAX} are allowed`,
+    )
   const { topic, queueId } = send
   return { topic, queueId, count: items.length, messageTypes, messages, bytes, messageIds }
 }

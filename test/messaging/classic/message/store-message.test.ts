@@ -88,6 +88,13 @@ test('each message of a batch gets the user properties of the batch that it lack
   expect(Array.from(storeInParts(send, 1), ({ messages }) => Buffer.concat(messages))).toEqual(storedOf(send))
 })
 
+test('a batch that its properties make too large for a log entry is refused', () => {
+  const item = { flag: 0, body: Buffer.alloc(120_000), properties: {} }
+  const batch = { isBatch: true, body: batchBody(Array.from({ length: 130 }, () => item)) }
+  expect(storeMessages(classicSend({}, batch)).count).toBe(130)
+  expect(() => storeMessages(classicSend({ sw8: 'v'.repeat(30_000) }, batch))).toThrow('bytes as stored')
+})
+
 test('a quota counts the user properties of a batch for each message', () => {
   const batch = { topic: 'orders', isBatch: true, payload: Buffer.alloc(22 * 100) }
   expect(classicUsage({ ...batch, properties: 'sw8\u0001trace' }).bytes).toBe(2200 + 9 + 100 * 10)
