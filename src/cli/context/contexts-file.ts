@@ -7,7 +7,8 @@ import { nearest } from '../../base/text/suggest.ts'
 import { checkedValue } from '../../config/config-errors.ts'
 import { withoutNulls } from '../../config/config-keys.ts'
 import { readConfigText, TextError } from '../../config/config-text.ts'
-import { resolveWrittenPath } from '../../config/expansion.ts'
+import type { Environment } from '../../config/environment.ts'
+import { expandPath, expandValue } from '../../config/expansion.ts'
 import { parseJson } from '../../config/json-reader.ts'
 import { formatVersion, section } from '../../config/value-types.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
@@ -53,7 +54,22 @@ function contextOf({ name, profile, endpoints }: z.output<typeof CONTEXT>): Cont
   if (profile === undefined && endpoints !== undefined) return { name, endpoints }
   if (profile === undefined || endpoints !== undefined)
     throw new TextError(`context ${JSON.stringify(name)} needs either "profile" or "endpoints"`)
-  return { name, profile: profile.startsWith('~') ? resolveWrittenPath(profile, '.') : profile }
+  return { name, profile }
+}
+
+/** Expands the variables and the path of a context in `file`. The file keeps them as written. Throws CONFIG_INVALID. */
+export function resolveContext(context: Context, file: string, env: Environment): Context {
+  const { name } = context
+  const { value, faults } =
+    'profile' in context
+      ? expandPath(context.profile, dirname(file), env)
+      : expandValue(context.endpoints, env)
+  if (faults.length > 0)
+    throw new BrokerError('CONFIG_INVALID', `${file}: context "${name}" ${faults.join('; ')}`)
+  const text = String(value)
+  if ('endpoints' in context) return { name, endpoints: text }
+  // Version 1.0.0 looked for a relative path in the working directory.
+  return !existsSync(text) && existsSync(context.profile) ? context : { name, profile: text }
 }
 
 /** Replaces the file atomically, because other commands may be reading it. Throws STORAGE_FAILED. */

@@ -63,10 +63,12 @@ export function overrideNotice(
 
 /** A context replaces every variable that names a cluster. Throws `UsageError`, or CONFIG_INVALID for its profile. */
 export async function settingsOf(
-  context: Context,
+  written: Context,
   flags: SecurityFlags,
   environment: Environment,
 ): Promise<SecuritySettings> {
+  const { resolveContext } = await import('./contexts-file.ts')
+  const context = resolveContext(written, contextsPath(environment), environment)
   const others = Object.fromEntries(
     Object.entries(environment).filter(([name]) => !CLUSTER_VARIABLES.includes(name)),
   )

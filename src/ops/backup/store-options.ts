@@ -9,7 +9,7 @@ import { messageOf } from '../../base/errors.ts'
 import { checkedValue } from '../../config/config-errors.ts'
 import { isMapping, withoutNulls } from '../../config/config-keys.ts'
 import { readConfigText } from '../../config/config-text.ts'
-import { resolveWrittenPath } from '../../config/expansion.ts'
+import { expandPath, expandValue } from '../../config/expansion.ts'
 import { parseKey256 } from '../../config/key-file.ts'
 import { choice, seconds, section } from '../../config/value-types.ts'
 import { parseYaml } from '../../config/yaml-reader.ts'
@@ -30,7 +30,9 @@ const SETTINGS = section({
   ca: z.string().optional(),
   timeoutSeconds: seconds(1, 120).default(30),
 })
-const TEXT_KEYS = ['region', 'accessKey', 'secretKey', 'sessionToken']
+const CREDENTIAL_KEYS = ['accessKey', 'secretKey', 'sessionToken']
+const TEXT_KEYS = ['region', ...CREDENTIAL_KEYS]
+const WHOLE_REFERENCE = /^\$?\$\{\w+(?::-[^}]*)?\}$/
 
 export interface StoreOptions {
   readonly s3Config?: string | undefined
@@ -92,15 +94,28 @@ export function settingsOf(file: string | undefined, env: NodeJS.ProcessEnv): S3
     const given = withoutNulls(parseYaml(text, { textKeys: TEXT_KEYS, isStrict: true }))
     const { ca, ...settings } = checkedValue(
       SETTINGS,
-      isMapping(given) ? withVariables(given, env) : given,
+      isMapping(given) ? withVariables(expanded(given, dirname(file ?? '.'), env), env) : given,
       'secret',
     )
-    return { ...settings, ca: ca && readCertificates(resolveWrittenPath(ca, dirname(file ?? '.'))) }
+    return { ...settings, ca: ca && readCertificates(ca) }
   } catch (error) {
     throw new UsageError(
       `invalid S3 settings in ${file ?? '--s3-config'}: ${messageOf(error).replaceAll('\n', '; ')}`,
     )
   }
+}
+
+/** A credential is expanded only if it is one whole reference, because a secret may contain any characters. */
+function expanded(given: object, directory: string, env: NodeJS.ProcessEnv): object {
+  return Object.fromEntries(
+    Object.entries(given).map(([key, text]: [string, unknown]) => {
+      if (typeof text !== 'string' || !Object.hasOwn(SETTINGS.shape, key)) return [key, text]
+      if (CREDENTIAL_KEYS.includes(key) && !WHOLE_REFERENCE.test(text)) return [key, text]
+      const { value, faults } = key === 'ca' ? expandPath(text, directory, env) : expandValue(text, env)
+      if (faults.length > 0) throw new UsageError(`key "${key}" ${faults.join('; ')}`)
+      return [key, value]
+    }),
+  )
 }
 
 function withVariables(given: object, env: NodeJS.ProcessEnv): object {

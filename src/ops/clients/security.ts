@@ -7,7 +7,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { parseFlag } from '../../base/text/human-input.ts'
 import { readConfigText } from '../../config/config-text.ts'
 import type { Environment } from '../../config/environment.ts'
-import { resolveWrittenPath } from '../../config/expansion.ts'
+import { resolveWrittenPath, expandValue } from '../../config/expansion.ts'
 import {
   ACCESS_KEY,
   type ClientSecurity,
@@ -137,13 +137,15 @@ async function readProfile(file: string): Promise<Layer> {
   if (tls === false && (values.ca ?? values.cert ?? values.key) !== undefined) {
     throw invalid('"tls" is false, but "ca", "cert" or "key" is set')
   }
+  const endpoints = expandValue(values.endpoints, process.env)
+  if (endpoints.faults.length > 0) throw invalid(`"endpoints" ${endpoints.faults.join('; ')}`)
   const beside = (path: string | undefined): string | undefined =>
     path && resolveWrittenPath(path, dirname(file))
   return {
     origin: `the profile ${file}`,
     file,
     credentials: credentialsOf(values.accessKey, values.secretKey, ['"accessKey"', '"secretKey"'], invalid),
-    endpoints: values.endpoints,
+    endpoints: values.endpoints && String(endpoints.value),
     tls,
     ca: beside(values.ca),
     cert: beside(values.cert),

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { Command } from 'commander'
 import { afterAll, describe, expect, test } from 'vitest'
+import { selectContext } from '../../../src/cli/context/select-context.ts'
 import { withStoreOptions } from '../../../src/cli/backup/backup-flags.ts'
 import { contextNamed, readContexts } from '../../../src/cli/context/contexts-file.ts'
 import { openInput } from '../../../src/cli/input/byte-input.ts'
@@ -157,4 +158,34 @@ test.each([
 test('the name of a context may have its accents as separate characters', () => {
   writeFileSync(file, '{"contexts": [{"name": "pre\u0301", "endpoints": "x:1"}]}')
   expect(contextNamed(readContexts(file), 'pr\u00e9')).toMatchObject({ endpoints: 'x:1' })
+})
+
+test('S3 settings expand variables, but not inside a secret', () => {
+  const env = { HOST: 's3.invalid', KEY: '007' }
+  writeFileSync(
+    file,
+    'endpoint: https://${HOST}\naccessKey: ${KEY}\nsecretKey: a${KEY}\ntimeoutSeconds: ${T:-5}',
+  )
+  expect(settingsOf(file, env)).toMatchObject({
+    endpoint: 'https://s3.invalid',
+    accessKey: '007',
+    secretKey: 'a${KEY}',
+    timeoutSeconds: 5,
+  })
+  expect(() => settingsOf(file, { ...env, KEY: '' })).toThrow('key "accessKey" uses ${KEY}, but')
+})
+
+test('a context finds its profile beside the contexts file, and both expand variables', async () => {
+  writeFileSync(join(directory, 'beside.yaml'), 'endpoints: ${UNSET_HOST:-a}:1')
+  const contexts = [
+    { name: 'a', profile: 'beside.yaml' },
+    { name: 'b', endpoints: '${HOST}:1' },
+    { name: 'c', profile: '${UNSET}' },
+  ]
+  writeFileSync(file, JSON.stringify({ contexts }))
+  const select = (context: string): Promise<unknown> =>
+    selectContext({ context }, { DLEDGER_CONTEXTS_FILE: file, HOST: 'b' }, '.', true)
+  expect([await select('a'), await select('b')]).toMatchObject([{ endpoints: 'a:1' }, { endpoints: 'b:1' }])
+  await expect(select('c')).rejects.toThrow('context "c" uses ${UNSET}')
+  expect(readContexts(file).contexts).toEqual(contexts)
 })
