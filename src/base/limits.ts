@@ -6,7 +6,13 @@ import { assert } from './assert.ts'
 import { KIB, MIB } from './units.ts'
 
 // Messages (RocketMQ 5 proxy defaults)
+/** The default of `messages.bodyBytesMax`. */
 export const MESSAGE_BODY_BYTES_MAX = 4 * MIB
+/**
+ * The highest `messages.bodyBytesMax`: a classic frame, less room for its header, the properties and the growth of a
+ * retried message. Rule: code that handles stored messages allows for this size, whatever the setting is.
+ */
+export const RAISED_BODY_BYTES_MAX = 16 * MIB - 512 * KIB
 export const MESSAGE_PROPERTIES_BYTES_MAX = 16 * KIB
 export const MESSAGE_PROPERTIES_COUNT_MAX = 128
 /** The allowance for a message's ids, timestamps and trace context. */
@@ -316,7 +322,7 @@ export const NAME_VALUES_MAX = 16_384
 export const NAME_VALUES_BYTES_MAX = 1 * MIB
 
 assert(
-  MESSAGE_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX < BATCH_BYTES_MAX,
+  RAISED_BODY_BYTES_MAX + MESSAGE_PROPERTIES_BYTES_MAX + MESSAGE_OVERHEAD_BYTES_MAX < BATCH_BYTES_MAX,
   'the largest message fits a batch',
 )
 assert(

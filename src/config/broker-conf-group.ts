@@ -25,15 +25,15 @@ export function usesDLegerGroup(
     join: joined,
   }: { readonly cluster: string; readonly data: string; readonly join?: string | undefined },
 ): boolean {
-  const stored = storedGroup(data)
+  const stored = valueAt(storedIdentity(data), ['group'])
   if (stored !== undefined) return stored === dLegerGroup
   return joined?.startsWith(implicitClusterId({ group: dLegerGroup, cluster })) === true
 }
 
-/** Opening the data directory reports a file that cannot be read. */
-function storedGroup(directory: string): unknown {
+/** The unchecked content of the identity file. Opening the data directory reports a file that cannot be read. */
+export function storedIdentity(directory: string): unknown {
   try {
-    return valueAt(JSON.parse(readFileSync(join(directory, IDENTITY_PATH), 'utf8')), ['group'])
+    return JSON.parse(readFileSync(join(directory, IDENTITY_PATH), 'utf8'))
   } catch {
     return undefined
   }

@@ -5,6 +5,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
 import { dirname, join } from 'node:path'
+import { defaultBrokerHost, SINGLE_MASTER_WARNING } from './broker-conf-single.ts'
 import { BrokerError } from '../base/errors.ts'
 import { parseList } from '../base/text/human-input.ts'
 import { REMOTING_DEFAULTS, splitEndpoint } from './config.ts'
@@ -28,12 +29,12 @@ const PORT_KEYS = [
 
 /** The properties that this module reads, with their effect for docs/reference/configuration.md. */
 export const BROKER_CONF_MEMBER_KEYS: ReadonlyMap<string, string> = new Map([
-  ['enableDLegerCommitLog', 'Must be `true` if present.'],
+  ['enableDLegerCommitLog', 'If present, it must be `true` with `dLegerPeers` and `false` without.'],
   [
     'dLegerPeers',
-    'Required. The ids and peer addresses of `members`. `n0` is member 1, `n1` is member 2, and so on.',
+    'The ids and peer addresses of `members`. `n0` is member 1, `n1` is member 2, and so on. Without it, the file is that of a [single master](#single-master).',
   ],
-  ['dLegerSelfId', 'Required. Sets `id`.'],
+  ['dLegerSelfId', 'Required with `dLegerPeers`. Sets `id`.'],
   [
     'listenPort',
     `The client port, which serves both gRPC and the Remoting protocol. Default: ${LISTEN_PORT_DEFAULT}. The port minus 2 is the VIP channel, unless a file in the same directory uses that port, or \`remoting.vip=false\`.`,
@@ -66,10 +67,10 @@ export function translateMembers(
   get: Properties,
   file: string,
 ): { overrides: Override[]; warnings: string[] } {
-  if ((get('enableDLegerCommitLog') ?? 'true').toLowerCase() !== 'true' || get('dLegerPeers') === undefined) {
+  if ((get('enableDLegerCommitLog') ?? 'true').toLowerCase() !== 'true') {
     throw invalid(
       file,
-      'only DLedger mode is supported; set enableDLegerCommitLog=true, dLegerPeers=n0-HOST:40911;n1-HOST:40911;n2-HOST:40911 and dLegerSelfId',
+      'dLegerPeers is set, but enableDLegerCommitLog is not true; set it for a member of a group, or remove the dLeger keys for a single master',
     )
   }
   const peers = parsePeers(get, 'dLegerPeers', file)
@@ -83,10 +84,7 @@ export function translateMembers(
     )
   }
   const self = named('dLegerSelfId', get('dLegerSelfId'))
-  const port = get('listenPort') ?? LISTEN_PORT_DEFAULT
-  if (splitEndpoint(`host:${port}`) === undefined) {
-    throw invalid(file, `listenPort is ${JSON.stringify(port)}, expected a port number`)
-  }
+  const port = portOf('listenPort', get('listenPort') ?? LISTEN_PORT_DEFAULT, file)
   const warnings: string[] = []
   const clients = clientAddresses(get, file, peers, self, warnings)
   const members = peers.map(({ name, id, address }) => ({ id, client: clients.get(name), peer: address }))
@@ -99,7 +97,7 @@ export function translateMembers(
     set('id', self.id, 'dLegerSelfId'),
     set('members', members, 'dLegerPeers, listenPort, brokerIP1, clientAddresses'),
   ]
-  overrides.push(set('remoting.vip', isVipFree(Number(port), get, file), 'listenPort'))
+  overrides.push(set('remoting.vip', isVipFree(port, get, file), 'listenPort'))
   // An address that differs from the peer host may belong to a NAT gateway, and then cannot be bound.
   const isDirect =
     clients.get(self.name) ===
@@ -114,6 +112,36 @@ export function translateMembers(
   ])
   overrides.push(set('raft.priorities', Object.fromEntries(preferred), 'preferredLeaderId'))
   return { overrides, warnings }
+}
+
+/** The same for a single master. Its peer address is the one that RocketMQ gives to slaves. */
+export function translateSingleMaster(get: Properties, file: string): ReturnType<typeof translateMembers> {
+  const port = portOf('listenPort', get('listenPort') ?? LISTEN_PORT_DEFAULT, file)
+  const peerPort = portOf('haListenPort', get('haListenPort') ?? '0', file) || port + 1
+  const host = get('brokerIP1') ?? defaultBrokerHost()
+  const peerHost = get('brokerIP2') ?? host
+  // An advertised address may be that of a container's host, and then cannot be bound.
+  const bound = (advertised: string): string =>
+    get('bindAddress') ?? (advertised.includes(':') ? '::' : '0.0.0.0')
+  const isPeerLocal = ['127.0.0.1', '::1', 'localhost'].includes(peerHost)
+  const values = {
+    id: 1,
+    members: [{ id: 1, client: `${bracketed(host)}:${port}`, peer: `${bracketed(peerHost)}:${peerPort}` }],
+    'listen.client': `${bracketed(bound(host))}:${port}`,
+    'listen.peer': `${bracketed(isPeerLocal ? peerHost : bound(peerHost))}:${peerPort}`,
+    'remoting.vip': peerPort !== port - REMOTING_DEFAULTS.vipPortOffset && isVipFree(port, get, file),
+  }
+  const origin = `${file} (brokerIP1, listenPort, brokerIP2, haListenPort, bindAddress)`
+  return {
+    overrides: Object.entries(values).map(([key, value]) => ({ path: key.split('.'), value, origin })),
+    warnings: [SINGLE_MASTER_WARNING],
+  }
+}
+
+function portOf(property: string, text: string, file: string): number {
+  const port = splitEndpoint(`host:${text}`)?.port
+  if (port !== undefined) return port
+  throw invalid(file, `${property} is ${JSON.stringify(text)}, expected a port number`)
 }
 
 /** A VIP port must not take the port of a server that starts later, as far as this file and its neighbors show them. */

@@ -1,7 +1,9 @@
-/** Translates the broker.conf of a RocketMQ broker in DLedger mode into the keys of a member. */
+/** Translates the broker.conf of a RocketMQ broker into the keys of a member. */
 import { dirname, resolve } from 'node:path'
+import { MESSAGE_BODY_BYTES_MAX, RAISED_BODY_BYTES_MAX } from '../base/limits.ts'
+import { requireSingleMaster } from './broker-conf-single.ts'
 import { distance, nearest } from '../base/text/suggest.ts'
-import { BROKER_CONF_MEMBER_KEYS, translateMembers } from './broker-conf-members.ts'
+import { BROKER_CONF_MEMBER_KEYS, translateMembers, translateSingleMaster } from './broker-conf-members.ts'
 import { BrokerError } from '../base/errors.ts'
 import { securityPropertyWarnings } from './broker-conf-security.ts'
 import type { BrokerConfig } from './config.ts'
@@ -35,6 +37,7 @@ export const BROKER_CONF_DIRECT_KEYS: readonly DirectKey[] = [
   { property: 'autoCreateTopicEnable', key: 'topics.autoCreate', fallback: 'true' },
   { property: 'autoCreateSubscriptionGroup', key: 'groups.autoCreate' },
   { property: 'messageDelayLevel', key: 'remoting.delayLevels' },
+  { property: 'maxMessageSize', key: 'messages.bodyBytesMax' },
   { property: 'timerMaxDelaySec', key: 'messages.delayMsMax', unit: 's' },
   { property: 'transactionTimeOut', key: 'transactions.checkAfterMs' },
   { property: 'transactionCheckInterval', key: 'transactions.checkIntervalMs' },
@@ -47,13 +50,14 @@ const IGNORED_OWN_KEYS = new Set(['flushDiskType', 'brokerRole'])
 /** What a broker.conf sets, in rising precedence, and what the operator should know about it. */
 export interface Translation {
   readonly overrides: readonly Override[]
+  readonly isSingleMaster?: boolean
   /** The `dLegerGroup`, if it is a name and the effective `group` is the file's `brokerName`. */
   readonly fallbackGroup?: (group: string) => string | undefined
   /** Some depend on the effective configuration. */
   readonly warnings: (config: BrokerConfig) => readonly string[]
 }
 
-/** Throws `BrokerError` CONFIG_INVALID when the file does not describe a DLedger group. */
+/** Throws `BrokerError` CONFIG_INVALID when the file describes neither a member of a DLedger group nor a single master. */
 export function translateBrokerConf(text: string, file: string, env: Environment): Translation {
   const written = parseProperties(text)
   const kept = quotedDataKeys(written, file, env)
@@ -69,8 +73,10 @@ export function translateBrokerConf(text: string, file: string, env: Environment
       throw new BrokerError('CONFIG_INVALID', `${file}: ${property} ${faults.join('; ')}`)
     return String(value)
   }
-  const levelWarnings = dropInvalidDelayLevels(properties)
-  const members = translateMembers(expanded, file)
+  const valueWarnings = [...dropInvalidDelayLevels(properties), ...boundMessageSize(properties, env)]
+  const isSingleMaster = !properties.has('dLegerPeers')
+  if (isSingleMaster) requireSingleMaster(expanded, [...written.keys()], file)
+  const members = isSingleMaster ? translateSingleMaster(expanded, file) : translateMembers(expanded, file)
   const set = (key: string, value: string, property: string): Override => ({
     path: key.split('.'),
     value,
@@ -89,6 +95,7 @@ export function translateBrokerConf(text: string, file: string, env: Environment
   const used = [
     ...BROKER_CONF_DIRECT_KEYS.map(({ property }) => property),
     ...BROKER_CONF_MEMBER_KEYS.keys(),
+    ...(isSingleMaster ? ['brokerIP2', 'haListenPort'] : []),
     ...ownKeys,
   ]
   const metrics: Override[] = []
@@ -99,6 +106,7 @@ export function translateBrokerConf(text: string, file: string, env: Environment
   }
   return {
     overrides: [...members.overrides, ...direct, ...metrics, ...own],
+    isSingleMaster,
     fallbackGroup: (group) => {
       const valueOf = (key: string): unknown => expandValue(properties.get(key), env).value
       return group === valueOf('brokerName') ? groupName.safeParse(valueOf('dLegerGroup')).data : undefined
@@ -108,7 +116,7 @@ export function translateBrokerConf(text: string, file: string, env: Environment
         ...unusedKeyWarnings(properties, used),
         ...securityPropertyWarnings(properties, config),
         ...members.warnings,
-        ...levelWarnings,
+        ...valueWarnings,
         ...kept.map(
           (key) =>
             `the quotes of ${key} count as part of the path, because that directory holds data; to use the path without them, stop the member and move the data there`,
@@ -132,6 +140,19 @@ function dropInvalidDelayLevels(properties: Map<string, string>): string[] {
   if (issue === undefined) return []
   properties.delete('messageDelayLevel')
   return [`messageDelayLevel is ignored and the default levels apply; expected ${issue.message}`]
+}
+
+/** RocketMQ accepts any `maxMessageSize`, so one that is out of range is replaced with the nearest limit. Returns warnings. */
+function boundMessageSize(properties: Map<string, string>, env: Environment): string[] {
+  const written = expandValue(properties.get('maxMessageSize'), env).value
+  if (typeof written !== 'string') return []
+  const bytes = /^\d+$/.test(written) ? Number(written) : 0
+  const bounded = Math.min(Math.max(bytes, MESSAGE_BODY_BYTES_MAX), RAISED_BODY_BYTES_MAX)
+  if (bounded === bytes) return []
+  properties.set('maxMessageSize', String(bounded))
+  return [
+    `maxMessageSize is ${JSON.stringify(written)}, expected ${MESSAGE_BODY_BYTES_MAX} to ${RAISED_BODY_BYTES_MAX}; ${bounded} applies`,
+  ]
 }
 
 function unusedKeyWarnings(properties: ReadonlyMap<string, string>, used: readonly string[]): string[] {

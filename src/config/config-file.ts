@@ -6,8 +6,9 @@
 import { dirname, resolve } from 'node:path'
 import { stringify } from 'yaml'
 import type { z } from 'zod'
+import { requireSingleDirectory } from './broker-conf-single.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
-import { planMemory } from '../base/memory/memory-plan.ts'
+import { planMemory, bodyLimitFault, servableBodyBytes } from '../base/memory/memory-plan.ts'
 import { type Translation, translateBrokerConf } from './broker-conf.ts'
 import { usesDLegerGroup } from './broker-conf-group.ts'
 import type { BrokerConfig, NamesrvConfig } from './config.ts'
@@ -21,7 +22,7 @@ import {
   type Override,
   unknownVariableWarnings,
 } from './environment.ts'
-import { expandPath, expandValue } from './expansion.ts'
+import { expandPath, expandValue, holdsData } from './expansion.ts'
 import { streamPortFaults } from './listeners.ts'
 import { resolveAmqp } from './amqp-schema.ts'
 import { resolveMqtt } from './mqtt-schema.ts'
@@ -53,6 +54,8 @@ export interface Loaded<Config> {
 /** A valid configuration of a member. */
 export interface LoadedBroker extends Loaded<BrokerConfig> {
   readonly isBrokerConf: boolean
+  /** Whether the file is a broker.conf without DLedger keys. */
+  readonly isSingleMaster: boolean
   /** The `dLegerGroup` of a broker.conf, if the group may yet take that name (broker-conf-group.ts). */
   readonly fallbackGroup: string | undefined
 }
@@ -102,7 +105,11 @@ export function resolveBrokerConfig(
   const { values: parsed, warnings, written } = validate(brokerSchema, input, overrides, file, env)
   const dLegerGroup = translation.fallbackGroup?.(parsed.group)
   const group = dLegerGroup !== undefined && usesDLegerGroup(dLegerGroup, parsed) ? dLegerGroup : parsed.group
-  const values = withMemoryDefaults({ ...parsed, group }, written, memoryLimitBytes)
+  const { isSingleMaster = false } = translation
+  const sized = withMemoryDefaults({ ...parsed, group }, written, memoryLimitBytes)
+  // Version 1.0.0 ignored the maxMessageSize of a DLedger file, and an upgrade must not stop such a member.
+  const mayBeUpgrade = isBrokerConf && !isSingleMaster && holdsData(sized.data)
+  const values = withServableBodies(sized, file, mayBeUpgrade, warnings)
   const {
     data,
     listen,
@@ -139,6 +146,7 @@ export function resolveBrokerConfig(
     tls: found.tls,
     logFile: found.logFile,
   }
+  if (isSingleMaster) requireSingleDirectory(config, file)
   const faults = streamPortFaults(config).map((fault) => `${file}: ${fault}`)
   if (faults.length > 0) throw new BrokerError('CONFIG_INVALID', faults.join('\n'))
   return {
@@ -153,6 +161,7 @@ export function resolveBrokerConfig(
     },
     warnings: [...translation.warnings(config), ...warnings, ...unknownVariableWarnings(env, text)],
     isBrokerConf,
+    isSingleMaster,
     fallbackGroup: group === dLegerGroup ? undefined : dLegerGroup,
   }
 }
@@ -200,6 +209,22 @@ function withMemoryDefaults(
   const isWritten = valueAt(written, ['clients', 'memoryBytes']) !== undefined
   const clients = isWritten ? values.clients : { memoryBytes: planMemory(limitBytes).clientBytes }
   return { ...values, memory: { limitBytes }, clients }
+}
+
+/** Refuses a body limit that the memory limit cannot serve. With `mayLower`, lowers it and adds a warning instead. */
+function withServableBodies(
+  values: z.output<typeof brokerSchema>,
+  file: string,
+  mayLower: boolean,
+  warnings: string[],
+): z.output<typeof brokerSchema> {
+  const plan = planMemory(values.memory?.limitBytes)
+  const fault = bodyLimitFault(values.messages.bodyBytesMax ?? 0, plan)
+  if (fault === undefined) return values
+  if (!mayLower) throw new BrokerError('CONFIG_INVALID', `${file}: ${fault}`)
+  const bodyBytesMax = servableBodyBytes(plan)
+  warnings.push(`${file}: ${fault}; until then, ${bodyBytesMax} applies`)
+  return { ...values, messages: { ...values.messages, bodyBytesMax } }
 }
 
 /** A line such as `remoting:` without keys is null in YAML. The section gets its defaults, which enables a protocol. */

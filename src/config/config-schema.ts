@@ -253,6 +253,7 @@ export const brokerSchema = section({
       ),
   }).prefault({}),
   messages: section({
+    bodyBytesMax: numberSetting('messages.bodyBytesMax').optional().meta({ defaultText: '4MiB' }),
     delayMsMax: numberSetting('messages.delayMsMax').default(DEFAULTS.messages.delayMsMax),
   }).prefault({}),
   log: log.prefault({}),

@@ -101,6 +101,8 @@ export interface LogConfig {
 
 /** What messages may ask. */
 export interface MessagesConfig {
+  /** The largest body of a send (RocketMQ: maxMessageSize). `undefined`: `MESSAGE_BODY_BYTES_MAX`. */
+  readonly bodyBytesMax?: number | undefined
   /** How far ahead a delayed message may be due (RocketMQ: maxDelayTimeMills). */
   readonly delayMsMax: number
 }

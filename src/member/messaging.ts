@@ -56,6 +56,7 @@ function leaderContextOf({ config, broker, admin, overload }: Parts): LeaderCont
     now: () => broker.storeTime(),
     storeHost: own.client,
     brokerName: config.group,
+    bodyLimits: broker.settings,
     get delayMsMax() {
       return broker.settings.value('messages.delayMsMax')
     },

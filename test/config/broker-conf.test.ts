@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { refuseRocketmqStore } from '../../src/store/rocketmq-store.ts'
+import { confirmNoGroup } from '../../src/cli/server/single-founding.ts'
 import { withImplicitFounding } from '../../src/cli/server/implicit-founding.ts'
 import { type LoadedBroker, resolveBrokerConfig } from '../../src/config/config-file.ts'
 import { parseProperties } from '../../src/config/properties.ts'
@@ -100,8 +102,8 @@ test('members on one host take their client ports from clientAddresses or from t
 })
 
 test.each([
-  ['enableDLegerCommitLog=false', 'only DLedger mode is supported'],
-  ['dLegerPeers=', 'only DLedger mode is supported'],
+  ['enableDLegerCommitLog=false', 'enableDLegerCommitLog is not true'],
+  ['dLegerPeers=', 'dLegerPeers is missing or empty'],
   ['dLegerPeers=vm-a:40911', 'dLegerPeers has "vm-a:40911", expected'],
   ['dLegerPeers=n1-a:1;m1-b:1', 'expected an id that no other member has'],
   ['dLegerSelfId=n7', 'dLegerSelfId is "n7", expected one of the ids in dLegerPeers (n0, n1, n2)'],
@@ -132,6 +134,11 @@ test('a RocketMQ store is refused', () => {
   const { config } = load(CONF)
   mkdirSync(join(config.dataFolder, 'dledger-n1'), { recursive: true })
   expect(() => withImplicitFounding(config)).toThrow('holds a RocketMQ store')
+})
+
+test('a RocketMQ store is recognized when its commit log is elsewhere', () => {
+  writeFileSync(join(directory, 'abort'), '')
+  expect(() => refuseRocketmqStore(directory)).toThrow('holds a RocketMQ store')
 })
 
 test('listenPort and brokerIP1 also serve classic clients', () => {
@@ -214,4 +221,88 @@ test('invalid delay levels are a warning', () => {
   const { config, warnings } = load(`${CONF}messageDelayLevel=1s soon`)
   expect(config.remoting?.delayLevels).toHaveLength(18)
   expect(warnings.join()).toContain('messageDelayLevel is ignored')
+})
+
+const SINGLE = `${CONF.replace(/^.*dLeger.*\n/gim, '')}brokerId = 0\nbrokerRole = ASYNC_MASTER\nbrokerIP1=203.0.113.5\n`
+
+function writeIdentity(identity: object): void {
+  mkdirSync(join(directory, 'store'), { recursive: true })
+  writeFileSync(join(directory, 'store', 'identity.json'), JSON.stringify(identity))
+}
+
+test('a single master is a group of one, under a cluster id that no DLedger group of its name has', () => {
+  const { config, warnings, isSingleMaster } = load(SINGLE)
+  expect(withImplicitFounding(config, undefined, isSingleMaster)).toMatchObject({
+    bootstrap: 'single-billing-Prod',
+    members: [{ id: 1, client: '203.0.113.5:30911', peer: '203.0.113.5:30912' }],
+    listen: { client: '0.0.0.0:30911', peer: '0.0.0.0:30912' },
+  })
+  expect(warnings.join()).toContain('no second copy')
+  expect(load(`${SINGLE}brokerIP2=127.0.0.1\nhaListenPort=7`).config.listen.peer).toBe('127.0.0.1:7')
+  writeIdentity({ memberId: 1, members: [1] })
+  expect(load(`${SINGLE}enableDLegerCommitLog=false\ndLegerPeers=\nhaListenPort=0`).config).toEqual(config)
+})
+
+test.each(['brokerRole=SLAVE', 'brokerId=1', 'enableControllerMode=true'])(
+  '%s gets the steps to a group',
+  (line) => {
+    expect(() => load(SINGLE + line)).toThrow(/describes a replica.*\n1\. .*dLegerPeers=/)
+  },
+)
+
+test.each([
+  'enableDLegerCommitLog=true',
+  'dLegerSelfId=n0',
+  'dLegerGroup=g',
+  'dLegerPeers=',
+  'dledgerPeers=n0-a:1',
+  'join=c',
+])('a file that still has %s is no single master', (line) => {
+  expect(() => load(SINGLE + line)).toThrow('marks a member of a group')
+})
+
+test.each([
+  { memberId: 1, members: [1, 2, 3] },
+  { memberId: 4, members: [] },
+  { memberId: 1, members: [1], known: [1, 2, 3].map((id) => ({ id, peer: `a:${id}` })) },
+])('the directory of %j does not start without its DLedger keys', (identity) => {
+  writeIdentity(identity)
+  expect(() => load(SINGLE)).toThrow(`dLegerSelfId=n${identity.memberId - 1}`)
+})
+
+test('a member without its keys and its directory founds no group while a name server is silent or knows its group', async () => {
+  const confirm = (...memberCounts: (number | 'silent')[]): Promise<void> => {
+    const call = (): Promise<never> => {
+      const length = memberCounts.shift() ?? 0
+      if (length === 'silent') return Promise.reject(new Error('no connection'))
+      const members = Array.from({ length }, (_, n) => ({ id: n + 1, peerEndpoint: `a:${n}` }))
+      return Promise.resolve({ groups: length === 0 ? [] : [{ members }] } as never)
+    }
+    const timer = (_ms: number, run: () => void): (() => void) => {
+      queueMicrotask(run)
+      return () => undefined
+    }
+    return confirmNoGroup(load(SINGLE).config, { call }, { timer }, { warn: () => undefined })
+  }
+  await expect(confirm(3)).rejects.toThrow('dLegerPeers=n0-a:0;n1-a:1;n2-a:2')
+  await expect(confirm('silent', 'silent', 0, 3)).rejects.toThrow('knows a group billing')
+  await expect(confirm('silent', 0, 0)).resolves.toBeUndefined()
+  await expect(confirm(1)).resolves.toBeUndefined()
+})
+
+test.each([
+  ['8388608', 8 << 20, false],
+  ['65536', 4 << 20, true],
+  ['1024*1024', 4 << 20, true],
+  ['104857600', 31 << 19, true],
+])('maxMessageSize=%s allows %d bytes', (text, bytes, warns) => {
+  const { config, warnings } = load(`${CONF}maxMessageSize=${text}`)
+  expect([config.messages.bodyBytesMax, warnings.join().includes('maxMessageSize')]).toEqual([bytes, warns])
+})
+
+test('a maxMessageSize beyond the memory limit is refused, but stops no upgraded member', () => {
+  const text = `${CONF}maxMessageSize=10000000\nmemory.limitBytes=512MiB`
+  expect(() => load(text)).toThrow('512 MiB serves at most 8388608')
+  writeIdentity({})
+  expect(load(text).config.messages.bodyBytesMax).toBe(8 << 20)
 })

@@ -116,6 +116,7 @@ export function classicPair({ broker, clock }: SimBroker, options: ClassicPairOp
       operations: broker.operations,
       deliveryMask: broker.deliveryMask,
       now: () => broker.storeTime(),
+      bodyLimits: broker.settings,
       delayMsMax: 3_600_000,
       checkAfterMs: 3_600_000,
       ...options.context,

@@ -3,7 +3,7 @@
  * The configuration schema, the CLI and the console take their bounds and text from this table. `apply` does not read
  * it, so a key can be added, or a bound changed, without a format level.
  */
-import { DELAY_MS_MAX } from '../limits.ts'
+import { DELAY_MS_MAX, MESSAGE_BODY_BYTES_MAX, RAISED_BODY_BYTES_MAX } from '../limits.ts'
 import { HOUR_MS, MIB } from '../units.ts'
 import type { Translation } from './attribute.ts'
 
@@ -124,6 +124,17 @@ export const GROUP_SETTINGS = {
     ...GROUP_FLAG,
     label: { en: 'Create consumer groups automatically', zh: '自动创建消费者组' },
     help: { en: 'Create a consumer group on first use.', zh: '首次使用时创建消费者组。' },
+  },
+  'messages.bodyBytesMax': {
+    ...GROUP,
+    kind: 'size',
+    min: MESSAGE_BODY_BYTES_MAX,
+    max: RAISED_BODY_BYTES_MAX,
+    label: { en: 'Largest message body', zh: '最大消息体' },
+    help: {
+      en: 'The largest body that a gRPC, classic or HTTP producer may send. Lowering it does not affect stored messages.',
+      zh: 'gRPC、经典或 HTTP 生产者可发送的最大消息体。调低此值不影响已存储的消息。',
+    },
   },
   'messages.delayMsMax': {
     ...GROUP,

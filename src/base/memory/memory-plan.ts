@@ -51,6 +51,9 @@ const HOME_STATE_SHARE = 1 / 4
 /** Waiting receives get this share of the working memory. */
 const WAITING_SHARE = 1 / 3
 
+/** A body gets at most this share of the memory for clients, because it is copied on its way and others must pass. */
+const BODY_SHARE = 1 / 8
+
 /** The share of `dedupeIds` that may be sent at once. The rest is spread over the window. */
 export const SEND_BURST_SHARE = 1 / 4
 
@@ -139,6 +142,18 @@ export function memoryFault(limitBytes: number | undefined, clientBytes: number)
   }
   if (clientBytes <= plan.workingBytes / 2) return undefined
   return `clients.memoryBytes (${mebibytes(clientBytes)}) is too large for ${limit}, so load can get the member killed: remove the key, which then defaults to ${mebibytes(plan.clientBytes)}, or raise the limit`
+}
+
+/** The highest `messages.bodyBytesMax` that a memory limit can serve. */
+export function servableBodyBytes({ clientBytes }: MemoryPlan): number {
+  return Math.floor(clientBytes * BODY_SHARE)
+}
+
+/** Why the memory limit cannot serve this `messages.bodyBytesMax`; `undefined` if it can. */
+export function bodyLimitFault(bodyBytesMax: number, plan: MemoryPlan): string | undefined {
+  const bytesMax = servableBodyBytes(plan)
+  if (bodyBytesMax <= bytesMax) return undefined
+  return `messages.bodyBytesMax (maxMessageSize) is ${bodyBytesMax}, but a memory limit of ${mebibytes(plan.limitBytes)} serves at most ${bytesMax}: lower it, or raise the memory limit`
 }
 
 /** A size for messages, rounded down. */

@@ -372,6 +372,7 @@ export class QueueReads implements OffsetOperations {
     const { topic, queue } = found
     const isDead = isDeadLetterTopic(topic.name)
     let bytes = 0
+    let bytesMax = reservedBytes
     for (
       let looked = 0;
       looked < SCAN_MAX && into.messages.length < request.messagesMax && !isLate;
@@ -383,7 +384,13 @@ export class QueueReads implements OffsetOperations {
       if (offset >= nextOffset) return
       const pointer = reader.cachedPointer(queue, offset) ?? (await reader.pointer(queue, offset))
       const wanted = pointer !== undefined && request.filter.mayMatch(pointer.tagHash)
-      if (wanted && (!fitsPull(request, bytes, pointer.size) || bytes + pointer.size > reservedBytes)) return
+      if (wanted && bytes === 0 && pointer.size > Math.max(bytesMax, RECEIVE_BYTES_MAX)) {
+        // One message can exceed a usual reply. Its pointer is read again, because it can move during the wait.
+        bytesMax = pointer.size
+        await request.memory?.reserve(bytesMax)
+        continue
+      }
+      if (wanted && (!fitsPull(request, bytes, pointer.size) || bytes + pointer.size > bytesMax)) return
       const stored = wanted
         ? (reader.allCached([pointer])?.[0] ?? (await reader.read(queue, offset, pointer, filter)))
         : undefined

@@ -3,10 +3,10 @@
  * Nothing here throws: a body that is corrupt or too large is delivered as it is, so that it cannot block its queue.
  */
 import { unzipSync } from 'node:zlib'
-import { MESSAGE_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
+import { RAISED_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 
-/** A producer with default settings checks this limit before it compresses. */
-export const DECODED_BODY_BYTES_MAX = MESSAGE_BODY_BYTES_MAX
+/** A producer checks its size limit before it compresses. */
+export const DECODED_BODY_BYTES_MAX = RAISED_BODY_BYTES_MAX
 
 /** The property that names the algorithm of a body that is delivered compressed. */
 export const ENCODED_BODY_PROPERTY = 'DLEDGER_BODY_ENCODING'

@@ -1,6 +1,11 @@
 /** The values in effect of the keys that apply to a whole broker group: what the log sets, or else the configuration. */
+import { RAISED_BODY_LEVEL } from '../machine/levels.ts'
 import type { GroupSettingKey, SettingChange } from '../../base/attributes/settings.ts'
-import { RETENTION_GRACE_HOURS_DEFAULT } from '../../base/limits.ts'
+import {
+  RETENTION_GRACE_HOURS_DEFAULT,
+  MESSAGE_BODY_BYTES_MAX,
+  RAISED_BODY_BYTES_MAX,
+} from '../../base/limits.ts'
 import {
   type AmqpConfig,
   type BrokerConfig,
@@ -59,6 +64,16 @@ export class GroupSettings {
 
   isOn(key: 'topics.autoCreate' | 'groups.autoCreate' | 'remoting.autoCreateTopics'): boolean {
     return this.value(key) !== 0
+  }
+
+  /** The largest body of a new message. */
+  get bodyBytesMax(): number {
+    return Math.min(this.value('messages.bodyBytesMax'), this.storedBodyBytesMax)
+  }
+
+  /** The largest body of a message that was accepted before, such as a retry or a migrated copy. */
+  get storedBodyBytesMax(): number {
+    return this.#view.level < RAISED_BODY_LEVEL ? MESSAGE_BODY_BYTES_MAX : RAISED_BODY_BYTES_MAX
   }
 
   /** Whether the first use of an AMQP address creates its topic. */
@@ -124,6 +139,8 @@ function valuesOf(config: GroupConfig, stored: (key: GroupSettingKey) => number 
       stored('namespaces.isolateClassic') ??
       Number(config.namespaces?.isolateClassic ?? config.namespaces?.isolate ?? false),
     'groups.autoCreate': stored('groups.autoCreate') ?? Number(config.groups.autoCreate),
+    'messages.bodyBytesMax':
+      stored('messages.bodyBytesMax') ?? config.messages.bodyBytesMax ?? MESSAGE_BODY_BYTES_MAX,
     'messages.delayMsMax': stored('messages.delayMsMax') ?? config.messages.delayMsMax,
     'transactions.checkAfterMs': stored('transactions.checkAfterMs') ?? transactions.checkAfterMs,
     'transactions.checkIntervalMs': stored('transactions.checkIntervalMs') ?? transactions.checkIntervalMs,

@@ -1,4 +1,5 @@
 /** Lists, previews and changes settings on the leader. */
+import { bodyLimitFault } from '../../base/memory/memory-plan.ts'
 import { deletesData, settingName, settingText } from '../../base/attributes/setting-values.ts'
 import { GROUP_SETTING_KEYS, type SettingChange, type SettingId } from '../../base/attributes/settings.ts'
 import type { LogIndex } from '../../base/brand.ts'
@@ -8,7 +9,7 @@ import { HOUR_MS } from '../../base/units.ts'
 import type { Broker } from '../broker.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import { encodeCommand } from '../machine/index.ts'
-import { KEPT_MESSAGES_LEVEL } from '../machine/levels.ts'
+import { KEPT_MESSAGES_LEVEL, RAISED_BODY_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { RequestKey } from '../machine/primitives.ts'
 import { missingOwner } from '../machine/settings/change-settings.ts'
@@ -73,6 +74,7 @@ export class SettingsOperations {
       encodeCommand({ type: 'changeSettings', request: new Uint8Array(16), changes }),
     )
     if (tooEarly !== null) throw tooEarly
+    this.#checkBodyLimit(changes)
     for (const change of changes) {
       const missing = missingOwner(change, (name) => machine.topic(name), machine.users)
       if (missing !== undefined) throw new BrokerError(missing.code, missing.message)
@@ -95,7 +97,8 @@ export class SettingsOperations {
     changes: readonly SettingChange[],
     acceptsDataLoss: boolean,
   ): Promise<LogIndex> {
-    if (!acceptsDataLoss) {
+    if (acceptsDataLoss) this.#checkBodyLimit(changes)
+    else {
       const deletion = await this.preview(changes)
       if (deletesData(deletion)) throw unconfirmed(deletion)
     }
@@ -105,6 +108,19 @@ export class SettingsOperations {
     const shown = changes.map((one) => `${settingName(one)}: ${one.value ?? 'unset'}`)
     this.#broker.logger.info({ changes: shown }, 'settings changed')
     return index
+  }
+
+  #checkBodyLimit(changes: readonly SettingChange[]): void {
+    const bytes = changes.findLast(({ key }) => key === 'messages.bodyBytesMax')?.value
+    if (bytes === undefined) return
+    const { machine } = this.#broker
+    if (machine.level < RAISED_BODY_LEVEL)
+      throw new BrokerError(
+        'NOT_IMPLEMENTED',
+        `messages.bodyBytesMax needs format level ${RAISED_BODY_LEVEL}: finish the upgrade first`,
+      )
+    const fault = bodyLimitFault(bytes, machine.memoryPlan())
+    if (fault !== undefined) throw new BrokerError('BAD_REQUEST', fault)
   }
 
   #warnings({ retention: next }: GroupSettings): string[] {

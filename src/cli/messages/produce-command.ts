@@ -7,6 +7,7 @@ import {
   MESSAGE_BODY_BYTES_MAX,
   MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
+  RAISED_BODY_BYTES_MAX,
 } from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/messaging.ts'
 import { withTopicHint, openAdmin } from '../clients/admin-calls.ts'
@@ -107,7 +108,7 @@ export function addProduceCommand(program: Command): void {
         .argParser(whole(0, PRIORITY_MAX))
         .conflicts('delay'),
     )
-    .option('--size <BYTES>', 'pad each body to this size', sizeBytes(MESSAGE_BODY_BYTES_MAX, '4MiB'))
+    .option('--size <BYTES>', 'pad each body to this size', sizeBytes(RAISED_BODY_BYTES_MAX, '15.5MiB'))
     .addOption(
       new Option(
         '--create',
@@ -215,7 +216,7 @@ async function bodyOf(text: string | undefined, options: ProduceOptions): Promis
   }
   if (options.file !== undefined) {
     const input = openInput(options.file)
-    const data = await readAll(input, MESSAGE_BODY_BYTES_MAX)
+    const data = await readAll(input, RAISED_BODY_BYTES_MAX)
     if (data.length === 0) throw new UsageError(`${input.name} is empty, and a message needs a body`)
     return { data }
   }
@@ -228,7 +229,7 @@ async function bodyOf(text: string | undefined, options: ProduceOptions): Promis
     )
     return undefined
   }
-  const data = await readAll(input, MESSAGE_BODY_BYTES_MAX)
+  const data = await readAll(input, RAISED_BODY_BYTES_MAX)
   return data.length === 0 ? undefined : { data }
 }
 

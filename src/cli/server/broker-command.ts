@@ -1,6 +1,7 @@
 /** `broker -c FILE`: runs one member of a broker group until it is told to stop. */
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
+import { storedIdentity } from '../../config/broker-conf-group.ts'
 import { processUser } from '../../store/file-owners.ts'
 import { refuseMissingDisks } from '../../store/missing-disks.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
@@ -79,7 +80,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
   const started = load()
   if (options.printConfig === true) return printConfig(started)
   const config = started.isBrokerConf
-    ? withImplicitFounding(started.config, started.fallbackGroup)
+    ? withImplicitFounding(started.config, started.fallbackGroup, started.isSingleMaster)
     : started.config
   // Loaded only here: the other commands start faster without them.
   const { openLogger } = await import('../../observe/logger.ts')
@@ -106,6 +107,12 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     logger.info({ source, ...plan, clientBytes: config.clients.memoryBytes }, 'sized for the memory limit')
   }
   const clock = new RealClock()
+  if (started.isSingleMaster && storedIdentity(config.dataFolder) === undefined) {
+    const { confirmNoGroup } = await import('./single-founding.ts')
+    const { NameServerClients } = await import('../../namesrv/client.ts')
+    const clients = new NameServerClients()
+    await confirmNoGroup(config, clients, clock, logger).finally(() => clients.close())
+  }
   // A group that has taken its dLegerGroup as its name since the start needs no restart for that.
   const reload = (): LoadedBroker => {
     const next = load()

@@ -43,6 +43,7 @@ export function proxyFrontEnd(core: Core): FrontEnd {
     clock: broker.clientClock,
     storeHost,
     advertised,
+    bodyLimits: broker.settings,
     access,
   })
   serveOldFollowers({ calls, leader: messaging.leader, clock: broker.clientClock, advertised })

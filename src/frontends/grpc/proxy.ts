@@ -48,6 +48,8 @@ export interface ProxyOptions {
   /** This member's client address, as `host:port`. */
   readonly storeHost: string
   readonly advertised: Advertised
+  /** The body limit that producers are told. Absent means the default. */
+  readonly bodyLimits?: { readonly bodyBytesMax: number } | undefined
   readonly access?: AccessControl
 }
 
@@ -65,6 +67,7 @@ export class Proxy {
       access: new CallerAccess(options.access),
       clock,
       storeHost,
+      bodyLimits: options.bodyLimits,
       group: (name) => view.group(name),
       remote: () => messaging.cluster,
       readsLite: (name) => readsLite(view, name),

@@ -188,6 +188,9 @@ function sendOf(
     isBatch: request.isBatch,
     isRetry: isRetry(request.topic),
     body: request.payload,
+    bodyBytesMax: isRetry(request.topic)
+      ? context.bodyLimits?.storedBodyBytesMax
+      : context.bodyLimits?.bodyBytesMax,
     nowMs: context.now(),
     delayLevelsMs: classicOf(context).delayLevelsMs,
     delayMsMax: context.delayMsMax,

@@ -26,8 +26,13 @@ const RECOVERY_MS_MAX = 3600_000
 const TIME_TO_LIVE = /^[1-9]\d{0,14}$/
 
 /** Returns the message type. Throws `Refusal` with the code of the first violated rule. `nowMs` is log time. */
-export function checkMessage(message: MessageScan, nowMs: number, delayMsMax: number): number {
-  checkBody(message)
+export function checkMessage(
+  message: MessageScan,
+  nowMs: number,
+  delayMsMax: number,
+  bodyBytesMax = MESSAGE_BODY_BYTES_MAX,
+): number {
+  checkBody(message, bodyBytesMax)
   checkProperties(message)
   checkTag(message)
   if (message.illegalKey.end > 0) refuseKey(message)
@@ -78,14 +83,11 @@ export function messageTypeOf(message: MessageScan): number {
     : message.messageType
 }
 
-function checkBody({ body }: MessageScan): void {
+function checkBody({ body }: MessageScan, bytesMax: number): void {
   const bytes = body.end - body.start
   if (bytes === 0) refuse(Code.MESSAGE_BODY_EMPTY, 'message body cannot be empty')
-  if (bytes > MESSAGE_BODY_BYTES_MAX) {
-    refuse(
-      Code.MESSAGE_BODY_TOO_LARGE,
-      `message body has ${bytes} bytes, at most ${MESSAGE_BODY_BYTES_MAX} are allowed`,
-    )
+  if (bytes > bytesMax) {
+    refuse(Code.MESSAGE_BODY_TOO_LARGE, `message body has ${bytes} bytes, at most ${bytesMax} are allowed`)
   }
 }
 

@@ -48,15 +48,16 @@ export function cutSendRequest(
   checkAfterMs = 0,
   level = NEWEST_LEVEL,
   isKeyed = false,
+  bodyBytesMax?: number,
 ): CutRequest {
   const legacy = LEGACY_SEND[level]
   const hashesAttributes = !isKeyed && !legacy?.omitsAttributes
   try {
     if (isKeyed && !legacy?.omitsKeyedAttributes)
-      return cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, 'stable')
+      return cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, 'stable', bodyBytesMax)
     return (
       cutInKernel(request, clientId, nowMs, hashesAttributes) ??
-      cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, hashesAttributes)
+      cutInJavaScript(request, clientId, { nowMs, delayMsMax, checkAfterMs }, hashesAttributes, bodyBytesMax)
     )
   } catch (error) {
     return refuseMalformed(error)
@@ -120,6 +121,7 @@ export function cutInJavaScript(
   clientId: string,
   times: Times,
   hashesAttributes: boolean | 'stable',
+  bodyBytesMax?: number,
 ): CutRequest {
   const ranges = messageRanges(bytes)
   const count = ranges.length / 2
@@ -140,7 +142,7 @@ export function cutInJavaScript(
     if (i > 0 && !sameResource(bytes, scan, resource)) {
       refuse(Code.MESSAGE_CORRUPTED, 'topic in message is not same')
     }
-    const type = checkMessage(scan, times.nowMs, times.delayMsMax)
+    const type = checkMessage(scan, times.nowMs, times.delayMsMax, bodyBytesMax)
     messageTypes.add(type)
     if (type === MessageType.LITE) liteTopics = new Set(liteTopics).add(liteTopicOf(scan))
     bodyBytes += scan.body.end - scan.body.start

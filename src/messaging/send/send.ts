@@ -72,6 +72,7 @@ export const SEND: Operation<MessageSend, readonly Stored[]> = {
       checkAfterMs,
       view.level,
       isKeyed,
+      context.bodyLimits?.bodyBytesMax,
     )
     try {
       return storedOf(context, payload, cut, await context.operations.send(cut))

@@ -1,6 +1,7 @@
 /** What the commands share that work on the data directory of a stopped member. Each holds its lock meanwhile. */
 import { chownSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { refuseRocketmqStore } from '../../store/rocketmq-store.ts'
 import { nodeId } from '../../base/brand.ts'
 import type { BrokerConfig } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -50,6 +51,7 @@ export async function withDirectory<T>(
   use: (directory: LockedDirectory) => Promise<T>,
 ): Promise<T> {
   await refuseMissingDisks(config.dataFolder)
+  refuseRocketmqStore(config.dataFolder)
   createPrivateFiles()
   using _ownership = keepOwnership(config.dataFolder)
   const lock = await FolderLock.take(config.dataFolder)

@@ -11,7 +11,11 @@ const LIMITS = [
   { name: 'transactionTimeOut', usual: 6_000, remedy: 'set transactions.checkAfterMs' },
   { name: 'transactionCheckInterval', usual: 60_000, remedy: 'set transactions.checkIntervalMs' },
   { name: 'transactionCheckMax', usual: 15, remedy: 'set transactions.checksMax' },
-  { name: 'maxMessageSize', usual: 4_194_304, remedy: 'check that no producer sends larger messages' },
+  {
+    name: 'maxMessageSize',
+    usual: 4_194_304,
+    remedy: 'set messages.bodyBytesMax, and check that no producer sends more than it allows',
+  },
 ] as const
 
 export interface BrokerSettings {

@@ -9,14 +9,14 @@ import {
   type WithOrigin,
 } from '../../backup/exported-line.ts'
 import { utf8, utf8Text } from '../../base/bytes.ts'
-import { MESSAGE_BODY_BYTES_MAX } from '../../base/limits.ts'
+import { RAISED_BODY_BYTES_MAX } from '../../base/limits.ts'
 import type { Kv } from '../../base/ports.ts'
 import { type Origin, originText } from '../../broker/api/resend.ts'
 import type { Input } from '../byte-input.ts'
 import { readJsonRecords } from '../json-records.ts'
 import { legacyOriginOf } from './legacy.ts'
 
-const LINE_BYTES_MAX = 4 * MESSAGE_BODY_BYTES_MAX
+const LINE_BYTES_MAX = 4 * RAISED_BODY_BYTES_MAX
 const ROW = z.object({
   text: z.string(),
   firstLine: z.number(),

@@ -54,6 +54,6 @@ test('a reply ends before the message that would exceed its size once decompress
 })
 
 test('bodies that expand beyond the limit end a reply, although they are delivered small', async () => {
-  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(5 << 20)) })
-  expect(await withPlainBodies(Array.from({ length: 32 }, () => ({ stored })))).toHaveLength(2)
+  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(16 << 20)) })
+  expect(await withPlainBodies(Array.from({ length: 32 }, () => ({ stored })))).toHaveLength(1)
 })

@@ -84,6 +84,7 @@ memory:
 clients:
   memoryBytes: true
 messages:
+  bodyBytesMax: true
   delayMsMax: true
 log:
   segmentBytes: true

@@ -1,4 +1,5 @@
 /** The part of `MachineView` that reads the counts and sizes that limits, quotas and memory budgets apply to. */
+import type { MemoryPlan } from '../../../base/memory/memory-plan.ts'
 import { fitsShare } from '../../../base/access/fair-share.ts'
 import type { GroupId, TopicId } from '../commands.ts'
 import {
@@ -60,6 +61,11 @@ export abstract class UsageReads extends RetentionReads {
     const queued = topics.byId.get(topicId)?.queued.bytes
     if (queued === undefined) return 0
     return queued + (timers.topicBytes.get(topicId) ?? 0) + (transactions.topicBytes.get(topicId) ?? 0)
+  }
+
+  /** The sizes of the smallest memory limit in the group. */
+  memoryPlan(): MemoryPlan {
+    return this.state.plan
   }
 
   /** The estimated use of a budget as a share of its size under the smallest memory limit; 0 without a limit. */

@@ -126,6 +126,7 @@ function copiedMessage(
     reconsumeTimes,
     bornHost: addressText(record.bornAddress).replace(/:-?\d+$/, ''),
     isBatch: false,
+    bodyBytesMax: broker.settings.storedBodyBytesMax,
     copy: { dueMs: dueMs > 0 ? dueMs : undefined },
     nowMs,
     delayLevelsMs,

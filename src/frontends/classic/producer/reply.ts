@@ -6,7 +6,6 @@ import { onSome, onTopic } from '../../../auth/permission.ts'
 import { splitClientId } from '../../../base/access/client-id.ts'
 import { Reader, Writer } from '../../../base/bytes.ts'
 import { BrokerError } from '../../../base/errors.ts'
-import { MESSAGE_BODY_BYTES_MAX } from '../../../base/limits.ts'
 import { NO_TOKEN } from '../../../broker/api/classic.ts'
 import { addressText, offsetMessageId, plainHost } from '../../../messaging/classic/message/address.ts'
 import { REGION, SENT_PROPERTIES_BYTES_MAX } from '../../../messaging/classic/message/format.ts'
@@ -70,9 +69,10 @@ async function reply(options: ProducerOptions, call: EntryCall, command: Command
   const properties = Buffer.from(header.properties)
   // The permission was checked on this name, so it must not be that of an ordinary topic.
   if (!header.topic.endsWith(REPLY_SUFFIX)) return illegal(`the topic of a reply must end in ${REPLY_SUFFIX}`)
-  if (body.length > MESSAGE_BODY_BYTES_MAX || properties.length > SENT_PROPERTIES_BYTES_MAX) {
+  const { bodyBytesMax } = options.broker.settings
+  if (body.length > bodyBytesMax || properties.length > SENT_PROPERTIES_BYTES_MAX) {
     return illegal(
-      `a reply has at most ${MESSAGE_BODY_BYTES_MAX} bytes of body and ${SENT_PROPERTIES_BYTES_MAX} of properties`,
+      `a reply has at most ${bodyBytesMax} bytes of body and ${SENT_PROPERTIES_BYTES_MAX} of properties`,
     )
   }
   const clientId = new PropertyScan(properties).text('REPLY_TO_CLIENT')

@@ -39,7 +39,11 @@ const DELAYS_S: readonly number[] = [
 const NODE_UNIT_FAULT_LAST = [1, 0, 8] as const
 
 /** Fields that the server does not own are returned as the client sent them. */
-export function mergeSettings(settings: Settings, group: GroupPolicy | undefined): Draft<Settings> {
+export function mergeSettings(
+  settings: Settings,
+  group: GroupPolicy | undefined,
+  bodyBytesMax = MESSAGE_BODY_BYTES_MAX,
+): Draft<Settings> {
   const { publishing, subscription } = settings
   const metric = metricOf(settings)
   if (subscription === undefined) {
@@ -48,7 +52,7 @@ export function mergeSettings(settings: Settings, group: GroupPolicy | undefined
       backoffPolicy: exponential(PRODUCER_ATTEMPTS, PRODUCER_BACKOFF, 1),
       publishing: {
         topics: publishing?.topics ?? [],
-        maxBodySize: MESSAGE_BODY_BYTES_MAX,
+        maxBodySize: bodyBytesMax,
         validateMessageType: true,
       },
       metric,

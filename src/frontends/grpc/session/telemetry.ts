@@ -45,6 +45,8 @@ export interface TelemetryOptions {
   announced(caller: Caller, subscription: Subscription): void
   /** Called when a producer sends its settings. */
   seen(caller: Caller): void
+  /** The body limit that producers are told. Absent means the default. */
+  readonly bodyLimits?: { readonly bodyBytesMax: number } | undefined
   readonly access?: CallerAccess
   readonly clock: Clock
   /** This member's client address, as `host:port`. */
@@ -70,7 +72,8 @@ export class Telemetry {
     for (const session of this.sessions.all()) {
       const policy = this.#policy(session.settings)
       if (policy === session.policy) continue
-      if (this.commands.push(session, settingsCommand(session, policy))) session.policy = policy
+      if (this.commands.push(session, settingsCommand(session, policy, this.#options)))
+        session.policy = policy
       else this.#retryLater()
     }
   }
@@ -151,7 +154,7 @@ export class Telemetry {
 
   #answer(session: Session): void {
     session.policy = this.#policy(session.settings)
-    session.stream.send(settingsCommand(session, session.policy))
+    session.stream.send(settingsCommand(session, session.policy, this.#options))
   }
 
   #policy(settings: Settings): GroupPolicy | undefined {
@@ -161,11 +164,15 @@ export class Telemetry {
   }
 }
 
-function settingsCommand(session: Session, policy: GroupPolicy | undefined): Buffer {
+function settingsCommand(
+  session: Session,
+  policy: GroupPolicy | undefined,
+  { bodyLimits }: TelemetryOptions,
+): Buffer {
   return telemetryCommands.encode({
     status: OK,
     command: 'settings',
-    settings: mergeSettings(session.settings, policy),
+    settings: mergeSettings(session.settings, policy, bodyLimits?.bodyBytesMax),
   })
 }
 

@@ -60,6 +60,8 @@ export interface ClassicSend extends TypeRules {
   readonly isBatch: boolean
   /** A consumer returns a message that it received. Absent means false. */
   readonly isRetry?: boolean
+  /** Absent means the default limit. */
+  readonly bodyBytesMax?: number | undefined
   readonly body: Uint8Array
 }
 
@@ -69,13 +71,13 @@ export interface StoredSend extends ClassicSendRequest {
   readonly messageIds: readonly Uint8Array[]
 }
 
-const SEND_LIMITS = { bodyBytes: MESSAGE_BODY_BYTES_MAX, propertiesBytes: SENT_PROPERTIES_BYTES_MAX }
+const SEND_LIMITS = { bodyFactor: 1, propertiesBytes: SENT_PROPERTIES_BYTES_MAX }
 /**
  * A message must be retried whatever its size. The client compresses the body again, which makes a random one up to 0.4%
  * larger, and it adds properties to those that the broker has added.
  */
 const RETRY_LIMITS = {
-  bodyBytes: MESSAGE_BODY_BYTES_MAX + 64 * 1024,
+  bodyFactor: 1 + 1 / 64,
   propertiesBytes: 2 * RECORD_PROPERTIES_BYTES_MAX,
 }
 
@@ -129,7 +131,7 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
   let bytes = 0
   for (let index = firstIndex; index < firstIndex + items.length; index += 1) {
     const item = items[index - firstIndex] as BatchItem
-    const properties = checkedProperties(item, send.isRetry === true ? RETRY_LIMITS : SEND_LIMITS)
+    const properties = checkedProperties(item, send)
     const typed = typeOf(properties, send)
     // The Go client gives the messages of a batch no id.
     const messageId = properties.value('UNIQ_KEY') ?? generatedId(send.requestKey, index)
@@ -148,9 +150,14 @@ function storeItems(send: ClassicSend, items: readonly BatchItem[], firstIndex: 
   return { topic, queueId, count: items.length, messageTypes, messages, bytes, messageIds }
 }
 
-function checkedProperties({ body, properties: bytes }: BatchItem, limits: typeof SEND_LIMITS): PropertyScan {
-  if (body.length > limits.bodyBytes) {
-    throw new IllegalMessage(`the body has ${body.length} bytes, at most ${limits.bodyBytes} are allowed`)
+function checkedProperties(
+  { body, properties: bytes }: BatchItem,
+  { isRetry, bodyBytesMax = MESSAGE_BODY_BYTES_MAX }: ClassicSend,
+): PropertyScan {
+  const limits = isRetry === true ? RETRY_LIMITS : SEND_LIMITS
+  const bytesMax = Math.floor(bodyBytesMax * limits.bodyFactor)
+  if (body.length > bytesMax) {
+    throw new IllegalMessage(`the body has ${body.length} bytes, at most ${bytesMax} are allowed`)
   }
   if (bytes.length > limits.propertiesBytes) {
     throw new IllegalMessage(

@@ -2,7 +2,8 @@
 import { randomBytes } from 'node:crypto'
 import { deflateSync } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { MESSAGE_BODY_BYTES_MAX } from '../../../../src/base/limits.ts'
+import { SettingsOperations } from '../../../../src/broker/settings/settings-operations.ts'
+import { RAISED_BODY_BYTES_MAX } from '../../../../src/base/limits.ts'
 import { positionToken } from '../../../../src/broker/classic/message-token.ts'
 import { encodeCommand, encodeTransactionId, TOPIC_TYPE_MIXED } from '../../../../src/broker/machine/index.ts'
 import { MessageIndex } from '../../../../src/broker/query/message-index.ts'
@@ -320,13 +321,23 @@ describe('the ids of a send result', () => {
   })
 })
 
-test('the largest message with the longest names can be retried and dead-lettered in both ways', async () => {
+test('the largest message with the longest names can be retried and dead-lettered in both ways, after the limit was lowered', async () => {
   const [topic, group] = ['t'.repeat(127), 'g'.repeat(120)]
   await sim.finish(sim.admin.createTopic(topic, TOPIC_TYPE_MIXED, 2))
   const small = { UNIQ_KEY: 'i'.repeat(256), TAGS: 'paid', KEYS: 'k', TIMER_DELAY_MS: '1000', big: '' }
   const sent = { ...small, big: 'v'.repeat(SENT_PROPERTIES_BYTES_MAX - propertiesText(small).length) }
-  const body = randomBytes(MESSAGE_BODY_BYTES_MAX)
+  const body = randomBytes(RAISED_BODY_BYTES_MAX)
+  const setLimit = (value: number | undefined): Promise<unknown> =>
+    sim.finish(
+      new SettingsOperations(sim.broker).change(
+        requestKey(),
+        [{ scope: 'group', name: '', key: 'messages.bodyBytesMax', value }],
+        true,
+      ),
+    )
+  await setLimit(body.length)
   await send(sent, { b: topic }, body)
+  await setLimit(undefined)
   await sim.run(2_000, 100)
   const first = await read(0, topic)
   expect((await sendBack(first, -1, group)).code).toBe(0)
