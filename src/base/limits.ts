@@ -111,6 +111,8 @@ export const QUERIES_MAX = 64
 // The log
 /** One entry holds the commands of one turn, or a single large command. */
 export const ENTRY_BYTES_MAX = REQUEST_BYTES_MAX + 1 * MIB
+/** Leaves room for the header of the command's entry. */
+export const COMMAND_BYTES_MAX = ENTRY_BYTES_MAX - 1 * KIB
 /** A turn stops gathering commands at this size. */
 export const ENTRY_BYTES_TARGET = 1 * MIB
 export const SEGMENT_BYTES = 256 * MIB
@@ -330,7 +332,7 @@ assert(
   'the default limit of a list bounds a batch of acknowledgements',
 )
 assert(FIELD_BYTES_MAX <= 0xffff, 'a text field fits the 16-bit length of a command')
-assert(REQUEST_BYTES_MAX < ENTRY_BYTES_MAX, 'the largest request fits an entry')
+assert(REQUEST_BYTES_MAX < COMMAND_BYTES_MAX, 'the largest request fits an entry')
 assert(ENTRY_BYTES_MAX < WRITE_BYTES_MAX, 'the largest entry fits one write')
 assert(ENTRY_BYTES_MAX < SEGMENT_BYTES, 'the largest entry fits a segment')
 assert(ENTRY_BYTES_MAX < PEER_FRAME_BYTES_MAX, 'the largest entry fits a peer frame')

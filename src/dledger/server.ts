@@ -5,6 +5,7 @@
 import type { LogIndex, NodeId, Term } from '../base/brand.ts'
 import { BrokerError, messageOf, notLeader } from '../base/errors.ts'
 import { PHRASES } from '../base/health/event-phrases.ts'
+import { COMMAND_BYTES_MAX } from '../base/limits.ts'
 import type { Signal } from '../base/signal.ts'
 import { repeat, type Repeater } from '../base/tasks/repeat.ts'
 import type { Conflict, Raft as RaftCore } from '../raft/index.ts'
@@ -224,7 +225,7 @@ export class DLedgerServer<Reply> {
   }
 
   /**
-   * Appends a command and resolves once it is applied locally. Rejects with NOT_LEADER, BUSY or `refusalOf`'s error.
+   * Appends a command and resolves once it is applied locally. Rejects with NOT_LEADER, BUSY, BAD_REQUEST or `refusalOf`'s error.
    */
   readonly propose = this.boundary.guardThrows(
     (command: EncodedCommand) => this.#options.intercept?.(command, this.#append) ?? this.#propose(command),
@@ -237,6 +238,10 @@ export class DLedgerServer<Reply> {
     if (!this.#leading || this.#stopped || this.#refusal !== null) {
       this.metrics.refusedNotLeader.add()
       return Promise.reject(notLeader())
+    }
+    if (command.size > COMMAND_BYTES_MAX) {
+      const text = `the request takes ${command.size} bytes in the log, at most ${COMMAND_BYTES_MAX} are allowed`
+      return Promise.reject(new BrokerError('BAD_REQUEST', text))
     }
     if (!this.#pace.mayQueue(command.size, this.#proposals.waitingBytes + this.#proposals.appendedBytes)) {
       this.metrics.refusedBusy.add()

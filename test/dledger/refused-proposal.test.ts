@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { logIndex, term } from '../../src/base/brand.ts'
+import { ENTRY_BYTES_MAX } from '../../src/base/limits.ts'
 import { encodeAppend } from '../../src/dledger/peers/index.ts'
 import { SimGroup } from '../support/sim-group.ts'
 
@@ -16,4 +17,14 @@ test('a proposal in the step that deposes the leader fails with a known outcome'
   await group.run(50)
   expect(await result).toMatchObject({ outcome: 'none' })
   expect(leader.failure).toBeNull()
+})
+
+test('a command that fits no entry is refused, and the leader continues', async () => {
+  const group = await SimGroup.start(1)
+  const leader = await group.leader()
+  const command = { size: ENTRY_BYTES_MAX, chunks: [new Uint8Array(ENTRY_BYTES_MAX)] }
+  const result = leader.server.propose(command).catch((error: unknown) => error)
+  await group.run(50)
+  expect(leader.failure).toBeNull()
+  expect(await result).toMatchObject({ code: 'BAD_REQUEST', outcome: 'none' })
 })
