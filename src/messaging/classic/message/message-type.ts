@@ -38,6 +38,7 @@ export interface Typed {
   readonly hash: bigint
 }
 
+const WHOLE_NUMBER = /^-?\d{1,19}$/
 const NORMAL: Typed = { type: MESSAGE_TYPE_NORMAL, value: 0, hash: 0n }
 
 /** Throws `IllegalMessage`. */
@@ -95,10 +96,11 @@ function dueMsOf(
 
 /**
  * `__STARTDELIVERTIME` is from ons-client's `setStartDeliverTime`. It is a user property and stays on a message that is sent on,
- * so a past time must not keep the message out of a batch, a transaction or its message group.
+ * so a past time must not keep the message out of a batch, a transaction or its message group. Other text is ignored.
  */
 function deliveryTimeOf(properties: PropertyScan, nowMs: number): number | undefined {
-  const startMs = wholeNumber(properties, '__STARTDELIVERTIME') ?? 0
+  const text = properties.text('__STARTDELIVERTIME')
+  const startMs = text !== undefined && WHOLE_NUMBER.test(text) ? Number(text) : 0
   return startMs > nowMs ? startMs : wholeNumber(properties, 'TIMER_DELIVER_MS')
 }
 
@@ -114,6 +116,6 @@ function pendingDelayMsOf(properties: PropertyScan): number | undefined {
 function wholeNumber(properties: PropertyScan, name: KnownProperty): number | undefined {
   const text = properties.text(name)
   if (text === undefined) return undefined
-  if (!/^-?\d{1,19}$/.test(text)) throw new IllegalMessage(`the property ${name} must be a whole number`)
+  if (!WHOLE_NUMBER.test(text)) throw new IllegalMessage(`the property ${name} must be a whole number`)
   return Number(text)
 }

@@ -43,6 +43,7 @@ test.each<[Properties, Partial<ClassicSend>, number, number]>([
   [{ __STARTDELIVERTIME: String(NOW_MS + 30) }, {}, DELAY, NOW_MS + 30],
   [{ __STARTDELIVERTIME: String(NOW_MS + 30), TIMER_DELIVER_MS: '5' }, {}, DELAY, NOW_MS + 30],
   [{ __STARTDELIVERTIME: String(NOW_MS) }, { topicType: FIFO }, FIFO, 0],
+  [{ __STARTDELIVERTIME: 'null' }, { topicType: FIFO }, FIFO, 0],
   [{ __STARTDELIVERTIME: '0', TRAN_MSG: 'true' }, {}, TRANSACTION, 6000],
   [{ __STARTDELIVERTIME: 'soon', DELAY: '1' }, { isRetry: true }, DELAY, NOW_MS + 1000],
   [{ TRAN_MSG: 'true' }, {}, TRANSACTION, 6000],
@@ -59,7 +60,6 @@ test.each<[Properties, Partial<ClassicSend>, number, number]>([
 test.each<[string, Properties, Partial<ClassicSend>]>([
   ['DELAY must be a whole number', { DELAY: 'soon' }, {}],
   ['at most 1 hours', { TIMER_DELAY_SEC: '3601' }, {}],
-  ['__STARTDELIVERTIME must be a whole number', { __STARTDELIVERTIME: 'soon' }, {}],
   ['at most 1 hours', { __STARTDELIVERTIME: String(NOW_MS + 3600_001) }, {}],
   ['repeated in each', { sw8: 'v'.repeat(30_000) }, { isBatch: true, body: Buffer.alloc(22 * 200) }],
   ['cannot be delayed', { TRAN_MSG: 'true', DELAY: '1' }, {}],
