@@ -21,15 +21,18 @@ export class ClientNamespaces {
     this.#clock = clock
   }
 
+  get isolates(): boolean {
+    return this.#broker.settings.value('namespaces.isolateClassic') !== 0
+  }
+
   /** The namespace in effect for a request that states one: that namespace, or empty. Throws BUSY. */
   resolve(stated: string, host: string): string {
-    const { machine, settings } = this.#broker
-    if (settings.value('namespaces.isolateClassic') === 0) {
+    if (!this.isolates) {
       this.#remember(`${JSON.stringify(stated.slice(0, NAMESPACE_LENGTH_MAX))} at ${host}`)
       return ''
     }
     // An empty member cannot tell a new group from an upgraded one.
-    if (machine.level < CLASSIC_LEVEL)
+    if (this.#broker.machine.level < CLASSIC_LEVEL)
       throw new BrokerError(
         'BUSY',
         `a namespace needs format level ${CLASSIC_LEVEL}, which this member has not reached yet`,
@@ -39,7 +42,7 @@ export class ClientNamespaces {
 
   notes(): Problem[] {
     this.#expire()
-    if (this.#ignored.size === 0 || this.#broker.settings.value('namespaces.isolateClassic') !== 0) return []
+    if (this.#ignored.size === 0 || this.isolates) return []
     const named = [...this.#ignored.keys()].sort().slice(0, CLIENTS_NAMED_MAX)
     const more = this.#ignored.size > named.length ? ' and more' : ''
     return [{ code: 'ignored-namespaces', text: ignoredNamespacesText(named.join(', ') + more) }]

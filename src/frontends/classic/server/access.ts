@@ -7,6 +7,7 @@ import { remotingCredentials } from '../../../auth/remoting-signature.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import type { Command, Permissions } from '../api.ts'
 import { requestName } from '../codes.ts'
+import { storedName } from '../namespace/names.ts'
 import { outcomeOf } from './status.ts'
 
 const AUDITED_RESOURCE_LENGTH_MAX = 4_096
@@ -21,12 +22,20 @@ export class Caller {
   #identity: Principal | AccessRefusal
   #needs: readonly Permission[] | 'superUser' = []
 
-  /** Verifies the signature. `known` is the connection's previous caller. */
-  static of(control: AccessControl, command: Command, host: string, known: Principal | undefined): Caller {
+  /** Verifies the signature. `known` is the connection's previous caller, and `namespace` the isolated one of the request. */
+  static of(
+    control: AccessControl,
+    command: Command,
+    host: string,
+    known: Principal | undefined,
+    namespace = '',
+  ): Caller {
     const credentials = remotingCredentials(command)
     const identity =
       credentials instanceof AccessRefusal ? credentials : control.authenticate(credentials, host, known)
-    return new Caller(control, identity, host, command.code, command.fields['consumerGroup'])
+    const named = command.fields['consumerGroup']
+    const group = named === undefined || namespace === '' ? named : storedName(namespace, named)
+    return new Caller(control, identity, host, command.code, group)
   }
 
   constructor(

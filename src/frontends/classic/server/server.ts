@@ -61,7 +61,7 @@ export interface RemotingServerOptions {
   readonly messaging: Pick<Messaging, 'call' | 'flush'>
   readonly frames: LeaderFrames
   /** Absent: namespaces are ignored. */
-  readonly namespaces?: Pick<ClientNamespaces, 'resolve'>
+  readonly namespaces?: Pick<ClientNamespaces, 'isolates' | 'resolve'>
   /** Absent: no request is checked. */
   readonly access?: AccessControl
   /** Default: one of its own, of the default size. */
@@ -338,7 +338,9 @@ export class RemotingServer implements ConnectionHost {
   #authenticate(connection: RemotingConnection, command: Command): Caller | undefined {
     const { access } = this.#options
     if (access === undefined || access.mode === 'off') return undefined
-    const caller = Caller.of(access, command, connection.peer.host, connection.principal)
+    const stated = statedNamespace(command)
+    const namespace = stated !== '' && this.#options.namespaces?.isolates === true ? stated : ''
+    const caller = Caller.of(access, command, connection.peer.host, connection.principal, namespace)
     const excess = connection.gate.assign(access.chargedUser(caller.principal))
     if (excess !== undefined) throw new BrokerError('BUSY', excess)
     if (caller.principal !== undefined) connection.authenticated(caller.principal)

@@ -148,7 +148,7 @@ async function start(
     })
   const leader = member(2)
   const { group, messaging } = forwards ? member(1) : leader
-  const namespaces = { resolve: (stated: string): string => stated }
+  const namespaces = { isolates: true, resolve: (stated: string): string => stated }
   const server = new RemotingServer({
     handlers,
     namespaces,
@@ -422,4 +422,11 @@ test("replies and the server's requests have the names of the client's namespace
   const { remark, body } = await client.request({ code: 343, fields: { group: 'g', ns: 'live' } })
   expect([remark, body.toString()]).toEqual(['live%g', '{"topicList":["t"]}'])
   expect(client.received).toMatchObject([{ fields: { consumerGroup: 'g' } }])
+})
+
+test('a consumer without credentials is remembered for the group of its namespace', async () => {
+  const { connect, audit } = await start([echo], { mode: 'enforce' })
+  using client = await connect()
+  await client.request({ code: 10, fields: { consumerGroup: 'g', ns: 'live' } })
+  expect(['g', 'live%g'].map((group) => audit.recent.of(group).length)).toEqual([0, 1])
 })
