@@ -39,6 +39,7 @@ export class NameServerSecurity implements RegistrationGuard {
   #holder: CertificateHolder | undefined
   /** Served while no certificate is configured. */
   #selfSigned: KeyAndCertificate | undefined
+  #signing: Promise<void> | undefined
   #hasCa = false
   /** The cluster in the name server's own certificate. Without one, members of every cluster can register. */
   #cluster: string | undefined
@@ -88,9 +89,13 @@ export class NameServerSecurity implements RegistrationGuard {
     }
   }
 
-  /** Generates a certificate in memory if `config` has none. After a failure the port still serves plaintext. */
-  async ensureCertificate(config: SecurityConfig): Promise<void> {
-    if (certificateOrigin(config) !== undefined || this.#selfSigned !== undefined) return
+  /** Generates a certificate in memory, once. After a failure the port still serves plaintext. */
+  ensureCertificate(): Promise<void> {
+    this.#signing ??= this.#sign()
+    return this.#signing
+  }
+
+  async #sign(): Promise<void> {
     try {
       this.#selfSigned = await createSelfSigned(this.#clock.wall())
       this.onChange()

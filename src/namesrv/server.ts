@@ -61,6 +61,8 @@ export async function startNameServer(
     requestBytesMax: REQUEST_BYTES_MAX,
     transport,
     tls: security.tls,
+    // Only classic clients accept a self-signed certificate.
+    prepareTls: dependencies.remoting && (() => security.ensureCertificate()),
     proxyProtocol: config.proxyProtocol,
     admit: security.admit,
     isEnforcing: () => security.isEnforcing,
@@ -69,9 +71,6 @@ export async function startNameServer(
     throw error
   })
   security.onChange = () => server.setTls(security.tls)
-  // Only classic clients accept a self-signed certificate. Members can already register while it is generated.
-  const servesClassic = dependencies.remoting !== undefined
-  if (servesClassic) await security.ensureCertificate(config)
   dependencies.logger.info({ listen: config.listen }, 'name server ready')
   const close = async (graceMs: number): Promise<void> => {
     await security.close()
@@ -80,10 +79,7 @@ export async function startNameServer(
   return {
     port: server.port,
     close,
-    prepareReload: async (next) => {
-      if (servesClassic) await security.ensureCertificate(next)
-      return security.prepare(next)
-    },
+    prepareReload: (next) => security.prepare(next),
     [Symbol.asyncDispose]: () => close(0),
   }
 }

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { PeerTlsMode, TlsFiles } from '../../src/config/config.ts'
 import { RemotingClient } from '../../src/frontends/classic/client.ts'
 import { nameFrontEnd } from '../../src/frontends/classic/names/name-front-end.ts'
@@ -123,10 +123,12 @@ test('a name server that is open to the network has a note until it requires cer
 })
 
 test('without a certificate, a classic client can use TLS, and members do not trust it', async () => {
+  using generate = vi.spyOn(NameServerSecurity.prototype, 'ensureCertificate')
   await using server = await startNameServer(
     { listen: '127.0.0.1:0' },
     { clock, logger, remoting: nameFrontEnd },
   )
+  expect(generate).not.toHaveBeenCalled()
   using client = await RemotingClient.connect(server.port, { tls: { rejectUnauthorized: false } })
   expect((await client.request({ code: 106 })).code).toBe(0)
   await expect(member(server, 'required').register()).rejects.toThrow('may have no tls.cert')

@@ -28,6 +28,8 @@ export interface AcceptorOptions extends Pick<AdmissionPolicy, 'admit' | 'isEnfo
   readonly alpn: readonly string[]
   /** The mode while the port has no certificate. */
   readonly defaultMode: TlsMode
+  /** Awaited when a TLS connection finds no certificate, so that the owner can call `setTls`. Never rejects. */
+  readonly prepareTls?: (() => Promise<void>) | undefined
   readonly openingMsMax: number
   /** The idle time before TCP probes a connection. */
   readonly keepAliveMs: number
@@ -138,7 +140,7 @@ export class Acceptor {
   }
 
   #admit(socket: Socket): void {
-    const { limit, clock, openingMsMax } = this.#options
+    const { limit, clock, openingMsMax, prepareTls } = this.#options
     socket.on('error', () => socket.destroy())
     if (limit.count >= limit.max) this.#policy.unauthenticated.evictOne()
     const verdict = this.#isClosing ? 'refused' : limit.admit(socket)
@@ -155,11 +157,16 @@ export class Acceptor {
     this.#proxies.take(socket, () => {
       const arrival = this.#arrive(socket, isOverflow)
       listenFirst(socket, (protocol) => {
-        disarm()
-        this.#silent.delete(socket)
-        if (protocol !== 'tls') this.#options.plaintext(socket, protocol, arrival)
-        else if (this.#tls === undefined) socket.destroy()
-        else this.#tls.take(socket)
+        const handOver = (): void => {
+          disarm()
+          this.#silent.delete(socket)
+          if (protocol !== 'tls') this.#options.plaintext(socket, protocol, arrival)
+          else if (this.#tls === undefined || socket.destroyed) socket.destroy()
+          else this.#tls.take(socket)
+        }
+        if (protocol === 'tls' && this.#tls === undefined && prepareTls !== undefined)
+          void prepareTls().then(handOver)
+        else handOver()
       })
     })
   }

@@ -60,6 +60,8 @@ export interface RpcServerOptions {
   readonly logger: Logger
   /** Without it, or `certificate`, connections that begin with TLS are closed. */
   readonly tls?: ServerTls | undefined
+  /** Awaited when a TLS connection finds no certificate, so that the owner can call `setTls`. Never rejects. */
+  readonly prepareTls?: (() => Promise<void>) | undefined
   /** Short for `tls` without a CA. */
   readonly certificate?: KeyAndCertificate
   /** False makes the mode `required` where `tls` gives none. Default true. */
@@ -154,6 +156,7 @@ class PortServer implements RpcServer {
       // A proxy that offers both may carry gRPC, so HTTP/2 is preferred.
       alpn: options.http === undefined ? ['h2'] : ['h2', 'http/1.1'],
       defaultMode: this.#defaultMode,
+      prepareTls: options.prepareTls,
       admit: options.admit,
       isEnforcing: options.isEnforcing ?? (() => false),
       openingMsMax: prefaceMsMax,
