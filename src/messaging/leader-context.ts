@@ -32,8 +32,12 @@ export interface LeaderContext {
   readonly storeHost: string
   /** The name of the broker group, the same on all its members. */
   readonly brokerName: string
-  /** The largest body of a new message, and of one that a consumer returns. Absent means the default limit. */
-  readonly bodyLimits?: { readonly bodyBytesMax: number; readonly storedBodyBytesMax: number }
+  /** The largest body of a new message, of one that a consumer returns, and after decompression. Absent means the default limit. */
+  readonly bodyLimits?: {
+    readonly bodyBytesMax: number
+    readonly storedBodyBytesMax: number
+    readonly decodedBodyBytesMax: number
+  }
   /** The maximum delay of a message. */
   readonly delayMsMax: number
   /** The delay before a transaction's first check, unless its message specifies one. */

@@ -316,6 +316,11 @@ export class Messaging {
     await this.#tasks.idle()
   }
 
+  /** The most that a front end decompresses a body to. `undefined` means the default. */
+  get decodedBodyBytesMax(): number | undefined {
+    return this.#routes.context.bodyLimits?.decodedBodyBytesMax
+  }
+
   /** Audits the errors that an application may never see: those of consumers, route queries and classic sends, which can be one-way. */
   #failed<Request extends object, Result>(
     operation: Operation<Request, Result>,

@@ -52,7 +52,7 @@ async function readReceipts(
   receipts: readonly Receipt[],
 ): Promise<(Outgoing | undefined)[]> {
   const { view, reader } = options
-  const page = new OutgoingPage(view)
+  const page = new OutgoingPage(view, options.settings.decodedBodyBytesMax)
   const messages: (Outgoing | undefined)[] = []
   for (const receipt of receipts) {
     if (page.isFull) break

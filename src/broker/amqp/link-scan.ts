@@ -13,6 +13,7 @@ import type { Link } from '../machine/amqp/amqp-rows.ts'
 import type { Receipt } from '../machine/amqp/operations.ts'
 import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { TopicView } from '../machine/view.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
 import type { Traffic } from '../traffic/traffic.ts'
 import type { Outgoing, ScanPage, ScanRequest } from './amqp-store.ts'
 import type { May } from './destinations.ts'
@@ -29,6 +30,7 @@ const matches = new WeakMap<Link, { readonly topicChanges: number; readonly topi
 
 export interface LinkScanOptions extends Pick<BrokerContext, 'view' | 'reader' | 'now'> {
   readonly matcher: Matcher
+  readonly settings: Pick<GroupSettings, 'decodedBodyBytesMax'>
   readonly may: May
   readonly traffic: Pick<Traffic, 'delivered' | 'dropped'>
 }
@@ -79,7 +81,7 @@ async function readPage(options: LinkScanOptions, request: ScanRequest, owner: O
     skipped += start - (cursor.get(queue) ?? 0)
     cursor.set(queue, start)
   }
-  const page = new OutgoingPage(view)
+  const page = new OutgoingPage(view, options.settings.decodedBodyBytesMax)
   const [countMax, now] = [Math.min(request.countMax, TAKE_COUNT_MAX), options.now()]
   const messages: Outgoing[] = []
   const receipts: Receipt[] = []

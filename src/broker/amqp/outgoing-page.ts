@@ -14,11 +14,12 @@ import type { Outgoing } from './amqp-store.ts'
 const PAGE_BYTES_TARGET = 512 * 1024
 
 export class OutgoingPage {
-  readonly #budget = new DecompressionBudget()
+  readonly #budget: DecompressionBudget
   readonly #view: MachineView
   #bytes = 0
 
-  constructor(view: MachineView) {
+  constructor(view: MachineView, bodyBytesMax: number) {
+    this.#budget = new DecompressionBudget(bodyBytesMax)
     this.#view = view
   }
 

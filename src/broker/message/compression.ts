@@ -3,10 +3,10 @@
  * Nothing here throws: a body that is corrupt or too large is delivered as it is, so that it cannot block its queue.
  */
 import { unzipSync } from 'node:zlib'
-import { RAISED_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
+import { MESSAGE_BODY_BYTES_MAX, RECEIVE_BYTES_MAX } from '../../base/limits.ts'
 
-/** A producer checks its size limit before it compresses. */
-export const DECODED_BODY_BYTES_MAX = RAISED_BODY_BYTES_MAX
+/** A producer with default settings checks this limit before it compresses. */
+export const DECODED_BODY_BYTES_MAX = MESSAGE_BODY_BYTES_MAX
 
 /** The property that names the algorithm of a body that is delivered compressed. */
 export const ENCODED_BODY_PROPERTY = 'DLEDGER_BODY_ENCODING'
@@ -15,7 +15,7 @@ export type Compression = 'zlib' | 'lz4' | 'zstd'
 
 const LZ4_MAGIC = 0x184d_2204
 /** A frame states only the largest size of its blocks, and the last block can be nearly empty. */
-const LZ4_BOUND_BYTES_MAX = 2 * DECODED_BODY_BYTES_MAX
+const LZ4_BLOCK_BYTES_MAX = 4 * 1024 * 1024
 
 /** A byte of a deflate stream expands to at most this many. */
 const DEFLATE_RATIO_MAX = 1_032
@@ -25,7 +25,13 @@ const DEFLATE_RATIO_MAX = 1_032
  * bound: a body that turns out too large or corrupt has been expanded too, and is then delivered small.
  */
 export class DecompressionBudget {
+  /** The most that one body may expand to. */
+  readonly bodyBytesMax: number
   #spentBytes = 0
+
+  constructor(bodyBytesMax = DECODED_BODY_BYTES_MAX) {
+    this.bodyBytesMax = bodyBytesMax
+  }
 
   get isSpent(): boolean {
     return this.#spentBytes >= RECEIVE_BYTES_MAX
@@ -33,7 +39,7 @@ export class DecompressionBudget {
 
   /** Charges the size of `plain`, or without it the most that the failed attempt can have produced. */
   charge(plain: Uint8Array | undefined, failedBytes: number): void {
-    this.#spentBytes += plain?.length ?? Math.min(failedBytes, DECODED_BODY_BYTES_MAX)
+    this.#spentBytes += plain?.length ?? Math.min(failedBytes, this.bodyBytesMax)
   }
 }
 
@@ -49,7 +55,7 @@ export function compressionOf(sysFlag: number): Compression | undefined {
 export function gunzipBody(body: Uint8Array, budget?: DecompressionBudget): Uint8Array | undefined {
   let plain: Uint8Array | undefined
   try {
-    plain = unzipSync(body, { maxOutputLength: DECODED_BODY_BYTES_MAX })
+    plain = unzipSync(body, { maxOutputLength: budget?.bodyBytesMax ?? DECODED_BODY_BYTES_MAX })
   } catch {
     plain = undefined
   }
@@ -64,14 +70,17 @@ export async function decompressBody(
   budget?: DecompressionBudget,
 ): Promise<Uint8Array | undefined> {
   if (compression === 'zlib') return gunzipBody(body, budget)
-  const decoded = await (compression === 'lz4' ? decodeLz4(body) : decodeZstd(body)).catch(() => undefined)
-  budget?.charge(decoded, DECODED_BODY_BYTES_MAX)
-  return decoded !== undefined && decoded.length <= DECODED_BODY_BYTES_MAX ? decoded : undefined
+  const bytesMax = budget?.bodyBytesMax ?? DECODED_BODY_BYTES_MAX
+  const decoded = await (compression === 'lz4' ? decodeLz4 : decodeZstd)(body, bytesMax).catch(
+    () => undefined,
+  )
+  budget?.charge(decoded, bytesMax)
+  return decoded !== undefined && decoded.length <= bytesMax ? decoded : undefined
 }
 
-async function decodeLz4(body: Uint8Array): Promise<Uint8Array | undefined> {
+async function decodeLz4(body: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
   const frame = Buffer.from(body.buffer, body.byteOffset, body.byteLength)
-  if (lz4BoundBytes(frame) > LZ4_BOUND_BYTES_MAX) return undefined
+  if (lz4BoundBytes(frame) > bytesMax + LZ4_BLOCK_BYTES_MAX) return undefined
   const { decompressFrameSync } = await import('lz4-napi')
   return decompressFrameSync(frame)
 }
@@ -96,10 +105,10 @@ function lz4BoundBytes(frame: Buffer): number {
   return at + 4 + (flags & 0x04 ? 4 : 0) === frame.length ? bound : Number.POSITIVE_INFINITY
 }
 
-async function decodeZstd(body: Uint8Array): Promise<Uint8Array | undefined> {
+async function decodeZstd(body: Uint8Array, bytesMax: number): Promise<Uint8Array | undefined> {
   const decoder = new (await import('zstddec')).ZSTDDecoder()
   await decoder.init()
   // The second argument is the capacity of the output. The library reports an error as an empty result.
-  const plain = decoder.decode(body, DECODED_BODY_BYTES_MAX)
+  const plain = decoder.decode(body, bytesMax)
   return plain.length === 0 ? undefined : plain
 }

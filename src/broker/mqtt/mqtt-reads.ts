@@ -18,6 +18,7 @@ import {
   type MqttStore,
   PAGE_MESSAGES_MAX,
 } from './mqtt-store.ts'
+import type { GroupSettings } from '../settings/group-settings.ts'
 import { RetainedSearches, type RetainedSearchesOptions } from './retained-searches.ts'
 
 /** A page ends with the message that reaches this size. */
@@ -27,6 +28,7 @@ export interface MqttReadsOptions extends RetainedSearchesOptions {
   readonly view: MachineView & { readonly appliedIndex: LogIndex }
   readonly log: Pick<ReplicatedLog, 'waitApplied'>
   readonly reader: MessageReader
+  readonly settings: Pick<GroupSettings, 'decodedBodyBytesMax'>
   readonly journal: ChangeJournal
 }
 
@@ -123,12 +125,12 @@ async function readFeed(
 }
 
 async function readQueued(
-  { view, reader }: MqttReadsOptions,
+  { view, reader, settings }: MqttReadsOptions,
   { queue: { queue } }: Filter,
   offsets: readonly number[],
 ): Promise<FeedPage['messages']> {
   const messages: (FeedMessage | undefined)[] = []
-  const budget = new DecompressionBudget()
+  const budget = new DecompressionBudget(settings.decodedBodyBytesMax)
   let bytes = 0
   for (const at of offsets) {
     const offset = queueOffset(at)

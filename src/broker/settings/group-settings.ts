@@ -76,6 +76,16 @@ export class GroupSettings {
     return this.#view.level < RAISED_BODY_LEVEL ? MESSAGE_BODY_BYTES_MAX : RAISED_BODY_BYTES_MAX
   }
 
+  /**
+   * The most that a body is decompressed to. Some gRPC clients fail on more than the default, so only a chosen limit raises it.
+   * A limit that was lowered again counts too, because larger messages may still be stored.
+   */
+  get decodedBodyBytesMax(): number {
+    const isChosen =
+      this.bodyBytesMax > MESSAGE_BODY_BYTES_MAX || this.#stored('messages.bodyBytesMax') !== undefined
+    return isChosen ? this.storedBodyBytesMax : MESSAGE_BODY_BYTES_MAX
+  }
+
   /** Whether the first use of an AMQP address creates its topic. */
   get createsAmqpTopics(): boolean {
     return this.#configured.amqp?.autoCreateTopics ?? this.isOn('topics.autoCreate')

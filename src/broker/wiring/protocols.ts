@@ -91,7 +91,7 @@ function wireMqtt(parts: Shared): Pick<Protocols, 'mqtt' | 'mqttChanges'> {
         const answer = leader.submit(batch)
         return batch.operations.some(({ type }) => type === 'publish') ? parts.pacer.pace(answer) : answer
       },
-      ...mqttReads({ ...context, journal }),
+      ...mqttReads({ ...context, settings: parts.settings, journal }),
     },
   }
 }
@@ -129,7 +129,7 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
         )
         return hasMessages ? parts.pacer.pace(answer) : answer
       },
-      ...amqpReads({ ...context, matcher, may, traffic, journal }),
+      ...amqpReads({ ...context, settings: parts.settings, matcher, may, traffic, journal }),
     },
   }
 }

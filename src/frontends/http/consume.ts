@@ -57,7 +57,7 @@ export async function receive(call: RestCall): Promise<RestResult> {
       attemptId: '',
     },
     checkSizes: () => worker.checkSizes('a filter', [filter.expression], FILTER_BYTES_MAX),
-    encode: deliveredOf,
+    encode: (received) => deliveredOf(received, service.messaging.decodedBodyBytesMax),
     codeOf: ({ messages }) => (messages.length === 0 ? Code.MESSAGE_NOT_FOUND : Code.OK),
   })
   worker.end(
@@ -132,8 +132,8 @@ function resultOf(results: readonly ReceiptResult[]): RestResult {
 }
 
 /** The reply ends with the message whose decompressed body fills it. */
-function deliveredOf(received: Received): Delivered {
-  const budget = new DecompressionBudget()
+function deliveredOf(received: Received, bodyBytesMax: number | undefined): Delivered {
+  const budget = new DecompressionBudget(bodyBytesMax)
   const messages: object[] = []
   const receipts: string[] = []
   for (const message of received.messages) {

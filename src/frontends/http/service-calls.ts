@@ -13,7 +13,10 @@ import type { CallContext } from '../../rpc/service.ts'
 import { errorOfStatus, type HttpError } from './errors.ts'
 
 export interface ServiceParts extends Pick<Core, 'clock' | 'requests' | 'access'> {
-  readonly messaging: Pick<Messaging, 'call' | 'screen' | 'release' | 'isolatesNamespaces'>
+  readonly messaging: Pick<
+    Messaging,
+    'call' | 'screen' | 'release' | 'isolatesNamespaces' | 'decodedBodyBytesMax'
+  >
 }
 
 export interface ServiceCall<Request, Result, Reply> {

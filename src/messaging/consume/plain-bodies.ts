@@ -14,11 +14,12 @@ export function hasCompressedBody(messages: readonly WithStored[]): boolean {
 /** The leading messages, at least one, that fit in a reply once decompressed. The caller releases the rest. */
 export async function withPlainBodies<Message extends WithStored>(
   messages: readonly Message[],
+  bodyBytesMax?: number,
 ): Promise<Message[]> {
   // Copied, because the log's buffers may be reused while a decompression library loads.
   const copies = messages.map((message) => ({ ...message, stored: new Uint8Array(message.stored) }))
   const fitting: Message[] = []
-  const budget = new DecompressionBudget()
+  const budget = new DecompressionBudget(bodyBytesMax)
   let replyBytes = 0
   for (const message of copies) {
     const stored = await plainMessage(message.stored, budget)

@@ -97,7 +97,7 @@ export const PULL: Operation<MessagePull, Pulled> = {
       .pull({ ...read, user: splitClientId(clientId).user, clientId, pollUntilMono, signal, memory })
       .finally(() => memory?.release())
     const messages = hasCompressedBody(pulled.messages)
-      ? await withPlainBodies(pulled.messages)
+      ? await withPlainBodies(pulled.messages, context.bodyLimits?.decodedBodyBytesMax)
       : pulled.messages
     const deadLetterTopic = messages[0]?.deadLetter === true ? messages[0].topic : undefined
     return {

@@ -105,7 +105,9 @@ export const RECEIVE: Operation<MessageReceive, Received> = {
       // The transport charges the reply to the budget in the same turn of the event loop.
       memory?.release()
     }
-    const fitting = hasCompressedBody(claimed) ? await withPlainBodies(claimed) : claimed
+    const fitting = hasCompressedBody(claimed)
+      ? await withPlainBodies(claimed, context.bodyLimits?.decodedBodyBytesMax)
+      : claimed
     const delivered = call.signal.aborted ? [] : fitting
     if (delivered.length < claimed.length)
       await operations.release(claimed.slice(delivered.length).map(({ receipt }) => receipt))

@@ -133,3 +133,16 @@ test('a raised body limit waits for the format level at which every member can d
     new GroupSettings(config, { level, settingsVersion: 0, setting: () => undefined }).bodyBytesMax
   expect([16, 17].map(limitAt)).toEqual([4 << 20, 9 << 20])
 })
+
+test.each([
+  [undefined, 4],
+  [8 << 20, 15.5],
+  [4 << 20, 15.5],
+])('with the body limit set to %s, a body expands to %s MiB', (bytes, mebibytes) => {
+  const settings = new GroupSettings(CONFIG_DEFAULTS, {
+    level: 17,
+    settingsVersion: 0,
+    setting: (_scope, _name, key) => (key === 'messages.bodyBytesMax' ? bytes : undefined),
+  })
+  expect(settings.decodedBodyBytesMax).toBe(mebibytes * 2 ** 20)
+})

@@ -120,7 +120,7 @@ describe.each(WAYS)('$way', ({ way, kinds }) => {
   test('a pop releases the messages that do not fit after decompression, without using an attempt', async () => {
     const { ask, sim, popMode } = await start(way)
     await popMode()
-    const body = gzipSync(Buffer.alloc(3 << 20))
+    const body = gzipSync(Buffer.alloc(5 << 20))
     for (const messageId of ['A', 'B', 'C']) {
       const bytes = sendBytes({
         topic: { name: 't' },

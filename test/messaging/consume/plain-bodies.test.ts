@@ -54,6 +54,14 @@ test('a reply ends before the message that would exceed its size once decompress
 })
 
 test('bodies that expand beyond the limit end a reply, although they are delivered small', async () => {
-  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(16 << 20)) })
-  expect(await withPlainBodies(Array.from({ length: 32 }, () => ({ stored })))).toHaveLength(1)
+  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(5 << 20)) })
+  expect(await withPlainBodies(Array.from({ length: 32 }, () => ({ stored })))).toHaveLength(2)
+})
+
+test('a body expands beyond the default receive limit of gRPC clients only under a raised limit', async () => {
+  const stored = storedOne({}, { sysFlag: 1, body: deflateSync(Buffer.alloc(5 << 20)) })
+  const [usual] = await withPlainBodies([{ stored }])
+  const [raised] = await withPlainBodies([{ stored }], 8 << 20)
+  expect(usual?.stored.length).toBe(stored.length)
+  expect(raised?.stored.length).toBeGreaterThan(5 << 20)
 })

@@ -15,7 +15,7 @@ export interface ConsumerContext {
   readonly audit: AuditLog
   readonly clients: ClassicClients
   readonly members: Members
-  readonly messaging: Pick<Messaging, 'release'>
+  readonly messaging: Pick<Messaging, 'release' | 'decodedBodyBytesMax'>
   readonly cluster: string
   readonly brokerName: string
   readonly routes: TopicRoutes

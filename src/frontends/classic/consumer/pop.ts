@@ -86,7 +86,12 @@ function found(
     })
     receipts.push(popped)
   }
-  const body = encodeRecords(cluster, { topic, storeAddress, messages: records }, RECEIVE_BYTES_MAX)
+  const body = encodeRecords(
+    cluster,
+    { topic, storeAddress, messages: records },
+    RECEIVE_BYTES_MAX,
+    messaging.decodedBodyBytesMax,
+  )
   messaging.release(
     MEMBER_CLIENT,
     messages.slice(body.length).map(({ receipt }) => ({ receipt, issuer })),

@@ -29,7 +29,8 @@ export const PULL_MESSAGES_MAX = 1024
 export function pullHandlers({
   broker,
   cluster,
-}: Pick<ConsumerContext, 'broker' | 'cluster'>): ServiceHandler<ClassicPull, PulledQueue>[] {
+  messaging,
+}: Pick<ConsumerContext, 'broker' | 'cluster' | 'messaging'>): ServiceHandler<ClassicPull, PulledQueue>[] {
   return [RequestCode.PULL_MESSAGE, RequestCode.LITE_PULL_MESSAGE].map((code) => ({
     code,
     at: 'service',
@@ -48,7 +49,7 @@ export function pullHandlers({
       const { messages, nextOffset } = pulled
       if (messages.length === 0)
         return { code: emptyCodeOf(pulled, offset), fields: fieldsOf(nextOffset, pulled) }
-      const body = encodeRecords(cluster, pulled, bytesMax)
+      const body = encodeRecords(cluster, pulled, bytesMax, messaging.decodedBodyBytesMax)
       // The client continues at the first message that did not fit.
       const fields = fieldsOf(messages[body.length]?.offset ?? nextOffset, pulled)
       return { code: ResponseCode.SUCCESS, remark: 'FOUND', fields, body }

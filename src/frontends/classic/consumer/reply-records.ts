@@ -17,9 +17,14 @@ interface ReplyRecords {
 }
 
 /** Encodes the records that fit, at least one. Decompression can make a record larger than its stored message. */
-export function encodeRecords(cluster: string, answer: ReplyRecords, bytesMax: number): Uint8Array[] {
+export function encodeRecords(
+  cluster: string,
+  answer: ReplyRecords,
+  bytesMax: number,
+  bodyBytesMax?: number,
+): Uint8Array[] {
   const { storeAddress } = answer
-  const decompression = new DecompressionBudget()
+  const decompression = new DecompressionBudget(bodyBytesMax)
   const body: Uint8Array[] = []
   let bytes = 0
   for (const one of answer.messages) {

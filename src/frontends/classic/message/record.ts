@@ -50,7 +50,7 @@ let lastBorn = { host: '', address: NO_ADDRESS as Uint8Array }
 
 /**
  * The record, in bytes of its own. A gzip body of a gRPC producer is decompressed, so the record can be larger than
- * the stored message: up to `DECODED_BODY_BYTES_MAX` and 33 KiB. Throws DATA_DAMAGED if `stored` is not a message.
+ * the stored message: up to the budget's body limit and 33 KiB. Throws DATA_DAMAGED if `stored` is not a message.
  * An answer with several records passes a `budget`, and ends when that is spent.
  */
 export function encodeRecord(source: RecordSource, budget?: DecompressionBudget): Buffer {

@@ -133,7 +133,7 @@ test('a list has the start of a compressed body, and the message has all of it',
 })
 
 test('a body that expands beyond the limit stays compressed', async () => {
-  await send(1, { body: gzipSync(Buffer.alloc(16 * 1024 * 1024)), bodyEncoding: GZIP })
+  await send(1, { body: gzipSync(Buffer.alloc(5 * 1024 * 1024)), bodyEncoding: GZIP })
   const { message: found } = await run(messageView, { topic: 'orders', messageId: 'm0' })
   expect([found.body.isCompressed, found.body.bytes.byteLength]).toEqual([true, found.bodyBytes])
 })

@@ -98,7 +98,7 @@ test('a reply that is cut by bytes holds one message and continues after it', as
 
 test('bodies that expand beyond the limit end a reply, although they are delivered small', async () => {
   const group = await withMessages()
-  const body = gzipSync(Buffer.alloc(16 << 20))
+  const body = gzipSync(Buffer.alloc(5 << 20))
   const messages = Array.from({ length: 8 }, (_, n) => ({
     topic: { name: 't' },
     systemProperties: { messageId: `id-${n}`, bodyEncoding: 2 },
@@ -107,8 +107,8 @@ test('bodies that expand beyond the limit end a reply, although they are deliver
   const request = codecOf('apache.rocketmq.v2.SendMessageRequest').encode({ messages })
   await group.sim.finish(group.sim.broker.operations.send(cutSendRequest(request, 'client', 1)))
   const reply = await group.ask(pull({ queueOffset: 3 }))
-  expect(recordsOf(reply).map(({ offset }) => offset)).toEqual([3])
-  expect(reply.fields['nextBeginOffset']).toBe('4')
+  expect(recordsOf(reply).map(({ offset }) => offset)).toEqual([3, 4])
+  expect(reply.fields['nextBeginOffset']).toBe('5')
 })
 
 test('the commit of a pull only moves forward, and an explicit one may move back', async () => {

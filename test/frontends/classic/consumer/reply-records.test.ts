@@ -22,7 +22,7 @@ test('a pull is answered with the records that fit, at least one, and the client
     maxOffset: 20,
     messages,
   } as const
-  const [handler] = pullHandlers({ cluster: 'east' } as never)
+  const [handler] = pullHandlers({ cluster: 'east', messaging: {} } as never)
   const records = encodeRecords('east', pulled, 1 << 20)
   const allBytes = Buffer.concat(records).length
   for (const [bytesMax, count] of [

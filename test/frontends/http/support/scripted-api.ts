@@ -34,6 +34,7 @@ export function scriptedApi(answers: object, clock: Clock) {
   const script = { screen: () => undefined, ...ANSWERS, ...answers }
   const messaging: ServiceParts['messaging'] = {
     isolatesNamespaces: false,
+    decodedBodyBytesMax: undefined,
     screen: script.screen,
     release: (_, handles) => void lost.push(...handles.map(({ receipt }) => receipt.offset)),
     async call({ method: name }, caller, request, encode) {
