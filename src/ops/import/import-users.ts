@@ -20,7 +20,7 @@ const ENTRY_ERRORS: readonly ErrorCode[] = [
 const OLDER_ERRORS: readonly ErrorCode[] = ['BAD_REQUEST', 'NOT_IMPLEMENTED', 'INCOMPLETE']
 
 const NARROWER =
-  'unlike in ACL 1.0, tools need Get or List to inspect the cluster and Update to reset offsets, and dead letters follow their consumer group'
+  'unlike in ACL 1.0, tools need Get or List to inspect the cluster and Update to reset offsets, a classic send creates its topic only with remoting.autoCreateTopics, and dead letters follow their consumer group'
 const NO_AUTO_CREATE =
   'the user cannot create topics and consumer groups by using them: upgrade all members and repeat the import'
 
