@@ -104,7 +104,13 @@ export class AuditLog {
   }
 
   /** Records a lasting error of an authorized request, once in a window, because client libraries hide it and retry. */
-  failed(call: AuditedCall, user: string | undefined, subject: Resource, error: unknown): void {
+  failed(
+    call: AuditedCall,
+    user: string | undefined,
+    subject: Resource,
+    error: unknown,
+    isPaused = false,
+  ): void {
     if (!(error instanceof BrokerError) || !LASTING.has(error.code)) return
     // A pull can overtake the heartbeat that carries its subscription, or follow an outdated route.
     if (
@@ -115,7 +121,8 @@ export class AuditLog {
       return
     const { code, message } = error
     const { address } = call
-    if (subject.type === 'Group' && subject.name !== undefined)
+    // An operator's pause has its own finding in a diagnosis, which ends with the pause.
+    if (!isPaused && subject.type === 'Group' && subject.name !== undefined)
       this.recent.add(subject.name, { user: user ?? '', address, code, reason: message })
     const resource = resourceText(subject)
     const window = this.#openWindow()

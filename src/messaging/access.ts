@@ -90,9 +90,21 @@ export class MessagingAccess {
   }
 
   /** See `AuditLog.failed`. */
-  failed(operation: Pick<Guarded<never>, 'method'>, client: Client, subject: Resource, error: unknown): void {
+  failed(
+    operation: Pick<Guarded<never>, 'method'>,
+    client: Client,
+    subject: Resource,
+    error: unknown,
+    isPaused: boolean,
+  ): void {
     if (error instanceof AccessError) return
-    this.control.audit.failed(auditedCall(operation, client), principalOf(client)?.name, subject, error)
+    this.control.audit.failed(
+      auditedCall(operation, client),
+      principalOf(client)?.name,
+      subject,
+      error,
+      isPaused,
+    )
   }
 
   #refuse(

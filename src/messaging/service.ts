@@ -332,13 +332,11 @@ export class Messaging {
     const { topic = '', group = '' }: Names = request
     const subject = operation.creates?.(request).resource ?? { type: 'Group', name: group }
     if (subject.name === '') return
-    if (subject.type === 'Group') {
-      // An operator's pause is no fault, and a retry topic is missing until its first message.
-      const known = view.topic(topic)
-      if (view.group(group)?.policy.paused === true) return
-      if (known === undefined ? isRetryTopic(topic) : !isReadable(known)) return
-    }
-    this.#access?.failed(operation, caller, subject, error)
+    const known = view.topic(topic)
+    // A retry topic is missing until its first message.
+    if (subject.type === 'Group' && known === undefined && isRetryTopic(topic)) return
+    const isPaused = view.group(group)?.policy.paused === true || (known !== undefined && !isReadable(known))
+    this.#access?.failed(operation, caller, subject, error, isPaused)
   }
 
   #qualified<Request extends object>(

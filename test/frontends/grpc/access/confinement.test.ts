@@ -1,5 +1,6 @@
 /** Handles, ids and automatic creation do not reach beyond the names that a request was authorized for. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { groupSettingsIn } from '../../../../src/base/attributes/group.ts'
 import { encodeReceiptHandle } from '../../../support/receipt-handles.ts'
 import {
   encodeTransactionId,
@@ -8,6 +9,7 @@ import {
 import { encodeRecallHandle, parseRecallHandle } from '../../../../src/broker/message/recall-handle.ts'
 import { Code, TransactionResolution } from '../../../../src/rpc/generated/apache-enums.ts'
 import { AccessWorld, receiveRequest, sendRequest } from '../support/access-world.ts'
+import { QuietLogger } from '../../../support/manual-clock.ts'
 import { half } from '../../../support/sim-broker.ts'
 
 const SUB = ['Sub Topic:a', 'Sub Group:g']
@@ -196,4 +198,14 @@ test('each refusal of a consumer is remembered for its group, and AutoCreate let
     { user: 'u', code: 'GROUP_NOT_FOUND' },
   ])
   expect(at.sim.broker.machine.group('new')).toBeDefined()
+})
+
+test('a pause reaches the audit log, but not the recent refusals, because it has a finding of its own', async () => {
+  const at = await AccessWorld.start()
+  using warn = vi.spyOn(QuietLogger.prototype, 'warn')
+  at.user('u', ...SUB)
+  await at.sim.finish(at.sim.admin.updateGroup({ name: 'g', ...groupSettingsIn({ paused: true }) }))
+  await at.receive('u', 'a', 'g')
+  expect(warn.mock.calls).toMatchObject([[{ detail: 'consumer group g is paused' }, 'request refused']])
+  expect(at.control.audit.recent.of('g')).toEqual([])
 })
