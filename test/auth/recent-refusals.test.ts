@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { onEvery, onGroup } from '../../src/auth/permission.ts'
+import { AccessRefusal } from '../../src/auth/refusal.ts'
 import { BrokerError, type ErrorCode } from '../../src/base/errors.ts'
 import { World } from './support/world.ts'
 
@@ -28,4 +30,12 @@ test('the groups, their reasons and the records are bounded', () => {
   for (let n = 0; n < 9; n++) fail(world, 'g1', 'FORBIDDEN', `reason ${n}`)
   expect(['g0', 'g1', 'g2'].map((name) => world.control.audit.recent.of(name).length)).toEqual([0, 4, 1])
   expect(world.records).toHaveLength(100)
+})
+
+test('a refusal is not attributed to a group by a permission on every group', () => {
+  const world = new World()
+  world.put('ann')
+  const ann = world.control.principalOf('ann', '10.0.0.1')
+  if (ann instanceof AccessRefusal) throw new Error(ann.message)
+  expect(world.control.authorize(ann, [onEvery('Group', 'Sub'), onGroup('g', 'Sub')])?.groups).toEqual(['g'])
 })

@@ -1,8 +1,9 @@
 /** A member's configuration from a RocketMQ broker.conf. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { syncBuiltinESMExports } from 'node:module'
+import os, { type NetworkInterfaceInfo, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { refuseRocketmqStore } from '../../src/store/rocketmq-store.ts'
 import { confirmNoGroup } from '../../src/cli/server/single-founding.ts'
 import { withImplicitFounding } from '../../src/cli/server/implicit-founding.ts'
@@ -270,6 +271,11 @@ test.each([
   expect(() => load(SINGLE)).toThrow(`dLegerSelfId=n${identity.memberId - 1}`)
 })
 
+function timer(_ms: number, run: () => void): () => void {
+  queueMicrotask(run)
+  return () => undefined
+}
+
 test('a member without its keys and its directory founds no group while a name server is silent or knows its group', async () => {
   const confirm = (...memberCounts: (number | 'silent')[]): Promise<void> => {
     const call = (): Promise<never> => {
@@ -277,10 +283,6 @@ test('a member without its keys and its directory founds no group while a name s
       if (length === 'silent') return Promise.reject(new Error('no connection'))
       const members = Array.from({ length }, (_, n) => ({ id: n + 1, peerEndpoint: `a:${n}` }))
       return Promise.resolve({ groups: length === 0 ? [] : [{ members }] } as never)
-    }
-    const timer = (_ms: number, run: () => void): (() => void) => {
-      queueMicrotask(run)
-      return () => undefined
     }
     return confirmNoGroup(load(SINGLE).config, { call }, { timer }, { warn: () => undefined })
   }
@@ -305,4 +307,38 @@ test('a maxMessageSize beyond the memory limit is refused, but stops no upgraded
   expect(() => load(text)).toThrow('512 MiB serves at most 8388608')
   writeIdentity({})
   expect(load(text).config.messages.bodyBytesMax).toBe(8 << 20)
+})
+
+test('a single master opens the VIP port only if it is free', () => {
+  const lines = ['', 'haListenPort=30909', 'namesrvAddr=localhost:30909']
+  expect(lines.map((line) => load(SINGLE + line).config.remoting?.vip)).toEqual([true, false, false])
+})
+
+test('the refusal of a replicated directory names its peers', () => {
+  writeIdentity({ memberId: 1, members: [1], known: [1, 2].map((id) => ({ id, peer: `a:${id}` })) })
+  expect(() => load(SINGLE)).toThrow('dLegerPeers=n0-a:1;n1-a:2 ')
+})
+
+test('the wait for a name server is logged once in 30 attempts', async () => {
+  let attempts = 0
+  const loggedAt: number[] = []
+  const call = (): Promise<never> =>
+    ++attempts <= 60 ? Promise.reject(new Error('no connection')) : Promise.resolve({ groups: [] } as never)
+  await confirmNoGroup(load(SINGLE).config, { call }, { timer }, { warn: () => void loggedAt.push(attempts) })
+  expect(loggedAt).toEqual([1, 31])
+})
+
+test('the default brokerIP1 is no loopback, bridge or link-local address', () => {
+  const addresses = { lo: '127.0.0.1', docker0: '172.17.0.1', eth0: '169.254.0.1', eth1: '203.0.113.9' }
+  const interfaces = Object.entries(addresses).map(
+    ([name, address]) =>
+      [name, [{ family: 'IPv4', internal: name === 'lo', address } as NetworkInterfaceInfo]] as const,
+  )
+  const spy = vi.spyOn(os, 'networkInterfaces').mockReturnValue(Object.fromEntries(interfaces))
+  onTestFinished(() => {
+    spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+  syncBuiltinESMExports()
+  expect(load('storePathRootDir=store').config.members).toMatchObject([{ client: '203.0.113.9:10911' }])
 })

@@ -145,3 +145,11 @@ test('a name server with TLS settings verifies the members that it relays to', a
   apply()
   expect(security.relayTls.verifies).toBe(true)
 })
+
+test('a CA without a certificate also makes a name server verify members', async () => {
+  const security = new NameServerSecurity(true, clock, logger)
+  onTestFinished(() => security.close())
+  const apply = await security.prepare({ tls: { ca: join(folder, 'ca') } })
+  apply()
+  expect(security.relayTls.verifies).toBe(true)
+})

@@ -155,6 +155,17 @@ describe('a check', () => {
     expect(unasked()).toEqual([])
   })
 
+  test('that reached no producer in an earlier term is not reported in the next', async () => {
+    const checker = at.sim.broker.transactionChecker
+    at.reachable = false
+    await at.half('one')
+    await at.sim.run(70_000, 1_000)
+    expect(checker.unaskedTopics()).toEqual(['t'])
+    checker.stop()
+    checker.start()
+    expect(checker.unaskedTopics()).toEqual([])
+  })
+
   test('is checked although the sender of an earlier one is gone', async () => {
     at.orphan = 'one'
     for (const body of ['one', 'two']) await at.half(body)

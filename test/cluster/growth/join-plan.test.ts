@@ -130,3 +130,10 @@ test.each([
   const { changes } = await copySettings({} as never, [source], target, { mode: 'differing', dryRun: true })
   expect(changes.filter((text) => text.includes('namespaces.isolateClassic'))).toHaveLength(count)
 })
+
+test('an older cluster that isolates no namespaces does not turn classic isolation off', async () => {
+  const source = group('a', { formatLevel: 16, isolatesNamespaces: false })
+  const target = group('b', { formatLevel: 17, isolatesNamespaces: false })
+  const { changes } = await copySettings({} as never, [source], target, { mode: 'differing', dryRun: true })
+  expect(changes).toEqual([])
+})

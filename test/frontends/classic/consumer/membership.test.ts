@@ -114,3 +114,15 @@ test('administration lists a consumer with several connections once', async () =
   ])
   expect(group.sim.admin.listGroups()).toMatchObject([{ name: 'g', protocol: 'remoting' }])
 })
+
+test.each([
+  ['p', ['producer']],
+  ['CLIENT_INNER_PRODUCER', []],
+])('administration lists a client of producer group %s as %j', async (groupName, kinds) => {
+  const group = await ConsumerHarness.start()
+  const body = encodeFastjson({ clientID: 'a', producerDataSet: [{ groupName }] })
+  await group.ask({ code: RequestCode.HEART_BEAT, body }, new FakeConnection(1))
+  const names = { brokerName: 'b', cluster: 'c', storeAddress: () => addressBytes('127.0.0.1', 1) }
+  const listed = adminClients({ ...names, local: group.member(1).clients.local }).list()
+  expect(listed.map(({ kind }) => kind)).toEqual(kinds)
+})

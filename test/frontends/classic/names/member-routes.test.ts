@@ -139,3 +139,10 @@ test('queries share their calls, and an unchanged registration is sent again onl
   vi.advanceTimersByTime(600_000)
   expect(await cluster.masters('t')).toEqual(['a1', 'b1'])
 })
+
+test('a silent member gets no second call while the first is pending', async () => {
+  const cluster = new Cluster()
+  cluster.silent.add('b3')
+  await cluster.masters('missing')
+  expect(cluster.callCount).toBe(6 + 5)
+})

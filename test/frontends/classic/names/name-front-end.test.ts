@@ -155,3 +155,13 @@ test('routes and topic lists follow the namespace only where the broker group is
   for (const common of ['TBW102', 'c_REPLY_TOPIC']) expect(ask(true, 'live', common)).toContain('queueDatas')
   expect(ask(true, 'live', '', 206)).toBe('{"topicList":["t"]}')
 })
+
+test('a broker group that ignores namespaces stays in the route beside one that isolates them', () => {
+  const routes = routesOf({}, { ...member(2, 2, 1, { isolatesNamespaces: true }), group: 'b' })
+  expect(routes.route('t')).toHaveLength(2)
+  expect(routes.routeIn('live', 't')).toEqual(routesOf({}).route('t'))
+})
+
+test('a registration with an oversized direct address is refused', () => {
+  expect(() => routesOf({ directAddress: 'h'.repeat(10_000) })).toThrow('the length of an endpoint')
+})

@@ -439,3 +439,11 @@ test.each([{ DELAY: '1' }, { TRAN_MSG: 'true', PGROUP: 'shop' }])(
     expect((await group.ask(send({}))).fields['queueOffset']).toBe('0')
   },
 )
+
+test('a refusal for another cause does not blame createTopicKey', async () => {
+  const refused = (await Group.start()).ask(send({}, { b: '%DLQ%missing' }))
+  await expect(refused).rejects.toMatchObject({
+    code: 'TOPIC_NOT_FOUND',
+    message: expect.not.stringContaining('createTopicKey'),
+  })
+})

@@ -11,6 +11,7 @@ import type { User, UserDirectory } from '../../../../src/base/access/access.ts'
 import { broken } from '../../../../src/base/assert.ts'
 import { nodeId } from '../../../../src/base/brand.ts'
 import { BrokerError } from '../../../../src/base/errors.ts'
+import { NAME_BYTES_MAX } from '../../../../src/base/limits.ts'
 import type { Logger } from '../../../../src/base/ports.ts'
 import type { Handler, LeaderHandler, Request } from '../../../../src/frontends/classic/api.ts'
 import { RemotingClient, type RemotingClientOptions } from '../../../../src/frontends/classic/client.ts'
@@ -429,4 +430,15 @@ test('a consumer without credentials is remembered for the group of its namespac
   using client = await connect()
   await client.request({ code: 10, fields: { consumerGroup: 'g', ns: 'live' } })
   expect(['g', 'live%g'].map((group) => audit.recent.of(group).length)).toEqual([0, 1])
+})
+
+test('the limit of a name includes its namespace', async () => {
+  const { connect } = await start([
+    { code: 10, at: 'entry', permissions: () => [], handle: () => ({ code: 0 }) },
+  ])
+  using client = await connect()
+  const topic = 't'.repeat(NAME_BYTES_MAX)
+  expect((await client.request({ code: 10, fields: { topic } })).code).toBe(0)
+  const { code, remark } = await client.request({ code: 10, fields: { topic, ns: 'live' } })
+  expect([code, remark]).toEqual([13, expect.stringContaining('the header field "topic"')])
 })

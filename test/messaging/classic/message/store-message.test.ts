@@ -173,3 +173,10 @@ test('a damaged batch is stored as valid messages or refused as illegal', () => 
     }),
   )
 })
+
+test('the messages of a batch may inherit exactly 4 MiB', () => {
+  const batch = { isBatch: true, body: Buffer.alloc(22 * 256) }
+  const sw8 = 'v'.repeat(16_384 - 'sw8\u0001\u0002'.length)
+  expect(storeMessages(classicSend({ sw8 }, batch)).count).toBe(256)
+  expect(() => storeMessages(classicSend({ sw8: `${sw8}v` }, batch))).toThrow('repeated in each')
+})
