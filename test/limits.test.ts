@@ -9,7 +9,7 @@ const UNITS = new Map(Object.entries({ ...SIZES, ...TIMES, '%': 0.01 }))
 
 const COMMENT = /<!-- (.*) -->/
 const NOT_PROSE = /<!--.*-->|`[^`]*`|\]\([^)]*\)|\d+-bit/g
-const QUANTITY = /\b(\d+(?:,\d{3})*) ?(%|\w+?(?=s?\b))?/g
+const QUANTITY = /\b(\d+(?:,\d{3})*(?:\.\d+)?) ?(%|\w+?(?=s?\b))?/g
 
 const lines = textOf('docs/reference/limits.md').split('\n')
 

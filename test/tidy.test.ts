@@ -182,6 +182,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/browser/', 'test/browser uses the pages in Chromium'],
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
   ['cli/dledger.ts', 'test/host-faults/log-output.test.ts starts its servers'],
+  ['messaging/send/sent-by.ts', 'test/frontends/grpc/session/client-commands.test.ts checks with a sender'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(
     (path) =>

@@ -57,7 +57,7 @@ async function isAllowedByService(
   const metadata = (name: string) => (name === 'x-mq-client-id' ? 'client' : signed.metadata(name))
   const handle = proxy.methods.find((method) => method.path === path)?.handle as UnaryMethod
   await handle({ ...signed, metadata }, definitionOf(path).requestSerialize(request))
-  return world.records.length === 0
+  return !world.records.some(({ result }) => result in world.control.audit.refusals)
 }
 
 function filtered(

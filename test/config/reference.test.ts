@@ -13,6 +13,6 @@ test('the tables are up to date', () => {
 test('the example files load', () => {
   const examples = [...page.matchAll(/```(?:yaml|properties)\n([^`]*)```/g)]
   expect(examples.map(([, text = '']) => parseBrokerConfig(text, '/etc/example').members.length)).toEqual([
-    3, 3,
+    3, 3, 3,
   ])
 })

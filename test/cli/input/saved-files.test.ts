@@ -1,6 +1,6 @@
 /** Every kind of file that users save, in the forms that editors, shells and web pages give it. */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { Command } from 'commander'
@@ -84,8 +84,8 @@ test.each([
   ],
   [
     's3',
-    `${S3}region: &r \${HOME}\nsecretKey: *r\ntimeoutSeconds: 1e1`,
-    { secretKey: '${HOME}', timeoutSeconds: 10 },
+    `${S3}region: &r \${REGION:-east}\nsecretKey: *r\ntimeoutSeconds: 1e1`,
+    { secretKey: 'east', timeoutSeconds: 10 },
   ],
   ['profile', 'tls: yes', { tls: {} }],
   ['contexts', '', { current: null, contexts: [] }],
@@ -94,11 +94,7 @@ test.each([
     '// mine\n{"version": "1", "contexts": [{"name": "a//,]", "endpoints": ["x:1", "y:1"], "profile": null},]}',
     { current: null, contexts: [{ name: 'a//,]', endpoints: 'x:1,y:1' }] },
   ],
-  [
-    'contexts',
-    '{"contexts": [{"name": "a", "profile": "~/p"}]}',
-    { contexts: [{ profile: join(homedir(), 'p') }] },
-  ],
+  ['contexts', '{"contexts": [{"name": "a", "profile": "~/p"}]}', { contexts: [{ profile: '~/p' }] }],
 ] as const)('%s: %j is understood', async (kind, text, expected) => {
   expect(await read(kind, text)).toMatchObject(expected)
 })

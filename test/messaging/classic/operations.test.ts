@@ -170,7 +170,8 @@ describe.each(WAYS)('$way', ({ way, kinds }) => {
     const sendBack = { code: 36, fields: { group: 'g', offset: tokenOf(await ask(send())) } }
     for (const request of [send({}, { a: 'refused' }), commitOf(await ask(send(HALF))), sendBack]) {
       await expect(ask(request, 'bob')).rejects.toMatchObject({ code: 'FORBIDDEN' })
-      expect(world.records.splice(0)).toMatchObject([
+      // A follower also records that its client's request failed.
+      expect(world.records.splice(0).filter(({ result }) => result !== 'FORBIDDEN')).toMatchObject([
         { user: 'bob', resource: 'Topic:t', method: `remoting/${requestName(request.code)}` },
       ])
       world.clock.advance(60_000)
