@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
-import { UNCOMMITTED_BYTES_MAX } from '../../src/base/limits.ts'
+import { COMMAND_BYTES_MAX, UNCOMMITTED_BYTES_MAX } from '../../src/base/limits.ts'
 import type { EncodedCommand } from '../../src/dledger/replication/proposals.ts'
 import { command, type SimMember, SimGroup, TINY } from '../support/sim-group.ts'
 
@@ -90,7 +90,9 @@ test('a leader without a majority takes so many bytes and is busy from then on',
       if (error instanceof BrokerError) outcomes.push(`${error.code} ${error.outcome}`)
     })
   }
-  propose({ size: UNCOMMITTED_BYTES_MAX - 2, chunks: [] })
+  let filling = 0
+  for (let left = UNCOMMITTED_BYTES_MAX - 2; left > 0; left -= COMMAND_BYTES_MAX, filling++)
+    propose({ size: Math.min(left, COMMAND_BYTES_MAX), chunks: [] })
   await group.run(50)
   expect(leader.server?.status.commitIndex).toBeLessThan(leader.server?.status.lastIndex ?? 0)
   propose(command('b'))
@@ -99,7 +101,7 @@ test('a leader without a majority takes so many bytes and is busy from then on',
   await Promise.resolve()
   expect(outcomes).toEqual(['BUSY none'])
   await group.until('it gave up', () => leader.server?.leading === false)
-  expect(outcomes.slice(1)).toEqual(['NOT_LEADER unknown', 'NOT_LEADER unknown'])
+  expect(outcomes.slice(1)).toEqual(Array.from({ length: filling + 1 }, () => 'NOT_LEADER unknown'))
 })
 
 test('all members lose power at once: everything acknowledged is there, the state is the same', async () => {
