@@ -63,7 +63,7 @@ export interface Client extends AsyncDisposable {
 
 /** A message to send. At most one of `messageGroup`, `deliverAt`, `delayMs` and `priority` can be set. */
 export interface Message {
-  /** 1 byte to 4 MiB. A string is encoded as UTF-8. */
+  /** From 1 byte to the broker's `messages.bodyBytesMax`, by default 4 MiB. A string is encoded as UTF-8. */
   readonly body: string | Uint8Array
   readonly tag?: string | undefined
   readonly keys?: readonly string[] | undefined

@@ -5,10 +5,10 @@ import { crc32 } from '../base/crc32.ts'
 import {
   BATCH_BYTES_MAX,
   BATCH_MESSAGES_MAX,
-  MESSAGE_BODY_BYTES_MAX,
   MESSAGE_ID_BYTES_MAX,
   MESSAGE_PROPERTIES_BYTES_MAX,
   MESSAGE_PROPERTIES_COUNT_MAX,
+  RAISED_BODY_BYTES_MAX,
 } from '../base/limits.ts'
 import { allowedNames, isName, TOPIC_NAME } from '../base/text/request-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
@@ -48,8 +48,8 @@ const TOPIC = z.string().refine((name) => isName(TOPIC_NAME, name), `expected ${
 const MESSAGE = z
   .strictObject({
     body: BYTES.refine(
-      ({ byteLength }) => byteLength >= 1 && byteLength <= MESSAGE_BODY_BYTES_MAX,
-      `expected 1 to ${MESSAGE_BODY_BYTES_MAX} bytes`,
+      ({ byteLength }) => byteLength >= 1 && byteLength <= RAISED_BODY_BYTES_MAX,
+      `expected 1 to ${RAISED_BODY_BYTES_MAX} bytes`,
     ),
     tag: z.string().optional(),
     keys: z.array(z.string().min(1)).optional(),

@@ -34,7 +34,7 @@ test.each([
 const large = { body: new Uint8Array(4 * 1024 * 1024) }
 
 test.each<[string, string, unknown[], RegExp]>([
-  ['an empty body', 't', [{ body: '' }], /body: expected 1 to 4194304 bytes/],
+  ['an empty body', 't', [{ body: '' }], /body: expected 1 to 16252928 bytes/],
   ['an object as body', 't', [{ body: {} }], /body: expected a string or a Uint8Array/],
   ['a misspelled field', 't', [{ body: 'x', tags: 'a' }], /Unrecognized key: "tags"/],
   ['two message types', 't', [{ body: 'x', delayMs: 1, messageGroup: 'g' }], /at most one of/],

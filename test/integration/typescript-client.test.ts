@@ -3,8 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { runCli } from '../../harness/clients/cli.ts'
 import { Group } from '../../harness/group.ts'
 import { WAIT } from '../../harness/wait.ts'
+import { RAISED_BODY_BYTES_MAX } from '../../src/base/limits.ts'
 import {
   type Client,
   type ClientOptions,
@@ -22,7 +24,7 @@ beforeAll(async () => {
   group = await Group.start()
   const { admin } = group.member(1)
   for (const name of ['hello', 'plain']) await admin.createTopic(name)
-  for (const name of ['failover', 'outage']) await admin.createTopic(name, 1)
+  for (const name of ['failover', 'outage', 'large']) await admin.createTopic(name, 1)
   await admin.call('CreateTopic', { name: 'fifo', messageType: MessageType.FIFO })
   await admin.call('CreateTopic', { name: 'delay', messageType: MessageType.DELAY })
   for (const name of ['all', 'tags', 'sql']) await admin.call('CreateGroup', { name, start: 'earliest' })
@@ -84,6 +86,23 @@ function startExample(...args: readonly string[]): { child: ChildProcess; output
   onTestFinished(() => void child.kill('SIGKILL'))
   return { child, output: () => output }
 }
+
+test('the broker decides how large a body can be', async () => {
+  const client = await open()
+  const body = Buffer.alloc(RAISED_BODY_BYTES_MAX, 'large')
+  await expect(client.send('large', { body })).rejects.toMatchObject({ code: 'BAD_REQUEST', outcome: 'none' })
+  await runCli([
+    'config',
+    'set',
+    'messages.bodyBytesMax',
+    String(body.length),
+    '-e',
+    group.member(1).endpoint,
+  ])
+  await client.send('large', { body })
+  const received = await consumeQueue(client.consumer({ topic: 'large', group: 'all' }), 1)
+  expect(received.map((message) => body.equals(message.body))).toEqual([true])
+})
 
 test('messages keep their fields, and filters, message groups and delays apply', async () => {
   const client = await open({ endpoints: group.member(2).endpoint.replace('127.0.0.1', 'localhost') })
