@@ -86,7 +86,11 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
   return [
     ...[
       ...verdictLines(group, paint),
-      ...labelled('note', [...group.securityNotes, ...failoverNotes(group.members)]),
+      ...labelled('note', [
+        ...replicationNotes(group.members),
+        ...group.securityNotes,
+        ...failoverNotes(group.members),
+      ]),
       ...standbyLines(group, paint),
     ].map(escapeLineBreaks),
     '',
@@ -166,6 +170,13 @@ function securityLines(members: readonly MemberFacts[]): string[] {
   return [...ids].map(
     ([modes, own]) => `Security of member${own.length === 1 ? '' : 's'} ${own.join(', ')}: ${modes}.`,
   )
+}
+
+function replicationNotes(members: readonly MemberFacts[]): string[] {
+  if (members.length !== 1 || members[0]?.status?.members.length !== 1) return []
+  return [
+    'a group of one has no second copy: if its disk is lost, so are its messages. Grow it to three with "member add"',
+  ]
 }
 
 function failoverNotes(members: readonly MemberFacts[]): string[] {

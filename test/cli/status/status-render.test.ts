@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
-import { down, peersOf, up } from '../made-up.ts'
+import { down, peersOf, state, up } from '../made-up.ts'
 
 const degraded = judgeGroup({
   group: 'broker-0',
@@ -46,6 +46,15 @@ test.each([
   const text = statusText([judgeGroup({ group: 'broker-0', members })], plain)
   expect(text).toContain('HEALTHY')
   expect(/note .*remoting\.failover/.test(text)).toBe(hasNote)
+})
+
+test('a group of one is healthy, with a note that it has no second copy', () => {
+  const textOf = (count: number): string => {
+    const members = [up(1, { members: state(1).members.slice(0, count), peers: [] })]
+    return statusText([judgeGroup({ group: 'broker-0', members })], plain)
+  }
+  expect(textOf(1)).toMatch(/is HEALTHY.*\n +note .*no second copy/)
+  expect(textOf(3)).not.toContain('no second copy')
 })
 
 test('a narrow terminal sees fewer columns and no broken lines', () => {
