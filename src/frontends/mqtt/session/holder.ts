@@ -6,7 +6,7 @@ import type { Fault } from '../codec/packets.ts'
 import { MQTT_BATCHES, type MqttRequest } from './batches.ts'
 import { Connection } from './connection.ts'
 import { FeedEnds } from './feed-ends.ts'
-import { MessageCache } from './message-cache.ts'
+import { MessageCache, type MessageCacheOptions } from './message-cache.ts'
 import type { Transport } from '../../../core/holder/ports.ts'
 import type { Authenticate } from './ports.ts'
 import type { Counters, Shared } from './shared.ts'
@@ -25,7 +25,10 @@ const MQTT: HolderProtocol<MqttRequest, Result, Fault> = {
   describe: ({ reason, text }) => ({ cause: reason, reason: text }),
 }
 
-export interface MqttHolderOptions extends HolderOptions<MqttRequest, Result>, Pick<Shared, 'totals'> {
+export interface MqttHolderOptions
+  extends HolderOptions<MqttRequest, Result>,
+    Pick<Shared, 'totals'>,
+    Pick<MessageCacheOptions, 'bodyBytesMax'> {
   readonly store: MqttStore
   readonly authenticate: Authenticate
 }
@@ -63,6 +66,7 @@ export class MqttHolder extends Holder<MqttRequest, Result, Fault, Connection> {
         read: (feed, offset, countMax) =>
           this.tryRead((signal) => store.read({ ...this.#atIndex, feed, offset, countMax }, signal)),
         clientBytesMax: memory.limitBytes,
+        bodyBytesMax: options.bodyBytesMax,
         work,
         clock,
       }),

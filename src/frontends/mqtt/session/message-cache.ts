@@ -4,6 +4,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { utf8 } from '../../../base/bytes.ts'
+import { MESSAGE_BODY_BYTES_MAX } from '../../../base/limits.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { FeedMessage, FeedPage } from '../../../broker/api/mqtt.ts'
 import { PACKET_BYTES_MAX } from '../codec/encode.ts'
@@ -16,8 +17,8 @@ const PAGE_MS = 2_000
 /** The limit on the pages of one feed, because a lookup scans them all and a busy feed yields many small pages. */
 const FEED_PAGES_MAX = 64
 const READS_MAX = 32
-/** The memory reserved for a read until its size is known. A page ends with the message that takes it beyond 256 KiB. */
-const PAGE_BYTES_MAX = PACKET_BYTES_MAX + 512 * 1024
+/** The most that a page holds besides its last body. A page ends with the message that takes it beyond 256 KiB. */
+const PAGE_SLACK_BYTES = PACKET_BYTES_MAX - MESSAGE_BODY_BYTES_MAX + 512 * 1024
 /** Reads and the pages that their waiters have not seen take at most this share of the memory for clients. */
 const READS_SHARE = 1 / 4
 const RETRY_MS = 250
@@ -37,6 +38,8 @@ export interface MessageCacheOptions {
   /** Reads a page from the store. Resolves to `undefined` if the read failed. */
   readonly read: (feed: number, offset: number, countMax: number) => Promise<FeedPage | undefined>
   readonly clientBytesMax: number
+  /** The largest body that a read can return. Other protocols may send more than MQTT's own limit, which is the default. */
+  readonly bodyBytesMax?: (() => number) | undefined
   readonly work: WorkQueue
   readonly clock: Clock
 }
@@ -142,17 +145,19 @@ export class MessageCache {
   }
 
   #startReads(): void {
-    const bytesMax = Math.max(PAGE_BYTES_MAX, READS_SHARE * this.#options.clientBytesMax)
+    // A read reserves the largest page until its size is known.
+    const reservedBytes = (this.#options.bodyBytesMax?.() ?? MESSAGE_BODY_BYTES_MAX) + PAGE_SLACK_BYTES
+    const bytesMax = Math.max(reservedBytes, READS_SHARE * this.#options.clientBytesMax)
     for (const read of this.#queued) {
-      if (this.#reading >= READS_MAX || this.#readingBytes + PAGE_BYTES_MAX > bytesMax) return
+      if (this.#reading >= READS_MAX || this.#readingBytes + reservedBytes > bytesMax) return
       this.#queued.delete(read)
       this.#reading++
-      this.#readingBytes += PAGE_BYTES_MAX
-      void this.#read(read)
+      this.#readingBytes += reservedBytes
+      void this.#read(read, reservedBytes)
     }
   }
 
-  async #read({ feed, offset, countMax, isRetained, waiters }: Read): Promise<void> {
+  async #read({ feed, offset, countMax, isRetained, waiters }: Read, reservedBytes: number): Promise<void> {
     const { read, work, clock } = this.#options
     const found = await read(feed, offset, countMax)
     // A feed that ends at or before the offset is read again: the member that answered lags, or the subscription is ending.
@@ -165,7 +170,7 @@ export class MessageCache {
     if (page === undefined) clock.timer(RETRY_MS, wake)
     else wake()
     const pageBytes = page?.bytes ?? 0
-    this.#readingBytes += pageBytes - PAGE_BYTES_MAX
+    this.#readingBytes += pageBytes - reservedBytes
     this.#startReads()
     work.add(() => {
       if (page !== undefined) page.isPinned = false

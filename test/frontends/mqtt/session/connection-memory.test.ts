@@ -1,5 +1,6 @@
 import { generate } from 'mqtt-packet'
 import { expect, test } from 'vitest'
+import { MESSAGE_BODY_BYTES_MAX, RAISED_BODY_BYTES_MAX } from '../../../../src/base/limits.ts'
 import { clientMemoryOf } from '../../../../src/core/holder/connection-memory.ts'
 import { ByteBudget } from '../../../../src/rpc/limits/byte-budget.ts'
 import { QuietLogger } from '../../../support/manual-clock.ts'
@@ -71,10 +72,13 @@ test('a message that waits for memory is not trimmed from its queue', async () =
   expect(client.payloads.slice(200)).toEqual(['waits'])
 })
 
-test('a small budget allows only as many reads at once as their largest results would fit', async () => {
+test.each([
+  [MESSAGE_BODY_BYTES_MAX, 3],
+  [RAISED_BODY_BYTES_MAX, 1],
+])('with bodies of up to %i bytes, a small budget allows %i reads at once', async (bytes, reads) => {
   const { mqtt, publisher, budget } = await budgeted(64 * KIB * KIB)
   let [reading, readingMax] = [0, 0]
-  const at = mqtt.addHolder({ memory: clientMemoryOf(budget) }, (store) => ({
+  const at = mqtt.addHolder({ memory: clientMemoryOf(budget), bodyBytesMax: () => bytes }, (store) => ({
     read: (...call) => {
       readingMax = Math.max(readingMax, ++reading)
       return store.read(...call).finally(() => reading--)
@@ -84,7 +88,7 @@ test('a small budget allows only as many reads at once as their largest results 
   const names = Array.from({ length: 40 }, (_, name) => String(name))
   for (const name of names) await client.subscribe(name)
   publisher.send(...names.map((name) => publisher.publishPacket(name, name)))
-  expect([await client.receive(40), readingMax]).toEqual([names, 3])
+  expect([await client.receive(40), readingMax]).toEqual([names, reads])
 })
 
 test('a partial packet is charged in full once much has arrived, and is evicted once it has stalled', async () => {
