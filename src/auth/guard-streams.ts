@@ -90,6 +90,10 @@ class CheckedStream implements BidiStream {
     return this.#stream.send(bytes)
   }
 
+  isCongested(): boolean {
+    return this.#stream.isCongested()
+  }
+
   end(): void {
     if (this.#call.refusal === undefined) this.#stream.end()
   }

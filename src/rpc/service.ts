@@ -138,6 +138,8 @@ export type FlowMethod = (context: CallContext, request: Buffer, flow: Flow) => 
 export interface BidiStream extends AsyncIterable<Buffer> {
   /** Queues a message. Returns false if the stream is closed, which also happens if the client reads too slowly. */
   send(bytes: Uint8Array): boolean
+  /** Whether the client has so much to read that another large message could close the stream. */
+  isCongested(): boolean
   /** Ends the stream with status OK after the queued messages. Iteration ends too. */
   end(): void
 }

@@ -55,6 +55,7 @@ function openStream(world: World, context: CallContext, rule = PUB) {
   const input = new PassThrough({ objectMode: true })
   const sent: string[] = []
   const stream: BidiStream = {
+    isCongested: () => false,
     send: (bytes) => sent.push(Buffer.from(bytes).toString()) > 0,
     end: () => undefined,
     [Symbol.asyncIterator]: () => input[Symbol.asyncIterator](),

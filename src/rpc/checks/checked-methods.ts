@@ -87,6 +87,7 @@ function checked(method: Method, { reply }: CheckOptions): Method {
 function checkedStream(scan: RequestScan, stream: BidiStream): BidiStream {
   return {
     send: (bytes) => stream.send(bytes),
+    isCongested: () => stream.isCongested(),
     end: () => stream.end(),
     async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
       for await (const request of stream) {

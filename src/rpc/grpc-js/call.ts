@@ -25,7 +25,7 @@ import {
   type StreamReply,
 } from '../service.ts'
 import { failureOf } from '../status.ts'
-import { PENDING_BYTES_MAX } from '../transport/bidi-call.ts'
+import { CONGESTED_BYTES_MIN, PENDING_BYTES_MAX } from '../transport/bidi-call.ts'
 import { deadlinePassed, draining, evicted, stalled, failureOfThrown } from '../transport/call-errors.ts'
 import { type Ends, STREAM_REQUEST_BYTES_MAX } from '../transport/call.ts'
 import { HEAD_BYTES } from '../transport/framing.ts'
@@ -256,7 +256,8 @@ export class GrpcJsCall implements CallContext, Evictable {
       if (this.#unreadBytes > PENDING_BYTES_MAX || !this.#charge()) this.evict()
       return !this.#ended
     }
-    return { send, end: () => this.#finish(), [Symbol.asyncIterator]: () => ({ next }) }
+    const isCongested = (): boolean => this.#unreadBytes >= CONGESTED_BYTES_MIN
+    return { send, isCongested, end: () => this.#finish(), [Symbol.asyncIterator]: () => ({ next }) }
   }
 
   /** The next message; `undefined` after the last one. grpc-js reads from the client only on demand. */

@@ -2,6 +2,7 @@
  * A bidirectional streaming call. Incoming messages wait in a bounded queue, and the stream is reset if the client
  * leaves too much output unread. Both directions are charged to the byte budget.
  */
+import { REQUEST_BYTES_MAX } from '../../base/limits.ts'
 import type { HeaderList } from '../http2/header-field.ts'
 import { Http2Code } from '../http2/protocol.ts'
 import type { Stream } from '../http2/stream.ts'
@@ -12,8 +13,9 @@ import { type BidiMethod, type BidiStream, GrpcCode, GrpcFailure } from '../serv
 /** Reading from the client pauses while more messages or bytes than this are queued. */
 const WAITING_MESSAGES_MAX = 64
 const WAITING_BYTES_MAX = 1024 * 1024
-/** The stream is reset if the client leaves more bytes than this unread. */
-export const PENDING_BYTES_MAX = 8 * 1024 * 1024
+export const CONGESTED_BYTES_MIN = 4 * 1024 * 1024
+/** The stream is reset if the client leaves more bytes than this unread. Any message fits a stream that is not congested. */
+export const PENDING_BYTES_MAX = CONGESTED_BYTES_MIN + REQUEST_BYTES_MAX
 
 /** Runs a bidirectional method on a stream. */
 export class BidiCall extends Call implements BidiStream {
@@ -65,6 +67,10 @@ export class BidiCall extends Call implements BidiStream {
     if (this.stream.pendingBytes <= PENDING_BYTES_MAX) return this.#charge()
     this.stream.reset(Http2Code.enhanceYourCalm)
     return false
+  }
+
+  isCongested(): boolean {
+    return this.stream.pendingBytes >= CONGESTED_BYTES_MIN
   }
 
   end(): void {

@@ -95,6 +95,7 @@ async function stream(
   const leader = new UnsteadyLeader(prng.uint32())
   const outcomes: AppendOutcome[] = []
   const bidi: BidiStream = {
+    isCongested: () => false,
     send: () => true,
     end: () => undefined,
     async *[Symbol.asyncIterator]() {

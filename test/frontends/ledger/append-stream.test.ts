@@ -29,6 +29,10 @@ class FedStream implements BidiStream {
     return true
   }
 
+  isCongested(): boolean {
+    return false
+  }
+
   end(): void {
     this.#ended = true
     this.#wake()

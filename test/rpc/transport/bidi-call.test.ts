@@ -1,5 +1,6 @@
 import { status, type Client, type ClientDuplexStream, type StatusObject } from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
+import { BATCH_BYTES_MAX } from '../../../src/base/limits.ts'
 import {
   type BidiMethod,
   type BidiStream,
@@ -122,6 +123,22 @@ test('a slow handler holds the client back without losing a message', async () =
   gate.open()
   expect((await ended).code).toBe(status.OK)
   expect(seen).toEqual(sizes)
+  client.close()
+})
+
+test('a stream takes the largest message, and is congested until the client has read it', async () => {
+  const states: boolean[] = []
+  const speaking = talking(async (_context, stream) => {
+    states.push(stream.send(Buffer.alloc(BATCH_BYTES_MAX)))
+    states.push(stream.isCongested())
+    await until(() => !stream.isCongested())
+  })
+  await using server = await serve([speaking])
+  const client = grpcClient(server.port)
+  const { heard, ended } = talk(client)
+  const { code } = await ended
+  expect([states, code]).toEqual([[true, true], status.OK])
+  expect(heard.map(({ length }) => length)).toEqual([BATCH_BYTES_MAX])
   client.close()
 })
 

@@ -142,6 +142,7 @@ function isolatedStream(stream: BidiStream, layout: MethodLayout, header: string
   return {
     send: (bytes) =>
       stream.send(namespace === '' ? bytes : restoreResponse(bytes, layout.response, namespace)),
+    isCongested: () => stream.isCongested(),
     end: () => stream.end(),
     async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
       for await (const message of stream) {

@@ -56,11 +56,13 @@ export class ClientCommands {
 
   /**
    * Asks one producer of the topic for the outcome of a transaction. False if none has a stream here. The check
-   * contains the message, so it goes only to a producer that currently has Pub on the topic.
+   * contains the message, so it goes only to a producer that currently has Pub on the topic, and whose stream has room.
    */
   check(topic: string, transactionId: string, stored: Uint8Array): boolean {
     this.#sessions.findProducer(topic, sentBy(topic, stored))
-    const producers = this.#sessions.producersOf(topic, this.#clock.mono())
+    const producers = this.#sessions
+      .producersOf(topic, this.#clock.mono())
+      .filter(({ stream }) => !stream.isCongested())
     if (producers.length === 0) return false
     const message = this.#messageBytes({ stored, queueId: 0, offset: 0 })
     const command = new WireWriter().bytes(1, message).text(2, transactionId)

@@ -77,6 +77,15 @@ describe('the check of a transaction', () => {
     expect(message?.systemProperties?.bodyDigest?.checksum).toMatch(/^[0-9A-F]{32}$/)
   })
 
+  test('waits until the producer has read earlier large checks', async () => {
+    const at = new Case()
+    const stream = await at.client('p', PRODUCER)
+    stream.isCongested = () => true
+    expect([at.check(), stream.sent.length]).toEqual([false, 0])
+    stream.isCongested = () => false
+    expect([at.check(), stream.sent.length]).toEqual([true, 1])
+  })
+
   test('reaches a sender that declared no topic, on a member that never saw the send', async () => {
     const at = new Case()
     const undeclared = { ...PRODUCER, publishing: { topics: [] } }

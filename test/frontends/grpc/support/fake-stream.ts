@@ -25,6 +25,10 @@ export class FakeStream implements BidiStream {
     return !this.#over
   }
 
+  isCongested(): boolean {
+    return false
+  }
+
   end(): void {
     this.halfClose()
   }
