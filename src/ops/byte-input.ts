@@ -43,22 +43,30 @@ export async function* readLines(
   lineBytesMax: number,
   content: Content = 'bytes',
 ): AsyncGenerator<readonly Buffer[]> {
-  let rest: Buffer = Buffer.alloc(0)
+  // The chunks of an incomplete line are joined once, or a long line would take quadratic time.
+  let pending: Buffer[] = []
+  let pendingBytes = 0
   let count = 0
   for await (const chunk of splittableChunksOf(input, content)) {
+    pending.push(chunk)
+    pendingBytes += chunk.length
+    if (pendingBytes <= lineBytesMax && !chunk.includes(LF)) continue
     const lines: Buffer[] = []
-    rest = Buffer.concat([rest, chunk])
+    let rest = Buffer.concat(pending)
     for (let end = rest.indexOf(LF); end >= 0; end = rest.indexOf(LF)) {
       const line = rest.subarray(0, rest[end - 1] === CR ? end - 1 : end)
       if (line.length > lineBytesMax) break
       lines.push(line)
       rest = rest.subarray(end + 1)
     }
+    pending = [rest]
+    pendingBytes = rest.length
     count += lines.length
     if (lines.length > 0) yield lines
     // One more byte may be the CR of a line end.
     if (rest.length > lineBytesMax + 1) break
   }
+  const rest = Buffer.concat(pending)
   if (content === 'text' && count === 0 && !rest.includes(LF) && rest.subarray(0, -1).includes(CR))
     throw new BrokerError('BAD_REQUEST', `the lines of ${input.name} end with CR: save it with LF or CRLF`)
   if (rest.length > lineBytesMax) throw tooLarge(`line ${count + 1} of ${input.name}`, lineBytesMax)

@@ -1,6 +1,6 @@
 /** Bytes from files, pipes and arguments arrive unaltered and within limits. */
 import { PassThrough, Readable } from 'node:stream'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { argumentBytes } from '../../../src/cli/input/argument-bytes.ts'
 import { type Input, readAll, readLines } from '../../../src/ops/byte-input.ts'
 import { inBatches, openInput, staysSilent } from '../../../src/cli/input/byte-input.ts'
@@ -43,4 +43,17 @@ test('an open pipe without data is silent, and waiting for one with data loses n
 test('arguments that are not UTF-8 are recovered in their order', () => {
   const raw = ['node', 'append', '\xff', 'a', '\xfe'].map(bytes)
   expect(argumentBytes(['\ufffd', 'a', '\ufffd'], () => [...raw])).toEqual(raw.slice(2))
+})
+
+test('a long line is not copied again for each of its chunks', async () => {
+  const chunks = [...Array.from({ length: 500 }, () => Buffer.alloc(100, 'x')), Buffer.from('\n')]
+  using concat = vi.spyOn(Buffer, 'concat')
+  const lengths: number[] = []
+  for await (const lines of readLines({ name: 'input', stream: Readable.from(chunks) }, 50_000))
+    lengths.push(...lines.map(({ length }) => length))
+  const copiedBytes = concat.mock.calls
+    .flatMap(([parts]) => parts)
+    .reduce((sum, { length }) => sum + length, 0)
+  expect(lengths).toEqual([50_000])
+  expect(copiedBytes).toBeLessThan(2 * 50_000)
 })
