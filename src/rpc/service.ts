@@ -188,7 +188,7 @@ export interface HttpService {
   pathOf(target: string): string
   /** Why an admitted request fails whatever its body is. The port then discards the body, and passes the error to `handle`. */
   screen?(request: HttpRequest): Error | undefined
-  /** Whether the request must be undone if its client may have gone, as a receive must. */
+  /** Whether the request must stop waiting if its client may have gone, as a receive must. */
   needsReader?(target: string): boolean
   /** Answers a complete, decompressed request, or reports why the port has refused it. */
   handle(request: HttpRequest, body: Buffer | Error): Promise<HttpReply>

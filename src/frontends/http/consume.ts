@@ -63,7 +63,11 @@ export async function receive(call: RestCall): Promise<RestResult> {
   worker.end(
     reply instanceof HttpError ? undefined : { ended: [], held: reply.receipts, heldMs: invisibleMs },
   )
-  if (reply instanceof HttpError) throw reply
+  if (reply instanceof HttpError) {
+    // A half-close cancels the wait, but its client still reads the result.
+    if (call.context.signal.aborted && reply.status >= 500) return { json: { messages: [] } }
+    throw reply
+  }
   const { messages, handles } = reply
   service.messaging.release(worker.caller, handles.slice(messages.length))
   // A part of a JSON document is useless, so all its messages are released. The byte budget is charged for the JSON text

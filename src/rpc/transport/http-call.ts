@@ -14,6 +14,8 @@ import {
 import { messageTooLarge, RequestRefused, tooManyConnections, UnreadableRequest } from './request-refused.ts'
 import type { CallGate, Ends, RestrictedCall, TransportOptions } from './transport.ts'
 
+/** The age at which a half-closed request stops waiting. The time suffices to claim the messages that are ready. */
+const HALF_CLOSED_WAIT_MS = 1_000
 const EMPTY = Buffer.alloc(0)
 /** The window, the state and the output buffers of one decompression. */
 const GUNZIP_BYTES = 96 * 1024
@@ -43,6 +45,8 @@ export class HttpCall {
   readonly #request: HttpRequest
   readonly #held: ClientBytes
   readonly #aborter = new Aborter()
+  readonly #startedMono = performance.now()
+  #waitTimer: NodeJS.Timeout | undefined
   #state: 'reading' | 'handling' | 'writing' | 'closed' = 'reading'
   #restriction: RestrictedCall | undefined
   /** Reported after the body has been discarded, because many clients lose a response that arrives during their upload. */
@@ -128,23 +132,25 @@ export class HttpCall {
 
   /**
    * The client has closed its side of the connection. TCP does not show whether it still reads, so every request is
-   * answered, but one that needs a reader is cancelled first.
+   * answered, but one that needs a reader stops waiting early.
    */
   halfClosed(): void {
     if (this.#state === 'reading' && !this.#hasInputEnded) {
       const cause = 'the client closed its side of the connection before the end of the body'
       this.#run(this.#refusal ?? new UnreadableRequest('malformed', cause))
     } else if (this.isReplyPending && this.#service.needsReader?.(this.#request.target) === true) {
-      const cause =
-        'the client closed its side of the connection, which cancels this request; keep it open until the response'
-      this.#refusal ??= new UnreadableRequest('malformed', cause)
-      this.#aborter.abort(new BrokerError('CANCELLED', cause))
+      this.#waitTimer = setTimeout(
+        () =>
+          this.#aborter.abort(new BrokerError('CANCELLED', 'the client closed its side of the connection')),
+        Math.max(0, this.#startedMono + HALF_CLOSED_WAIT_MS - performance.now()),
+      )
     }
   }
 
   closed(isDelivered: boolean): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
+    clearTimeout(this.#waitTimer)
     this.#held.resize(0)
     this.#restriction?.end()
     if (isDelivered) return
@@ -265,11 +271,6 @@ export class HttpCall {
     this.#host.budget.overdraw(bytes)
     try {
       const reply = await this.#service.handle(this.#request, body)
-      // `halfClosed` has cancelled the request while the service handled it.
-      if (this.#refusal !== undefined && !(body instanceof Error)) {
-        reply.onLost?.()
-        return await this.#answer(this.#refusal)
-      }
       if (this.#hold(reply.body.length)) return this.#write(reply)
       reply.onLost?.()
       // A refusal means that nothing happened, which holds only if the work was undone.

@@ -12,6 +12,8 @@ import { type CallGate, type Ends, endsOf, type Overflow, type TransportConnecti
 /** Over ten minutes, so that a load balancer closes an idle connection first and never sends into a closing one. */
 const IDLE_PINGS_MAX = 22
 const STALLED_PINGS_MAX = 2
+/** The time for a client that has gone to answer the start of a response with a TCP reset. */
+const RESET_WAIT_MS = 250
 const PIPELINED_REQUESTS_MAX = 32
 /** Takes the place of the fast path's unanswered request in Node's queue of responses, which keeps them in order. */
 const PLACEHOLDER_REQUEST = Buffer.from('POST / HTTP/1.1\r\nHost: placeholder\r\n\r\n')
@@ -93,7 +95,10 @@ export class Http1Connection implements TransportConnection {
         if (adopted !== undefined) return this.#respond(call, adopted, reply)
         isAnswered = true
         this.#adopt = undefined
-        fastPath.respond(reply, this.#isLast(call), (isComplete) => this.#answered(call, isComplete))
+        if (!this.#doubtsReader(reply))
+          return fastPath.respond(reply, this.#isLast(call), (isComplete) => this.#answered(call, isComplete))
+        this.#socket.write(responseHead(reply, true), 'latin1')
+        setTimeout(() => this.#socket.write(reply.body, () => this.#answered(call, true)), RESET_WAIT_MS)
       },
       sentBytes: this.#sentBytes,
       proceed: () => undefined,
@@ -171,12 +176,23 @@ export class Http1Connection implements TransportConnection {
     call.data(chunk)
   }
 
-  #respond(call: HttpCall, response: ServerResponse, { status, headers, body }: HttpReply): void {
+  #respond(call: HttpCall, response: ServerResponse, reply: HttpReply): void {
+    const { status, headers, body } = reply
+    const isDelayed = this.#doubtsReader(reply)
     if (this.#isLast(call)) response.shouldKeepAlive = false
     response.writeHead(status, headers)
     // In a response that waits for its turn, `end` would queue the head in front of `100 Continue`.
-    if (response.socket === null) response.flushHeaders()
-    response.end(body)
+    if (response.socket === null || isDelayed) response.flushHeaders()
+    if (isDelayed) setTimeout(() => response.end(body), RESET_WAIT_MS)
+    else response.end(body)
+  }
+
+  /**
+   * Whether the body follows the head after a delay. A close looks like a half-close until the client answers the head
+   * with a reset. The write of the body then fails, which undoes the reply.
+   */
+  #doubtsReader({ onLost }: HttpReply): boolean {
+    return this.#socket.readableEnded && onLost !== undefined
   }
 
   #halfClosed(): void {
@@ -194,7 +210,7 @@ export class Http1Connection implements TransportConnection {
     this.#calls.delete(call)
     this.#pings = 0
     this.#answeredBytes = this.#socket.bytesRead
-    call.closed(!this.#socket.destroyed)
+    call.closed(!this.#socket.destroyed && this.#socket.errored === null)
     this.#reportFault()
     if (this.#isHalfClosed && this.#calls.size === 0) this.#socket.end()
     if (this.#isDraining && isRequestComplete) this.drain()

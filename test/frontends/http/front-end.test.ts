@@ -40,7 +40,7 @@ test('HEAD of the OpenAPI file, as a load balancer sends it, has the headers of 
 })
 
 test.each(['1.1', '1.0'])(
-  'after a half-close in HTTP/%s, a send succeeds and a receive is undone',
+  'after a half-close in HTTP/%s, a send succeeds and a receive gets its messages',
   async (version) => {
     const { http, lost } = scriptedApi(
       receiving(async (_, { signal }) => {
@@ -59,10 +59,26 @@ test.each(['1.1', '1.0'])(
     }
     expect(await responseTo('messages')).toMatch(/^HTTP\/1.1 200.*messageId/s)
     expect(await responseTo('messages', 3)).toMatch(/^HTTP\/1.1 400.*before the end of the body/s)
-    expect(await responseTo('groups/g/receive')).toMatch(/^HTTP\/1.1 400.*keep it open/s)
-    expect(lost).toEqual([0])
+    expect(await responseTo('groups/g/receive')).toMatch(/^HTTP\/1.1 200.*"receipt".*}]}\s*$/s)
+    expect(lost).toEqual([])
+    const { socket } = await plainSocket(server.port)
+    const request = `POST /v1/topics/t/groups/g/receive HTTP/${version}\r\nHost: h\r\nContent-Length: 0\r\n\r\n`
+    socket.write(request, () => socket.destroy())
+    await until(() => lost.length > 0)
+    expect(lost, 'the messages of a client that has gone').toEqual([0])
   },
 )
+
+test('a half-closed receive that finds no message gets an empty list', async () => {
+  const waiting = receiving(async (_, { signal }) => {
+    await until(() => signal.aborted)
+    throw signal.reason
+  })
+  await using server = await serve([], { http: scriptedApi(waiting, clock).http })
+  const { socket, closed } = await plainSocket(server.port)
+  socket.end('POST /v1/topics/t/groups/g/receive HTTP/1.0\r\n\r\n')
+  expect(String(await closed)).toMatch(/^HTTP\/1.1 200.*{"messages":\[]}/s)
+})
 
 describe.each(['HTTP/1', 'builtin', 'grpc-js'])('%s', (kind) => {
   async function setUp(answers: object = {}, options = {}) {
