@@ -26,6 +26,7 @@ afterEach(() => void vi.useRealTimers())
 class Cluster {
   readonly topics = ['t']
   readonly silent = new Set<string>()
+  readonly slow = new Set<string>()
   readonly unavailable = new Set<string>()
   /** Also the id of each group's leader. */
   term = 1
@@ -43,7 +44,7 @@ class Cluster {
     return answer
   }
 
-  async ask(topic: string): Promise<unknown> {
+  async ask(topic: string, brokerId = 0): Promise<unknown> {
     const call = { connection: { close: () => (this.isClosed = true) } } as unknown as EntryCall
     try {
       const reply = await this.#handlers[0]?.handle(
@@ -52,7 +53,7 @@ class Cluster {
       )
       if (reply?.code !== 0) return reply?.code
       const route = JSON.parse(bodyOf(reply).toString()) as { brokerDatas: { brokerAddrs: string[] }[] }
-      return route.brokerDatas.map(({ brokerAddrs }) => brokerAddrs[0])
+      return route.brokerDatas.map(({ brokerAddrs }) => brokerAddrs[brokerId])
     } catch (error) {
       return error instanceof BrokerError ? error.code : error
     }
@@ -64,6 +65,7 @@ class Cluster {
       toMember: async (_: unknown, to: number, known: string, options: { group: string }) => {
         this.callCount++
         const name = `${options.group}${to}`
+        if (this.slow.has(name)) await new Promise((resolve) => void setTimeout(resolve, 2_000))
         return this.silent.has(name) ? new Promise(() => undefined) : this.#served.get(name)?.(known)
       },
     } as unknown as Calls
@@ -145,4 +147,13 @@ test('a silent member gets no second call while the first is pending', async () 
   cluster.silent.add('b3')
   await cluster.masters('missing')
   expect(cluster.callCount).toBe(6 + 5)
+})
+
+test('a follower that answers too late for one route is in the next', async () => {
+  const cluster = new Cluster()
+  cluster.slow.add('b2')
+  for (const expected of [undefined, 'b2']) {
+    const [addresses] = await Promise.all([cluster.ask('t', 2), vi.runAllTimersAsync()])
+    expect(addresses).toEqual(['a2', expected])
+  }
 })
