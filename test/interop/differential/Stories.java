@@ -10,12 +10,16 @@ import org.apache.rocketmq.client.hook.*;
 import org.apache.rocketmq.client.impl.MQClientAPIImpl;
 import org.apache.rocketmq.client.producer.*;
 import org.apache.rocketmq.client.utils.MessageUtil;
+import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.TopicConfig;
 import org.apache.rocketmq.common.UtilAll;
 import org.apache.rocketmq.common.compression.CompressionType;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.*;
 import org.apache.rocketmq.remoting.protocol.LanguageCode;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import org.apache.rocketmq.remoting.protocol.RequestCode;
+import org.apache.rocketmq.remoting.protocol.route.TopicRouteData;
 import org.apache.rocketmq.remoting.protocol.subscription.SubscriptionGroupConfig;
 
 /** Stories NAME_SERVER BROKER [STORY...]: takes messages through every stage with the stock client. Each story has its own topic and group. */
@@ -61,6 +65,8 @@ public final class Stories {
     PLOTS.put("priority", Stories::priority);
     PLOTS.put("settings", Stories::settings);
     PLOTS.put("lite-pull", Stories::litePull);
+    PLOTS.put("zone", Stories::zone);
+    PLOTS.put("class-filter", Stories::classFilter);
   }
 
   public static void main(String[] args) throws Exception {
@@ -386,6 +392,36 @@ public final class Stories {
     });
     consumer.start();
     story.see("dead letter", read(new MessageQueue("%DLQ%" + story.name, BROKER_NAME, 0), 0));
+  }
+
+  /** Sets the fields that the zone properties add, because system properties would affect all stories. */
+  private static void zone(Story story) throws Exception {
+    for (String mode : List.of("false", "true")) {
+      for (String zone : List.of("", "east")) {
+        RemotingCommand request = RemotingCommand.createRequestCommand(RequestCode.GET_ROUTEINFO_BY_TOPIC, null);
+        request.addExtField("topic", story.name);
+        request.addExtField(MixAll.ZONE_MODE, mode);
+        request.addExtField(MixAll.ZONE_NAME, zone);
+        byte[] body = api().getRemotingClient().invokeSync(nameServer, request, CALL_MS).getBody();
+        TopicRouteData route = TopicRouteData.decode(body, TopicRouteData.class);
+        story.see("mode=" + mode + " zone=" + zone, Map.of("brokers", route.getBrokerDatas().size()));
+      }
+    }
+  }
+
+  /** The consumer's other subscription is served. */
+  private static void classFilter(Story story) throws Exception {
+    String filtered = story.name + "-next";
+    producer.send(new Message(filtered, bytes("filtered")), queue(filtered));
+    producer.send(message(story), queue(story.name));
+    DefaultMQPushConsumer consumer = consumer(story);
+    consumer.subscribe(filtered, "shop.Filter", "class Filter {}");
+    BlockingQueue<MessageExt> pushed = new LinkedBlockingQueue<>();
+    consume(consumer, message -> {
+      story.see(message.getTopic(), Map.of("outcome", "pushed"));
+      return pushed.add(message);
+    });
+    next(pushed);
   }
 
   private static void litePull(Story story) throws Exception {

@@ -61,6 +61,7 @@ export const INTENDED: Readonly<Record<string, readonly Rule[]>> = {
   ],
   'Start times': [{ stage: 'start-time: first', field: 'keys', apache: 'future', dledger: 'past' }],
   Priorities: [{ stage: 'priority: priority-next .*', field: 'messageQueue|queueId' }],
+  Zones: [{ stage: 'zone: mode=true zone=east', field: 'brokers', apache: '0', dledger: '1' }],
   Pulls: [{ stage: 'long-pull: 100 wanted', field: 'nextBeginOffset', apache: '32', dledger: '40' }],
 }
 

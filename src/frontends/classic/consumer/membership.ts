@@ -4,7 +4,7 @@
  */
 import { onGroup, onTopic, type Permission } from '../../../auth/permission.ts'
 import { rethrowInvariant } from '../../../base/assert.ts'
-import { messageOf } from '../../../base/errors.ts'
+import { BrokerError, messageOf } from '../../../base/errors.ts'
 import { repeat, type Repeater } from '../../../base/tasks/repeat.ts'
 import { requireMayUseGroup } from '../../../messaging/classic/context.ts'
 import type { Call, Command, EntryCall, Handler, Reply } from '../api.ts'
@@ -108,21 +108,20 @@ export class Membership {
   /** A group that is refused does not keep the client out of its other groups. */
   async #joinAll(call: Call, command: Command): Promise<Reply> {
     const { clientID, consumerDataSet } = heartbeatOf(command)
-    const audited = { address: call.peer.host, method: 'remoting/HEART_BEAT' }
     const joins = consumerDataSet.map((data) =>
       this.#join(call, command, clientID, data).catch((error: unknown) => {
-        this.#context.audit.failed(
-          audited,
-          call.principal?.name,
-          { type: 'Group', name: data.groupName },
-          error,
-        )
+        this.#recordRefusal(call, data.groupName, error)
         throw error
       }),
     )
     await Promise.allSettled(joins)
     await Promise.all(joins)
     return OK
+  }
+
+  #recordRefusal({ peer, principal }: Call, group: string, error: unknown): void {
+    const audited = { address: peer.host, method: 'remoting/HEART_BEAT' }
+    this.#context.audit.failed(audited, principal?.name, { type: 'Group', name: group }, error)
   }
 
   async #join(
@@ -137,6 +136,12 @@ export class Membership {
     this.#departures.heardFrom(groupName, clientId)
     const isBroadcasting = data.messageModel === 'BROADCASTING'
     const address = addressText(call.peer)
+    // A class name must not become the group's tag filter. The heartbeat succeeds for the sake of the other subscriptions.
+    const served = data.subscriptionDataSet.filter(({ classFilterMode }) => !classFilterMode)
+    if (served.length < data.subscriptionDataSet.length) {
+      const cause = 'class filters are not supported; subscribe with a tag or an SQL92 filter'
+      this.#recordRefusal(call, groupName, new BrokerError('BAD_REQUEST', cause))
+    }
     await broker.classic.register(
       groupName,
       {
@@ -148,7 +153,7 @@ export class Membership {
         consumeFromWhere,
         isBroadcasting,
       },
-      data.subscriptionDataSet.map(({ topic, expressionType, subString, subVersion }) => {
+      served.map(({ topic, expressionType, subString, subVersion }) => {
         return { topic, expressionType, expression: subString, version: subVersion }
       }),
       call.principal?.name,

@@ -20,6 +20,8 @@ export interface Subscription {
   readonly expressionType: string
   /** When the client subscribed, as `subscriptionVersion` gives it. */
   readonly subVersion: number
+  /** If true, `subString` names a Java class. */
+  readonly classFilterMode?: boolean | undefined
 }
 
 /** `ConsumerData`. */
@@ -79,6 +81,7 @@ const subscription = z.object({
     .nullish()
     .transform((text) => text ?? '*'),
   expressionType: constantOf(['TAG']),
+  classFilterMode: z.boolean().optional().catch(false),
   subVersion: z
     .union([z.number(), z.bigint(), z.string().regex(/^\d{1,19}$/)])
     .nullish()

@@ -126,3 +126,12 @@ test.each([
   const listed = adminClients({ ...names, local: group.member(1).clients.local }).list()
   expect(listed.map(({ kind }) => kind)).toEqual(kinds)
 })
+
+test('a class filter is refused by name, and does not replace the filter of its group', async () => {
+  const group = await ConsumerHarness.start()
+  await group.heartbeat(new FakeConnection(), 'a', {}, { subString: 'paid' })
+  const filter = { subString: 'shop.Filter', classFilterMode: true, subVersion: 2 }
+  expect((await group.heartbeat(new FakeConnection(), 'b', {}, filter)).code).toBe(0)
+  expect(JSON.stringify(group.sim.broker.classic.consumers('g')?.subscriptions)).not.toContain('shop.Filter')
+  expect(group.audit.recent.of('g')).toMatchObject([{ reason: expect.stringContaining('class filter') }])
+})
