@@ -63,12 +63,28 @@ test('a killed leader is seen replaced', async () => {
   await screenshot(page, 'raft-leader-killed')
 })
 
+test.each([true, false])('the commands for a dead member are copied (Clipboard API: %s)', async (hasApi) => {
+  const dead = app.cluster.group.members.find(({ alive }) => !alive)
+  const page = await app.open('#/', { viewport: { width: hasApi ? 1440 : 420, height: 900 } })
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+  await page.evaluate(`(window.clipboard = navigator.clipboard).writeText('')`)
+  // Browsers omit the API from a page that another host serves without TLS.
+  if (!hasApi) await page.evaluate('delete Navigator.prototype.clipboard')
+  await page.locator('.verdict-command', { hasText: 'member replace' }).getByRole('button').click()
+  await page.getByText('Copied').waitFor()
+  await screenshot(page, hasApi ? 'overview-advice' : 'overview-advice-narrow')
+  expect(await page.evaluate('window.clipboard.readText()')).toBe(
+    `dledger-cli member replace ${dead?.id} --peer HOST:PORT --client HOST:PORT`,
+  )
+  expect(await accessibilityViolations(page)).toEqual([])
+})
+
 test('without a quorum, both pages show what the last member knows, and others say why they cannot', async () => {
   const [last, ...others] = app.cluster.group.members.filter(({ alive }) => alive)
   await Promise.all(others.map((member) => member.signal('SIGKILL')))
   const page = await app.open('#/')
   await page.getByRole('heading', { name: 'No leader' }).waitFor()
-  await page.getByText(/start at least 1 more of the 3 members/).waitFor()
+  await page.getByText(/start at least 1 more of the 3 members/i).waitFor()
   await page
     .getByText(/lost the connection to member/)
     .first()

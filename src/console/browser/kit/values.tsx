@@ -116,11 +116,24 @@ export function Unknown(): JSX.Element {
 export function CopyButton(props: { readonly value: string; readonly label?: string }): JSX.Element {
   const copy = async (): Promise<void> => {
     try {
-      await navigator.clipboard.writeText(props.value)
+      await writeClipboard(props.value)
       toast(common.copied)
     } catch {
       toast(common.copyFailed, 'bad')
     }
   }
   return <Button variant="ghost" size="small" icon={Copy} label={props.label ?? common.copy} onClick={copy} />
+}
+
+/** Browsers omit the Clipboard API from a page that another host serves without TLS. */
+async function writeClipboard(text: string): Promise<void> {
+  if ('clipboard' in navigator) return navigator.clipboard.writeText(text)
+  const supply = (event: ClipboardEvent): void => {
+    event.clipboardData?.setData('text/plain', text)
+    event.preventDefault()
+  }
+  document.addEventListener('copy', supply)
+  const isCopied = document.execCommand('copy')
+  document.removeEventListener('copy', supply)
+  if (!isCopied) throw new Error('the browser refused to copy')
 }

@@ -134,7 +134,7 @@ function Advice({ sentences }: { readonly sentences: readonly string[] }): JSX.E
   )
 }
 
-function Step({ text, commands }: AdviceStep): JSX.Element {
+function Step({ text, commands, page }: AdviceStep): JSX.Element {
   return (
     <li>
       <span lang="en">{visible(text)}</span>
@@ -144,6 +144,11 @@ function Step({ text, commands }: AdviceStep): JSX.Element {
           <CopyButton value={command} />
         </div>
       ))}
+      {page !== undefined && (
+        <span class="muted" lang="en">
+          See {visible(page)}
+        </span>
+      )}
     </li>
   )
 }

@@ -8,10 +8,11 @@ const FLAGS = '3 --broker-group a.b --peer HOST:PORT --client HOST:PORT'
 test('the advice for a dead member has three steps and two commands', () => {
   const { advice } = sentencesOf({ code: 'member-absent', ...MEMBER, error: 'e', remedy: 'start-member' })
   expect(adviceSteps(advice)).toEqual([
-    { text: expect.stringMatching(/^start member 3.*automatically\.$/), commands: [] },
+    { text: expect.stringMatching(/^Start member 3.*automatically\.$/), commands: [] },
     { text: 'If it already runs at a new address, run:', commands: [`dledger-cli member update ${FLAGS}`] },
     {
-      text: expect.stringMatching(/^If its data directory is lost.*#lost-data-directory\):$/),
+      text: expect.stringMatching(/^If its data directory is lost.* run:$/),
+      page: 'docs/operating/runbook.md#lost-data-directory',
       commands: [`dledger-cli member replace ${FLAGS}`],
     },
   ])
@@ -32,7 +33,7 @@ test('quoted commands are listed in their order', () => {
   ])
 })
 
-test.each(['run: dledger-cli member add, or member replace', 'repeat the "dledger-cli cluster" command'])(
+test.each(['run: dledger-cli member add, or member replace', 'Repeat the "dledger-cli cluster" command'])(
   'prose is not offered as a command: %s',
   (text) => {
     expect(adviceSteps(text)).toEqual([{ text, commands: [] }])
