@@ -19,7 +19,7 @@ import {
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
-import { binaryText, listText, rateText } from '../../ops/format.ts'
+import { binaryText, rateText } from '../../ops/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
 import { addTopicTail } from '../consumers/topic-tail.ts'
 import { addForwardCommands } from './forward-command.ts'
@@ -91,11 +91,8 @@ async function create(name: string, options: CommonOptions): Promise<void> {
   if (warning === undefined) say(readyText(name, type, queues))
   noteStoredName(name)
   if (made.coverage !== undefined) say(`Broker groups: ${made.coverage.brokerGroups.join(', ')}.`)
-  if (made.unreachable.length > 0) {
-    note(
-      `Members ${listText(made.unreachable.map(String))} did not answer; they apply the change when they reconnect.`,
-    )
-  }
+  for (const id of made.unreachable)
+    note(`Member ${id} did not answer; it applies the change when it reconnects.`)
 }
 
 async function update(name: string, options: CommonOptions & ConfirmOptions): Promise<void> {
