@@ -75,3 +75,26 @@ test('100,000 devices fill one page, displace no other client, and can each be f
   expect([clients.length, omitted]).toEqual([1_002, [{ group: '', count: 99_000 }]])
   expect((await list({ clientId: 'car-99999' })).clients).toHaveLength(1)
 })
+
+test('the refusals of a group are gathered from all members that answer', async () => {
+  const { sim } = (await start()).amqp
+  const { broker, clock, logger } = sim
+  const members = () => [1, 2, 3].map(nodeId)
+  const running = [1, 2].map((id) =>
+    testCalls({ id, clock, leader: () => 1, route: ({ to }) => running[Number(to) - 1] }),
+  )
+  const admins = running.map((calls, at) => {
+    const ownId = nodeId(at + 1)
+    const refusals = (group: string) => [
+      { user: '', address: 'h', code: 'FORBIDDEN', reason: `${group} at ${ownId}`, ageMs: 0 },
+    ]
+    return new ClientAdmin({ ownId, members, broker, sources: () => [], refusals, calls, clock, logger })
+  })
+  for (const admin of admins) {
+    expect(await sim.finish(admin.list({ ...ALL_CLIENTS, group: 'g' }))).toMatchObject({
+      refusals: [{ reason: 'g at 1' }, { reason: 'g at 2' }],
+      unreachable: [3],
+    })
+    expect((await sim.finish(admin.list(ALL_CLIENTS))).refusals).toEqual([])
+  }
+})
