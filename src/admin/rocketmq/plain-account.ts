@@ -82,7 +82,7 @@ export function parsePlainAccount(value: unknown): AccountUser {
   }
 }
 
-/** The policy for a broker group whose format level lacks `AutoCreate`. */
+/** The policy for a broker group or a client that does not know `AutoCreate`. */
 export function withoutAutoCreate(entries: readonly AclEntry[]): AclEntry[] {
   return entries
     .map((one) => ({ ...one, actions: one.actions.filter((action) => action !== 'AutoCreate') }))

@@ -110,7 +110,7 @@ async function set(user: string, resources: readonly string[], options: SetOptio
     .map((resource) =>
       entryText(asUsage(() => parseEntry({ resource, actions, sourceIps, decision: decisionOf(options) }))),
     )
-  const before = await callAccess(options, 'GetUser', { name: user })
+  const before = await callAccess(options, 'GetUser', { name: user, withAutoCreate: true })
   const result = await changeAccess(options, 'SetPolicy', { user, entries })
   const replaced = before.entries.filter((old) =>
     entries.some(({ resource, decision }) => resource === old.resource && decision === old.decision),
@@ -127,7 +127,7 @@ async function remove(user: string, given: readonly string[], options: DecisionO
     resourcesOf(typed).map((one) => selectorText(asUsage(() => parseSelector(one)))),
   )
   const entries = forms.some(({ length }) => length > 1)
-    ? (await callAccess(options, 'GetUser', { name: user })).entries
+    ? (await callAccess(options, 'GetUser', { name: user, withAutoCreate: true })).entries
     : []
   const exists = (resource: string): boolean =>
     entries.some((one) => one.resource === resource && one.decision === (decisionOf(options) || one.decision))
@@ -157,7 +157,7 @@ async function list(user: string | undefined, options: CommonOptions): Promise<v
 
 async function check(user: string, resource: string, options: CheckOptions): Promise<void> {
   const permission = asUsage(() => permissionOf(storedResource(resource), options))
-  const detail = await callAccess(options, 'GetUser', { name: user })
+  const detail = await callAccess(options, 'GetUser', { name: user, withAutoCreate: true })
   const usesClientId = detail.entries.some((entry) => entry.resource.includes(CLIENT_ID_VARIABLE))
   if (permission.resource.type === 'Mqtt' && usesClientId && options.clientId === undefined)
     throw new UsageError(

@@ -159,6 +159,6 @@ async function list(options: CommonOptions): Promise<void> {
 }
 
 async function describe(name: string, options: CommonOptions): Promise<void> {
-  const detail = await callAccess(options, 'GetUser', { name })
+  const detail = await callAccess(options, 'GetUser', { name, withAutoCreate: true })
   say(options.json === true ? JSON.stringify({ ...detail, origins: undefined }) : userText(detail))
 }

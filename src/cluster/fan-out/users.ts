@@ -83,11 +83,11 @@ export async function deletePolicy(
 }
 
 export async function getUser(cluster: GroupClients, request: GetUserRequest): Promise<UserDetail> {
-  const { name, originsOf } = request
+  const { name, originsOf, withAutoCreate } = request
   const answers = await readGroups(
     cluster,
     request,
-    (on) => on.access('GetUser', { name, originsOf }),
+    (on) => on.access('GetUser', { name, originsOf, withAutoCreate }),
     ABSENT,
   )
   const { parts, absent } = answers

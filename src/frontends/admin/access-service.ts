@@ -1,4 +1,5 @@
 /** The methods of `dledger.v1.Access`: users and policies. */
+import { withoutAutoCreate } from '../../admin/rocketmq/plain-account.ts'
 import { userNameFault } from '../../base/access/access-limits.ts'
 import type { AdminService } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
@@ -49,7 +50,10 @@ export function accessService({ admin }: Core): AdminService<AccessCalls> {
       GetUser: {
         ...READ,
         merge: users.getUser,
-        run: ({ name, originsOf }) => admin.access.getUser(name, originsOf),
+        run: async ({ name, originsOf, withAutoCreate }) => {
+          const detail = await admin.access.getUser(name, originsOf)
+          return withAutoCreate ? detail : { ...detail, entries: withoutAutoCreate(detail.entries) }
+        },
       },
       ListUsers: {
         ...READ,

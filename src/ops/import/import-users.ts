@@ -20,7 +20,9 @@ const ENTRY_ERRORS: readonly ErrorCode[] = [
 const OLDER_ERRORS: readonly ErrorCode[] = ['BAD_REQUEST', 'NOT_IMPLEMENTED', 'INCOMPLETE']
 
 const NARROWER =
-  'unlike in ACL 1.0, tools need Get or List to inspect the cluster and Update to reset offsets, a classic send creates its topic only with remoting.autoCreateTopics, and dead letters follow their consumer group'
+  'unlike in ACL 1.0, tools need Get or List to inspect the cluster and Update to reset offsets, and dead letters follow their consumer group'
+const NEEDS_SETTING =
+  'a send creates its topic only with automatic creation, which is off by default; to turn it on, run: dledger-cli config set topics.autoCreate=true'
 const NO_AUTO_CREATE =
   'the user cannot create topics and consumer groups by using them: upgrade all members and repeat the import'
 
@@ -76,7 +78,7 @@ async function importUser(
   const { name, type, secretKey, unsupported } = user
   let { entries } = user
   if (secretKey === undefined) throw new BrokerError('BAD_REQUEST', 'the account has no secretKey')
-  const held = exists ? (await access.call('GetUser', { name })).entries : []
+  const held = exists ? (await access.call('GetUser', { name, withAutoCreate: true })).entries : []
   if (!dryRun) {
     // It succeeds for an existing user only if the secret and the type are the same.
     await access.change('CreateUser', { name, type, secretKey })
@@ -84,6 +86,11 @@ async function importUser(
   }
   const notes = [...unsupported]
   if (type !== 'Super') notes.push(NARROWER)
+  if (
+    type === 'Super' ||
+    entries.some(({ decision, actions }) => decision === 'Allow' && actions.includes('Pub'))
+  )
+    notes.push(NEEDS_SETTING)
   if (entries !== user.entries) notes.push(NO_AUTO_CREATE)
   const lacking = entries.filter((entry) => !held.some((one) => textOf(one) === textOf(entry)))
   const action = !exists ? 'create' : lacking.length > 0 ? 'update' : 'unchanged'

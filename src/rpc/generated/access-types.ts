@@ -85,6 +85,8 @@ export interface GetUserRequest {
   readonly name: string
   /** Consumer groups whose origins the response is to include. */
   readonly originsOf: readonly string[]
+  /** Whether the entries include the action AutoCreate, which clients of 1.0.0 cannot parse. */
+  readonly withAutoCreate: boolean
   /** The broker groups to act on; empty for all. */
   readonly brokerGroups: readonly string[]
 }

@@ -14,10 +14,16 @@ const users: Story = {
     .map((name) => `${ACCESS}/${name}`),
   act: async (calls) => {
     const level = async (): Promise<number> => (await calls.ask(`${ADMIN}/DescribeMember`, {})).formatLevel
-    await vi.waitUntil(async () => (await level()) >= 6, WAIT)
+    await vi.waitUntil(async () => (await level()) >= 17, WAIT)
     await calls.ask(`${ACCESS}/CreateUser`, { name: 'root', secretKey: SECRET, type: 'super' })
     for (const name of ['ann', 'bob']) await calls.ask(`${ACCESS}/CreateUser`, { name, secretKey: SECRET })
     await calls.ask(`${ACCESS}/UpdateUser`, { name: 'ann', secretKey: `${SECRET} 2` })
+    const creating = { resource: 'Topic:b', actions: ['Pub', 'AutoCreate'] }
+    await calls.ask(`${ACCESS}/SetPolicy`, { user: 'bob', entries: [creating] })
+    for (const withAutoCreate of [false, true]) {
+      const bob = await calls.ask(`${ACCESS}/GetUser`, { name: 'bob', withAutoCreate })
+      expect(bob.entries).toMatchObject([{ actions: withAutoCreate ? creating.actions : ['Pub'] }])
+    }
     await calls.ask(`${ACCESS}/DeleteUser`, { name: 'bob' })
     await expect(calls.ask(`${ACCESS}/DeleteUser`, { name: 'bob' })).rejects.toThrow('5 user "bob" does not')
     const kept = { resource: 'Topic:a*', actions: ['Pub'], sourceIps: ['10.0.0.0/8'], decision: 'Allow' }

@@ -20,3 +20,19 @@ test('a group that cannot store AutoCreate gets the rest of the policy, and the 
   expect(value.notes).toContainEqual(expect.stringContaining('repeat the import'))
   expect(stored).toMatchObject([{ resource: 'Topic:*', actions: ['Pub'] }])
 })
+
+test.each([
+  ['defaultTopicPerm: PUB', true],
+  ['admin: true, defaultTopicPerm: PUB', true],
+  ['admin: true, defaultTopicPerm: PUB|SUB, defaultGroupPerm: PUB|SUB', true],
+  ['defaultTopicPerm: SUB, defaultGroupPerm: SUB', false],
+])('the notes of an account with %s name topics.autoCreate: %s', async (rights, isNamed) => {
+  const access = { call: async () => ({ users: [] }) } as unknown as UserAccess
+  const text = `accounts:\n- {accessKey: shop, secretKey: shop-secret, ${rights}}`
+  const { value } = await importUsers(
+    access,
+    [parseMetadata('plain_acl.yml', Buffer.from(text))],
+    true,
+  ).next()
+  expect(value.notes.join().includes('config set topics.autoCreate=true')).toBe(isNamed)
+})

@@ -34,7 +34,7 @@ import { EditUserDialog, OwnUserNotice, RotateDialog } from './user-dialogs.tsx'
 
 /** The route `#/access/NAME`. */
 export function UserPage({ name }: { readonly name: string }): JSX.Element {
-  const detail = useRpc('dledger.v1.Access/GetUser', { name })
+  const detail = useRpc('dledger.v1.Access/GetUser', { name, withAutoCreate: true })
   const [dialog, setDialog] = useState<'edit' | 'rotate' | undefined>(undefined)
   const enabling = useAction()
   const user = detail.data?.user ?? undefined
