@@ -153,7 +153,7 @@ export function callerOf(control: AccessControl, user: string, { code }: Request
   return new Caller(control, control.principalOf(user, CONNECTION.peer.host), CONNECTION.peer.host, code)
 }
 
-function emptyView(level: number): LeaderContext['view'] {
+export function emptyView(level: number): LeaderContext['view'] {
   const view: Partial<LeaderContext['view']> = { level, topic: () => undefined, group: () => undefined }
   return view as LeaderContext['view']
 }
