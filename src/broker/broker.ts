@@ -55,6 +55,7 @@ import type { Retention } from './retention/retention.ts'
 import type { SendPacer } from './retention/send-pacer.ts'
 import type { SubscriptionSync } from './subscription/subscription-sync.ts'
 import { GroupSettings } from './settings/group-settings.ts'
+import { makeDue } from './timer/make-due.ts'
 import type { MessageRecall } from './timer/recall.ts'
 import type { TimerDriver } from './timer/timer-driver.ts'
 import type { TimerMetrics } from './timer/timer-metrics.ts'
@@ -246,6 +247,11 @@ export class Broker {
   /** The store timestamp of new messages. */
   storeTime(): Millis {
     return this.time.storeTime()
+  }
+
+  /** For development clusters (`timer/make-due.ts`). */
+  makeDue(topic?: string): Promise<void> {
+    return makeDue({ view: this.machine, log: this.log, reader: this.reader }, topic)
   }
 
   async start(): Promise<void> {

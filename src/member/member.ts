@@ -42,6 +42,11 @@ export interface RunningMember {
   setNameServers(nameServers: readonly string[]): void
   /** Drops the cached log records and the spare buffers. */
   dropCaches(): void
+  /**
+   * Makes the delayed messages and waiting retries of one topic, or of all, due now. Only a development cluster calls it.
+   * Throws NOT_LEADER and TOPIC_NOT_FOUND.
+   */
+  makeDue(topic?: string): Promise<void>
   /** Gives clients time to move to other members before a planned `close`. `hurry` ends the wait. */
   drain(hurry: AbortSignal): Promise<void>
   /** Stops gracefully: transfers leadership, refuses new calls, finishes running ones, then flushes and closes. */
@@ -182,6 +187,10 @@ class Member implements RunningMember {
   dropCaches(): void {
     this.#parts.storage.log.dropCaches()
     bufferPool.dropSpares()
+  }
+
+  makeDue(topic?: string): Promise<void> {
+    return this.#parts.broker.makeDue(topic)
   }
 
   async drain(hurry: AbortSignal): Promise<void> {

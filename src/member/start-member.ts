@@ -9,6 +9,7 @@ import { recordingLogger } from '../health/monitor/logged-events.ts'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import type { BrokerConfig } from '../config/config.ts'
 import type { OpenFrontEnd } from '../core/front-end.ts'
+import { BrokerError } from '../base/errors.ts'
 import type { Clock, Logger } from '../base/ports.ts'
 import { TablesDamaged } from '../dledger/tables/tables-damaged.ts'
 import type { AccessSetup } from './access.ts'
@@ -126,6 +127,11 @@ class ReopenableMember implements RunningMember {
 
   dropCaches(): void {
     if (!this.#isClosed) this.#running?.dropCaches()
+  }
+
+  async makeDue(topic?: string): Promise<void> {
+    if (this.#running === null) throw new BrokerError('NOT_LEADER', 'the member is being reopened')
+    await this.#running.makeDue(topic)
   }
 
   async drain(hurry: AbortSignal): Promise<void> {

@@ -145,6 +145,7 @@ export class BrokerClient {
     const known = timers.slice(-40)
     if (known.length === 0) return null
     if (prng.chance(0.3)) return { type: 'recall', request: this.#request(), timer: prng.pick(known) }
+    if (prng.chance(0.1)) return { type: 'fire', timers: [prng.pick(known)], ignoresDueTime: true }
     const due = known.filter(({ dueMs }) => dueMs <= now || prng.chance(0.05))
     return due.length === 0 ? null : { type: 'fire', timers: due }
   }

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../src/base/assert.ts'
 import { DEDUPE_MS } from '../../src/base/limits.ts'
-import type { Command, Receipt, Reply, SentMessage, Timer } from '../../src/broker/machine/commands.ts'
+import type { Command, Fire, Receipt, Reply, SentMessage, Timer } from '../../src/broker/machine/commands.ts'
 import { QUEUE_COUNT } from './broker-client.ts'
 import { TransactionOracle } from './transaction-oracle.ts'
 
@@ -46,6 +46,7 @@ export class BrokerOracle {
   /** The queue that receives the next message. */
   #nextQueue = 0
   #fired = 0
+  #hasFiredEarly = false
   #recalled = 0
   #delivered = 0
   #acked = 0
@@ -91,7 +92,7 @@ export class BrokerOracle {
     this.#now = now
     this.#led = ledMs
     if (reply.type === 'sent') this.#sent(ids, reply)
-    else if (command.type === 'fire' && reply.type === 'fired') this.#firedBy(command.timers, reply.count)
+    else if (command.type === 'fire' && reply.type === 'fired') this.#firedBy(command, reply.count)
     else if (command.type === 'recall') this.#recalledBy(nameOf(command.request), command.timer, reply)
     else if (command.type === 'endTransaction') {
       const enqueued = this.transactions.ended(command, reply, this.#now)
@@ -150,13 +151,14 @@ export class BrokerOracle {
     this.#nextQueue = (queueId + 1) % QUEUE_COUNT
   }
 
-  /** Each pending timer that is due fires once, and no other timer fires. */
-  #firedBy(timers: readonly Timer[], count: number): void {
+  /** Each pending timer that is due, or is made due, fires once, and no other timer fires. */
+  #firedBy({ timers, ignoresDueTime = false }: Fire, count: number): void {
     let fired = 0
     for (const { id } of timers) {
       const timer = this.#timers.get(id)
       assert(timer !== undefined, 'a timer was made by a send', { id })
-      if (timer.state !== 'waits' || timer.dueMs > this.#now) continue
+      if (timer.state !== 'waits' || (timer.dueMs > this.#now && !ignoresDueTime)) continue
+      this.#hasFiredEarly ||= ignoresDueTime
       timer.state = 'came'
       this.#enqueued(this.#nextQueue)
       fired++
@@ -169,7 +171,8 @@ export class BrokerOracle {
     const timer = this.#timers.get(id)
     assert(timer !== undefined, 'a timer was made by a send', { id })
     if (reply.type === 'refused') {
-      assert(timer.dueMs <= this.#now, 'what is not due can be recalled', { id })
+      const mayHaveFired = this.#hasFiredEarly && timer.state !== 'waits'
+      assert(timer.dueMs <= this.#now || mayHaveFired, 'what is not due can be recalled', { id })
       return
     }
     assert(timer.state !== 'came', 'what came is not said to be recalled', { id })

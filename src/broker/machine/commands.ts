@@ -325,6 +325,8 @@ export interface Timer extends Pointer {
 export interface Fire {
   readonly type: 'fire'
   readonly timers: readonly Timer[]
+  /** The timers fire even if they are not due. Only a development cluster proposes this (`timer/make-due.ts`). */
+  readonly ignoresDueTime?: true
 }
 
 /** Cancels a pending timer. The leader supplies the row, if it found one, because `apply` never reads the disk. */

@@ -267,6 +267,8 @@ export const OPERATIONS_LEVEL = 17
 export const AUTO_CREATE_ACTION_LEVEL = 17
 /** One `ack` can carry several requests, each with its own key. */
 export const MERGED_ACKS_LEVEL = 17
+/** `fire` can take timers before they are due. */
+export const EARLY_FIRE_LEVEL = 17
 
 /** Whether a group at this level serves classic clients, but cannot isolate their namespaces. */
 export function ignoresClassicNamespaces(level: number): boolean {

@@ -44,6 +44,16 @@ test('a failed message holds back only its message group, and wakes the link aft
   expect(await fail()).toEqual(['a2'])
 })
 
+test('makeDue ends a back-off and wakes the link, but leaves an unsettled delivery', async () => {
+  const { world, consumer } = await afterFailure(60_000)
+  const makeDue = (): Promise<void> => world.sim.finish(world.sim.broker.makeDue('q'))
+  expect((await world.drain(consumer)).bodies).toEqual([])
+  expect(await world.woken(makeDue)).toEqual([consumer.link])
+  expect((await world.take(consumer, 1)).bodies).toEqual(['a1'])
+  await makeDue()
+  expect((await world.drain(consumer)).bodies).toEqual(['a2'])
+})
+
 test('a back-off survives a restart', async () => {
   const { world, fail } = await afterFailure(3_000)
   await world.sim.run(1_500, 100)

@@ -972,3 +972,15 @@ describe('a filter with a quoted name', () => {
     expect([proposed.includes('"b"'), proposed.includes('ce-type')]).toEqual([true, false])
   })
 })
+
+test('makeDue finds a classic retry by the topic that its message was sent to', async () => {
+  const world = await World.start()
+  await world.propose({ type: 'createTopic', name: 'other', messageType: 1, queueCount: 1 })
+  await world.fill('a')
+  await world.join()
+  await world.sendBack(await world.first(0), 4)
+  await world.sim.finish(world.sim.broker.makeDue('other'), 1)
+  expect(world.sim.broker.machine.timers.count).toBe(1)
+  await world.sim.finish(world.sim.broker.makeDue('orders'), 1)
+  expect(bodiesOf((await world.pull(0, RETRY)).messages)).toEqual(['a'])
+})

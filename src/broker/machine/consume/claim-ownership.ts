@@ -118,6 +118,7 @@ export function hold(
 ): void {
   joinBatch(state, claim, batch)
   claim.autoRenew = autoRenew
+  claim.mayBePostponed = false
   moveTo(state, claim, visibleAt)
 }
 

@@ -180,6 +180,11 @@ export class Claim extends Row implements Opened {
   /** An AMQP receiver has given it up, so it has no attempts left. */
   rejected = false
   autoRenew = false
+  /**
+   * The receiver may have changed the invisible time, which is how it asks for a retry. Rule: `apply` never reads this
+   * field, because it is not stored, and is true for a loaded claim.
+   */
+  mayBePostponed = false
   /** The batch that it was delivered in; `undefined` if it has no holder. */
   batch: ClaimBatch | undefined
   /** In a FIFO group: the message's lane. `place` is its order within the lane. */

@@ -266,6 +266,7 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
   const deadline = valid ? ((state.timeWithLeader + command.invisibleMs) as Millis) : NO_DEADLINE
   if (held !== undefined) {
     held.autoRenew = false
+    held.mayBePostponed = true
     if (command.suspend === true) suspend(held)
     moveTo(state, held, deadline)
     if (command.invisibleMs === 0) state.arrived.add(held.consumer.queue.topicId)

@@ -238,6 +238,7 @@ export function readClaim({ state, isDryRun }: RowSink, row: FoundRow): void {
   const claim = new Claim(consumer, offset, attempt, firstClaimedAt)
   claim.visibleAt = visibleAt
   claim.uncounted = uncounted
+  claim.mayBePostponed = true
   claim.suspended = (flags & CLAIM_SUSPENDED) !== 0
   claim.rejected = (flags & CLAIM_REJECTED) !== 0
   claim.autoRenew = (flags & CLAIM_AUTO_RENEW) !== 0

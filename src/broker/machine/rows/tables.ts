@@ -170,6 +170,8 @@ export const PAGE_ORDER_VERSION = 2
 export const PAGE_MOVED_VERSION = 3
 /** The version of a FIFO group's claim row, which holds its lane and its place in the lane. */
 export const CLAIM_LANE_VERSION = 2
+/** The timer ends row after a timer was fired early. */
+export const TIMER_ENDS_EARLY_VERSION = 2
 
 /** The version of a consumer row that was reset or has missed messages. */
 export const CONSUMER_HISTORY_VERSION = 2
@@ -197,6 +199,7 @@ const NEWEST_VERSIONS: Readonly<Record<number, number>> = {
   [TABLE_QUEUE]: QUEUE_GAPS_VERSION,
   [TABLE_PAGE]: PAGE_MOVED_VERSION,
   [TABLE_CLAIM]: CLAIM_LANE_VERSION,
+  [TABLE_TIMER_ENDS]: TIMER_ENDS_EARLY_VERSION,
   [TABLE_CONSUMER]: CONSUMER_HISTORY_VERSION,
   [TABLE_LITE_TOPIC]: LITE_IDLE_VERSION,
   [TABLE_TIMER]: TIMER_MQTT_VERSION,

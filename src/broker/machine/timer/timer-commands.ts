@@ -16,14 +16,16 @@ const TOO_LATE = 'the message is due and cannot be recalled any more'
  */
 export function fire(state: MachineState, command: Fire): Reply {
   const { timers, topics, now } = state
+  const { ignoresDueTime = false } = command
   let fired = 0
   for (const timer of command.timers) {
     if (!timers.holds(timer)) continue
     const topic = topics.byId.get(timer.topicId)
-    const isEarly = timer.dueMs > now && !isPostponedRetry(state, timer)
+    const isEarly = timer.dueMs > now && !isPostponedRetry(state, timer) && !ignoresDueTime
     if (topic !== undefined && (isEarly || timer.position < state.rising)) continue
     timers.remove(timer)
     if (topic === undefined) continue
+    if (ignoresDueTime) timers.noteFiredEarly(timer.id)
     const { position, size, tagHash } = timer
     topic.chosenQueue(timer.queueId).append(state.rows, position, size, tagHash, Math.floor(now / 1000))
     state.rows.touch(topic)
@@ -36,8 +38,8 @@ export function fire(state: MachineState, command: Fire): Reply {
 }
 
 /**
- * Cancels a timer before it is due. Timers never fire early, so a timer that is missing before its due time was
- * already recalled, and the reply is the same. After that time it may have fired, so the recall is refused.
+ * Cancels a timer before it is due. The recall of a timer that may have fired is refused. Any other missing timer was
+ * already recalled, and the reply is the same.
  */
 export function recall(state: MachineState, command: Recall): Reply {
   const { timers, requests, now, timeWithLeader } = state
@@ -51,6 +53,8 @@ export function recall(state: MachineState, command: Recall): Reply {
     timers.remove(timer)
     if (check !== undefined) state.recalled.add({ position: timer.dueMs, check })
     state.observer?.timerRecalled?.(timer.id)
+  } else if (timer.id <= timers.firedEarlyIdMax) {
+    return refused('ILLEGAL_OPERATION', TOO_LATE)
   } else if (timer.id < state.peak.nextTimerId && timer.dueMs <= state.peak.timeMs) {
     // It may have fired before log time was set back.
     return refused('ILLEGAL_OPERATION', TOO_LATE)

@@ -1,11 +1,12 @@
 /** Declares the commands for delayed messages. */
-import { struct } from '../../../base/encoding/layout.ts'
+import { implied, list32, struct } from '../../../base/encoding/layout.ts'
 import type { CommandTable } from '../codec/declaration.ts'
 import { movedMessages, REQUEST } from '../codec/fields.ts'
 import type { MoveTimers } from '../commands.ts'
 import {
   CHOSEN_QUEUE_LEVEL,
   COMPACTION_LEVEL,
+  EARLY_FIRE_LEVEL,
   FIRST_LEVEL,
   LARGE_TOPICS_LEVEL,
   MQTT_DEFERRED_SENDS_LEVEL,
@@ -22,8 +23,14 @@ const LEVELS = [FIRST_LEVEL, CHOSEN_QUEUE_LEVEL, LARGE_TOPICS_LEVEL, MQTT_DEFERR
 export const TIMER_COMMANDS = {
   fire: {
     kind: 28,
-    versions: LEVELS.map((level, at) => ({ level, layout: struct({ timers: timerList(at + 1) }) })),
-    versionOf: ({ timers }) => timerVersionOf(timers),
+    versions: [
+      ...LEVELS.map((level, at) => ({ level, layout: struct({ timers: timerList(at + 1) }) })),
+      {
+        level: EARLY_FIRE_LEVEL,
+        layout: struct({ timers: list32(timerLayout(4)), ignoresDueTime: implied(true) }),
+      },
+    ],
+    versionOf: ({ timers, ignoresDueTime }) => (ignoresDueTime === true ? 5 : timerVersionOf(timers)),
     apply: fire,
     // Retention drops the timers of deleted topics with this command.
     diskSpace: 'frees',

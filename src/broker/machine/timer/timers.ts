@@ -5,7 +5,7 @@
  *
  * Timer row, under u64 due time and u64 timer id: u8 version, u32 topic id, u64 position, u32 size, u32 tag CRC-32;
  * in version 2 then u8 queue id, in version 3 instead u16 queue id, in version 4 u16 queue id (0xffff for none) and u8 1.
- * Timer ends row, a singleton: u8 version, u64 next timer id.
+ * Timer ends row, a singleton: u8 version, u64 next timer id; in version 2 then u64 highest id that was fired early.
  */
 import { assert } from '../../../base/assert.ts'
 import type { LogPosition, Millis } from '../../../base/brand.ts'
@@ -19,6 +19,7 @@ import { Row, type RowTracker } from '../rows/rows.ts'
 import {
   MACHINE_ROWS_START,
   CHOSEN_QUEUE_VERSION,
+  TIMER_ENDS_EARLY_VERSION,
   TIMER_MQTT_VERSION,
   TIMER_WIDE_QUEUE_VERSION,
   ROW_VERSION,
@@ -62,9 +63,10 @@ class TimerRow extends Row {
 /** The row that stores the next timer id. */
 class TimerEnds extends Row {
   nextId = 1
+  firedEarlyIdMax = 0
 
   override sizeHint(): number {
-    return 11
+    return this.firedEarlyIdMax === 0 ? 11 : 19
   }
 
   override writeKey(into: Writer): void {
@@ -72,7 +74,8 @@ class TimerEnds extends Row {
   }
 
   override writeValue(into: Writer): void {
-    into.uint8(ROW_VERSION).uint64(this.nextId)
+    if (this.firedEarlyIdMax === 0) into.uint8(ROW_VERSION).uint64(this.nextId)
+    else into.uint8(TIMER_ENDS_EARLY_VERSION).uint64(this.nextId).uint64(this.firedEarlyIdMax)
   }
 }
 
@@ -109,6 +112,16 @@ export class Timers {
   /** The id of the next timer. Rule: none is reused. */
   get nextId(): number {
     return this.#ends.nextId
+  }
+
+  /** The highest id of a timer that was fired regardless of its due time, or 0. */
+  get firedEarlyIdMax(): number {
+    return this.#ends.firedEarlyIdMax
+  }
+
+  noteFiredEarly(id: number): void {
+    this.#ends.firedEarlyIdMax = Math.max(this.#ends.firedEarlyIdMax, id)
+    this.#rows.touch(this.#ends)
   }
 
   get isDrainDue(): boolean {
@@ -215,6 +228,7 @@ export class Timers {
   restoreEnds(key: Uint8Array, value: Uint8Array): void {
     const reader = new Reader(value, 1)
     const nextId = reader.uint64()
+    if (value[0] === TIMER_ENDS_EARLY_VERSION) this.#ends.firedEarlyIdMax = reader.uint64()
     reader.end()
     new Reader(key, 2).end()
     this.#ends.nextId = nextId

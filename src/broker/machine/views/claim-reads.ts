@@ -12,7 +12,7 @@ import type {
   TopicId,
 } from '../commands.ts'
 import { REQUEST_KINDS } from '../dedupe/request-window.ts'
-import { type Claim, claimsOfBatch, type ClientClaims, type Range } from '../consume/consumer.ts'
+import { type Claim, claimsOfBatch, type ClientClaims, hasDeadline, type Range } from '../consume/consumer.ts'
 import { dueClaims } from '../consume/due-claims.ts'
 import { heldDelivery, isOfNow, heldUnder } from '../consume/pop.ts'
 import { bitCount } from '../consume/range-bits.ts'
@@ -57,6 +57,25 @@ export abstract class ClaimReads extends ConsumerReads {
         countedAttempts: Math.max(0, claim.attempt - claim.uncounted),
         laneKey: claim.lane?.key,
         isBehindInLane: claim.lane !== undefined && claim.lane.open[0] !== claim,
+      }
+    }
+  }
+
+  /**
+   * The deliveries of a group that wait for a retry, in all topics or in one with its retry topic. A FIFO message is not
+   * retried while later messages of its lane are invisible, so those wait with it.
+   */
+  *waitingRetries(groupId: GroupId, topicId?: TopicId): Generator<Receipt> {
+    const group = this.state.groups.byId.get(groupId)
+    const topicIds = topicId === undefined ? undefined : [topicId, group?.retryTopics.get(topicId)]
+    for (const consumer of group?.consumers.values() ?? []) {
+      if (topicIds?.includes(consumer.queue.topicId) === false) continue
+      for (const claim of consumer.inFlight.values()) {
+        const { queue, offset, attempt, visibleAt } = claim.view()
+        if (visibleAt <= this.state.timeWithLeader || !hasDeadline(visibleAt)) continue
+        const first = claim.lane?.open[0] ?? claim
+        if (isHandedBack(claim) || isHandedBack(first))
+          yield { groupId, queue, offset, attempt, deadline: visibleAt }
       }
     }
   }
@@ -198,4 +217,8 @@ export abstract class ClaimReads extends ConsumerReads {
     const first = this.state.exhausted.peek()
     return first !== undefined && first.visibleAt <= this.withLeader(now)
   }
+}
+
+function isHandedBack({ batch, mayBePostponed, autoRenew }: Claim): boolean {
+  return batch === undefined || (mayBePostponed && !autoRenew)
 }

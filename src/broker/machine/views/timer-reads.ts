@@ -33,6 +33,10 @@ export abstract class TimerReads extends DedupeReads {
     return postponedUntil(this.state)
   }
 
+  hasTimer(id: number): boolean {
+    return this.state.timers.has(id)
+  }
+
   /** Whether a pending timer has exactly these values. */
   isWaiting(timer: Timer): boolean {
     return this.state.timers.holds(timer)

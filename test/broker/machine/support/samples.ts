@@ -338,6 +338,7 @@ export const SAMPLES: readonly Command[] = [
     })),
   },
   { type: 'fire', timers: [timer, { ...timer, id: 3 }] },
+  { type: 'fire', timers: [timer], ignoresDueTime: true },
   { type: 'recall', request: Buffer.from(requestKey(9)), timer },
   { type: 'recall', request: Buffer.from(requestKey(9)), timer, check: 2 ** 48 - 1 },
   { type: 'purgeTimers', timers: [timer] },
