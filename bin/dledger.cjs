@@ -4,7 +4,7 @@
 
 // SIGHUP would end a server that is still loading, and systemd does not restart after that signal. It is sent again
 // until the server has its own handler.
-if (process.argv[2] === 'broker' || process.argv[2] === 'namesrv') {
+if (['broker', 'namesrv', 'dev-member'].includes(process.argv[2])) {
   process.on('SIGHUP', () => {
     if (process.listenerCount('SIGHUP') === 1)
       setTimeout(() => process.kill(process.pid, 'SIGHUP'), 200).unref()

@@ -1,10 +1,18 @@
 /** `dev`: a development cluster on this machine, until Ctrl-C. */
-import { type Command, InvalidArgumentError } from 'commander'
+import { tmpdir } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { AMQP_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
 import { DEV_SHAPE, DevCluster, type DevListener } from '../../ops/dev/dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from '../../ops/dev/dev-directory.ts'
-import { DEV_GROUPS_MAX, METRICS_PORT } from '../../ops/dev/dev-plan.ts'
+import {
+  DEV_GROUPS_MAX,
+  type DevShape,
+  type DevTopic,
+  METRICS_PORT,
+  readyLine,
+} from '../../ops/dev/dev-plan.ts'
 import { DEV_FOLDER } from '../../ops/clients/endpoints.ts'
 import { mayReset } from './dev-reset.ts'
 import { chooseUser } from '../../ops/dev/dev-user.ts'
@@ -12,16 +20,23 @@ import { environmentCredentials } from '../../ops/clients/security.ts'
 import { EXIT } from '../../ops/exit-codes.ts'
 import { onInterruptKey } from './interrupt-key.ts'
 import {
+  PORT_KEYS,
   withDefaultAmqp,
   withDefaultMetrics,
   withDefaultMqtt,
   withDefaultRemoting,
+  withFreePorts,
 } from '../../ops/dev/default-ports.ts'
-import { dim, say } from '../output/terminal.ts'
+import { dim, note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
-import { requirePorts, shapeOf, type ShapeRequest } from '../../ops/dev/dev-shape.ts'
+import { checkRequest, requirePorts, shapeOf, type ShapeRequest } from '../../ops/dev/dev-shape.ts'
 import { welcomeText } from './dev-texts.ts'
 import { noteCoverage } from '../clients/cluster-scope.ts'
+import type { Launch } from '../../ops/dev/dev-server.ts'
+import { startersOf, watchParent } from '../../ops/dev/parent-watch.ts'
+import { createTemporaryDirectory, sweepTemporaryDirectories } from '../../ops/dev/temporary-directory.ts'
+import { isLoopback } from '../../rpc/bind-address.ts'
+import { addSetting, addTopic, parseHost } from './dev-options.ts'
 
 const EXAMPLES = `Examples:
   dledger dev                run a name server and three members, with data in ${DEV_FOLDER}
@@ -30,22 +45,20 @@ const EXAMPLES = `Examples:
   dledger dev --port 18081   use the client ports 18081, 18082 and 18083
   dledger dev --auth         require credentials, starting with DLEDGER_ACCESS_KEY and DLEDGER_SECRET_KEY
   dledger dev --reset        delete the data and start a new cluster
+  dledger dev --ephemeral --json --topic orders   run a broker for a test, and print its addresses
 `
 
 /** npm sends its own copy of a Ctrl-C that has come already. */
 const SAME_SIGNAL_MS = 1_000
-const PARENT_WATCH_MS = 500
-
-const LISTENER: DevListener = {
-  changed: (text) => say(`${dim(new Date().toLocaleTimeString('en-GB'))}  ${text}`),
-  waiting: (what) => say(dim(`waiting for ${what} ...`)),
-  onCoverage: noteCoverage,
-}
+/** An ephemeral cluster has nothing to save, so its exit waits no longer for clients to leave. */
+const EPHEMERAL_STOP_MS_MAX = 500
 
 interface DevOptions extends ShapeRequest {
   readonly data: string
   readonly reset?: true
   readonly yes?: true
+  readonly json?: true
+  readonly topic?: readonly DevTopic[]
 }
 
 /** Adds the command. */
@@ -54,7 +67,7 @@ export function addDevCommand(program: Command): void {
   program
     .command('dev')
     .description('run a development cluster on this machine')
-    .option('--nodes <N>', 'number of members, 1 or 3 (default: 3)', nodeCount)
+    .option('--nodes <N>', 'number of members, 1 or 3 (default: 3, or 1 with --ephemeral)', nodeCount)
     .option(
       '--groups <N>',
       `number of joined broker groups of that size, up to ${DEV_GROUPS_MAX} (default: 1)`,
@@ -90,6 +103,16 @@ export function addDevCommand(program: Command): void {
     )
     .option('--reset', 'delete the data directory before starting, after confirmation')
     .option('--yes', 'skip the confirmation')
+    .addOption(
+      new Option(
+        '--ephemeral',
+        'use free ports and a temporary directory, and end with the parent process',
+      ).conflicts(['data', 'reset']),
+    )
+    .option('--json', 'print the addresses as one line of JSON when every protocol is ready')
+    .option('--host <HOST>', 'bind address for clients (default: 127.0.0.1)', parseHost)
+    .option('--set <KEY=VALUE>', 'set a configuration key of every member (repeatable)', addSetting)
+    .option('--topic <NAME[:TYPE]>', 'create a topic, by default of type NORMAL (repeatable)', addTopic)
     .addHelpText('before', EXAMPLES)
     .action(dev)
 }
@@ -99,51 +122,88 @@ function nodeCount(text: string): number {
   throw new InvalidArgumentError('give 1 or 3.')
 }
 
-async function dev(options: DevOptions): Promise<void> {
-  // Before a reset, which deletes the credentials of the last start.
-  const user = options.auth && chooseUser(options.data, environmentCredentials(process.env))
+async function dev(options: DevOptions, command: Command): Promise<void> {
+  const { ephemeral, host } = options
+  const print = options.json ? note : say
+  let cluster: DevCluster | undefined
+  const hurry = (): void => void cluster?.end('kill')
+  // From here on a signal must not skip the removal of the temporary directory.
+  const told = ephemeral && whenTold(hurry, true)
+  await checkRequest(options)
+  if (host !== undefined && !isLoopback(host) && !options.auth)
+    note(
+      `warning: with --host ${host} and without --auth, anyone who reaches the ports can read and delete all data`,
+    )
   createPrivateFiles()
-  const folder = await DevDirectory.open(options.data)
+  if (ephemeral) await sweepTemporaryDirectories(tmpdir())
+  const path = ephemeral ? createTemporaryDirectory(tmpdir()) : options.data
+  // Before a reset, which deletes the credentials of the last start.
+  const user = options.auth && chooseUser(path, environmentCredentials(process.env))
+  const folder = await DevDirectory.open(path)
   try {
-    if (options.reset === true && !(await reset(folder, options.yes === true))) return
-    const shape = shapeOf(options, folder)
-    await requirePorts(shape)
-    const metrics = await withDefaultMetrics(shape)
-    const remoting = await withDefaultRemoting(metrics.shape)
-    const mqtt = await withDefaultMqtt(remoting.shape)
-    const amqp = await withDefaultAmqp(mqtt.shape)
-    try {
-      await run(new DevCluster(amqp.shape, folder, LISTENER, user), folder)
-    } finally {
-      amqp.release()
-      mqtt.release()
-      remoting.release()
-      metrics.release()
-    }
+    if (options.reset === true && !(await reset(folder, options))) return
+    cluster = new DevCluster({
+      shape: await withPorts(shapeOf(options, folder), options, command),
+      folder,
+      listener: listenerOf(print),
+      user,
+      topics: options.topic ?? [],
+      isScripted: options.json === true,
+      embed: ephemeral && (await loadEmbedding()),
+    })
+    await run(cluster, options, told ?? whenTold(hurry, false))
   } finally {
-    await folder.close()
+    // An embedded server that is still closing would keep the process alive.
+    if (ephemeral) setImmediate(() => process.exit())
+    else await folder.close()
   }
-}
-
-/** Runs until it is told to stop, by a signal or because the npm that started it is gone. */
-async function run(cluster: DevCluster, folder: DevDirectory): Promise<void> {
-  const told = whenTold(() => cluster.kill())
-  try {
-    const started = cluster.start().then((welcome) => say(welcomeText(welcome)))
-    await Promise.race([started, told])
-    // A start that fails because it is being stopped is no error.
-    started.catch(() => {})
-    await told
-    say('\nstopping ...')
-  } finally {
-    await cluster.stop()
-  }
-  say(`stopped; the data stays in ${folder.path}`)
+  if (!ephemeral) print(`stopped; the data stays in ${folder.path}`)
   process.exitCode = EXIT.ok
 }
 
-/** Resolves at the first signal. One that comes later calls `hurry`, unless it is npm's copy of the first. */
-function whenTold(hurry: () => void): Promise<void> {
+/** Completes and checks the ports. They stay reserved until the process exits. */
+async function withPorts(requested: DevShape, options: DevOptions, command: Command): Promise<DevShape> {
+  const unset = PORT_KEYS.filter((key) => command.getOptionValueSource(key) !== 'cli')
+  let shape = options.ephemeral ? (await withFreePorts(requested, unset)).shape : requested
+  await requirePorts(shape)
+  for (const add of [withDefaultMetrics, withDefaultRemoting, withDefaultMqtt, withDefaultAmqp])
+    if (!options.ephemeral) shape = (await add(shape)).shape
+  const lacksConsole = options.json === true && shape.metricsPort === undefined
+  return lacksConsole ? (await withFreePorts(shape, ['metricsPort'])).shape : shape
+}
+
+async function loadEmbedding(): Promise<Launch> {
+  const { EmbeddedServer } = await import('./embedded-server.ts')
+  return (plan, events) => new EmbeddedServer(plan, events)
+}
+
+function listenerOf(print: (text: string) => void): DevListener {
+  return {
+    changed: (text) => print(`${dim(new Date().toLocaleTimeString('en-GB'))}  ${text}`),
+    waiting: (what) => print(dim(`waiting for ${what} ...`)),
+    onCoverage: noteCoverage,
+  }
+}
+
+/** Runs until `told` resolves. */
+async function run(cluster: DevCluster, { json, ephemeral }: DevOptions, told: Promise<void>): Promise<void> {
+  try {
+    const welcome = await Promise.race([cluster.start(), told])
+    if (welcome) say(json ? JSON.stringify(readyLine(welcome.shape, welcome.folder)) : welcomeText(welcome))
+    await told
+    if (!json) say('\nstopping ...')
+  } finally {
+    await (ephemeral
+      ? Promise.race([cluster.end('kill'), sleep(EPHEMERAL_STOP_MS_MAX)])
+      : cluster.end('stop'))
+  }
+}
+
+/**
+ * Resolves at the first signal, or when the npm or, with `endsWithParent`, any program that started this one is gone.
+ * A later signal calls `hurry`, unless it is npm's copy of the first.
+ */
+function whenTold(hurry: () => void, endsWithParent: boolean): Promise<void> {
   return new Promise((resolve) => {
     let toldMs = Number.POSITIVE_INFINITY
     const stop = (): void => {
@@ -152,23 +212,19 @@ function whenTold(hurry: () => void): Promise<void> {
       resolve()
     }
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stop)
+    if (endsWithParent) return watchParent(startersOf(process.ppid), stop)
     // npm passes a signal to its shell only, which may end without passing it on.
     if (process.env['npm_lifecycle_event'] === undefined) return
     onInterruptKey(stop)
-    const parent = process.ppid
-    const watch = setInterval(() => {
-      if (process.ppid === parent) return
-      clearInterval(watch)
-      stop()
-    }, PARENT_WATCH_MS)
-    watch.unref()
+    watchParent([], stop)
   })
 }
 
 /** False when the person does not want it. */
-async function reset(folder: DevDirectory, yes: boolean): Promise<boolean> {
-  if (!yes && !(await mayReset(folder.path, process.stdin, process.stdout))) {
-    say('Nothing was deleted.')
+async function reset(folder: DevDirectory, { yes, json }: DevOptions): Promise<boolean> {
+  if (!yes && !(await mayReset(folder.path, process.stdin, json ? process.stderr : process.stdout))) {
+    const print = json ? note : say
+    print('Nothing was deleted.')
     return false
   }
   folder.reset()

@@ -58,11 +58,13 @@ export function welcomeText(welcome: Welcome): string {
     `  ${cliCommand()} produce ${shellWord(topic)} "first message"`,
     `  ${cliCommand()} consume ${shellWord(topic)} -g me -n 1`,
     `  ${cliCommand()} status`,
-    ...(leader === undefined
+    ...(leader === undefined || (shape.isEphemeral && processes.length === 2)
       ? []
       : [`  ${killLine(leader.pid, welcome.windows)}    kills the leader, ${leader.name}`]),
     '',
-    `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} starts a new cluster.`,
+    shape.isEphemeral
+      ? 'Ctrl-C stops everything and deletes the data.'
+      : `Ctrl-C stops everything and keeps the data; ${devCommand('--reset')} starts a new cluster.`,
   ].join('\n')
 }
 

@@ -22,11 +22,13 @@ import { configTextReader } from '../../config/config-text.ts'
 import { consoleUrl } from '../../config/console-url.ts'
 import { readCredentialsFile } from '../../config/credentials-file.ts'
 import type { MemberEvents } from '../../member/assemble.ts'
+import type { Environment } from '../../config/environment.ts'
+import type { startMember } from '../../member/start-member.ts'
 import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
 import { logWarnings, printWarnings } from './config-warnings.ts'
 import { withImplicitFounding } from './implicit-founding.ts'
 import { Reloader } from './reloader.ts'
-import { runServer, tellParent } from './server-process.ts'
+import { type PreparedServer, runServer, type ServerHost, tellParent } from './server-process.ts'
 import { ownershipFault } from '../../ops/member/member-user.ts'
 import { say } from '../output/terminal.ts'
 
@@ -61,12 +63,20 @@ export function addBrokerCommand(program: Command): void {
 }
 
 async function runBroker(options: BrokerOptions): Promise<void> {
-  createPrivateFiles()
-  const { config: file, nameServers } = options
+  if (options.printConfig === true)
+    return printConfig(configLoader(options, process.env, detectMemoryLimit())())
+  const { log, reloader, start } = await prepareBroker(options, { env: process.env, tell: tellParent })
+  await runServer(log, reloader, start)
+}
+
+function configLoader(
+  { config: file, nameServers }: BrokerOptions,
+  env: Environment,
+  memoryLimitBytes: number | undefined,
+): () => LoadedBroker {
   const read = configTextReader(file)
-  const memoryLimitBytes = detectMemoryLimit()
-  const load = (): LoadedBroker => {
-    const loaded = resolveBrokerConfig(read(), file, { env: process.env, nameServers, memoryLimitBytes })
+  return () => {
+    const loaded = resolveBrokerConfig(read(), file, { env, nameServers, memoryLimitBytes })
     return {
       ...loaded,
       warnings: [
@@ -77,14 +87,23 @@ async function runBroker(options: BrokerOptions): Promise<void> {
       ],
     }
   }
+}
+
+/** Throws CONFIG_INVALID or FOLDER_REFUSED. */
+export async function prepareBroker(
+  options: BrokerOptions,
+  host: ServerHost & { readonly startMember?: typeof startMember },
+): Promise<PreparedServer> {
+  createPrivateFiles()
+  const memoryLimitBytes = detectMemoryLimit()
+  const load = configLoader(options, host.env, memoryLimitBytes)
   const started = load()
-  if (options.printConfig === true) return printConfig(started)
   const config = started.isBrokerConf
     ? withImplicitFounding(started.config, started.fallbackGroup, started.isSingleMaster)
     : started.config
   // Loaded only here: the other commands start faster without them.
-  const { openLogger } = await import('../../observe/logger.ts')
-  const { startMember } = await import('../../member/start-member.ts')
+  const openLogger = host.openLogger ?? (await import('../../observe/logger.ts')).openLogger
+  const openMember = host.startMember ?? (await import('../../member/start-member.ts')).startMember
   const { AccessSetup } = await import('../../member/access.ts')
   const { MemberTls } = await import('../../member/own-certificate.ts')
   const fields = { node: config.id, group: config.group }
@@ -120,7 +139,7 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     return { ...next, values: withValueAt(next.values, ['group'], config.group) }
   }
   const reloader = new Reloader({ log, keys: configKeys(brokerSchema), started, load: reload })
-  await runServer(log, reloader, async (failed) => {
+  const start: PreparedServer['start'] = async (failed) => {
     await refuseMissingDisks(config.dataFolder)
     const fault = ownershipFault(config.dataFolder, processUser())
     if (fault !== undefined) {
@@ -132,12 +151,12 @@ async function runBroker(options: BrokerOptions): Promise<void> {
     const access = new AccessSetup(config, clock, logger)
     const tls = await MemberTls.open(config, clock, logger)
     const events: Omit<MemberEvents, 'snapshotReceived' | 'groupNameDisputed' | 'refusalEnded'> = {
-      roleChanged: ({ role, term, leader }) => tellParent({ type: 'role', role, term, leaderId: leader }),
+      roleChanged: ({ role, term, leader }) => host.tell({ type: 'role', role, term, leaderId: leader }),
       setLogLevel: log.setLevel,
       effectiveConfig: () => reloader.effectiveValues(),
       failed,
     }
-    const member = await startMember(config, clock, logger, events, tls, access)
+    const member = await openMember(config, clock, logger, events, tls, access)
     await reloader.add((next) => access.prepareReload(next))
     await reloader.add((next) => tls.prepare(next))
     await reloader.add((next) => () => member.setNameServers(next.nameServers))
@@ -156,7 +175,8 @@ async function runBroker(options: BrokerOptions): Promise<void> {
       dropCaches: () => member.dropCaches(),
       close: () => tls.close().then(() => member.close()),
     }
-  })
+  }
+  return { log, reloader, start }
 }
 
 /** Throws CONFIG_INVALID, after printing, when the member could not start on this machine. */

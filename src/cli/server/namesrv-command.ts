@@ -9,11 +9,12 @@ import { type Loaded, namesrvConfigText, resolveNamesrvConfig } from '../../conf
 import { configKeys } from '../../config/config-keys.ts'
 import { namesrvSchema } from '../../config/config-schema.ts'
 import { configTextReader } from '../../config/config-text.ts'
+import type { Environment } from '../../config/environment.ts'
 import { certificateOrigin } from '../../namesrv/security.ts'
 import { checkTlsFiles, readTlsFiles } from '../../rpc/tls/tls-material.ts'
 import { logWarnings, printWarnings } from './config-warnings.ts'
 import { Reloader } from './reloader.ts'
-import { runServer } from './server-process.ts'
+import { type PreparedServer, runServer, type ServerHost } from './server-process.ts'
 import { say } from '../output/terminal.ts'
 
 const EXAMPLES = `Examples:
@@ -40,22 +41,36 @@ export function addNamesrvCommand(program: Command): void {
 }
 
 async function runNamesrv(options: NamesrvOptions): Promise<void> {
-  const read = options.config === undefined ? (): string => '' : configTextReader(options.config)
-  const load = (): Loaded<NamesrvConfig> => {
-    const loaded = resolveNamesrvConfig(read(), options.config ?? 'namesrv.yaml', { env: process.env })
-    return { ...loaded, warnings: [...loaded.warnings, ...secretFileWarnings(loaded.config)] }
-  }
-  const started = load()
-  const { config } = started
   if (options.printConfig === true) {
+    const { config, warnings } = configLoader(options, process.env)()
     say(namesrvConfigText(config).trimEnd())
-    printWarnings(started.warnings)
+    printWarnings(warnings)
     const origin = certificateOrigin(config)
     if (origin !== undefined) await checkTlsFiles(await readTlsFiles(origin.paths), origin.use, Date.now())
     return
   }
+  const { log, reloader, start } = await prepareNamesrv(options, { env: process.env })
+  await runServer(log, reloader, start)
+}
+
+function configLoader(options: NamesrvOptions, env: Environment): () => Loaded<NamesrvConfig> {
+  const read = options.config === undefined ? (): string => '' : configTextReader(options.config)
+  return () => {
+    const loaded = resolveNamesrvConfig(read(), options.config ?? 'namesrv.yaml', { env })
+    return { ...loaded, warnings: [...loaded.warnings, ...secretFileWarnings(loaded.config)] }
+  }
+}
+
+/** Throws CONFIG_INVALID. */
+export async function prepareNamesrv(
+  options: NamesrvOptions,
+  host: Omit<ServerHost, 'tell'>,
+): Promise<PreparedServer> {
+  const load = configLoader(options, host.env)
+  const started = load()
+  const { config } = started
   // Loaded only here: the other commands start faster without them.
-  const { openLogger } = await import('../../observe/logger.ts')
+  const openLogger = host.openLogger ?? (await import('../../observe/logger.ts')).openLogger
   const { startNameServer } = await import('../../namesrv/server.ts')
   const { nameFrontEnd } = await import('../../frontends/classic/names/name-front-end.ts')
   const fields = { node: 'namesrv' }
@@ -65,9 +80,10 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
   onDefect(new DefectLog(clock, log.logger).record)
-  await runServer(log, reloader, async () => {
+  const start: PreparedServer['start'] = async () => {
     const server = await startNameServer(config, { clock, logger, remoting: nameFrontEnd })
     await reloader.add((next) => server.prepareReload(next))
     return { facts: { listen: config.listen }, close: () => server.close(CLOSE_GRACE_MS) }
-  })
+  }
+  return { log, reloader, start }
 }

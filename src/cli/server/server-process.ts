@@ -5,10 +5,11 @@
  */
 import { setFlagsFromString } from 'node:v8'
 import type { ChildMessage } from '../../config/config.ts'
+import type { Environment } from '../../config/environment.ts'
 import { BrokerError, messageOf } from '../../base/errors.ts'
 import { IdleRelease } from '../../member/memory/idle-release.ts'
 import { PROCESS_MEMORY } from '../../member/memory/process-memory.ts'
-import type { OpenLogger } from '../../observe/logger.ts'
+import type { LoggerOptions, OpenLogger } from '../../observe/logger.ts'
 import { isJournalConnected } from '../../observe/systemd-journal.ts'
 import { hasCode } from '../../store/has-code.ts'
 import { RealClock } from '../../store/real-clock.ts'
@@ -36,6 +37,20 @@ export interface Running {
   /** Called when the process has been quiet for a while. */
   dropCaches?(): void
   close(): Promise<void>
+}
+
+/** What a server takes from the process in which it runs. */
+export interface ServerHost {
+  readonly env: Environment
+  readonly tell: (message: ChildMessage) => void
+  readonly openLogger?: (options: LoggerOptions) => OpenLogger
+}
+
+/** A server that has loaded its configuration and opened its log. */
+export interface PreparedServer {
+  readonly log: OpenLogger
+  readonly reloader: { reload(): Promise<boolean> }
+  readonly start: (failed: (error: unknown) => void) => Promise<Running>
 }
 
 /** Tells the parent, if there is one that listens. */

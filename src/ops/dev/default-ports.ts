@@ -1,8 +1,17 @@
-/** Gives a development cluster the default metrics, Remoting, MQTT and AMQP ports if no other program or cluster has them. */
-import { createSocket } from 'node:dgram'
+/** Gives a development cluster the default or random ports that no other program or cluster has. */
+import { randomInt } from 'node:crypto'
+import { createSocket, type Socket } from 'node:dgram'
+import { BrokerError } from '../../base/errors.ts'
 import { AMQP_DEFAULTS, CONFIG_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
-import { type DevShape, METRICS_PORT, portsOf, remotingPortsOf } from './dev-plan.ts'
+import { type DevShape, listPorts, METRICS_PORT, remotingPortsOf } from './dev-plan.ts'
 import { portFault } from './port-check.ts'
+
+/** Outside the default range from which the kernel takes the ports of outgoing connections, so a member finds its ports free after a restart. */
+const RANDOM_PORTS =
+  process.platform === 'linux' ? { start: 61_000, end: 65_535 } : { start: 32_100, end: 40_000 }
+const ATTEMPTS_MAX = 200
+
+export const PORT_KEYS = ['port', 'namesrvPort', 'peerPort', 'metricsPort', 'mqttPort', 'amqpPort'] as const
 
 export interface PortChoice {
   readonly shape: DevShape
@@ -25,6 +34,26 @@ export function withDefaultAmqp(shape: DevShape, first: number = AMQP_DEFAULTS.p
   return withOneEach(shape, 'amqpPort', first)
 }
 
+/** Replaces the ports of `keys` by a random block of free ports. Throws CONFIG_INVALID if it finds none. */
+export async function withFreePorts(
+  shape: DevShape,
+  keys: readonly (typeof PORT_KEYS)[number][],
+): Promise<PortChoice> {
+  const members = shape.nodes * (shape.groups ?? 1)
+  const length = members * keys.length
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const first = randomInt(RANDOM_PORTS.start, RANDOM_PORTS.end - length)
+    const wanted = Array.from({ length }, (_, n) => first + n)
+    const added = Object.fromEntries(keys.map((key, at) => [key, first + at * members]))
+    const choice = await ifFree(shape, added, wanted, wanted)
+    if (choice.shape !== shape) return choice
+  }
+  throw new BrokerError(
+    'CONFIG_INVALID',
+    `found no ${length} free ports from ${RANDOM_PORTS.start} to ${RANDOM_PORTS.end}`,
+  )
+}
+
 function withOneEach(
   shape: DevShape,
   key: 'metricsPort' | 'mqttPort' | 'amqpPort',
@@ -32,7 +61,7 @@ function withOneEach(
 ): Promise<PortChoice> {
   if (shape[key] !== undefined) return Promise.resolve(unchanged(shape))
   const wanted = Array.from({ length: shape.nodes * (shape.groups ?? 1) }, (_, n) => first + n)
-  return ifFree(shape, { [key]: first }, first, wanted)
+  return ifFree(shape, { [key]: first }, [first], wanted)
 }
 
 /**
@@ -46,30 +75,38 @@ export function withDefaultRemoting(
   if (shape.remotingPort !== undefined || shape.namesrvPort !== CONFIG_DEFAULTS.namesrvPort)
     return Promise.resolve(unchanged(shape))
   const wanted = remotingPortsOf(shape, first).map(({ port }) => port)
-  return ifFree(shape, { remotingPort: first }, first, wanted)
+  return ifFree(shape, { remotingPort: first }, [first], wanted)
 }
 
 /**
  * The members bind the ports only later, and again after each restart, so the cluster reserves them against other
- * clusters by holding the UDP port `first`.
+ * clusters by holding the UDP ports `held`.
  */
 async function ifFree(
   shape: DevShape,
   added: Partial<DevShape>,
-  first: number,
+  held: readonly number[],
   wanted: readonly number[],
 ): Promise<PortChoice> {
-  if (portsOf(shape).some(({ port }) => wanted.includes(port))) return unchanged(shape)
-  const reservation = createSocket('udp4').unref()
-  const isReserved = await new Promise<boolean>((resolve) => {
-    reservation.on('error', () => resolve(false))
-    reservation.bind({ port: first, address: '127.0.0.1', exclusive: true }, () => resolve(true))
-  })
-  if (isReserved && (await Promise.all(wanted.map(portFault))).every((fault) => fault === undefined)) {
-    return { shape: { ...shape, ...added }, release: () => void reservation.close() }
+  if (listPorts(shape).some(({ port }) => wanted.includes(port))) return unchanged(shape)
+  const reservations = await Promise.all(held.map(reserve))
+  const release = (): void => {
+    for (const socket of reservations) socket?.close()
   }
-  reservation.close()
+  if (!reservations.includes(undefined)) {
+    const faults = await Promise.all(wanted.map((port) => portFault(port, shape.host)))
+    if (faults.every((fault) => fault === undefined)) return { shape: { ...shape, ...added }, release }
+  }
+  release()
   return unchanged(shape)
+}
+
+function reserve(port: number): Promise<Socket | undefined> {
+  const socket = createSocket('udp4').unref()
+  return new Promise((resolve) => {
+    socket.on('error', () => socket.close(() => resolve(undefined)))
+    socket.bind({ port, address: '127.0.0.1', exclusive: true }, () => resolve(socket))
+  })
 }
 
 function unchanged(shape: DevShape): PortChoice {

@@ -1,24 +1,37 @@
-/** The development cluster at work: starts everything, tells of changes, and stops everything. */
+/** The development cluster at work: starts everything, serves control requests, and stops everything. */
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { CONFIG_DEFAULTS, type ChildMessage } from '../../config/config.ts'
+import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { loadOrCreateCertificate } from '../../rpc/tls/certificate.ts'
 import type { Credentials } from '../../rpc/client-security.ts'
 import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import { RealClock } from '../../store/real-clock.ts'
-import type { AdminClient, CoverageListener } from '../clients/admin-client.ts'
-import { type ChildPlan, DevChildren, RESTART_MS } from './dev-children.ts'
+import type { CoverageListener } from '../clients/admin-client.ts'
+import { unreachable } from '../../base/assert.ts'
+import { ChildServer } from './child-server.ts'
+import { type ClusterState, type ControlRequest, type MemberOrder, serveControl } from './control.ts'
+import type { DevServer, Launch } from './dev-server.ts'
 import { type DevDirectory, foundedGroups } from './dev-directory.ts'
 import { runUntilDone } from './dev-join.ts'
-import { clientEndpoints, type DevShape, processesOf, TLS_FOLDER, USER_FILE } from './dev-plan.ts'
-import { endText, killLine } from './process-texts.ts'
+import {
+  advertisedHost,
+  clientEndpoints,
+  type DevProcess,
+  type DevShape,
+  type DevTopic,
+  groupName,
+  processesOf,
+  TLS_FOLDER,
+  USER_FILE,
+} from './dev-plan.ts'
+import { SupervisedServer } from './supervised-server.ts'
 import { awaitUser, writeUser } from './dev-user.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
 
 export const DEV_TOPIC = 'hello'
 const TELL_AFTER_MS = 2_000
-const TOPIC_MS_MAX = 20_000
 const LOG_IN_CALL_MS = 2_000
 const WINDOWS = process.platform === 'win32'
 
@@ -52,151 +65,235 @@ export interface DevListener {
   readonly onCoverage: CoverageListener
 }
 
+export interface DevClusterOptions {
+  readonly shape: DevShape
+  readonly folder: DevDirectory
+  readonly listener: DevListener
+  /** Rule: there is a user exactly if `shape.hasAuth`. */
+  readonly user: Credentials | undefined
+  readonly topics: readonly DevTopic[]
+  /** A program waits for the start, and connects at once. */
+  readonly isScripted: boolean
+  /** Runs a server in this process. With it, only the members of a cluster that has several are child processes. */
+  readonly embed: Launch | undefined
+}
+
 export class DevCluster {
-  readonly #listener: DevListener
+  readonly #options: DevClusterOptions
   readonly #shape: DevShape
   readonly #folder: DevDirectory
-  readonly #user: Credentials | undefined
-  readonly #children: DevChildren
-  readonly #waiting = new Set<string>()
-  readonly #lastRole = new Map<string, string>()
-  /** By the index of the broker group. */
-  readonly #leaders = new Map<number, { readonly id: number; readonly term: number }>()
-  readonly #groupOf = new Map<string, number>()
-  #welcomed = false
+  /** The name server, then the members. */
+  readonly #servers: readonly SupervisedServer[]
+  readonly #members: readonly SupervisedServer[]
+  /** Ends the waits of a start or reset, when a server ends or the cluster stops. */
+  #opening = new AbortController()
+  #control: Disposable | undefined
+  #isOpen = false
+  #isStopping = false
   #changed: () => void = () => {}
-  #failed: (error: BrokerError) => void = () => {}
-  readonly #failure: Promise<never>
 
-  /** Rule: there is a `user` exactly if `shape.hasAuth`. */
-  constructor(shape: DevShape, folder: DevDirectory, listener: DevListener, user?: Credentials) {
-    this.#listener = listener
-    this.#user = user
-    this.#shape = shape
-    this.#folder = folder
-    this.#failure = new Promise<never>((_, reject) => {
-      this.#failed = reject
-    })
-    // It is awaited only during the start; after that nobody is interested.
-    this.#failure.catch(() => {})
-    this.#children = new DevChildren({
-      message: (name, pid, message) => this.#heard(name, pid, message),
-      ended: (name, pid, code, signal) => this.#ended(name, pid, code, signal),
-      started: (name, pid) => {
-        if (this.#welcomed) this.#listener.changed(`${name} was restarted, pid ${pid}`)
-      },
-    })
+  constructor(options: DevClusterOptions) {
+    this.#options = options
+    this.#shape = options.shape
+    this.#folder = options.folder
+    this.#servers = processesOf(this.#shape, undefined).map((one, member) => this.#supervise(one, member))
+    this.#members = this.#servers.slice(1)
   }
 
-  /** Starts all processes and returns what runs. Rejects with `BrokerError` when one of them cannot start. */
+  /** Starts all servers and returns what runs. Rejects with `BrokerError` when one of them cannot start. */
   async start(): Promise<Welcome> {
-    const tls = await loadOrCreateCertificate(join(this.#folder.path, TLS_FOLDER), [], Date.now())
-    const note = this.#folder.load()
-    const { founded = false, hasUsers = false } = note ?? {}
-    const { groups = 1 } = this.#shape
-    const planned = this.#folder.prepare(this.#shape, (...founding) => processesOf(this.#shape, ...founding))
-    for (const { name, group } of planned) if (group !== undefined) this.#groupOf.set(name, group)
-    // Credentials that may be refused do not replace those that worked.
-    if (this.#user !== undefined && !(hasUsers && existsSync(join(this.#folder.path, USER_FILE))))
-      writeUser(this.#folder.path, this.#user)
-    for (const one of planned) this.#waiting.add(one.name)
-    for (const one of planned) this.#children.start(this.#planOf(one))
-    await this.#until(
-      () => this.#waiting.size === 0,
-      () => `${[...this.#waiting].join(', ')} to open`,
-    )
-    await this.#until(
-      () => this.#leaders.size === groups,
-      () => 'the members to elect a leader',
-    )
-    if (this.#user !== undefined) await this.#logIn(this.#user, hasUsers)
-    if (groups > Math.max(1, foundedGroups(note))) await this.#join(groups)
-    if (!founded) await this.#makeTopic()
-    this.#folder.founded(this.#shape)
-    this.#welcomed = true
+    const shape = this.#shape
+    const folder = this.#folder.path
+    const tls = await loadOrCreateCertificate(join(folder, TLS_FOLDER), [advertisedHost(shape)], Date.now())
+    await this.#open()
+    this.#control = await serveControl(folder, async (request) => {
+      await this.#handle(request)
+      return this.#describe()
+    })
+    if (this.#isStopping) this.#control[Symbol.dispose]()
     return {
       version: PROGRAM_VERSION,
-      shape: this.#shape,
-      folder: this.#folder.path,
+      shape,
+      folder,
       caPath: tls.caPath,
       topic: DEV_TOPIC,
-      leaderId: this.#leaders.get(0)?.id ?? 0,
-      processes: [...this.#children.pids()].map(([name, pid]) => ({ name, pid })),
+      leaderId: this.#leaders()[0]?.role?.leaderId ?? 0,
+      processes: this.#servers.flatMap(({ name, running }) => (running ? [{ name, pid: running.pid }] : [])),
       ms: performance.now(),
       windows: WINDOWS,
     }
   }
 
-  /** Stops all processes. */
-  async stop(): Promise<void> {
-    // Ends whatever the start still waits for.
-    this.#failed(new BrokerError('CANCELLED', 'the cluster is being stopped'))
-    await this.#children.stop()
+  /** Ends all servers, in order or at once. */
+  async end(how: 'stop' | 'kill'): Promise<void> {
+    this.#isStopping = true
+    this.#isOpen = false
+    this.#opening.abort(new BrokerError('CANCELLED', 'the cluster is being stopped'))
+    this.#control?.[Symbol.dispose]()
+    await Promise.all(this.#servers.map((server) => server.end(how)))
   }
 
-  /** Ends all processes at once. */
-  kill(): void {
-    this.#children.kill()
+  async #handle(request: ControlRequest): Promise<void> {
+    switch (request.type) {
+      case 'describe':
+        return
+      case 'kill':
+        return this.#member(request.member).running?.kill()
+      case 'restart':
+        await this.#member(request.member).end('kill')
+        this.#refuseIfStopping()
+        return this.#member(request.member).start()
+      case 'pause':
+        return this.#running(request.member).pause()
+      case 'heal':
+        for (const { running } of this.#members) running?.resume()
+        return
+      case 'reset':
+        return this.#reset()
+      case 'makeDue':
+        return this.#orderLeaders(request)
+      case 'addLinkFaults':
+        throw new Error('this cluster has no link faults')
+      default:
+        return unreachable(request)
+    }
   }
 
-  #planOf(one: Parameters<DevDirectory['configFile']>[0]): ChildPlan {
+  /** What the member of this number must know before it opens a connection. */
+  #firstOrders(_member: number): MemberOrder[] {
+    return []
+  }
+
+  async #orderLeaders(order: MemberOrder): Promise<void> {
+    const leaders = this.#leaders().flatMap(({ running }) => running ?? [])
+    if (leaders.length < (this.#shape.groups ?? 1)) throw new Error('a broker group has no leader')
+    await Promise.all(leaders.map((leader) => leader.order(order)))
+  }
+
+  #describe(): ClusterState {
+    const endpoints = clientEndpoints(this.#shape)
+    const leaders = this.#leaders()
     return {
+      members: this.#members.map((one, at) => ({
+        member: at + 1,
+        group: groupName(one.group ?? 0),
+        endpoint: endpoints[at] ?? '',
+        state: one.running === undefined ? 'down' : one.running.isPaused ? 'paused' : 'running',
+        leads: leaders.includes(one),
+      })),
+      faults: [],
+    }
+  }
+
+  #leaders(): SupervisedServer[] {
+    return this.#members.filter(
+      ({ group, role, running }) =>
+        role?.role === 'leader' &&
+        running?.isPaused === false &&
+        this.#members.every((other) => other.group !== group || (other.role?.term ?? 0) <= role.term),
+    )
+  }
+
+  #member(member: number): SupervisedServer {
+    const found = this.#members[member - 1]
+    if (found === undefined)
+      throw new Error(`there is no member ${member}: the cluster has ${this.#members.length}`)
+    return found
+  }
+
+  #running(member: number): DevServer {
+    const { name, running } = this.#member(member)
+    if (running === undefined) throw new Error(`${name} is down`)
+    return running
+  }
+
+  #refuseIfStopping(): void {
+    if (this.#isStopping) throw new BrokerError('CANCELLED', 'the cluster is being stopped')
+  }
+
+  /** The name server restarts too, because it would prefer the routes of the old, higher terms. */
+  async #reset(): Promise<void> {
+    if (!this.#shape.isEphemeral)
+      throw new Error('only a cluster that was started with --ephemeral can be reset')
+    this.#isOpen = false
+    await Promise.all(this.#servers.map((server) => server.end('kill')))
+    this.#folder.deleteData(processesOf(this.#shape, undefined))
+    await this.#open()
+  }
+
+  #supervise(one: DevProcess, member: number): SupervisedServer {
+    const { embed, listener } = this.#options
+    const isMember = one.command === 'broker'
+    const isChild = embed === undefined || (isMember && clientEndpoints(this.#shape).length > 1)
+    return new SupervisedServer({
       name: one.name,
-      args: [one.command, '-c', this.#folder.configFile(one)],
+      group: one.group,
+      command: one.command,
+      configFile: this.#folder.configFile(one),
       logFile: this.#folder.logFile(one),
-    }
+      isEphemeral: this.#shape.isEphemeral === true,
+      launch: isChild ? (plan, events) => new ChildServer(plan, events) : embed,
+      firstOrders: () => (isMember ? this.#firstOrders(member) : []),
+      changed: (text) => (this.#isOpen ? listener.changed(text) : this.#changed()),
+      ended: (error) => this.#opening.abort(error),
+    })
   }
 
-  #heard(name: string, pid: number, message: ChildMessage): void {
-    if (message.type === 'ready') this.#waiting.delete(name)
-    if (message.type === 'failed') this.#fail(name, message.message)
-    if (message.type === 'role') this.#roleChanged(name, pid, message)
-    this.#changed()
+  async #open(): Promise<void> {
+    this.#refuseIfStopping()
+    this.#opening = new AbortController()
+    const { shape, folder, user } = this.#options
+    const note = folder.load()
+    const { founded = false, hasUsers = false } = note ?? {}
+    const { groups = 1 } = shape
+    folder.prepare(shape, (...founding) => processesOf(shape, ...founding))
+    // Credentials that may be refused do not replace those that worked.
+    if (user !== undefined && !(hasUsers && existsSync(join(folder.path, USER_FILE))))
+      writeUser(folder.path, user)
+    // A member that finds no name server registers only seconds later.
+    if (this.#options.isScripted) await this.#startAll(this.#servers.slice(0, 1))
+    await this.#startAll(this.#options.isScripted ? this.#members : this.#servers)
+    await this.#wait('the members to elect a leader', () => this.#elected(groups))
+    if (user !== undefined) await this.#logIn(user, hasUsers)
+    if (groups > Math.max(1, foundedGroups(note))) await this.#join(groups)
+    await this.#prepareForClients(founded)
+    folder.founded(shape)
+    this.#isOpen = true
   }
 
-  #roleChanged(name: string, pid: number, message: Extract<ChildMessage, { type: 'role' }>): void {
-    const { term, leaderId } = message
-    const group = this.#groupOf.get(name) ?? 0
-    if (leaderId !== 0 && term >= (this.#leaders.get(group)?.term ?? 0))
-      this.#leaders.set(group, { id: leaderId, term })
-    const words = roleText(name, pid, message)
-    if (this.#welcomed && this.#lastRole.get(name) !== words) this.#listener.changed(words)
-    this.#lastRole.set(name, words)
+  async #startAll(servers: readonly SupervisedServer[]): Promise<void> {
+    const closed = new Set(servers.map(({ name }) => name))
+    await this.#wait(
+      () => `${[...closed].join(', ')} to open`,
+      () => Promise.all(servers.map((server) => server.start().then(() => closed.delete(server.name)))),
+    )
   }
 
-  #ended(name: string, pid: number, code: number | null, signal: string | null): void {
-    const text = endText(name, pid, code, signal)
-    if (this.#welcomed) this.#listener.changed(`${text}; restarting it in ${RESTART_MS / 1_000} s`)
-    else this.#fail(name, text)
-  }
-
-  /** Before the welcome a process that fails ends the start; afterwards it is told. */
-  #fail(name: string, why: string): void {
-    if (this.#welcomed) {
-      this.#listener.changed(`${name}: ${why}`)
-      return
-    }
-    const log = `${this.#folder.path}/logs`
-    this.#failed(new BrokerError('CLOSED', `${name} cannot start: ${why} (its log is in ${log})`))
-  }
-
-  /** Waits for news of the processes until `holds`; says for what when it takes long. */
-  async #until(holds: () => boolean, what: () => string): Promise<void> {
-    const reached = new Promise<void>((resolve) => {
+  #elected(groups: number): Promise<void> {
+    return new Promise((resolve) => {
       this.#changed = () => {
-        if (holds()) resolve()
+        if (this.#leaders().length === groups) resolve()
       }
       this.#changed()
     })
-    await this.#told(Promise.race([reached, this.#failure]), what)
   }
 
-  async #told<T>(work: Promise<T>, what: () => string): Promise<T> {
-    const teller = setInterval(() => this.#listener.waiting(what()), TELL_AFTER_MS)
+  /** Runs a step of the start, and reports `what` it waits for if that takes long. */
+  async #wait(what: string | (() => string), step: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    const { signal } = this.#opening
+    signal.throwIfAborted()
+    const { listener } = this.#options
+    const reports = setInterval(
+      () => listener.waiting(typeof what === 'string' ? what : what()),
+      TELL_AFTER_MS,
+    )
+    const done = new AbortController()
     try {
-      return await work
+      await Promise.race([once(signal, 'abort', { signal: done.signal }), step(done.signal)])
+      signal.throwIfAborted()
     } finally {
-      clearInterval(teller)
+      done.abort()
+      clearInterval(reports)
     }
   }
 
@@ -204,17 +301,13 @@ export class DevCluster {
   async #logIn(user: Credentials, hasUsers: boolean): Promise<void> {
     const { configureConnections, openCliClient } = await import('../clients/connections.ts')
     configureConnections({ credentials: user })
-    const done = new AbortController()
-    const call = async (address: string): Promise<void> => {
-      await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
-      await client.call('DescribeMember', {}, { timeoutMs: LOG_IN_CALL_MS, signal: done.signal })
-    }
-    const accepted = awaitUser(clientEndpoints(this.#shape), call, hasUsers, new RealClock(), done.signal)
-    try {
-      await this.#told(Promise.race([accepted, this.#failure]), () => 'the members to accept the super user')
-    } finally {
-      done.abort()
-    }
+    await this.#wait('the members to accept the super user', (signal) => {
+      const call = async (address: string): Promise<void> => {
+        await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
+        await client.call('DescribeMember', {}, { timeoutMs: LOG_IN_CALL_MS, signal })
+      }
+      return awaitUser(clientEndpoints(this.#shape), call, hasUsers, new RealClock(), signal)
+    })
     writeUser(this.#folder.path, user)
   }
 
@@ -223,47 +316,26 @@ export class DevCluster {
       { length: groups },
       (_, group) => clientEndpoints(this.#shape, group)[0],
     ).join(',')
-    const done = new AbortController()
-    const joined = runUntilDone(['cluster', 'join', '-e', endpoints], this.#user, done.signal)
-    try {
-      await this.#told(Promise.race([joined, this.#failure]), () => 'the broker groups to join')
-    } finally {
-      done.abort()
-    }
-  }
-
-  async #makeTopic(): Promise<void> {
-    // Loaded only here: a cluster that has its topic starts faster without it.
-    const { AdminClient } = await import('../clients/admin-client.ts')
-    using client = new AdminClient(clientEndpoints(this.#shape), this.#listener.onCoverage)
-    await this.#told(
-      Promise.race([createTopic(client), this.#failure]),
-      () => `topic ${DEV_TOPIC} to be created`,
+    await this.#wait('the broker groups to join', (signal) =>
+      runUntilDone(['cluster', 'join', '-e', endpoints], this.#options.user, signal),
     )
   }
-}
 
-/** Tries again while the group has no leader. */
-async function createTopic(client: AdminClient): Promise<void> {
-  const until = performance.now() + TOPIC_MS_MAX
-  for (;;) {
-    try {
-      await client.call('CreateTopic', { name: DEV_TOPIC })
-      return
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error
-      if (error.code === 'TOPIC_EXISTS') return
-      if (performance.now() > until) throw error
-      await new Promise((resolve) => setTimeout(resolve, 200))
-    }
+  async #prepareForClients(isFounded: boolean): Promise<void> {
+    const { shape, listener, isScripted, topics: given } = this.#options
+    const needsSample = !isFounded && !(shape.isEphemeral && isScripted)
+    const topics = needsSample ? [...given, { name: DEV_TOPIC }] : given
+    const isChecked = isScripted || given.length > 0
+    if (!isChecked && !needsSample) return
+    // Loaded only here: a cluster that has its topic starts faster without it.
+    const { awaitMembers, awaitRoutes, createTopics } = await import('./dev-readiness.ts')
+    if (isChecked) await this.#wait('the newest format level', (signal) => awaitMembers(shape, signal))
+    await this.#wait('the topics to be created', (signal) =>
+      createTopics(shape, topics, listener.onCoverage, signal),
+    )
+    if (isChecked)
+      await this.#wait('the routes at the name server', (signal) => awaitRoutes(shape, topics, signal))
   }
-}
-
-function roleText(name: string, pid: number, message: Extract<ChildMessage, { type: 'role' }>): string {
-  const { role, term, leaderId } = message
-  if (role === 'leader') return `${name} leads in term ${term}    (${killLine(pid, WINDOWS)} kills it)`
-  if (role === 'follower' && leaderId !== 0) return `${name} follows member ${leaderId} in term ${term}`
-  return `${name} is ${role} in term ${term}`
 }
 
 /** The shape when no flag says otherwise. */

@@ -74,6 +74,13 @@ export class DevDirectory {
     this.#note = undefined
   }
 
+  /** Deletes the members' data, so that `prepare` founds a new cluster. The certificates and logs stay. */
+  deleteData(processes: readonly DevProcess[]): void {
+    for (const { file } of processes) rmSync(join(this.path, file), { recursive: true, force: true })
+    this.#note = undefined
+    rmSync(join(this.path, DEV_FILE))
+  }
+
   /** Writes the note and the configuration of each process. Returns the id of the cluster. */
   prepare(
     shape: DevShape,

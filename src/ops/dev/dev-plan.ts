@@ -1,5 +1,8 @@
 /** What the development cluster consists of: processes, ports, files. Pure. */
-import { REMOTING_DEFAULTS } from '../../config/config.ts'
+import { MIB } from '../../base/units.ts'
+import { joinEndpoint, REMOTING_DEFAULTS } from '../../config/config.ts'
+import { withValueAt } from '../../config/config-keys.ts'
+import type { ReadyLine } from './control.ts'
 import { UsageError } from '../exit-codes.ts'
 
 const HOST = '127.0.0.1'
@@ -17,6 +20,17 @@ export const METRICS_PORT = 5557
 
 /** The distance between the Remoting ports of two members, which leaves room for the VIP port. */
 const REMOTING_PORT_STEP = 10
+
+/** Small enough for a tmpfs or a nearly full disk. */
+const EPHEMERAL_RESERVE_BYTES = 4 * MIB
+
+/** The values of `--set`, by the name of a member's key. */
+export type DevSettings = Readonly<Record<string, string>>
+
+export interface DevTopic {
+  readonly name: string
+  readonly messageType?: number
+}
 
 /** The options of `dev` that decide what runs. */
 export interface DevShape {
@@ -37,6 +51,11 @@ export interface DevShape {
   readonly amqpPort?: number
   /** The members enforce access control. They still accept plaintext. */
   readonly hasAuth?: true
+  /** The bind address for clients. Absent: loopback. Peer ports are always on loopback. */
+  readonly host?: string
+  readonly settings?: DevSettings
+  /** The data is deleted when the cluster stops. */
+  readonly isEphemeral?: true
 }
 
 /** One process of the cluster. */
@@ -61,12 +80,12 @@ export interface NeededPort {
 
 /** Where clients connect, by group and member id; with `group`, only in the group of that index. */
 export function clientEndpoints(shape: DevShape, group?: number): string[] {
-  return slotsOf(shape, group).map(({ offset }) => `${HOST}:${shape.port + offset}`)
+  return slotsOf(shape, group).map(({ offset }) => advertised(shape, shape.port + offset))
 }
 
 /** Where `/metrics`, `/livez` and `/readyz` are served, by group and member id; empty if nowhere. */
 export function metricsEndpoints(shape: DevShape): string[] {
-  return endpointsFrom(shape, shape.metricsPort)
+  return endpointsFrom({ ...shape, host: HOST }, shape.metricsPort)
 }
 
 /** Where MQTT clients connect, by group and member id; empty if nowhere. */
@@ -80,7 +99,7 @@ export function amqpEndpoints(shape: DevShape): string[] {
 }
 
 function endpointsFrom(shape: DevShape, first: number | undefined): string[] {
-  return first === undefined ? [] : slotsOf(shape).map(({ offset }) => `${HOST}:${first + offset}`)
+  return first === undefined ? [] : slotsOf(shape).map(({ offset }) => advertised(shape, first + offset))
 }
 
 /** Where classic clients are routed to, by group and member id. */
@@ -88,7 +107,7 @@ export function remotingEndpoints(shape: DevShape): string[] {
   const { remotingPort } = shape
   return remotingPort === undefined
     ? clientEndpoints(shape)
-    : slotsOf(shape).map(({ offset }) => `${HOST}:${remotingPort + offset * REMOTING_PORT_STEP}`)
+    : slotsOf(shape).map(({ offset }) => advertised(shape, remotingPort + offset * REMOTING_PORT_STEP))
 }
 
 /** The Remoting and VIP ports of the members if the first one has port `first`. */
@@ -104,7 +123,37 @@ export function remotingPortsOf(shape: DevShape, first: number): NeededPort[] {
 }
 
 export function namesrvEndpoint(shape: DevShape): string {
-  return `${HOST}:${shape.namesrvPort}`
+  return advertised(shape, shape.namesrvPort)
+}
+
+/** Rule: the shape has metrics ports, which serve the console. */
+export function readyLine(shape: DevShape, directory: string): ReadyLine {
+  const endpoints = clientEndpoints(shape)
+  const url = (scheme: string, [first]: readonly string[]): string => `${scheme}://${first ?? ''}`
+  return {
+    endpoints,
+    nameServer: namesrvEndpoint(shape),
+    http: url('http', endpoints),
+    mqtt: shape.mqttPort === undefined ? null : url('mqtt', mqttEndpoints(shape)),
+    amqp: shape.amqpPort === undefined ? null : url('amqp', amqpEndpoints(shape)),
+    console: url('http', metricsEndpoints(shape)),
+    directory,
+  }
+}
+
+/** A wildcard is advertised as loopback, which also works from outside a container whose ports are mapped one to one. */
+export function advertisedHost({ host = HOST }: DevShape): string {
+  return /^[0.:]+$/.test(host) ? HOST : host
+}
+
+function advertised(shape: DevShape, port: number): string {
+  return joinEndpoint(advertisedHost(shape), port)
+}
+
+/** The bind address of an advertised endpoint. */
+function bound(shape: DevShape, endpoint = ''): string {
+  const { host = HOST } = shape
+  return host === advertisedHost(shape) ? endpoint : joinEndpoint(host, Number(endpoint.split(':')[1]))
 }
 
 /** The processes to start, the name server first. The groups from index `founded` on are founded with `bootstrap`. */
@@ -112,7 +161,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
   const membersOf = (group: number): object[] =>
     slotsOf(shape, group).map(({ id, offset }) => ({
       id,
-      client: `${HOST}:${shape.port + offset}`,
+      client: advertised(shape, shape.port + offset),
       peer: `${HOST}:${shape.peerPort + offset}`,
     }))
   const tls = { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` }
@@ -120,7 +169,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
     name: 'name server',
     file: 'namesrv',
     command: 'namesrv',
-    config: { listen: namesrvEndpoint(shape), tls },
+    config: { listen: bound(shape, namesrvEndpoint(shape)), tls },
   }
   const metrics = metricsEndpoints(shape)
   const remoting = remotingEndpoints(shape)
@@ -138,12 +187,22 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
         id,
         data: file,
         members: membersOf(group),
-        ...(metrics.length === 0 ? {} : { listen: { metrics: metrics[offset] } }),
+        listen: {
+          ...(shape.host === undefined ? {} : { client: bound(shape, clientEndpoints(shape)[offset]) }),
+          ...(metrics.length === 0 ? {} : { metrics: bound(shape, metrics[offset]) }),
+        },
         nameServers: [namesrvEndpoint(shape)],
-        remoting: { listen: remoting[offset], vip: shape.remotingPort !== undefined, autoCreateTopics: true },
-        ...(mqtt.length === 0 ? {} : { mqtt: { listen: mqtt[offset] } }),
-        ...(amqp.length === 0 ? {} : { amqp: { listen: amqp[offset], autoCreateTopics: true } }),
+        remoting: {
+          listen: bound(shape, remoting[offset]),
+          vip: shape.remotingPort !== undefined,
+          autoCreateTopics: true,
+        },
+        ...(mqtt.length === 0 ? {} : { mqtt: { listen: bound(shape, mqtt[offset]) } }),
+        ...(amqp.length === 0
+          ? {}
+          : { amqp: { listen: bound(shape, amqp[offset]), autoCreateTopics: true } }),
         tls,
+        ...(shape.isEphemeral ? { log: { diskReserveBytes: EPHEMERAL_RESERVE_BYTES } } : {}),
         ...(shape.hasAuth ? { auth: { mode: 'enforce', firstUserFile: USER_FILE } } : {}),
         ...(bootstrap === undefined || group < founded
           ? {}
@@ -151,16 +210,23 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
       },
     }),
   )
-  return [namesrv, ...brokers]
+  return [namesrv, ...brokers.map((one) => ({ ...one, config: withSettings(one.config, shape.settings) }))]
 }
 
-/** All ports, each with its flag. Throws `BrokerError` BAD_REQUEST when they overlap or are no ports. */
-export function portsOf(shape: DevShape): NeededPort[] {
+function withSettings(config: DevProcess['config'], settings: DevSettings = {}): DevProcess['config'] {
+  return Object.entries(settings).reduce(
+    (result, [name, value]) => Object.assign({}, result, withValueAt(result, name.split('.'), value)),
+    config,
+  )
+}
+
+/** All ports, each with its flag. */
+export function listPorts(shape: DevShape): NeededPort[] {
   const from = (first: number | undefined, flag: string, what: string): NeededPort[] =>
     first === undefined
       ? []
       : slotsOf(shape).map(({ offset, name }) => ({ port: first + offset, flag, what: `${what} of ${name}` }))
-  const ports = [
+  return [
     { port: shape.namesrvPort, flag: '--namesrv-port', what: 'the name server' },
     ...from(shape.port, '--port', 'clients'),
     ...from(shape.peerPort, '--peer-port', 'peers'),
@@ -169,6 +235,11 @@ export function portsOf(shape: DevShape): NeededPort[] {
     ...from(shape.amqpPort, '--amqp-port', 'AMQP clients'),
     ...(shape.remotingPort === undefined ? [] : remotingPortsOf(shape, shape.remotingPort)),
   ]
+}
+
+/** As `listPorts`. Throws `BrokerError` BAD_REQUEST when they overlap or are no ports. */
+export function portsOf(shape: DevShape): NeededPort[] {
+  const ports = listPorts(shape)
   for (const [at, { port, flag, what }] of ports.entries()) {
     if (port > PORT_MAX) throw new UsageError(`${flag}: ${port} for ${what} exceeds ${PORT_MAX}`)
     const other = ports.slice(0, at).find((one) => one.port === port)

@@ -5,20 +5,20 @@ import { messageOf } from '../../base/errors.ts'
 
 const TCP_LISTEN = '0A'
 
-/** Why a port of loopback cannot be used, or `undefined` when it can. */
-export async function portFault(port: number): Promise<string | undefined> {
-  const error = await listenError(port)
+/** Why a port cannot be used, or `undefined` when it can. */
+export async function portFault(port: number, host = '127.0.0.1'): Promise<string | undefined> {
+  const error = await listenError(port, host)
   if (error === undefined) return undefined
   if (error.code !== 'EADDRINUSE') return `port ${port} cannot be used: ${messageOf(error)}`
   const owner = await portOwner(port)
   return `port ${port} is in use${owner === undefined ? '' : ` by ${owner.name} (pid ${owner.pid})`}`
 }
 
-function listenError(port: number): Promise<NodeJS.ErrnoException | undefined> {
+function listenError(port: number, host: string): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const server = createServer()
     server.once('error', resolve)
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => server.close(() => resolve(undefined)))
+    server.listen({ port, host, exclusive: true }, () => server.close(() => resolve(undefined)))
   })
 }
 
