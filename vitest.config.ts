@@ -117,7 +117,7 @@ const UPGRADE = ['test/upgrade/*.test.ts']
 const KUBERNETES = ['test/kubernetes/*.test.ts']
 
 /** deploy/ on a Docker engine, and on three kubelets. Only `.ci/run --full` runs them. */
-const COMPOSE = [testFile('machines/containers/compose')]
+const COMPOSE = [testFile('machines/containers/compose'), testFile('machines/containers/ephemeral')]
 const KUBELET = [testFile('machines/containers/kubelet')]
 
 /** The HTTP API with schemathesis, curl, PHP and HAProxy. Only `.ci/run --full` runs them. */
