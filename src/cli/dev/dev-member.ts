@@ -16,7 +16,8 @@ export class DevMember {
   async obey(order: MemberOrder): Promise<void> {
     switch (order.type) {
       case 'makeDue':
-        throw new Error('this member cannot make messages due')
+        if (this.#member === undefined) throw new Error('the member has not started')
+        return this.#member.makeDue(order.topic)
 
       case 'setLinkFaults':
         throw new Error('this member has no link faults')
