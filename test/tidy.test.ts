@@ -175,12 +175,19 @@ const IMPURE_FILES = [
 ]
 
 /** The programs: what they do not reach is dead. */
-const ENTRIES = ['cli/dledger.ts', 'cli/dledger-cli.ts', 'client/index.ts', 'console/browser/main.tsx']
+const ENTRIES = [
+  'cli/dledger.ts',
+  'cli/dledger-cli.ts',
+  'cli/dev/fault-script.ts',
+  'client/index.ts',
+  'console/browser/main.tsx',
+]
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */
 const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['console/browser/', 'test/browser uses the pages in Chromium'],
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
+  ['cli/dev/fault-script.ts', 'test/integration/dev.test.ts runs the partition scripts'],
   ['cli/dledger.ts', 'test/host-faults/log-output.test.ts starts its servers'],
   ['messaging/send/sent-by.ts', 'test/frontends/grpc/session/client-commands.test.ts checks with a sender'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],

@@ -6,6 +6,8 @@
 #   10.0.0.2:8081 ssh root@vm2      a member with its client port alone; all traffic is cut
 #   [fd00::9] ssh root@fd00::9      a host of clients, which is optional
 #
+# DLEDGER_NODES may also be the directory of a development cluster, for which dev.sh replaces the hosts.
+#
 # Member ids and the leader come from `dledger-cli status --json`. A member that is named by its host needs no answer.
 #
 # Faults add up. `heal` removes them all, and so does a timer on each host (host.sh), DLEDGER_HEAL_AFTER seconds after
@@ -23,11 +25,13 @@ usage() {
   [ "${1:-0}" -eq 0 ] || exec >&2
   sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
   echo
-  echo 'DLEDGER_NODES       the output directory of `dledger init`, a profile, or a file of hosts'
-  echo '                    (default: the file "nodes", or else DLEDGER_PROFILE)'
+  echo 'DLEDGER_NODES       the output directory of `dledger init`, a profile, a file of hosts,'
+  echo '                    or the directory of a development cluster'
+  echo '                    (default: the file "nodes", or else DLEDGER_PROFILE, or else .dledger)'
   echo 'DLEDGER_SSH         with a directory or profile, how to run a command as root on {host}'
   echo '                    (default: ssh and sudo without a password)'
   echo 'DLEDGER_HEAL_AFTER  seconds after which each host heals itself (default: 600)'
+  echo 'DLEDGER_BROKER_GROUP  the broker group of a development cluster (default: broker-0)'
   exit "${1:-0}"
 }
 
@@ -37,15 +41,34 @@ die() {
 }
 
 is_profile() { [ -d "$1" ] || grep -Eqs '^[{ ]*"?endpoints"?:([^0-9]|$)' "$1"; }
+is_dev() { [ -f "$1/dev.json" ]; }
 
 case "${1:-}" in -h | --help | help) usage ;; esac
-if [ -n "${DLEDGER_NODES:-}" ] || [ -e nodes ]; then nodes=${DLEDGER_NODES:-nodes}; else nodes=${DLEDGER_PROFILE:-nodes}; fi
+
+# Rule: the scripts look for a development cluster only if nothing names a deployment.
+if [ -n "${DLEDGER_NODES:-}" ] || [ -e nodes ]; then
+  nodes=${DLEDGER_NODES:-nodes}
+elif [ -n "${DLEDGER_PROFILE:-}" ]; then
+  nodes=$DLEDGER_PROFILE
+elif [ -n "${DLEDGER_CONTEXT:-}" ]; then
+  die 'the scripts do not read DLEDGER_CONTEXT: set DLEDGER_NODES'
+elif is_dev .dledger; then
+  nodes=.dledger
+elif is_dev "${here%/*/*}/.dledger"; then
+  nodes=${here%/*/*}/.dledger
+else
+  die "no development cluster is in .dledger: set DLEDGER_NODES to the directory of init or of dev, a profile or a file of hosts"
+fi
+# The profile that `dev --auth` writes stands for its cluster.
+if is_dev "${nodes%/admin.yaml}"; then nodes=${nodes%/admin.yaml}; fi
 [ -r "$nodes" ] || die "'$nodes' cannot be read: set DLEDGER_NODES to the directory of init, a profile or a file of hosts"
 shapes_file=${nodes%/}.shapes
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-if is_profile "$nodes"; then
+if is_dev "$nodes"; then
+  : >"$work/.lines"
+elif is_profile "$nodes"; then
   node "$cli" drill --print-hosts --profile "$nodes" >"$work/.lines"
 else
   ! grep -Eq '"?secretKey"?:' "$nodes" || die "the profile $nodes has no endpoints"
@@ -181,6 +204,17 @@ check_whole() {
     die "$1 must be a whole number from $3 to $4, not '$2'"
 }
 
+check_numbers() {
+  for value in "$@"; do
+    case $value in -) ;; '' | *[!0-9.]*) die "'$value' is not a number" ;; esac
+  done
+}
+
+check_heal_after() {
+  case $heal_after in 0* | *[!0-9]* | ??????*) false ;; *) [ "$heal_after" -le $HEAL_AFTER_MAX ] ;; esac ||
+    die "DLEDGER_HEAL_AFTER must be whole seconds from 1 to $HEAL_AFTER_MAX"
+}
+
 # members_of WORD[,WORD...]: as `hosts_of`, but ends with an error if the words select nobody.
 members_of() {
   found=$(hosts_of $(echo "$1" | tr ',' ' ')) || exit
@@ -231,9 +265,7 @@ fi
 # A value of `-` keeps what is in force, so that `slow` and `flaky` combine.
 shape() {
   [ "$1" != "$2" ] || return 0
-  for value in "$3" "$4" "$5"; do
-    case $value in -) ;; '' | *[!0-9.]*) die "'$value' is not a number" ;; esac
-  done
+  check_numbers "$3" "$4" "$5"
   set -- $(shapes | awk -v new="$*" '
     BEGIN { split(new, value, " ") }
     $1 == value[1] && $2 == value[2] { split($0, old, " ") }
@@ -244,8 +276,7 @@ shape() {
 
 # Sets the timer of each affected host and then injects its faults, on all hosts at the same time.
 apply() {
-  case $heal_after in 0* | *[!0-9]* | ??????*) false ;; *) [ "$heal_after" -le $HEAL_AFTER_MAX ] ;; esac ||
-    die "DLEDGER_HEAL_AFTER must be whole seconds from 1 to $HEAL_AFTER_MAX"
+  check_heal_after
   if is_profile "$nodes" && awk '$4 == "-"' "$work/.hosts" | grep -q .; then
     die 'no member answers, so the ports of the group are unknown'
   fi
@@ -258,3 +289,5 @@ apply() {
   for pid in ${pids:-}; do wait "$pid" || die 'a host did not take its rules: run heal'; done
   echo "The hosts heal themselves in $heal_after s, unless you run heal before." >&2
 }
+
+if is_dev "$nodes"; then . "$here/dev.sh"; fi

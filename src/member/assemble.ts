@@ -19,6 +19,7 @@ import { Quotas } from '../core/quotas/quotas.ts'
 import { Probation } from '../dledger/link-health/probation.ts'
 import { FoundingGuard } from '../dledger/membership/founding-guard.ts'
 import { isStandby } from '../dledger/membership/known-members.ts'
+import type { Sockets } from '../dledger/peers/api.ts'
 import { ConnectionMonitor } from '../dledger/peers/connection-monitor.ts'
 import type { Scrub } from '../dledger/repair/scrub.ts'
 import { membersIn } from '../dledger/replication/commit-observer.ts'
@@ -78,6 +79,8 @@ export interface MemberSetup extends ProcessParts {
   readonly journal: Journal
   readonly classicMapping?: MemberProcess['classicMapping']
   readonly platform?: Platform
+  /** Only a development cluster replaces `node:net`, for its link faults. */
+  readonly peerSockets?: Sockets | undefined
 }
 
 /** The core, and the parts that front ends do not see. */

@@ -17,6 +17,7 @@ import { assemble, type MemberParts, type MemberSetup } from './assemble.ts'
 import { openClientPort } from './client-port.ts'
 import { directoryWatch } from './directory-watch.ts'
 import { openPeerPort } from './peer-port.ts'
+import { NODE_PLATFORM } from './platform.ts'
 import { hasBadLinkToLeader, hasSuccessors, memberFacts, metricsPage, unready } from './report.ts'
 import { openStorage } from './storage.ts'
 import { standbyDismissal, standbyNotice } from '../routing/standby-clients.ts'
@@ -69,8 +70,9 @@ export async function openMember(
 }
 
 async function openParts(setup: MemberSetup): Promise<MemberParts> {
-  const { config, clock, logger, events, tls, rebuilds } = setup
-  const link = new PeerLink(config, clock, logger, () => tls.peers.current, events.failed)
+  const { config, clock, logger, events, tls, rebuilds, peerSockets } = setup
+  const network = peerSockets && { seed: NODE_PLATFORM.seed(), sockets: peerSockets }
+  const link = new PeerLink(config, clock, logger, () => tls.peers.current, events.failed, network)
   let storage: MemberParts['storage'] | undefined
   try {
     storage = await openStorage(config, clock, logger, events.failed, link, rebuilds)

@@ -30,6 +30,7 @@ export async function startMember(
   tls: MemberTls,
   access: AccessSetup,
   frontEnds: readonly OpenFrontEnd[] = FRONT_ENDS,
+  peerSockets?: MemberSetup['peerSockets'],
 ): Promise<RunningMember> {
   const journal = new Journal(randomUUID(), clock)
   journal.addEvent('memberStarted', { version: PROGRAM_VERSION })
@@ -73,6 +74,7 @@ export async function startMember(
       access,
       journal,
       classicMapping,
+      peerSockets,
     }
     return openMember(setup, frontEnds)
   })

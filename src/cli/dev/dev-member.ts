@@ -1,14 +1,17 @@
 /** A member of a development cluster: the real member, and the orders that only its supervisor can give. */
 import type { MemberOrder } from '../../ops/dev/control.ts'
-import type { RunningMember } from '../../member/member.ts'
+import { LinkSockets } from '../../ops/dev/link-sockets.ts'
+import { FRONT_ENDS, type RunningMember } from '../../member/member.ts'
 import { startMember } from '../../member/start-member.ts'
+import { RealClock } from '../../store/real-clock.ts'
 
 export class DevMember {
+  readonly #sockets = new LinkSockets(new RealClock())
   #member: RunningMember | undefined
 
   /** Takes the place of `startMember`. */
   readonly start: typeof startMember = async (config, clock, logger, events, tls, access) => {
-    this.#member = await startMember(config, clock, logger, events, tls, access)
+    this.#member = await startMember(config, clock, logger, events, tls, access, FRONT_ENDS, this.#sockets)
     return this.#member
   }
 
@@ -20,7 +23,7 @@ export class DevMember {
         return this.#member.makeDue(order.topic)
 
       case 'setLinkFaults':
-        throw new Error('this member has no link faults')
+        return this.#sockets.setFaults(order)
     }
   }
 }

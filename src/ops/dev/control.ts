@@ -13,7 +13,7 @@ import { messageOf } from '../../base/errors.ts'
 export const CONTROL_FILE = 'control.json'
 const HOST = '127.0.0.1'
 const MESSAGE_CHARACTERS_MAX = 65_536
-const DELAY_MS_MAX = 600_000
+export const DELAY_MS_MAX = 600_000
 const HEAL_AFTER_MS_MAX = 86_400_000
 
 /** The line that `dev --json` prints when every protocol is ready. Single addresses are those of the first member. */
@@ -64,6 +64,8 @@ const STATE = z.object({
     }),
   ),
   faults: z.array(LINK_FAULT),
+  /** Absent if no timer will heal the faults. */
+  healsInMs: z.number().optional(),
 })
 
 const REPLY = z.union([z.object({ error: z.string() }), STATE])

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CONFIG_DEFAULTS } from '../../config/config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { loadOrCreateCertificate } from '../../rpc/tls/certificate.ts'
@@ -26,6 +27,7 @@ import {
   TLS_FOLDER,
   USER_FILE,
 } from './dev-plan.ts'
+import { LinkTable } from './link-table.ts'
 import { SupervisedServer } from './supervised-server.ts'
 import { awaitUser, writeUser } from './dev-user.ts'
 import { PROGRAM_VERSION } from '../../observe/version.ts'
@@ -33,6 +35,8 @@ import { PROGRAM_VERSION } from '../../observe/version.ts'
 export const DEV_TOPIC = 'hello'
 const TELL_AFTER_MS = 2_000
 const LOG_IN_CALL_MS = 2_000
+/** A member that was frozen from outside takes its order only when it runs again. */
+const LINK_ORDER_MS_MAX = 10_000
 const WINDOWS = process.platform === 'win32'
 
 /** A process that runs. */
@@ -58,7 +62,7 @@ export interface Welcome {
 
 /** Receives what happens in the cluster. */
 export interface DevListener {
-  /** A process has ended, restarted or changed its role since the start completed. */
+  /** After the start, a process has ended, restarted or changed its role, or the link faults have changed. */
   changed(text: string): void
   /** The start is still waiting for `what`. */
   waiting(what: string): void
@@ -85,6 +89,7 @@ export class DevCluster {
   /** The name server, then the members. */
   readonly #servers: readonly SupervisedServer[]
   readonly #members: readonly SupervisedServer[]
+  readonly #links: LinkTable
   /** Ends the waits of a start or reset, when a server ends or the cluster stops. */
   #opening = new AbortController()
   #control: Disposable | undefined
@@ -98,6 +103,12 @@ export class DevCluster {
     this.#folder = options.folder
     this.#servers = processesOf(this.#shape, undefined).map((one, member) => this.#supervise(one, member))
     this.#members = this.#servers.slice(1)
+    this.#links = new LinkTable({
+      names: this.#members.map(({ name }) => name),
+      clock: new RealClock(),
+      distribute: () => this.#distributeFaults(),
+      report: (text) => options.listener.changed(text),
+    })
   }
 
   /** Starts all servers and returns what runs. Rejects with `BrokerError` when one of them cannot start. */
@@ -130,6 +141,7 @@ export class DevCluster {
     this.#isOpen = false
     this.#opening.abort(new BrokerError('CANCELLED', 'the cluster is being stopped'))
     this.#control?.[Symbol.dispose]()
+    this.#links.stopTimer()
     await Promise.all(this.#servers.map((server) => server.end(how)))
   }
 
@@ -147,21 +159,33 @@ export class DevCluster {
         return this.#running(request.member).pause()
       case 'heal':
         for (const { running } of this.#members) running?.resume()
-        return
+        return this.#links.heal()
       case 'reset':
         return this.#reset()
       case 'makeDue':
         return this.#orderLeaders(request)
       case 'addLinkFaults':
-        throw new Error('this cluster has no link faults')
+        this.#refuseIfStopping()
+        if (/prefer|required/i.test(this.#shape.settings?.['peerTls.mode'] ?? ''))
+          throw new Error('link faults need plaintext between the members: do not set peerTls.mode')
+        return this.#links.add(request.faults, request.healAfterMs)
       default:
         return unreachable(request)
     }
   }
 
-  /** What the member of this number must know before it opens a connection. */
-  #firstOrders(_member: number): MemberOrder[] {
-    return []
+  #linkOrder(member: number): MemberOrder {
+    const peerPorts = this.#members.map((_, at) => this.#shape.peerPort + at)
+    return { type: 'setLinkFaults', member, peerPorts, faults: this.#links.faults }
+  }
+
+  async #distributeFaults(): Promise<void> {
+    const replies = this.#members.map(async ({ running }, at) => {
+      // A member that ends before it replies gets the faults at its next start.
+      const reply = running?.order(this.#linkOrder(at + 1)).catch(() => {})
+      if (running?.isPaused === false) await reply
+    })
+    await Promise.race([Promise.all(replies), sleep(LINK_ORDER_MS_MAX, undefined, { ref: false })])
   }
 
   async #orderLeaders(order: MemberOrder): Promise<void> {
@@ -181,7 +205,8 @@ export class DevCluster {
         state: one.running === undefined ? 'down' : one.running.isPaused ? 'paused' : 'running',
         leads: leaders.includes(one),
       })),
-      faults: [],
+      faults: this.#links.faults,
+      healsInMs: this.#links.healsInMs,
     }
   }
 
@@ -217,6 +242,7 @@ export class DevCluster {
       throw new Error('only a cluster that was started with --ephemeral can be reset')
     this.#isOpen = false
     await Promise.all(this.#servers.map((server) => server.end('kill')))
+    await this.#links.heal()
     this.#folder.deleteData(processesOf(this.#shape, undefined))
     await this.#open()
   }
@@ -233,7 +259,7 @@ export class DevCluster {
       logFile: this.#folder.logFile(one),
       isEphemeral: this.#shape.isEphemeral === true,
       launch: isChild ? (plan, events) => new ChildServer(plan, events) : embed,
-      firstOrders: () => (isMember ? this.#firstOrders(member) : []),
+      firstOrders: () => (isMember ? [this.#linkOrder(member)] : []),
       changed: (text) => (this.#isOpen ? listener.changed(text) : this.#changed()),
       ended: (error) => this.#opening.abort(error),
     })
