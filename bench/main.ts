@@ -108,6 +108,7 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'startup',
     'time and CPU of commands and of the start of a member against `node -e 0` (--rounds 11 --baseline DIR)',
   ],
+  ['dev', 'ready time against `node -e 0` and memory of `dev --ephemeral`, and twenty at once (--rounds 11)'],
   ['scan', 'CPU of the scan of a send with the WebAssembly kernel against JavaScript alone'],
   ['subscriptions', 'memory, upgrade time and retention work of 100,000 subscriptions'],
   ['machine', 'commands that the state machine applies a second'],

@@ -1,12 +1,14 @@
 /** `dev`: a development cluster on this machine, until Ctrl-C. */
 import { tmpdir } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { AMQP_DEFAULTS, MQTT_DEFAULTS, REMOTING_DEFAULTS } from '../../config/config.ts'
 import { DEV_SHAPE, DevCluster, type DevListener } from '../../ops/dev/dev-cluster.ts'
 import { createPrivateFiles } from '../../store/private-files.ts'
 import { DevDirectory } from '../../ops/dev/dev-directory.ts'
 import {
+  clientEndpoints,
   DEV_GROUPS_MAX,
   type DevShape,
   type DevTopic,
@@ -32,7 +34,6 @@ import { whole } from '../options/whole-option.ts'
 import { checkRequest, requirePorts, shapeOf, type ShapeRequest } from '../../ops/dev/dev-shape.ts'
 import { welcomeText } from './dev-texts.ts'
 import { noteCoverage } from '../clients/cluster-scope.ts'
-import type { Launch } from '../../ops/dev/dev-server.ts'
 import { startersOf, watchParent } from '../../ops/dev/parent-watch.ts'
 import { createTemporaryDirectory, sweepTemporaryDirectories } from '../../ops/dev/temporary-directory.ts'
 import { isLoopback } from '../../rpc/bind-address.ts'
@@ -142,16 +143,21 @@ async function dev(options: DevOptions, command: Command): Promise<void> {
   const folder = await DevDirectory.open(path)
   try {
     if (options.reset === true && !(await reset(folder, options))) return
+    const shape = await withPorts(shapeOf(options, folder), options, command)
+    const embedding = ephemeral && (await import('./embedded-server.ts'))
     cluster = new DevCluster({
-      shape: await withPorts(shapeOf(options, folder), options, command),
+      shape,
       folder,
       listener: listenerOf(print),
       user,
       topics: options.topic ?? [],
       isScripted: options.json === true,
-      embed: ephemeral && (await loadEmbedding()),
+      embed: embedding && ((plan, events) => new embedding.EmbeddedServer(plan, events)),
     })
-    await run(cluster, options, told ?? whenTold(hurry, false))
+    await Promise.all([
+      run(cluster, options, told ?? whenTold(hurry, false)),
+      embedding?.preloadServers(clientEndpoints(shape).length === 1),
+    ])
   } finally {
     // An embedded server that is still closing would keep the process alive.
     if (ephemeral) setImmediate(() => process.exit())
@@ -172,11 +178,6 @@ async function withPorts(requested: DevShape, options: DevOptions, command: Comm
   return lacksConsole ? (await withFreePorts(shape, ['metricsPort'])).shape : shape
 }
 
-async function loadEmbedding(): Promise<Launch> {
-  const { EmbeddedServer } = await import('./embedded-server.ts')
-  return (plan, events) => new EmbeddedServer(plan, events)
-}
-
 function listenerOf(print: (text: string) => void): DevListener {
   return {
     changed: (text) => print(`${dim(new Date().toLocaleTimeString('en-GB'))}  ${text}`),
@@ -188,7 +189,10 @@ function listenerOf(print: (text: string) => void): DevListener {
 /** Runs until `told` resolves. */
 async function run(cluster: DevCluster, { json, ephemeral }: DevOptions, told: Promise<void>): Promise<void> {
   try {
+    // Loaded code survives every collection, so V8 would grow the young generation to its limit before the first message.
+    if (ephemeral) setFlagsFromString('--semi-space-growth-factor=1')
     const welcome = await Promise.race([cluster.start(), told])
+    if (ephemeral) setFlagsFromString('--semi-space-growth-factor=2')
     if (welcome) say(json ? JSON.stringify(readyLine(welcome.shape, welcome.folder)) : welcomeText(welcome))
     await told
     if (!json) say('\nstopping ...')

@@ -79,6 +79,18 @@ export class EmbeddedServer implements DevServer {
   }
 }
 
+/** Loads the servers' code and message definitions. A start does this while another process signs its certificate. */
+export async function preloadServers(hasMember: boolean): Promise<void> {
+  const [{ serviceNames }] = await Promise.all([
+    import('../../rpc/protos.ts'),
+    import('../../namesrv/server.ts'),
+    import('../../ops/dev/dev-readiness.ts'),
+  ])
+  if (!hasMember) return
+  await import('./dev-member.ts')
+  serviceNames()
+}
+
 /** A member must not run on after a failed write or a broken invariant, and only an exit stops it for certain. */
 function failStop(error: unknown): never {
   note(`error: the member cannot continue: ${messageOf(error)}`)

@@ -50,6 +50,7 @@ async function runNamesrv(options: NamesrvOptions): Promise<void> {
     return
   }
   const { log, reloader, start } = await prepareNamesrv(options, { env: process.env })
+  onDefect(new DefectLog(new RealClock(), log.logger).record)
   await runServer(log, reloader, start)
 }
 
@@ -79,7 +80,6 @@ export async function prepareNamesrv(
   logWarnings(started.warnings, logger, config.logFile)
   const clock = new RealClock()
   const reloader = new Reloader({ log, keys: configKeys(namesrvSchema), started, load })
-  onDefect(new DefectLog(clock, log.logger).record)
   const start: PreparedServer['start'] = async () => {
     const server = await startNameServer(config, { clock, logger, remoting: nameFrontEnd })
     await reloader.add((next) => server.prepareReload(next))

@@ -152,9 +152,7 @@ export class DevCluster {
       case 'kill':
         return this.#member(request.member).running?.kill()
       case 'restart':
-        await this.#member(request.member).end('kill')
-        this.#refuseIfStopping()
-        return this.#member(request.member).start()
+        return this.#restart(this.#member(request.member))
       case 'pause':
         return this.#running(request.member).pause()
       case 'heal':
@@ -236,6 +234,16 @@ export class DevCluster {
     if (this.#isStopping) throw new BrokerError('CANCELLED', 'the cluster is being stopped')
   }
 
+  /** A member that forms a group alone is ready only when it leads. Others may lack a majority. */
+  async #restart(member: SupervisedServer): Promise<void> {
+    await member.end('kill')
+    this.#refuseIfStopping()
+    await member.start()
+    if (this.#members.length > 1) return
+    this.#opening = new AbortController()
+    await this.#wait('the member to lead', () => this.#elected(1))
+  }
+
   /** The name server restarts too, because it would prefer the routes of the old, higher terms. */
   async #reset(): Promise<void> {
     if (!this.#shape.isEphemeral)
@@ -260,7 +268,10 @@ export class DevCluster {
       isEphemeral: this.#shape.isEphemeral === true,
       launch: isChild ? (plan, events) => new ChildServer(plan, events) : embed,
       firstOrders: () => (isMember ? [this.#linkOrder(member)] : []),
-      changed: (text) => (this.#isOpen ? listener.changed(text) : this.#changed()),
+      changed: (text) => {
+        if (this.#isOpen) listener.changed(text)
+        this.#changed()
+      },
       ended: (error) => this.#opening.abort(error),
     })
   }

@@ -175,6 +175,13 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
   const remoting = remotingEndpoints(shape)
   const mqtt = mqttEndpoints(shape)
   const amqp = amqpEndpoints(shape)
+  const listenOf = (offset: number): object => {
+    const listen = {
+      ...(shape.host === undefined ? {} : { client: bound(shape, clientEndpoints(shape)[offset]) }),
+      ...(metrics.length === 0 ? {} : { metrics: bound(shape, metrics[offset]) }),
+    }
+    return Object.keys(listen).length === 0 ? {} : { listen }
+  }
   const brokers = slotsOf(shape).map(
     ({ id, group, offset, name, file }): DevProcess => ({
       name,
@@ -187,10 +194,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
         id,
         data: file,
         members: membersOf(group),
-        listen: {
-          ...(shape.host === undefined ? {} : { client: bound(shape, clientEndpoints(shape)[offset]) }),
-          ...(metrics.length === 0 ? {} : { metrics: bound(shape, metrics[offset]) }),
-        },
+        ...listenOf(offset),
         nameServers: [namesrvEndpoint(shape)],
         remoting: {
           listen: bound(shape, remoting[offset]),
