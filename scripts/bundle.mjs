@@ -6,6 +6,7 @@
  * So the bundles have no comments and only ASCII, and each has only the code that its own binary uses. Names and line
  * breaks stay, for stack traces. The package also ships each library whole, with its license and its data files.
  */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { rolldown } from 'rolldown'
@@ -32,14 +33,35 @@ const installedDirname = {
   },
 }
 
+/** Jest's fake timers also hold back `process.nextTick`, without which grpc-js completes no call. */
+const REAL_TICKS = {
+  transform: { define: { 'process.nextTick': '__nextTick' } },
+  intro: "const __nextTick = require('node:vm').runInThisContext('process.nextTick');",
+}
+
 // Bundles are written beside the entry points, so that module-relative paths, such as to .proto files, still resolve.
 const dir = resolve(process.argv[2] ?? 'dist', 'cli')
 // CommonJS starts faster, but reaches other chunks through property lookups, which a server's hot paths should avoid.
 await bundle('dledger', join(dir, 'dledger.js'), 'esm')
 await bundle('dledger-cli', join(dir, 'dledger-cli.js'), 'cjs')
 await bundle('x509', '@peculiar/x509', 'cjs')
+await bundle('worker', join(dir, '../testing/worker.js'), 'cjs', { out: join(dir, '../testing') })
+// The exported modules are also bundled for loaders that cannot `require` an ES module, such as Jest's.
+for (const out of [join(dir, '../client'), join(dir, '../testing')]) {
+  await bundle('index', join(out, 'index.js'), 'cjs', { out, ...REAL_TICKS })
+  declareForCommonJs(join(out, 'index'))
+}
 
-async function bundle(name, entry, format) {
+/** Copies the declarations of a module and of its imports to .d.cts files, which TypeScript lets CommonJS code import. */
+function declareForCommonJs(module) {
+  if (existsSync(`${module}.d.cts`)) return
+  const imports = /(?<=['"])(\.\.?\/[\w./-]+)\.[jt]s(?=['"])/g
+  const text = readFileSync(`${module}.d.ts`, 'utf8')
+  writeFileSync(`${module}.d.cts`, text.replaceAll(imports, '$1.cjs'))
+  for (const [, path] of text.matchAll(imports)) declareForCommonJs(join(dirname(module), path))
+}
+
+async function bundle(name, entry, format, { out = dir, transform, intro } = {}) {
   const extension = format === 'cjs' ? 'cjs' : 'js'
   const build = await rolldown({
     input: { [name]: entry },
@@ -52,9 +74,11 @@ async function bundle(name, entry, format) {
     // Otherwise one constant from an index module would load every module behind it.
     treeshake: { moduleSideEffects: (id) => id.includes('node_modules') },
     plugins: [installedDirname],
+    transform,
   })
   await build.write({
-    dir,
+    dir: out,
+    intro,
     format,
     strict: true,
     entryFileNames: `[name].${extension}`,

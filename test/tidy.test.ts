@@ -137,6 +137,7 @@ const LAYERS: Layers = {
     'member',
     'ops',
   ],
+  testing: ['base', 'rpc', 'broker', 'client', 'ops'],
 
   // It runs in a browser. Of every layer but `base` it imports types only.
   'console/browser': ['base', 'rpc', 'broker', 'health', 'console/server'],
@@ -179,7 +180,7 @@ const ENTRIES = [
   'cli/dledger.ts',
   'cli/dledger-cli.ts',
   'cli/dev/fault-script.ts',
-  'client/index.ts',
+  'client/index.ts', 'testing/index.ts',
   'console/browser/main.tsx',
 ]
 
