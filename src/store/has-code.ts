@@ -2,7 +2,8 @@
 
 /** Whether an error has this code, `ENOENT` for example. */
 export function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code
+  // In Jest's sandbox, where the client can run, the errors of Node are not instances of `Error`.
+  return typeof error === 'object' && error !== null && 'code' in error && error.code === code
 }
 
 /** A rejection handler that turns a missing file into `undefined`. */

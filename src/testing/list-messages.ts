@@ -25,7 +25,20 @@ export async function listMessages(
   const queued = await listQueued(query, topic, request)
   const due = new Set(queued.map(identityOf))
   const pending = delayed.filter((message) => !due.has(identityOf(message)))
-  return [...queued, ...pending].sort((one, other) => one.storedMs - other.storedMs)
+  return inSendOrder([...queued, ...pending])
+}
+
+/**
+ * A batch is spread over the queues, and has one store time. Such ties are broken by the birth time and the id, which
+ * ascend within a producer. Custom ids need not ascend, so the ties within a queue then get their queue order back.
+ */
+function inSendOrder(messages: readonly MessageData[]): MessageData[] {
+  const tieOf = ({ storedMs, queueId, isDue }: MessageData): string => `${storedMs} ${queueId} ${isDue}`
+  const ties = new Map(messages.map((message): [string, MessageData[]] => [tieOf(message), []]))
+  for (const message of messages) ties.get(tieOf(message))?.push(message)
+  return messages
+    .toSorted((a, b) => a.storedMs - b.storedMs || a.bornMs - b.bornMs || a.messageId.localeCompare(b.messageId, 'en'))
+    .flatMap((message) => ties.get(tieOf(message))?.shift() ?? [])
 }
 
 async function listQueued(query: Query, topic: string, request: RequestOptions): Promise<MessageData[]> {

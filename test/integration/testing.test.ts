@@ -11,7 +11,7 @@ let broker: TestBroker
 let client: Client
 
 beforeAll(async () => {
-  broker = await startBroker({ topics: ['listed', 'orders', 'tagged', 'classic', 'reminders:DELAY'] })
+  broker = await startBroker({ topics: ['listed', 'orders', 'tagged', 'classic', 'payments:FIFO', 'reminders:DELAY'] })
   client = await connect({ endpoints: broker.endpoints })
 })
 
@@ -42,6 +42,11 @@ test('messages lists every page in order, under fake timers', async () => {
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
   expect(await texts('listed')).toEqual(bodies)
+})
+
+test('messages keeps the order of a message group whose ids descend', async () => {
+  await client.sendBatch('payments', ['C', 'B', 'A'].map((id) => ({ body: id, messageId: id, messageGroup: 'one' })))
+  expect(await texts('payments')).toEqual(['C', 'B', 'A'])
 })
 
 test('a delayed message is listed before and after makeDue', async () => {

@@ -29,6 +29,12 @@ const STORY = `async () => {
 }`
 const TESTS = `test('uses a broker', ${STORY}); test('forgets to stop one', async () => { await startBroker() })`
 const SAME = 'const same = (actual, expected) => expect(actual).toStrictEqual(expected);'
+const IN_THREAD = `import { once } from 'node:events'; import { readdirSync } from 'node:fs'
+  import { isMainThread, Worker } from 'node:worker_threads'
+  if (isMainThread) {
+    await once(new Worker(new URL(import.meta.url)), 'exit')
+    while (readdirSync(process.env.TMPDIR).length > 0) await new Promise((resolve) => setTimeout(resolve, 50))
+  } else await startBroker()`
 
 let project = ''
 
@@ -91,6 +97,7 @@ test.each([
     'const c = new AbortController(), s = startBroker({ signal: c.signal }); c.abort(); await s',
     /AbortError/,
   ],
+  ['the end of the thread of a test, while its process lives on', IN_THREAD, /exit 0$/],
   ['an exit during the start', 'startBroker(); setTimeout(() => process.exit(3), 400)', /exit 3$/],
   [
     'a kill of the process group of the test while a member is paused',
