@@ -45,9 +45,11 @@ const dir = resolve(process.argv[2] ?? 'dist', 'cli')
 await bundle('dledger', join(dir, 'dledger.js'), 'esm')
 await bundle('dledger-cli', join(dir, 'dledger-cli.js'), 'cjs')
 await bundle('x509', '@peculiar/x509', 'cjs')
-await bundle('worker', join(dir, '../testing/worker.js'), 'cjs', { out: join(dir, '../testing') })
+const testing = join(dir, '../testing')
+for (const name of ['worker', 'dev-entry'])
+  await bundle(name, join(testing, `${name}.js`), 'cjs', { out: testing })
 // The exported modules are also bundled for loaders that cannot `require` an ES module, such as Jest's.
-for (const out of [join(dir, '../client'), join(dir, '../testing')]) {
+for (const out of [join(dir, '../client'), testing]) {
   await bundle('index', join(out, 'index.js'), 'cjs', { out, ...REAL_TICKS })
   declareForCommonJs(join(out, 'index'))
 }

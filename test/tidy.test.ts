@@ -180,7 +180,9 @@ const ENTRIES = [
   'cli/dledger.ts',
   'cli/dledger-cli.ts',
   'cli/dev/fault-script.ts',
-  'client/index.ts', 'testing/index.ts',
+  'client/index.ts',
+  'testing/index.ts',
+  'testing/dev-entry.ts',
   'console/browser/main.tsx',
 ]
 
@@ -190,6 +192,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
   ['cli/dev/fault-script.ts', 'test/integration/dev.test.ts runs the partition scripts'],
   ['cli/dledger.ts', 'test/host-faults/log-output.test.ts starts its servers'],
+  ['testing/dev-entry.ts', 'test/integration/testing.test.ts starts its broker with it'],
   ['messaging/send/sent-by.ts', 'test/frontends/grpc/session/client-commands.test.ts checks with a sender'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],
   ...['admin/home-admin.ts', 'core/holder/holder-families.ts', 'core/holder/home-service.ts'].map(

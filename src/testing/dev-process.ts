@@ -2,10 +2,11 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { rm } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import { type ClusterState, type ControlRequest, type ReadyLine, sendControl } from '../ops/dev/control.ts'
-import { PROGRAM_PATH } from '../ops/program-path.ts'
 import type { BrokerOptions } from './api.ts'
 
+const ENTRY_PATH = fileURLToPath(new URL('../../dist/testing/dev-entry.cjs', import.meta.url))
 const STOP_MS_MAX = 10_000
 const STDERR_CHARACTERS_MAX = 16_384
 
@@ -32,7 +33,7 @@ export class DevProcess {
       ...(credentials === undefined ? [] : ['--auth']),
     ]
     const user = { DLEDGER_ACCESS_KEY: credentials?.accessKey, DLEDGER_SECRET_KEY: credentials?.secretKey }
-    const child = spawn(process.execPath, [PROGRAM_PATH, 'dev', '--ephemeral', '--json', ...flags], {
+    const child = spawn(process.execPath, [ENTRY_PATH, 'dev', '--ephemeral', '--json', ...flags], {
       env: { ...process.env, ...user },
       // In a process group of its own, the supervisor survives a SIGKILL of the test's group, and cleans up.
       detached: true,
@@ -70,7 +71,7 @@ export class DevProcess {
   }
 
   async stop(): Promise<void> {
-    this.#child.kill('SIGTERM')
+    this.#child.stdin.destroy()
     const overdue = setTimeout(() => this.#child.kill('SIGKILL'), STOP_MS_MAX)
     await this.#closed
     clearTimeout(overdue)

@@ -37,7 +37,10 @@ function inSendOrder(messages: readonly MessageData[]): MessageData[] {
   const ties = new Map(messages.map((message): [string, MessageData[]] => [tieOf(message), []]))
   for (const message of messages) ties.get(tieOf(message))?.push(message)
   return messages
-    .toSorted((a, b) => a.storedMs - b.storedMs || a.bornMs - b.bornMs || a.messageId.localeCompare(b.messageId, 'en'))
+    .toSorted(
+      (a, b) =>
+        a.storedMs - b.storedMs || a.bornMs - b.bornMs || a.messageId.localeCompare(b.messageId, 'en'),
+    )
     .flatMap((message) => ties.get(tieOf(message))?.shift() ?? [])
 }
 

@@ -11,7 +11,9 @@ let broker: TestBroker
 let client: Client
 
 beforeAll(async () => {
-  broker = await startBroker({ topics: ['listed', 'orders', 'tagged', 'classic', 'payments:FIFO', 'reminders:DELAY'] })
+  broker = await startBroker({
+    topics: ['listed', 'orders', 'tagged', 'classic', 'payments:FIFO', 'reminders:DELAY'],
+  })
   client = await connect({ endpoints: broker.endpoints })
 })
 
@@ -45,7 +47,10 @@ test('messages lists every page in order, under fake timers', async () => {
 })
 
 test('messages keeps the order of a message group whose ids descend', async () => {
-  await client.sendBatch('payments', ['C', 'B', 'A'].map((id) => ({ body: id, messageId: id, messageGroup: 'one' })))
+  await client.sendBatch(
+    'payments',
+    ['C', 'B', 'A'].map((id) => ({ body: id, messageId: id, messageGroup: 'one' })),
+  )
   expect(await texts('payments')).toEqual(['C', 'B', 'A'])
 })
 
