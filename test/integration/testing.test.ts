@@ -106,7 +106,16 @@ test('a producer and a consumer keep working through reset', async () => {
     .messages()
     .next()
   await broker.caughtUp('steady')
-  await broker.reset()
+  const statuses = new Set<string>()
+  let isResetting = true
+  const probe = async (): Promise<void> => {
+    while (isResetting) {
+      await using fresh = await connect({ endpoints: broker.endpoints, timeoutMs: 20 })
+      await fresh.send('payments', { body: 'a', messageGroup: 'one' }).catch(({ code }) => statuses.add(code))
+    }
+  }
+  await Promise.all([probe(), broker.reset().finally(() => (isResetting = false))])
+  expect(statuses).not.toContain('TOPIC_NOT_FOUND')
   expect(await texts('orders')).toEqual([])
   await client.send('reminders', { body: 'after', tag: 'new', delayMs: 1 })
   expect((await next).value.text()).toBe('after')

@@ -23,11 +23,17 @@ test('every acknowledged send is listed during each fault of the leader', async 
   await broker.restart()
   expect(await listed()).toEqual(sent)
 
+  const next = client
+    .consumer({ topic: 'orders', group: 'steady', filter: { tags: ['new'] } })
+    .messages()
+    .next()
+  await broker.caughtUp('steady')
   await broker.kill(1)
   await broker.pause(2)
   await broker.isolate(3)
   await broker.reset()
-  await client.send('orders', { body: 'after' })
+  await client.send('orders', { body: 'after', tag: 'new' })
+  expect((await next).value.text()).toBe('after')
   expect(await listed()).toEqual(['after'])
 })
 

@@ -13,6 +13,7 @@ import type { CoverageListener } from '../clients/admin-client.ts'
 import { unreachable } from '../../base/assert.ts'
 import { ChildServer } from './child-server.ts'
 import { type ClusterState, type ControlRequest, type MemberOrder, serveControl } from './control.ts'
+import { PORT_KEYS, withFreePorts } from './default-ports.ts'
 import type { DevServer, Launch } from './dev-server.ts'
 import { type DevDirectory, foundedGroups } from './dev-directory.ts'
 import { runUntilDone } from './dev-join.ts'
@@ -252,7 +253,24 @@ export class DevCluster {
     await Promise.all(this.#servers.map((server) => server.end('kill')))
     await this.#links.heal()
     this.#folder.deleteData(processesOf(this.#shape, undefined))
+    await this.#foundOnOtherPorts()
     await this.#open()
+  }
+
+  /** A client that reconnects during a reset must not find a member that still lacks the topics or the user. */
+  async #foundOnOtherPorts(): Promise<void> {
+    const { remotingPort: _, ...shape } = this.#shape
+    const hidden = await withFreePorts(
+      { ...shape, host: advertisedHost(shape), membershipPort: shape.port },
+      PORT_KEYS.filter((key) => key !== 'peerPort'),
+    )
+    try {
+      await this.#open(hidden.shape)
+    } finally {
+      this.#isOpen = false
+      await Promise.all(this.#servers.map((server) => server.end('kill')))
+      hidden.release()
+    }
   }
 
   #supervise(one: DevProcess, member: number): SupervisedServer {
@@ -276,14 +294,14 @@ export class DevCluster {
     })
   }
 
-  async #open(): Promise<void> {
+  async #open(shape: DevShape = this.#shape): Promise<void> {
     this.#refuseIfStopping()
     this.#opening = new AbortController()
-    const { shape, folder, user } = this.#options
+    const { folder, user } = this.#options
     const note = folder.load()
     const { founded = false, hasUsers = false } = note ?? {}
     const { groups = 1 } = shape
-    folder.prepare(shape, (...founding) => processesOf(shape, ...founding))
+    folder.prepare(this.#shape, (...founding) => processesOf(shape, ...founding))
     // Credentials that may be refused do not replace those that worked.
     if (user !== undefined && !(hasUsers && existsSync(join(folder.path, USER_FILE))))
       writeUser(folder.path, user)
@@ -291,10 +309,10 @@ export class DevCluster {
     if (this.#options.isScripted) await this.#startAll(this.#servers.slice(0, 1))
     await this.#startAll(this.#options.isScripted ? this.#members : this.#servers)
     await this.#wait('the members to elect a leader', () => this.#elected(groups))
-    if (user !== undefined) await this.#logIn(user, hasUsers)
-    if (groups > Math.max(1, foundedGroups(note))) await this.#join(groups)
-    await this.#prepareForClients(founded)
-    folder.founded(shape)
+    if (user !== undefined) await this.#logIn(shape, user, hasUsers)
+    if (groups > Math.max(1, foundedGroups(note))) await this.#join(shape, groups)
+    await this.#prepareForClients(shape, founded)
+    folder.founded(this.#shape)
     this.#isOpen = true
   }
 
@@ -335,7 +353,7 @@ export class DevCluster {
   }
 
   /** Waits until every member accepts the user, and signs all later calls as that user. */
-  async #logIn(user: Credentials, hasUsers: boolean): Promise<void> {
+  async #logIn(shape: DevShape, user: Credentials, hasUsers: boolean): Promise<void> {
     const { configureConnections, openCliClient } = await import('../clients/connections.ts')
     configureConnections({ credentials: user })
     await this.#wait('the members to accept the super user', (signal) => {
@@ -343,23 +361,20 @@ export class DevCluster {
         await using client = openCliClient<AdminCalls>({ service: 'dledger.v1.Admin', address })
         await client.call('DescribeMember', {}, { timeoutMs: LOG_IN_CALL_MS, signal })
       }
-      return awaitUser(clientEndpoints(this.#shape), call, hasUsers, new RealClock(), signal)
+      return awaitUser(clientEndpoints(shape), call, hasUsers, new RealClock(), signal)
     })
     writeUser(this.#folder.path, user)
   }
 
-  async #join(groups: number): Promise<void> {
-    const endpoints = Array.from(
-      { length: groups },
-      (_, group) => clientEndpoints(this.#shape, group)[0],
-    ).join(',')
+  async #join(shape: DevShape, groups: number): Promise<void> {
+    const endpoints = Array.from({ length: groups }, (_, group) => clientEndpoints(shape, group)[0]).join(',')
     await this.#wait('the broker groups to join', (signal) =>
       runUntilDone(['cluster', 'join', '-e', endpoints], this.#options.user, signal),
     )
   }
 
-  async #prepareForClients(isFounded: boolean): Promise<void> {
-    const { shape, listener, isScripted, topics: given } = this.#options
+  async #prepareForClients(shape: DevShape, isFounded: boolean): Promise<void> {
+    const { listener, isScripted, topics: given } = this.#options
     const needsSample = !isFounded && !(shape.isEphemeral && isScripted)
     const topics = needsSample ? [...given, { name: DEV_TOPIC }] : given
     const isChecked = isScripted || given.length > 0

@@ -39,6 +39,8 @@ export interface DevShape {
   /** Absent: one. */
   readonly groups?: number
   readonly port: number
+  /** The client port of the first member in the membership, if the member listens on another. */
+  readonly membershipPort?: number
   readonly namesrvPort: number
   readonly peerPort: number
   /** The metrics port of the first member. Absent: the members have no metrics listener. */
@@ -161,7 +163,7 @@ export function processesOf(shape: DevShape, bootstrap: string | undefined, foun
   const membersOf = (group: number): object[] =>
     slotsOf(shape, group).map(({ id, offset }) => ({
       id,
-      client: advertised(shape, shape.port + offset),
+      client: advertised(shape, (shape.membershipPort ?? shape.port) + offset),
       peer: `${HOST}:${shape.peerPort + offset}`,
     }))
   const tls = { cert: `${TLS_FOLDER}/server.crt`, key: `${TLS_FOLDER}/server.key` }
