@@ -46,7 +46,9 @@ test('the command of the guide serves both protocols on the mapped port, and sto
   const cli = 'docker run --rm --network host dledger:local dledger-cli'
   await hosts.until(HOST, `${cli} topic create orders -e 127.0.0.1:8081`)
   const source = hosts.share('Send.java', CLASSIC_SEND)
-  expect(await run(`$built/jre/bin/java -cp "$built/java/target/dependency/*" ${source}`)).toContain('SEND_OK')
+  expect(await run(`$built/jre/bin/java -cp "$built/java/target/dependency/*" ${source}`)).toContain(
+    'SEND_OK',
+  )
   await run('docker stop $(docker ps -q)')
   await broker.done
 })
@@ -58,7 +60,9 @@ test('the JUnit example passes', async () => {
 })
 
 test('the pytest example passes', async () => {
-  const output = await run('$built/python/bin/python -m pytest -p no:cacheprovider /opt/checkout/examples/testing/python')
+  const output = await run(
+    '$built/python/bin/python -m pytest -p no:cacheprovider /opt/checkout/examples/testing/python',
+  )
   expect(output).toContain('1 passed')
 })
 
