@@ -1,5 +1,12 @@
 /** The types of the public API. They refer to no internal or generated type. */
+import type { Admin } from './admin-api.ts'
+import type { CallOptions } from './call-options.ts'
 import type { DledgerError, ErrorCode } from './dledger-error.ts'
+import type { ConsumerRunOptions, MessageHandler } from './handler-api.ts'
+import type { Message, ReceivedMessage } from './message-api.ts'
+import type { TransactionalProducer, TransactionalProducerOptions } from './transaction-api.ts'
+
+export type { CallOptions, Message, ReceivedMessage }
 
 /** The options of `connect`. An unknown option is an error, so a security setting is never silently ignored. */
 export interface ClientOptions {
@@ -22,7 +29,7 @@ export interface ClientOptions {
   readonly clientId?: string | undefined
   /** Stores sends on the local disk while the broker group is unavailable. */
   readonly spool?: SpoolOptions | undefined
-  /** Receives errors that no call reports: outages that an iterator or the spool waits out, and rejected sends. */
+  /** Receives errors that no call reports: outages that are waited out, failed handlers and checkers, and rejected sends. */
   readonly onError?: ((error: DledgerError) => void) | undefined
 }
 
@@ -42,42 +49,24 @@ export interface TlsOptions {
   readonly serverName?: string | undefined
 }
 
-export interface CallOptions {
-  /** Aborting it fails a call with `CANCELLED`, and ends an iterator without an error. */
-  readonly signal?: AbortSignal | undefined
-}
-
 /** A client of one broker group. Calls can run concurrently, and fail with `DledgerError`. */
 export interface Client extends AsyncDisposable {
   send(topic: string, message: Message, options?: CallOptions): Promise<SendResult>
   /** Stores up to 1,024 messages and 16 MiB, all or none. The results are in the order of the messages. */
   sendBatch(topic: string, messages: readonly Message[], options?: CallOptions): Promise<SendResult[]>
   consumer(options: ConsumerOptions): Consumer
+  /** Resolves when a member has accepted the producer. */
+  transactionalProducer(
+    producer: TransactionalProducerOptions,
+    options?: CallOptions,
+  ): Promise<TransactionalProducer>
+  readonly admin: Admin
   /** Returns a handle without contacting the broker. */
   ledger(name: string): Ledger
   /** Present if the option `spool` was given. */
   readonly spool: Spool | undefined
   /** Fails running calls with `CLOSED`, ends iterators, and releases all connections, timers and files. */
   close(): Promise<void>
-}
-
-/** A message to send. At most one of `messageGroup`, `deliverAt`, `delayMs` and `priority` can be set. */
-export interface Message {
-  /** From 1 byte to the broker's `messages.bodyBytesMax`, by default 4 MiB. A string is encoded as UTF-8. */
-  readonly body: string | Uint8Array
-  readonly tag?: string | undefined
-  readonly keys?: readonly string[] | undefined
-  readonly properties?: Readonly<Record<string, string>> | undefined
-  /** Default: a new id. Set it to have your own retries deduplicated too; they need `deliverAt` instead of `delayMs`. */
-  readonly messageId?: string | undefined
-  /** For FIFO topics: messages of one group are delivered in order. */
-  readonly messageGroup?: string | undefined
-  /** For DELAY topics: the delivery time. */
-  readonly deliverAt?: Date | undefined
-  /** For DELAY topics: the delivery time, relative to the call. */
-  readonly delayMs?: number | undefined
-  /** For PRIORITY topics: higher values are delivered first. */
-  readonly priority?: number | undefined
 }
 
 /** `stored`: durable on a majority of the members. `spooled`: durable on the local disk, to be sent later. */
@@ -108,32 +97,15 @@ export interface ReceiveOptions extends CallOptions {
 
 /** Receives the messages of one topic for one consumer group. Delivery is at least once. */
 export interface Consumer extends AsyncIterable<ReceivedMessage> {
+  /**
+   * Calls the handler for each message until the signal aborts or the client closes, and waits out outages. Rejects if the broker
+   * refuses the consumer, for example with `TOPIC_NOT_FOUND`. In every case, it first waits for the running handlers.
+   */
+  run(handler: MessageHandler, options?: ConsumerRunOptions): Promise<void>
   /** Yields messages until the signal aborts or the client closes, and waits out outages. Acknowledges nothing. */
   messages(options?: ReceiveOptions): AsyncIterableIterator<ReceivedMessage>
   /** One long poll. The result is empty if no message arrived in time. */
   receive(options?: ReceiveOptions): Promise<ReceivedMessage[]>
-}
-
-export interface ReceivedMessage {
-  readonly messageId: string
-  readonly topic: string
-  readonly body: Uint8Array
-  readonly tag: string | undefined
-  readonly keys: readonly string[]
-  readonly properties: Readonly<Record<string, string>>
-  readonly messageGroup: string | undefined
-  readonly queueId: number
-  readonly offset: number
-  /** 1 for the first delivery. */
-  readonly attempt: number
-  /** When the producer created the message, by its own clock. */
-  readonly bornAt: Date
-  /** The body, decoded as UTF-8. */
-  text(): string
-  /** Marks the message as consumed. Fails with `INVALID_RECEIPT_HANDLE` if this delivery has expired. */
-  ack(options?: CallOptions): Promise<void>
-  /** Hides the message for `invisibleMs` from now, to extend the processing time or to schedule a retry. */
-  changeInvisible(invisibleMs: number, options?: CallOptions): Promise<void>
 }
 
 /** A replicated append-only log. Indexes are consecutive and start at 1. */

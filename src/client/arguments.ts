@@ -13,6 +13,11 @@ export const BYTES = z
   )
   .transform((value): Uint8Array => Buffer.from(value))
 
+/** A function of the application. */
+export function callback<T>(): z.ZodType<T> {
+  return z.custom<T>((value) => typeof value === 'function', 'expected a function')
+}
+
 /** Returns the parsed value. Throws BAD_REQUEST, naming the argument and the field. */
 export function parseArgument<T>(name: string, schema: z.ZodType<T>, value: unknown): T {
   const result = schema.safeParse(value)

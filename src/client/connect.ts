@@ -4,14 +4,17 @@ import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { z } from 'zod'
 import { broken } from '../base/assert.ts'
+import { BrokerError } from '../base/errors.ts'
 import { CLIENT_ID_BYTES_MAX } from '../base/limits.ts'
-import { openClient } from '../rpc/client.ts'
+import { openClient, type ServiceClient } from '../rpc/client.ts'
 import { ACCESS_KEY, type ClientSecurity, type ClientTls, secureContextOf } from '../rpc/client-security.ts'
+import type { AdminCalls } from '../rpc/generated/admin-types.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import { RealClock } from '../store/real-clock.ts'
+import { ClusterAdmin } from './admin.ts'
 import type { Client, ClientOptions } from './api.ts'
-import { parseArgument, signalOf } from './arguments.ts'
+import { callback, parseArgument, signalOf } from './arguments.ts'
 import { ATTEMPT_MS_DEFAULT, STREAM_SILENCE_MS } from './backup-attempt.ts'
 import { type Channels, Connection } from './connection.ts'
 import { GroupConsumer } from './consumer.ts'
@@ -24,6 +27,7 @@ import { prepareSend, transmit } from './send.ts'
 import { openSpoolDirectory } from './spool/spool-directory.ts'
 import { BLOCK_BYTES } from './spool/spool-store.ts'
 import { Spooler } from './spool/spooler.ts'
+import { TopicTransactions } from './transactional-producer.ts'
 
 type Report = (error: DledgerError) => void
 
@@ -75,7 +79,7 @@ const OPTIONS = z.strictObject({
       afterMs: DURATION_MS.default(3_000),
     })
     .optional(),
-  onError: z.custom<Report>((value) => typeof value === 'function', 'expected a function').optional(),
+  onError: callback<Report>().optional(),
 })
 
 /**
@@ -128,6 +132,9 @@ export async function connect(options: ClientOptions): Promise<Client> {
       (await sendBatch(topic, [message], callOptions))[0] ?? broken('a send has a result'),
     sendBatch,
     consumer: (consumerOptions) => new GroupConsumer(connection, consumerOptions),
+    transactionalProducer: async (producer, callOptions) =>
+      new TopicTransactions(connection, producer, () => ids.next()).start(callOptions),
+    admin: new ClusterAdmin(connection),
     ledger: (name) => new LedgerHandle(connection, name),
     spool: spooler,
     close,
@@ -152,12 +159,20 @@ function openChannels(address: string, attemptTimeoutMs: number, security: Clien
     streamSilenceMs: Math.ceil((STREAM_SILENCE_MS * attemptTimeoutMs) / ATTEMPT_MS_DEFAULT),
   })
   const ledger = openClient<LedgerCalls>({ ...target, service: 'dledger.v1.Ledger' })
+  // Most clients never administer, so they do not load this service's definition.
+  let admin: ServiceClient<AdminCalls> | undefined
   const close = (): void => {
+    admin?.close()
     messaging.close()
     ledger.close()
     sockets.abort()
   }
-  return { messaging, ledger, close }
+  const call: Channels['admin']['call'] = (...args) => {
+    if (sockets.signal.aborted) throw new BrokerError('CLOSED', 'the connection was closed')
+    admin ??= openClient<AdminCalls>({ ...target, service: 'dledger.v1.Admin' })
+    return admin.call(...args)
+  }
+  return { messaging, ledger, admin: { call }, close }
 }
 
 function warn(error: DledgerError): void {

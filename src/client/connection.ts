@@ -7,6 +7,7 @@ import { setMaxListeners } from 'node:events'
 import { BrokerError } from '../base/errors.ts'
 import type { Clock } from '../base/ports.ts'
 import type { RequestOptions, StreamingClient } from '../rpc/client.ts'
+import type { AdminCalls } from '../rpc/generated/admin-types.ts'
 import type { MessagingServiceCalls } from '../rpc/generated/apache-service.ts'
 import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import { ATTEMPT_MS_DEFAULT, BACKUP_AFTER_MS, backupOptions, withBackup } from './backup-attempt.ts'
@@ -20,7 +21,8 @@ const BACKOFF_MS_MAX = 1_000
 
 /** The services of one member. */
 export interface Channels {
-  readonly messaging: Pick<StreamingClient<MessagingServiceCalls>, 'call' | 'collect'>
+  readonly messaging: Pick<StreamingClient<MessagingServiceCalls>, 'call' | 'collect' | 'each'>
+  readonly admin: Pick<StreamingClient<AdminCalls>, 'call'>
   readonly ledger: Pick<StreamingClient<LedgerCalls>, 'call' | 'each'>
   /** Destroys the sockets, and fails the calls that use them. */
   close(): void
@@ -175,12 +177,36 @@ export class Connection {
     }
   }
 
+  /** Makes one attempt at one member. The signal must be that of a scope that has not ended. */
+  async runAt<T>(
+    address: string,
+    {
+      clientId,
+      ...request
+    }: { readonly signal: AbortSignal; readonly timeoutMs: number; readonly clientId: string },
+    attempt: Attempt<T>,
+  ): Promise<T> {
+    try {
+      return await attempt(
+        this.#open(address, 'none'),
+        { ...request, metadata: metadataOf(clientId) },
+        address,
+      )
+    } finally {
+      this.#dropUnlisted()
+    }
+  }
+
   /** Makes later attempts start at the member after this one. */
   avoid(address: string): void {
     // Concurrent calls that fail at the same member advance only once.
     if (address !== this.#preferred) return
-    const { addresses } = this.options.book
     this.#preferred = this.#after(address)
+    this.#dropUnlisted()
+  }
+
+  #dropUnlisted(): void {
+    const { addresses } = this.options.book
     for (const [known, channels] of this.#channels)
       if (!addresses.includes(known)) this.#drop(known, channels)
   }

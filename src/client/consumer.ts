@@ -1,19 +1,22 @@
 /** The consumer of the public client: long polls, acknowledgements and changes of the invisible time. */
 import { randomUUID } from 'node:crypto'
-import { gunzipSync } from 'node:zlib'
 import { z } from 'zod'
 import { INVISIBLE_MS_MAX, INVISIBLE_MS_MIN, POLLING_MS_MAX, RECEIVE_MESSAGES_MAX } from '../base/limits.ts'
 import { Mutex } from '../base/tasks/mutex.ts'
-import { durationMs, durationOf } from '../rpc/durations.ts'
+import { durationOf } from '../rpc/durations.ts'
 import type { FilterExpression, Message as WireMessage } from '../rpc/generated/apache-definition.ts'
-import { Code, Encoding, FilterType } from '../rpc/generated/apache-enums.ts'
+import { Code, FilterType } from '../rpc/generated/apache-enums.ts'
 import type { Consumer, ConsumerOptions, ReceivedMessage, ReceiveOptions } from './api.ts'
-import { CALL_OPTIONS, parseArgument, signalOf } from './arguments.ts'
+import { CALL_OPTIONS, callback, parseArgument, signalOf } from './arguments.ts'
 import type { Connection } from './connection.ts'
+import { ConsumerRun } from './consumer-run.ts'
 import { checkStatus, isInterruption, isTransient, publicError } from './error-mapping.ts'
+import type { ConsumerRunOptions, MessageHandler } from './handler-api.ts'
+import { contentOf } from './message-content.ts'
 import { resource } from './messaging.ts'
+import { GroupRetryPolicy } from './retry-policy.ts'
 
-const INFLATED_BYTES_MAX = 64 * 1024 * 1024
+const CONCURRENCY_MAX = 1_024
 
 const TAG = z.string().regex(/^[^|]*[^|\s][^|]*$/, 'expected a tag that is not blank and has no |')
 const OPTIONS = z.strictObject({
@@ -30,6 +33,7 @@ const RECEIVE_OPTIONS = CALL_OPTIONS.extend({
   batchSize: z.int().min(1).max(RECEIVE_MESSAGES_MAX).default(1),
   waitMs: z.int().min(0).max(POLLING_MS_MAX).default(10_000),
 })
+const RUN_OPTIONS = CALL_OPTIONS.extend({ concurrency: z.int().min(1).max(CONCURRENCY_MAX).default(1) })
 const INVISIBLE_MS = z.int().min(0).max(INVISIBLE_MS_MAX)
 
 export class GroupConsumer implements Consumer {
@@ -43,6 +47,24 @@ export class GroupConsumer implements Consumer {
 
   [Symbol.asyncIterator](): AsyncIterableIterator<ReceivedMessage> {
     return this.messages()
+  }
+
+  async run(handler: MessageHandler, options: ConsumerRunOptions = {}): Promise<void> {
+    const { concurrency, signal } = parseArgument('options', RUN_OPTIONS, options)
+    const { topic, group, filter, invisibleMs } = this.#options
+    const { namespace } = this.#connection.options
+    await new ConsumerRun(this.#connection, {
+      handler: parseArgument('handler', callback<MessageHandler>(), handler),
+      concurrency,
+      signal,
+      invisibleMs,
+      retryPolicy: new GroupRetryPolicy(this.#connection, {
+        group: resource(group, namespace),
+        subscriptions: [{ topic: resource(topic, namespace), expression: expressionOf(filter) }],
+      }),
+      receiveOne: async (waitMs, polling) =>
+        (await this.receive({ batchSize: 1, waitMs, signal: polling }))[0],
+    }).run()
   }
 
   async *messages(options: ReceiveOptions = {}): AsyncIterableIterator<ReceivedMessage> {
@@ -88,8 +110,8 @@ export class GroupConsumer implements Consumer {
 
   #received(message: WireMessage): ReceivedMessage {
     const system = message.systemProperties
-    const messageId = system?.messageId ?? ''
-    const body = bodyOf(message)
+    const content = contentOf(message, this.#options.topic)
+    const { messageId } = content
     const { namespace } = this.#connection.options
     const names = {
       topic: resource(this.#options.topic, namespace),
@@ -99,18 +121,11 @@ export class GroupConsumer implements Consumer {
     let receiptHandle = system?.receiptHandle ?? ''
     const operations = new Mutex()
     return {
-      messageId,
-      topic: message.topic?.name ?? this.#options.topic,
-      body,
-      tag: system?.tag,
-      keys: system?.keys ?? [],
-      properties: message.userProperties,
+      ...content,
       messageGroup: system?.messageGroup,
       queueId: system?.queueId ?? 0,
       offset: system?.queueOffset ?? 0,
       attempt: system?.deliveryAttempt ?? 1,
-      bornAt: new Date(durationMs(system?.bornTimestamp) ?? 0),
-      text: () => body.toString(),
       ack: (options) =>
         operations.run(() =>
           this.#connection.run(
@@ -138,14 +153,4 @@ export class GroupConsumer implements Consumer {
 function expressionOf(filter: ConsumerOptions['filter']): FilterExpression {
   if (filter !== undefined && 'sql' in filter) return { type: FilterType.SQL, expression: filter.sql }
   return { type: FilterType.TAG, expression: filter?.tags.join('||') ?? '*' }
-}
-
-/** Other producers can compress a body. One that does not inflate is delivered as stored, so that it blocks nothing. */
-function bodyOf({ body, systemProperties }: WireMessage): Buffer {
-  if (systemProperties?.bodyEncoding !== Encoding.GZIP) return Buffer.from(body)
-  try {
-    return gunzipSync(body, { maxOutputLength: INFLATED_BYTES_MAX })
-  } catch {
-    return Buffer.from(body)
-  }
 }

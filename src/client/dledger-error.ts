@@ -11,7 +11,10 @@ export type ErrorCode =
   // Refused.
   | 'BAD_REQUEST'
   | 'TOPIC_NOT_FOUND'
+  | 'TOPIC_EXISTS'
   | 'GROUP_NOT_FOUND'
+  | 'GROUP_EXISTS'
+  | 'TRANSACTION_ENDED'
   | 'INVALID_RECEIPT_HANDLE'
   | 'LEDGER_NOT_FOUND'
   | 'LEDGER_EXISTS'
@@ -23,6 +26,8 @@ export type ErrorCode =
   | 'FORBIDDEN'
   | 'TLS_FAILED'
   | 'NOT_IMPLEMENTED'
+  // The application's handler or checker threw `cause`. Only `onError` receives this code.
+  | 'HANDLER_FAILED'
   // The local spool.
   | 'SPOOL_FULL'
   | 'SPOOL_LOCKED'

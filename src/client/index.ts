@@ -27,3 +27,24 @@ export type {
   SpoolStatus,
   TlsOptions,
 } from './api.ts'
+export type {
+  Admin,
+  GroupInfo,
+  GroupOptions,
+  LagOptions,
+  SubscriptionInfo,
+  SubscriptionOptions,
+  TopicInfo,
+  TopicOptions,
+  TopicType,
+} from './admin-api.ts'
+export type { ConsumerRunOptions, HandledMessage, HandlerContext, MessageHandler } from './handler-api.ts'
+export type {
+  CheckedMessage,
+  Resolution,
+  Transaction,
+  TransactionChecker,
+  TransactionalMessage,
+  TransactionalProducer,
+  TransactionalProducerOptions,
+} from './transaction-api.ts'

@@ -14,7 +14,7 @@ import { allowedNames, isName, TOPIC_NAME } from '../base/text/request-rules.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationOf } from '../rpc/durations.ts'
 import type { Message as WireMessage, Resource } from '../rpc/generated/apache-definition.ts'
-import { Code, DigestType, Encoding } from '../rpc/generated/apache-enums.ts'
+import { Code, DigestType, Encoding, MessageType } from '../rpc/generated/apache-enums.ts'
 import type { SendResult } from './api.ts'
 import { BYTES, parseArgument } from './arguments.ts'
 import type { Connection, RunOptions } from './connection.ts'
@@ -43,7 +43,9 @@ export interface PreparedMessage {
   readonly priority?: number | undefined
 }
 
-const TOPIC = z.string().refine((name) => isName(TOPIC_NAME, name), `expected ${allowedNames(TOPIC_NAME)}`)
+export const TOPIC = z
+  .string()
+  .refine((name) => isName(TOPIC_NAME, name), `expected ${allowedNames(TOPIC_NAME)}`)
 
 const MESSAGE = z
   .strictObject({
@@ -111,6 +113,23 @@ export function transmit(connection: Connection, send: Send, options: RunOptions
     }
     checkStatus(response.status)
     return response.entries.map(({ messageId, offset }) => ({ status: 'stored', messageId, offset }))
+  })
+}
+
+/** Stores a half message, and returns its transaction id. A missing topic is not created, because it would be NORMAL. */
+export function transmitHalf(
+  connection: Connection,
+  topic: Resource,
+  message: PreparedMessage,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const plain = wireMessage(topic, message, hostname())
+  const systemProperties = { ...plain.systemProperties, messageType: MessageType.TRANSACTION }
+  const messages = [{ ...plain, systemProperties }]
+  return connection.run({ signal, allowsBackup: true }, async ({ messaging }, request) => {
+    const { status, entries } = await messaging.call('SendMessage', { messages }, request)
+    checkStatus(status)
+    return entries[0]?.transactionId ?? ''
   })
 }
 

@@ -42,6 +42,8 @@ export interface RequestOptions {
   readonly timeoutMs: number
   readonly signal?: AbortSignal
   readonly metadata?: Readonly<Record<string, string>>
+  /** For `each` on a bidirectional method: the request stream is not half-closed after the request. */
+  readonly staysOpen?: boolean
 }
 
 /** An open client. Closing it ends its connection and fails the calls in progress. */
@@ -165,14 +167,13 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   ): Promise<void> {
     const { request: requests, response: responses, path } = this.#definition(name)
     return this.#settle<undefined>(options, (done, fail) => {
-      const stream = this.#streams.makeServerStreamRequest(
-        path,
-        requests.encode,
-        responses.decode,
-        request,
-        metadataOf(options, this.#credentials),
-        callOptions(options),
-      )
+      const method = [path, requests.encode, responses.decode] as const
+      const settings = [metadataOf(options, this.#credentials), callOptions(options)] as const
+      const duplex = options.staysOpen
+        ? this.#streams.makeBidiStreamRequest(...method, ...settings)
+        : undefined
+      duplex?.write(request)
+      const stream = duplex ?? this.#streams.makeServerStreamRequest(...method, request, ...settings)
       stream.on('data', (item: Calls[Name]['response']) => {
         const taken = take(item)
         if (taken === undefined) return

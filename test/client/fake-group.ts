@@ -40,7 +40,8 @@ export function fakeGroup(answer: (call: Call) => unknown) {
       return (await answer(made)) as never
     }
     return {
-      messaging: { call, collect: call },
+      messaging: { call, collect: call, each: call },
+      admin: { call },
       ledger: { call, each: call },
       close: () => void closed.push(address),
     }

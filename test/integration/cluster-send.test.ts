@@ -1,6 +1,6 @@
 /**
- * The official Node producer on one broker group, with topics in another. It is a normal user in an isolated namespace, so
- * that its identity and its qualified names have to cross the link.
+ * The official Node producer and the TypeScript client on one broker group, with topics in another. Each is a normal user in an
+ * isolated namespace, so that its identity and its qualified names have to cross the link.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,6 +11,7 @@ import { stringify } from 'yaml'
 import { groupName, JoinedGroups } from '../../harness/joined-groups.ts'
 import { SLOW_WAIT, WAIT } from '../../harness/wait.ts'
 import { ownerOf } from '../../src/base/cluster/placement.ts'
+import { type Client, connect } from '../../src/client/index.ts'
 
 const SILENT = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
 /** apache.rocketmq.v2.TransactionResolution. */
@@ -109,6 +110,55 @@ test('a delayed message in another group is recalled', async () => {
 test('the user neither publishes to a remote topic nor creates one without the permission', async () => {
   await expect(producer.send({ topic: 'denied', body })).rejects.toThrow('40100')
   await expect(producer.send({ topic: 'missing', body })).rejects.toThrow('no Create permission')
+})
+
+function connectShop(timeoutMs = 60_000): Promise<Client> {
+  const credentials = { accessKey: 'shop', secretKey: SHOP_SECRET }
+  return connect({
+    endpoints: cluster.member(0).endpoint,
+    namespace: 'live',
+    credentials,
+    timeoutMs,
+    onError: () => {},
+  })
+}
+
+test('the TypeScript client administers, checks and consumes in both groups', async () => {
+  await cluster.cli(
+    0,
+    'acl',
+    'set',
+    'shop',
+    'Topic:live%app',
+    'Group:live%app',
+    '--actions',
+    'Pub,Sub,Create,Update,Get',
+  )
+  await using client = await connectShop()
+  await client.admin.createTopic('app', { type: 'TRANSACTION' })
+  await client.admin.createGroup('app', { backoffMs: [10] })
+  await client.admin.createSubscription('app', 'app')
+  const denied = client.transactionalProducer({ topic: 'denied', checker: () => 'commit' })
+  await expect(denied).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })
+  await using orders = await client.transactionalProducer({ topic: 'app', checker: () => 'commit' })
+  for (let n = 0; n < 8; n++) await orders.begin({ body })
+  await expect.poll(() => client.admin.lag('app', { topic: 'app' }), WAIT).toBe(8)
+  expect(await client.admin.describeTopic('app')).toMatchObject({ name: 'app', groups: ['app'], messages: 8 })
+  const remote = await cluster
+    .member(1)
+    .admin.call('DescribeTopic', { name: 'live%app', brokerGroups: [OTHER] })
+  expect(remote.summary?.messageCount).toBeGreaterThan(0)
+
+  const stop = new AbortController()
+  const done = new Set<string>()
+  await client.consumer({ topic: 'app', group: 'app', invisibleMs: HOUR_MS }).run(
+    ({ attempt, messageId }) => {
+      if (attempt === 1) throw new Error('declined')
+      if (done.add(messageId).size === 8) stop.abort()
+    },
+    { concurrency: 4, signal: stop.signal },
+  )
+  expect(await client.admin.lag('app')).toBe(0)
 })
 
 test('while a group is down, only the ordered sends that it owns fail', async () => {

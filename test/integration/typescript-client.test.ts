@@ -21,7 +21,9 @@ const EXAMPLE = join(import.meta.dirname, '..', '..', 'examples', 'client.mjs')
 let group: Group
 
 beforeAll(async () => {
-  group = await Group.start()
+  group = await Group.start({
+    config: { transactions: { checkAfterMs: 1_000, checkIntervalMs: 1_000, checksMax: 100 } },
+  })
   const { admin } = group.member(1)
   for (const name of ['hello', 'plain']) await admin.createTopic(name)
   for (const name of ['failover', 'outage', 'large']) await admin.createTopic(name, 1)
@@ -142,6 +144,112 @@ test('messages keep their fields, and filters, message groups and delays apply',
   const idle = collect(byTag)
   await client.close()
   expect(await idle).toEqual([])
+})
+
+test('admin calls can be repeated, and ignore a namespace that the broker ignores', async () => {
+  const client = await open({ namespace: 'ignored' })
+  const { admin } = client
+  for (let n = 0; n < 2; n++) {
+    await admin.createTopic('managed', { type: 'MIXED', queues: 2 })
+    await admin.createGroup('managers', { attemptsMax: 3, from: new Date(1_000) })
+    await admin.createSubscription('managers', 'managed', { from: 'latest' })
+  }
+  await expect(admin.createTopic('managed')).rejects.toMatchObject({ code: 'TOPIC_EXISTS' })
+  await expect(admin.createGroup('managers')).rejects.toMatchObject({ code: 'GROUP_EXISTS' })
+  for (const refused of [
+    () => admin.createSubscription('managers', 'managed', { from: 'earliest' }),
+    () => admin.createTopic('no spaces'),
+    () => admin.createTopic('wide', { queues: 2 ** 31 }),
+    () => admin.createGroup('slow', { backoffMs: [2 ** 50] }),
+  ])
+    await expect(refused()).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+
+  await client.sendBatch('managed', [{ body: 'a' }, { body: 'b' }])
+  expect(await admin.lag('managers')).toBe(2)
+  await client.consumer({ topic: 'managed', group: 'managers' }).receive()
+  expect(await admin.describeTopic('managed')).toMatchObject({
+    type: 'MIXED',
+    queues: 2,
+    messages: 2,
+    groups: ['managers'],
+  })
+  expect(await admin.describeGroup('managers')).toMatchObject({ attemptsMax: 3, lag: 2, inFlight: 1 })
+  expect(await admin.describeSubscription('managers', 'managed')).toMatchObject({ lag: 2, inFlight: 1 })
+
+  await admin.deleteSubscription('managers', 'managed')
+  await expect(admin.lag('managers', { topic: 'managed' })).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
+  for (let n = 0; n < 2; n++) {
+    await admin.deleteSubscription('managers', 'managed')
+    await admin.deleteGroup('managers')
+    await admin.deleteTopic('managed')
+  }
+  await expect(admin.describeTopic('managed')).rejects.toMatchObject({ code: 'TOPIC_NOT_FOUND' })
+  await expect(admin.describeGroup('managers')).rejects.toMatchObject({ code: 'GROUP_NOT_FOUND' })
+})
+
+test('concurrent handlers keep FIFO order through retries and a dead letter', async () => {
+  const client = await open()
+  await client.admin.createTopic('carts', { type: 'FIFO' })
+  // The third delay would follow the last attempt, and must not hold up the message group.
+  await client.admin.createGroup('carts', { fifo: true, attemptsMax: 3, backoffMs: [10, 20, 3_600_000] })
+  const seen: Record<string, string[]> = { a: [], b: [] }
+  for (const body of ['1', '2', '3'])
+    for (const messageGroup of ['a', 'b']) await client.send('carts', { body, messageGroup })
+  const stop = new AbortController()
+  const running = client.consumer({ topic: 'carts', group: 'carts' }).run(
+    (message) => {
+      const { messageGroup = '', attempt } = message
+      seen[messageGroup]?.push(message.text())
+      if (message.text() === '2' && (messageGroup === 'a' || attempt === 1)) throw new Error('declined')
+      if (Object.values(seen).every((bodies) => bodies.includes('3'))) stop.abort()
+    },
+    { concurrency: 8, signal: stop.signal },
+  )
+  await running
+  expect(seen).toEqual({ a: ['1', '2', '2', '2', '3'], b: ['1', '2', '2', '3'] })
+  expect(await client.admin.lag('carts')).toBe(0)
+  expect(await client.admin.describeTopic('%DLQ%carts')).toMatchObject({ messages: 1 })
+})
+
+test("a checker decides its predecessor's transactions after the leader has frozen", async () => {
+  const leader = await group.healthy()
+  const topic = 'payments'
+  const predecessor = await open()
+  await predecessor.admin.createTopic(topic, { type: 'TRANSACTION', queues: 1 })
+  const producer = await predecessor.transactionalProducer({ topic, checker: () => 'unknown' })
+  await expect(producer.begin({ body: 'a', delayMs: 1 } as never)).rejects.toThrow('message.delayMs')
+  const declined = await producer.begin({ body: 'declined' })
+  await declined.rollback()
+  await expect(declined.commit()).rejects.toMatchObject({ code: 'TRANSACTION_ENDED' })
+  await (await producer.begin({ body: 'committed' })).commit()
+  for (const body of ['unpaid', 'paid']) await producer.begin({ body })
+  await predecessor.close()
+
+  const codes: string[] = []
+  const endpoints = [leader, ...group.others(leader)].map(({ endpoint }) => endpoint)
+  const client = await open({
+    endpoints,
+    attemptTimeoutMs: 2_000,
+    onError: ({ code }) => void codes.push(code),
+  })
+  let isDatabaseUp = false
+  await client.transactionalProducer({
+    topic,
+    checker(message) {
+      if (!isDatabaseUp) throw new Error('the database is down')
+      return message.text() === 'paid' ? 'commit' : 'rollback'
+    },
+  })
+  // A second producer of the client must not displace the first.
+  await client.transactionalProducer({ topic: 'refunds', checker: () => 'unknown' })
+  await expect.poll(() => codes, WAIT).toContain('HANDLER_FAILED')
+  await leader.signal('SIGSTOP')
+  isDatabaseUp = true
+  const received = await consumeQueue(client.consumer({ topic, group: 'all' }), 2)
+  await leader.signal('SIGCONT')
+  await group.healthy()
+  expect(texts(received)).toEqual(['committed', 'paid'])
+  expect(await client.admin.describeTopic(topic)).toMatchObject({ messages: 2 })
 })
 
 test('a ledger is appended to, read by range and trimmed', async () => {

@@ -10,7 +10,8 @@ import { WIRE_BYTES, WireError, WireReader } from '../../base/encoding/wire.ts'
 import { smallBytes } from '../../base/memory/small-bytes.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
 import { refuse } from '../refusal.ts'
-import { checkNamespace, qualify } from './qualified-name.ts'
+import { qualify } from '../../base/text/namespaced-names.ts'
+import { checkNamespace } from './qualified-name.ts'
 
 /**
  * `topic` and `group` are `Resource` messages, `topicName` is a plain string, and `status` is a `Status`. A `listed`

@@ -3,7 +3,7 @@
  * of every request (RocketMQ `NamespaceRpcHook`). Pure.
  */
 import { isBuiltInGroup, isSystemTopic } from '../../../base/text/system-names.ts'
-import { qualify, unqualify } from '../../../messaging/namespace/qualified-name.ts'
+import { qualify, unqualify } from '../../../base/text/namespaced-names.ts'
 import type { Command } from '../codec/command.ts'
 
 /** Every Java client has this producer group for its own use. */

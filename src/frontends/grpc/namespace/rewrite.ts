@@ -9,7 +9,7 @@ import {
   Rewriter,
   type StatedName,
 } from '../../../messaging/namespace/name-rewriter.ts'
-import { unqualify } from '../../../messaging/namespace/qualified-name.ts'
+import { unqualify } from '../../../base/text/namespaced-names.ts'
 import { statusIn } from '../../../messaging/status.ts'
 import { Code } from '../../../rpc/generated/apache-enums.ts'
 import { statusBytes } from '../status-reply.ts'

@@ -14,7 +14,7 @@ import {
   USE_WINDOW_MS,
 } from '../../../../src/frontends/grpc/namespace/shared-names.ts'
 import { NAME_FIELDS_MAX } from '../../../../src/messaging/namespace/name-rewriter.ts'
-import { qualify, unqualify } from '../../../../src/messaging/namespace/qualified-name.ts'
+import { qualify, unqualify } from '../../../../src/base/text/namespaced-names.ts'
 import { Code } from '../../../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../../../src/rpc/protos.ts'
 import { type CallContext, GrpcCode, type Method } from '../../../../src/rpc/service.ts'

@@ -1,0 +1,19 @@
+/** The public types of `consumer.run`. They refer to no internal or generated type. */
+import type { ReceivedMessage } from './message-api.ts'
+
+/** Returning acknowledges the message, and throwing schedules a retry. A returned promise is awaited. */
+export type MessageHandler = (message: HandledMessage, context: HandlerContext) => unknown
+
+export type HandledMessage = Omit<ReceivedMessage, 'ack' | 'changeInvisible'>
+
+export interface HandlerContext {
+  /** Aborts when the message can no longer be acknowledged: its delivery has ended, or the client is closed. */
+  readonly signal: AbortSignal
+}
+
+export interface ConsumerRunOptions {
+  /** The most handlers that run at once, 1 to 1,024. Default: 1. */
+  readonly concurrency?: number | undefined
+  /** Aborting it starts no further receive. `run` resolves once the received messages are handled and settled. */
+  readonly signal?: AbortSignal | undefined
+}
