@@ -3,29 +3,40 @@ import { adminOf } from '../../harness/clients/admin.ts'
 import { runCli } from '../../harness/clients/cli.ts'
 import { securityOf } from '../../harness/clients/security.ts'
 import { eventually } from '../../harness/wait.ts'
-import type { AdminCalls } from '../../src/rpc/generated/admin-types.ts'
+import { broken } from '../../src/base/assert.ts'
+import { type Client, connect, type GroupOptions } from '../../src/client/index.ts'
+import { MessageType } from '../../src/rpc/generated/apache-enums.ts'
 import { openClient } from '../../src/rpc/client.ts'
 import type { Draft } from '../../src/rpc/draft.ts'
 import type { MembersCalls } from '../../src/rpc/generated/members-types.ts'
-import { storedName } from '../security.ts'
+import { storedName, workloadNamespace } from '../security.ts'
 
 const CALL_MS = 15_000
 
-/** `type` as in apache.rocketmq.v2.MessageType. */
-export async function createTopic(address: string, name: string, type: number, queues = 0): Promise<void> {
-  await adminOf(address).createTopic(storedName(name), queues, type)
-}
+const TOPIC_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'LITE', 'PRIORITY'] as const
 
-/** Creates a consumer group that receives each message group in order. */
-export function createFifoGroup(address: string, name: string): Promise<void> {
-  return createGroup(address, { name, fifo: true })
-}
-
-export async function createGroup(
+/** `messageType` as in apache.rocketmq.v2.MessageType. */
+export async function createTopic(
   address: string,
-  request: Draft<AdminCalls['CreateGroup']['request']>,
+  name: string,
+  messageType: number,
+  queues?: number,
 ): Promise<void> {
-  await adminOf(address).call('CreateGroup', { ...request, name: storedName(request.name ?? '') })
+  const type =
+    TOPIC_TYPES.find((one) => MessageType[one] === messageType) ?? broken('the message type is known')
+  await using client = await connectOperator(address)
+  await client.admin.createTopic(name, { type, queues })
+}
+
+export async function createGroup(address: string, name: string, options?: GroupOptions): Promise<void> {
+  await using client = await connectOperator(address)
+  await client.admin.createGroup(name, options)
+}
+
+/** The super user, in the namespace of the workloads. */
+function connectOperator(address: string): Promise<Client> {
+  const timeouts = { attemptTimeoutMs: CALL_MS, timeoutMs: 2 * CALL_MS }
+  return connect({ ...securityOf(address), ...timeouts, endpoints: address, namespace: workloadNamespace() })
 }
 
 export async function startForward(address: string, from: string, to: string): Promise<void> {

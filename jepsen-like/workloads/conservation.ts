@@ -330,7 +330,7 @@ class ConservationRun implements RunningWorkload {
 
   async #createGroup(name: string, options: GroupOptions): Promise<string> {
     const group = ownName(name)
-    await createGroup(this.#address, { name: group, start: 'earliest', ...options })
+    await createGroup(this.#address, group, { from: 'earliest', ...options })
     return group
   }
 

@@ -1,7 +1,7 @@
 /** Message groups: each lane sends sequentially, and several consumers must receive its messages in that order. */
 import { BrokerError } from '../../src/base/errors.ts'
 import { outOfTurn } from '../../src/ops/verify/checkers/order.ts'
-import { createFifoGroup, createTopic } from '../clients/admin.ts'
+import { createGroup, createTopic } from '../clients/admin.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { SeenMessage } from '../history.ts'
 import type { HistoryEvent } from '../history.ts'
@@ -34,7 +34,7 @@ export const FIFO_GROUPS: Workload = {
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
     await createTopic(address, FIFO_TOPIC, FIFO)
-    await createFifoGroup(address, GROUP)
+    await createGroup(address, GROUP, { fifo: true })
     return new FifoRun(setting)
   },
 }

@@ -2,13 +2,13 @@
 import type { Producer } from 'rocketmq-client-nodejs'
 import { adminOf } from '../../harness/clients/admin.ts'
 import { sleep } from '../../harness/wait.ts'
-import { createFifoGroup, createTopic } from '../clients/admin.ts'
+import { createGroup, createTopic } from '../clients/admin.ts'
 import type { HistoryEvent, Operation } from '../history.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { drained } from './workers.ts'
 import { judgeQueue } from './judges.ts'
-import { DrainingConsumer, startProducer } from './official-client.ts'
+import { COMMIT, ROLLBACK, DrainingConsumer, startProducer } from './official-client.ts'
 import { fateOf, MESSAGE_KINDS, type MessageKind } from './official-kinds.ts'
 import { answerOf } from './transactions.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
@@ -30,7 +30,7 @@ export const OFFICIAL_WORKLOADS: readonly Workload[] = MESSAGE_KINDS.map((kind) 
     const address = setting.addresses[0] ?? ''
     const [topic, group] = [ownName(kind.name), ownName(`${kind.name}-readers`)]
     await createTopic(address, topic, kind.messageType)
-    if (kind.messageType === FIFO) await createFifoGroup(address, group)
+    if (kind.messageType === FIFO) await createGroup(address, group, { fifo: true })
     const run = new OfficialRun(setting, kind, topic)
     await run.begin(group)
     return run
@@ -59,7 +59,8 @@ class OfficialRun implements RunningWorkload {
   /** Starts all producers before the first send, so that they can answer transaction checks. */
   async begin(group: string): Promise<void> {
     const { addresses, history, rate } = this.#setting
-    const check = (key: string): number => answerOf(history, this.#nextProcess++, key, fateOf(key))
+    const check = (key: string): number =>
+      answerOf(history, this.#nextProcess++, key, fateOf(key)) === 'commit' ? COMMIT : ROLLBACK
     this.#producers.push(
       ...(await Promise.all(addresses.map((address) => startProducer(address, this.#topic, check)))),
     )

@@ -28,7 +28,7 @@ export const PURGE: Workload = {
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
     await createTopic(address, TOPIC, 1, QUEUES)
-    await createGroup(address, { name: groupName(0) })
+    await createGroup(address, groupName(0))
     return new PurgeRun(setting)
   },
 }
@@ -55,7 +55,7 @@ class PurgeRun implements RunningWorkload {
 
   async preparePurge(): Promise<() => Promise<void>> {
     const { history, addresses } = this.#workers.setting
-    await createGroup(addresses[0] ?? '', { name: groupName(this.#round + 1) })
+    await createGroup(addresses[0] ?? '', groupName(this.#round + 1))
     const { number } = this.#workers.process()
     const ref = history.invoke(number, { f: 'purge' })
     await this.drain()

@@ -29,7 +29,7 @@ export const QUEUE: Workload = {
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
     await createTopic(address, QUEUE_TOPIC, 1, QUEUES)
-    await createGroup(address, { name: GROUP, start: 'earliest' })
+    await createGroup(address, GROUP, { from: 'earliest' })
     const flow = { name: 'queue', source: QUEUE_TOPIC, topic: QUEUE_TOPIC, group: GROUP, share: 1 }
     return new QueueRun(setting, flow)
   },
@@ -41,7 +41,7 @@ export const FORWARD: Workload = {
   async start(setting: WorkloadSetting): Promise<RunningWorkload> {
     const address = setting.addresses[0] ?? ''
     for (const topic of [FORWARD_SOURCE, FORWARD_TARGET]) await createTopic(address, topic, 1, QUEUES)
-    await createGroup(address, { name: FORWARD_GROUP, start: 'earliest' })
+    await createGroup(address, FORWARD_GROUP, { from: 'earliest' })
     await startForward(address, FORWARD_SOURCE, FORWARD_TARGET)
     const flow = {
       name: 'forward',

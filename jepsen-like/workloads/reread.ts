@@ -22,7 +22,7 @@ export async function reread(
   }: { readonly judge: string; readonly topic: string; readonly keys: readonly string[] },
 ): Promise<Judgement> {
   const group = `${topic}-auditors`
-  await createGroup(setting.addresses[0] ?? '', { name: group, start: 'earliest' })
+  await createGroup(setting.addresses[0] ?? '', group, { from: 'earliest' })
   // The workload's checker would take these deliveries for duplicates.
   const workers = new Workers({ ...setting, history: new History(() => performance.now()) })
   const consumers = new Consumers(workers, { topic, group, count: RECEIVERS, batch: BATCH })

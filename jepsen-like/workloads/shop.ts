@@ -3,17 +3,17 @@
  * records the shipments. Each step is a message, acked only after it is processed. Some sellers never end their
  * transaction, so the broker checks it. At the end the paid, shipped and booked orders must be the same.
  */
-import type { Producer } from 'rocketmq-client-nodejs'
 import { BrokerError } from '../../src/base/errors.ts'
+import type { Client, TransactionalProducer, TransactionChecker } from '../../src/client/index.ts'
 import { Shop } from '../checkers/shop.ts'
 import { createTopic } from '../clients/admin.ts'
-import { type LightClient, newMessageId } from '../clients/light.ts'
+import { asBrokerError } from '../clients/application.ts'
+import { newMessageId } from '../clients/light.ts'
 import { ownName } from '../own-name.ts'
 import type { Judgement } from '../verdict.ts'
 import { INVISIBLE_MS } from './consumers.ts'
 import { Workers, type Process } from './workers.ts'
 import { describeCases } from './judges.ts'
-import { COMMIT, ROLLBACK, startProducer } from './official-client.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 const ORDERS = ownName('orders')
@@ -24,8 +24,7 @@ const NORMAL = 1
 const TRANSACTION = 4
 const SELLERS = 6
 const WORKERS = 3
-const BATCH = 16
-const WAIT_MS = 1_000
+const CONCURRENCY = 8
 const SHARE = 0.2
 /** One order in `REFUSED` is declined, and for one in `SILENT` the seller never ends the transaction. */
 const REFUSED = 5
@@ -48,7 +47,8 @@ export const SHOP: Workload = {
 class ShopRun implements RunningWorkload {
   readonly #workers: Workers
   readonly #shop = new Shop()
-  readonly #producers: Producer[] = []
+  readonly #runs: Promise<void>[] = []
+  readonly #refusals: string[] = []
   /** The message id of each order's shipment, which is reused for every resend. */
   readonly #shipments = new Map<string, string>()
   #drained = false
@@ -58,60 +58,55 @@ class ShopRun implements RunningWorkload {
   }
 
   async open(): Promise<void> {
-    const { addresses, rate } = this.#workers.setting
-    const check = (order: string): number => (this.#shop.decide(order, false) ? COMMIT : ROLLBACK)
-    for (const address of addresses) this.#producers.push(await startProducer(address, ORDERS, check))
-    this.#consume(ORDERS, STORE, async (order, client) => {
+    await this.#consume(ORDERS, STORE, async (order, client) => {
       this.#shop.ship(order)
       const messageId = this.#shipments.get(order) ?? newMessageId()
       this.#shipments.set(order, messageId)
-      await client.send(SHIPMENTS, { key: order, messageId })
+      await client.send(SHIPMENTS, { body: order, messageId })
     })
-    this.#consume(SHIPMENTS, BOOKKEEPING, (order) => {
-      this.#shop.book(order)
-      return Promise.resolve()
-    })
-    const clients = Array.from({ length: SELLERS }, (_, n) => this.#workers.light(n))
-    this.#workers.sends(SELLERS, rate * SHARE, async (n, process, round) => {
-      const client = clients[n]
-      if (client !== undefined) await this.#sell(client, process, n + round * SELLERS)
+    await this.#consume(SHIPMENTS, BOOKKEEPING, (order) => this.#shop.book(order))
+    const checker: TransactionChecker = (half) =>
+      this.#shop.decide(half.text(), false) ? 'commit' : 'rollback'
+    const clients = await this.#workers.applications(SELLERS)
+    const sellers = await Promise.all(
+      clients.map((client) => client.transactionalProducer({ topic: ORDERS, checker })),
+    )
+    this.#workers.sends(SELLERS, this.#workers.setting.rate * SHARE, async (n, process, round) => {
+      const seller = sellers[n]
+      if (seller !== undefined) await this.#sell(seller, process, n + round * SELLERS)
     })
   }
 
   /** Sends the half message, takes the payment, and then ends the transaction. */
-  async #sell(client: LightClient, process: Process, number: number): Promise<void> {
+  async #sell(seller: TransactionalProducer, process: Process, number: number): Promise<void> {
     const order = `order-${number}:${1 + (number % 97)}`
-    const message = { key: order, messageId: newMessageId(), type: 'transaction' } as const
-    const half = await this.#workers.withRetries(process, { f: 'half', key: order, fate: 'commit' }, () =>
-      client.send(ORDERS, message),
+    const message = { body: order, messageId: newMessageId() }
+    const half = await this.#workers.withRetries(
+      process,
+      { f: 'half', key: order, fate: 'commit' },
+      async () => ({ id: message.messageId, transaction: await seller.begin(message).catch(asBrokerError) }),
     )
     if (half instanceof BrokerError) return
     const commit = this.#shop.decide(order, number % REFUSED !== 0)
     if (number % SILENT === 0) return
     await this.#workers.withRetries(process, { f: 'end', key: order, commit }, async () => {
-      await client.end(ORDERS, message, half.transactionId, commit)
+      await half.transaction[commit ? 'commit' : 'rollback']().catch(asBrokerError)
       return {}
     })
   }
 
-  /** Acks each message only after `work` succeeds, so that it is otherwise redelivered. */
-  #consume(topic: string, group: string, work: (order: string, client: LightClient) => Promise<void>): void {
-    const clients = Array.from({ length: WORKERS }, (_, n) => this.#workers.light(n))
-    this.#workers.receives(WORKERS, async (n) => {
-      const client = clients[n]
-      if (client === undefined) return false
-      try {
-        const taken = await client.receive(topic, group, BATCH, WAIT_MS, INVISIBLE_MS)
-        for (const message of taken) {
-          await work(message.key, client)
-          await client.acknowledge(topic, group, [message])
-        }
-        return true
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error
-        return false
-      }
-    })
+  /** The consumers run until their clients are closed. */
+  async #consume(
+    topic: string,
+    group: string,
+    work: (order: string, client: Client) => unknown,
+  ): Promise<void> {
+    for (const client of await this.#workers.applications(WORKERS)) {
+      const run = client
+        .consumer({ topic, group, invisibleMs: INVISIBLE_MS })
+        .run((message) => work(message.text(), client), { concurrency: CONCURRENCY })
+      this.#runs.push(run.catch((error: unknown) => void this.#refusals.push(String(error))))
+    }
   }
 
   stopSending(): Promise<void> {
@@ -124,7 +119,7 @@ class ShopRun implements RunningWorkload {
 
   async end(): Promise<void> {
     await this.#workers.end()
-    for (const producer of this.#producers) await producer.shutdown().catch(() => undefined)
+    await Promise.all(this.#runs)
   }
 
   judge(): readonly Judgement[] {
@@ -133,6 +128,7 @@ class ShopRun implements RunningWorkload {
     const bad = [
       ...describeCases('paid orders were lost on their way', this.#drained ? lost : []),
       ...describeCases('orders were shipped or booked that nobody paid', fromNowhere),
+      ...describeCases('consumers stopped', this.#refusals),
     ]
     if (bad.length > 0) return [{ judge: 'shop', verdict: false, details: [books, ...bad] }]
     const isEnough = this.#drained && paid >= PAID_MIN

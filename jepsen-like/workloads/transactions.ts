@@ -1,11 +1,9 @@
-/**
- * Transactions that the sender commits, rolls back or leaves open for the broker to check. The light client sends, and
- * one official producer per member answers the checks.
- */
-import type { Producer } from 'rocketmq-client-nodejs'
+/** Transactions that the public client commits, rolls back or leaves open for its checker. */
 import { BrokerError } from '../../src/base/errors.ts'
+import type { Resolution } from '../../src/client/index.ts'
 import { asSends, seenTooSoon } from '../checkers/transactions.ts'
 import { createTopic } from '../clients/admin.ts'
+import { asBrokerError } from '../clients/application.ts'
 import { newMessageId } from '../clients/light.ts'
 import type { Fate, History, HistoryEvent } from '../history.ts'
 import { ownName } from '../own-name.ts'
@@ -13,7 +11,6 @@ import type { Judgement } from '../verdict.ts'
 import { Consumers, INVISIBLE_MS } from './consumers.ts'
 import { Workers } from './workers.ts'
 import { judgeQueue, type MoreFindings, describeCases } from './judges.ts'
-import { COMMIT, ROLLBACK, startProducer } from './official-client.ts'
 import type { RunningWorkload, Workload, WorkloadSetting } from './workload.ts'
 
 const TOPIC = ownName('transactions')
@@ -41,7 +38,7 @@ export const TRANSACTIONS: Workload = {
     const { addresses } = setting
     await createTopic(addresses[0] ?? '', TOPIC, TRANSACTION)
     const run = new TransactionsRun(setting)
-    await run.startCheckers()
+    await run.startProducers()
     return run
   },
 }
@@ -50,7 +47,6 @@ class TransactionsRun implements RunningWorkload {
   readonly #workers: Workers
   readonly #consumers: Consumers
   readonly #fates = new Map<string, Fate>()
-  readonly #producers: Producer[] = []
   #drained = false
 
   constructor(setting: WorkloadSetting) {
@@ -63,36 +59,38 @@ class TransactionsRun implements RunningWorkload {
     })
   }
 
-  /** The broker checks only with connected producers, so they start before the first half message. */
-  async startCheckers(): Promise<void> {
-    const { addresses, rate } = this.#workers.setting
-    for (const address of addresses) {
-      this.#producers.push(await startProducer(address, TOPIC, (key) => this.#check(key)))
-    }
-    const clients = Array.from({ length: SENDERS }, (_, n) => this.#workers.light(n))
-    this.#workers.sends(SENDERS, rate * SHARE, async (n, process, round) => {
-      const client = clients[n]
+  async startProducers(): Promise<void> {
+    const clients = await this.#workers.applications(SENDERS)
+    const producers = await Promise.all(
+      clients.map((client) =>
+        client.transactionalProducer({ topic: TOPIC, checker: (half) => this.#check(half.text()) }),
+      ),
+    )
+    this.#workers.sends(SENDERS, this.#workers.setting.rate * SHARE, async (n, process, round) => {
+      const producer = producers[n]
       const fate = FATES[(n + round) % FATES.length] ?? 'commit'
-      const message = { key: `t${n}-${round}`, messageId: newMessageId(), type: 'transaction' } as const
-      this.#fates.set(message.key, fate)
-      if (client === undefined) return
-      const half = await this.#workers.withRetries(process, { f: 'half', key: message.key, fate }, () =>
-        client.send(TOPIC, message),
-      )
+      const key = `t${n}-${round}`
+      const message = { body: key, messageId: newMessageId() }
+      this.#fates.set(key, fate)
+      if (producer === undefined) return
+      const half = await this.#workers.withRetries(process, { f: 'half', key, fate }, async () => ({
+        id: message.messageId,
+        transaction: await producer.begin(message).catch(asBrokerError),
+      }))
       if (half instanceof BrokerError) return
-      if (fate === 'check-commit') this.#consumers.expect(message.key)
+      if (fate === 'check-commit') this.#consumers.expect(key)
       if (fate.startsWith('check')) return
       const commit = fate === 'commit'
-      const end = { f: 'end', key: message.key, commit } as const
+      const end = { f: 'end', key, commit } as const
       const ended = await this.#workers.withRetries(process, end, async () => {
-        await client.end(TOPIC, message, half.transactionId, commit)
+        await half.transaction[commit ? 'commit' : 'rollback']().catch(asBrokerError)
         return {}
       })
-      if (commit && !(ended instanceof BrokerError)) this.#consumers.expect(message.key)
+      if (commit && !(ended instanceof BrokerError)) this.#consumers.expect(key)
     })
   }
 
-  #check(key: string): number {
+  #check(key: string): Resolution {
     return answerOf(this.#workers.setting.history, this.#workers.process().number, key, this.#fates.get(key))
   }
 
@@ -106,7 +104,6 @@ class TransactionsRun implements RunningWorkload {
 
   async end(): Promise<void> {
     await this.#workers.end()
-    for (const producer of this.#producers) await producer.shutdown().catch(() => undefined)
   }
 
   judge(events: readonly HistoryEvent[], wasBusy: boolean): readonly Judgement[] {
@@ -117,10 +114,10 @@ class TransactionsRun implements RunningWorkload {
 }
 
 /** Answers a transaction check and records it in the history. */
-export function answerOf(history: History, process: number, key: string, fate?: Fate): number {
+export function answerOf(history: History, process: number, key: string, fate?: Fate): Resolution {
   const commit = fate?.endsWith('rollback') === false
   history.ok(process, history.invoke(process, { f: 'check', key, commit }))
-  return commit ? COMMIT : ROLLBACK
+  return commit ? 'commit' : 'rollback'
 }
 
 /** The messages delivered before their commit, and the number of checks. */

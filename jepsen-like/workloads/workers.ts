@@ -4,6 +4,8 @@
  */
 import { sleep } from '../../harness/wait.ts'
 import { BrokerError } from '../../src/base/errors.ts'
+import type { Client } from '../../src/client/index.ts'
+import { connectApplication } from '../clients/application.ts'
 import { LightClient } from '../clients/light.ts'
 import type { Answer, Operation } from '../history.ts'
 import type { WorkloadSetting } from './workload.ts'
@@ -24,7 +26,7 @@ export interface Process {
 
 export class Workers {
   readonly setting: WorkloadSetting
-  readonly #closables: { close(): void }[] = []
+  readonly #closables: { close(): void | Promise<void> }[] = []
   readonly #senders: Promise<void>[] = []
   readonly #receivers: Promise<void>[] = []
   #sending = true
@@ -48,7 +50,14 @@ export class Workers {
     return client
   }
 
-  owned<T extends { close(): void }>(closable: T): T {
+  /** `count` public clients, of which the n-th calls the n-th member first. `end` closes them. */
+  applications(count: number): Promise<Client[]> {
+    const open = async (n: number): Promise<Client> =>
+      this.owned(await connectApplication(this.setting.addresses, n))
+    return Promise.all(Array.from({ length: count }, (_, n) => open(n)))
+  }
+
+  owned<T extends { close(): void | Promise<void> }>(closable: T): T {
     this.#closables.push(closable)
     return closable
   }
@@ -173,7 +182,7 @@ export class Workers {
   async end(): Promise<void> {
     this.#receiving = false
     await Promise.all(this.#receivers)
-    for (const one of this.#closables) one.close()
+    for (const one of this.#closables) await one.close()
   }
 }
 
