@@ -1,56 +1,40 @@
 /**
  * What happens to one shopping cart is done in order; carts do not wait for one another. The message group is the
- * cart. The consumer group is made for order, else the topic's order would be lost in its parallel work. Prepare:
+ * cart. The consumer group is made for order, else the topic's order would be lost in its parallel work.
  *
- *   npm run cli -- topic create cart-events --type FIFO
- *   npm run cli -- group create cart-service --fifo
  *   node examples/orders/cart.mjs localhost:8081
  */
-import { ConsumeResult, Producer, PushConsumer } from 'rocketmq-client-nodejs'
-import { CLUSTER, until } from './shared.mjs'
+import { connect } from 'dledger'
 
-const TOPIC = 'cart-events'
-const carts = new Map()
-let done = 0
-
-const consumer = new PushConsumer({
-  ...CLUSTER,
-  consumerGroup: 'cart-service',
-  subscriptions: new Map([[TOPIC, '*']]),
-  messageListener: {
-    async consume(message) {
-      const { action, item } = JSON.parse(message.body.toString())
-      const cart = carts.get(message.messageGroup) ?? []
-      const items = action === 'add' ? [...cart, item] : cart.filter((one) => one !== item)
-      carts.set(message.messageGroup, items)
-      done++
-      return ConsumeResult.SUCCESS
-    },
-  },
-})
-const producer = new Producer({ ...CLUSTER, topics: [TOPIC] })
-await Promise.all([consumer.startup(), producer.startup()])
-
-async function tell(cart, action, item) {
-  const body = Buffer.from(JSON.stringify({ action, item }))
-  await producer.send({ topic: TOPIC, body, messageGroup: cart })
-}
+const topic = 'cart-events'
+const client = await connect({ endpoints: process.argv[2] ?? 'localhost:8081' })
+const group = 'cart-service'
+await client.admin.createTopic(topic, { type: 'FIFO' })
+await client.admin.createGroup(group, { fifo: true })
 
 const run = Date.now()
-const mine = Array.from({ length: 5 }, (_, n) => `cart-${run}-${n}`)
-await Promise.all(
-  mine.map(async (cart) => {
-    for (const item of ['book', 'pen', 'lamp']) await tell(cart, 'add', item)
-    await tell(cart, 'remove', 'pen')
-    await tell(cart, 'add', 'pen')
-  }),
-)
-await until('every event is done', 30, () => done >= 5 * mine.length)
-for (const cart of mine) {
-  console.log(`${cart}: ${carts.get(cart).join(', ')}`)
-  if (carts.get(cart).join() !== 'book,lamp,pen') throw new Error(`${cart} was not done in order`)
+const carts = new Map(Array.from({ length: 5 }, (_, n) => [`cart-${run}-${n}`, new Set()]))
+const EVENTS = ['add book', 'add pen', 'add lamp', 'remove pen', 'add pen']
+for (const cart of carts.keys()) {
+  for (const body of EVENTS) await client.send(topic, { body, messageGroup: cart })
 }
-console.log(`${done} events`)
 
-await Promise.all([consumer.shutdown(), producer.shutdown()])
-process.exit(0)
+const stop = new AbortController()
+const done = new Set()
+await client.consumer({ topic, group }).run(
+  (message) => {
+    const items = carts.get(message.messageGroup)
+    if (items === undefined) return // A cart of an earlier run.
+    const [action, item] = message.text().split(' ')
+    if (action === 'add') items.add(item)
+    else items.delete(item)
+    if (done.add(message.messageId).size === carts.size * EVENTS.length) stop.abort()
+  },
+  { concurrency: 5, signal: stop.signal },
+)
+
+for (const [cart, items] of carts) {
+  console.log(`${cart}: ${[...items].join(', ')}`)
+  if ([...items].join() !== 'book,lamp,pen') throw new Error(`${cart} was not done in order`)
+}
+await client.close()

@@ -6,9 +6,11 @@
  *   npm run cli -- topic create order-timeouts --type DELAY
  *   node examples/orders/order-timeout.mjs localhost:8081
  */
+import { setTimeout } from 'node:timers/promises'
 import { ConsumeResult, Producer, PushConsumer } from 'rocketmq-client-nodejs'
-import { CLUSTER, until } from './shared.mjs'
 
+const quiet = { info() {}, warn() {}, error() {}, debug() {}, close() {} }
+const CLUSTER = { endpoints: process.argv[2] ?? 'localhost:8081', namespace: '', logger: quiet }
 const TOPIC = 'order-timeouts'
 const PAY_WITHIN_MS = 4_000
 /** The database of this example. */
@@ -50,7 +52,8 @@ const [paid, forgotten] = [`order-${run}-1`, `order-${run}-2`]
 await place(paid)
 await place(forgotten)
 await pay(paid)
-await until('the forgotten order is cancelled', 20, () => orders.get(forgotten).state === 'cancelled')
+const signal = AbortSignal.timeout(20_000)
+while (orders.get(forgotten).state !== 'cancelled') await setTimeout(50, undefined, { signal })
 console.log(`${paid}: ${orders.get(paid).state}`)
 if (orders.get(paid).state !== 'paid') throw new Error('a paid order was cancelled')
 

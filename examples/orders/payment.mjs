@@ -1,53 +1,35 @@
 /**
  * A payment and the message that tells of it happen both or not at all: the message is sent first, invisible; then
  * the local transaction runs; then its outcome makes the message visible or removes it. When the program dies in
- * between, the broker asks any producer of the topic, whose checker looks into the database. Prepare once:
+ * between, the broker asks any producer of the topic, whose checker looks into the database.
  *
- *   npm run cli -- topic create payments --type TRANSACTION
  *   node examples/orders/payment.mjs localhost:8081
  */
-import { ConsumeResult, Producer, PushConsumer } from 'rocketmq-client-nodejs'
-import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js'
-import { CLUSTER, until } from './shared.mjs'
+import { connect } from 'dledger'
 
-const { TransactionResolution } = definitions
-const TOPIC = 'payments'
-/** The database of this example: what the local transaction wrote. */
-const booked = new Set()
-const shipped = new Set()
+const topic = 'payments'
+const client = await connect({ endpoints: process.argv[2] ?? 'localhost:8081' })
+await client.admin.createTopic(topic, { type: 'TRANSACTION' })
+/** The database of this example: the outcome of each payment, under a unique key. */
+const outcomes = new Map()
 
-const producer = new Producer({
-  ...CLUSTER,
-  topics: [TOPIC],
-  checker: {
-    async check(message) {
-      const id = message.body.toString()
-      const answer = booked.has(id) ? TransactionResolution.COMMIT : TransactionResolution.ROLLBACK
-      console.log(`${id}: the broker asks, the answer is ${booked.has(id) ? 'commit' : 'rollback'}`)
-      return answer
-    },
-  },
+/** The first outcome wins, so a payment that the checker has rolled back can no longer be booked. */
+function decide(id, outcome) {
+  if (!outcomes.has(id)) outcomes.set(id, outcome)
+  return outcomes.get(id)
+}
+
+const producer = await client.transactionalProducer({
+  topic,
+  checker: (message) => decide(message.text(), 'rollback'),
 })
-const consumer = new PushConsumer({
-  ...CLUSTER,
-  consumerGroup: 'shipping',
-  subscriptions: new Map([[TOPIC, '*']]),
-  messageListener: {
-    async consume(message) {
-      shipped.add(message.body.toString())
-      return ConsumeResult.SUCCESS
-    },
-  },
-})
-await Promise.all([producer.startup(), consumer.startup()])
 
 /** `fails`: the card is declined. `dies`: the program is gone before it can tell the broker. */
 async function pay(id, { fails = false, dies = false } = {}) {
-  const transaction = producer.beginTransaction()
-  await producer.send({ topic: TOPIC, body: Buffer.from(id) }, transaction)
-  if (!fails) booked.add(id)
+  const transaction = await producer.begin({ body: id })
+  const outcome = decide(id, fails ? 'rollback' : 'commit')
   if (dies) return
-  await (fails ? transaction.rollback() : transaction.commit())
+  await (outcome === 'commit' ? transaction.commit() : transaction.rollback())
 }
 
 const run = Date.now()
@@ -55,9 +37,17 @@ const [good, declined, unclear] = ['good', 'declined', 'unclear'].map((name) => 
 await pay(good)
 await pay(declined, { fails: true })
 await pay(unclear, { dies: true })
-await until('both booked payments are shipped', 120, () => shipped.has(good) && shipped.has(unclear))
+
+const stop = new AbortController()
+const shipped = new Set()
+await client.consumer({ topic, group: 'shipping' }).run(
+  (message) => {
+    shipped.add(message.text())
+    if (shipped.has(good) && shipped.has(unclear)) stop.abort()
+  },
+  { signal: stop.signal },
+)
+
 console.log(`shipped: ${[...shipped].join(', ')}`)
 if (shipped.has(declined)) throw new Error('a declined payment was shipped')
-
-await Promise.all([producer.shutdown(), consumer.shutdown()])
-process.exit(0)
+await client.close()

@@ -12,26 +12,18 @@ const FOLDER = 'examples'
 interface Example {
   readonly file: string
   readonly language: LanguageName
-  /** The topic that must be made before; a ledger makes itself. */
+  /** The topic to create, unless the example creates its own. */
   readonly topic?: string
   readonly kind?: TopicKind
-  /** The group that must be made before because its messages come in order; others make themselves. */
-  readonly fifoGroup?: string
   readonly env?: Readonly<Record<string, string>>
 }
 
 const EXAMPLES: readonly Example[] = [
   { file: 'orders/order-timeout.mjs', language: 'node', topic: 'order-timeouts', kind: 'delay' },
-  { file: 'orders/idempotent-consumer.mjs', language: 'node', topic: 'account-bookings', kind: 'normal' },
-  { file: 'orders/payment.mjs', language: 'node', topic: 'payments', kind: 'transaction' },
-  {
-    file: 'orders/cart.mjs',
-    language: 'node',
-    topic: 'cart-events',
-    kind: 'fifo',
-    fifoGroup: 'cart-service',
-  },
-  { file: 'orders/outbox.mjs', language: 'node', topic: 'customer-events', kind: 'normal' },
+  { file: 'orders/idempotent-consumer.mjs', language: 'node' },
+  { file: 'orders/payment.mjs', language: 'node' },
+  { file: 'orders/cart.mjs', language: 'node' },
+  { file: 'orders/outbox.mjs', language: 'node' },
   { file: 'orders/OrderTimeout.java', language: 'java', topic: 'order-timeouts-java', kind: 'delay' },
   { file: 'orders/idempotent_consumer.py', language: 'python', topic: 'account-bookings-py', kind: 'normal' },
   { file: 'ledger.py', language: 'python', env: { PYTHONPATH: 'proto' } },
@@ -43,7 +35,7 @@ export async function runExamples(run: Run): Promise<void> {
 }
 
 async function runExample({ cluster, results, programs }: Run, example: Example): Promise<void> {
-  const { file, language: name, topic, kind, fifoGroup, env } = example
+  const { file, language: name, topic, kind, env } = example
   const language = [...programs.keys()].find((one) => one.name === name)
   if (language === undefined) return
   const started = performance.now()
@@ -56,7 +48,6 @@ async function runExample({ cluster, results, programs }: Run, example: Example)
       brokerGroups: cluster.topicGroups,
     })
   }
-  if (fifoGroup !== undefined) await admin.call('CreateGroup', { name: fifoGroup, fifo: true })
   // What runs the program of this language runs its examples, with another file as its last word.
   const command = [...(programs.get(language)?.slice(0, -1) ?? []), join(FOLDER, file), endpoint]
   const { code, text } = await runToEnd(command, { ...process.env, ...env })
