@@ -93,7 +93,7 @@ class LinkSocket extends Socket {
 
   /** The peer would take a close that crosses a cut for the exit of this process. */
   override destroy(error?: Error): this {
-    if (error || !this.#isDialed || this.#outbound.isClear) return super.destroy(error)
+    if (error || this.readableEnded || !this.#isDialed || this.#outbound.isClear) return super.destroy(error)
     this.#isAbandoned = true
     this.#outbound.add(() => super.destroy())
     return this.unref()

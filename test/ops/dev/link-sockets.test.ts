@@ -71,6 +71,13 @@ test('a close does not cross a cut', async () => {
   expect(accepted[0]?.bytesRead).toBe(0)
 })
 
+test('a socket that both sides have given up is freed during a fault', async () => {
+  const { socket, accepted } = await link({ ...OUT, delayMs: 600_000 })
+  socket.destroy()
+  accepted[0]?.destroy()
+  await expect.poll(() => socket.destroyed, WAIT).toBe(true)
+})
+
 test.each([OUT, IN])('a dial waits while the link from $from to $to is cut', async (direction) => {
   const { socket, set, heard } = await link({ ...direction, isCut: true })
   socket.write('a')
