@@ -1,12 +1,14 @@
 /** `dledger dev` and `dledger-cli` as a person uses them: real processes, real ports, real signals. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { keepLogs } from '../../harness/kept-logs.ts'
 import { devPorts } from '../../harness/ports.ts'
 import { shellWord } from '../../src/base/text/shell-word.ts'
+import { sendControl } from '../../src/ops/dev/control.ts'
+import { blocksUnder } from './machines/manual.ts'
 
 const BIN = join(import.meta.dirname, '..', '..', 'bin')
 const READY_MS_MAX = 90_000
@@ -144,6 +146,49 @@ test('a killed leader is named, replaced by another member and started again', a
   await statusWhen('healthy')
 })
 
+test('the quick start cuts off the leader, sees another elected, heals and loses nothing', async () => {
+  const shell = shellInClone()
+  const [, send = '', partition = ''] = blocksUnder('README.md', 'Quick start')
+  expect(shell(send.replaceAll('127.0.0.1:8081', clients.split(',')[0] ?? '')).status).toBe(0)
+  const [isolate = '', produce = '', show = '', ...rest] = partition.split('\n')
+  expect(shell(`${isolate}\n${produce}`).stdout).toContain('Sent to greetings')
+  const fault = /.*(\d) leads in term.*fault: member (\d) hears nothing from member \d, /s
+  await dev.says(fault)
+  const [, leader, isolated] = fault.exec(dev.output) ?? []
+  expect(isolated).toBe(leader)
+  await until(
+    () => new RegExp(`DEGRADED.* member [^${leader}] leads`).test(shell(show).stdout),
+    () => 'another leader',
+  )
+  const { stdout } = shell(rest.join('\n'))
+  expect(stdout.match(/^\w+ message$/gm)?.sort()).toEqual(['first message', 'second message'])
+  await dev.says(/all links are healed/)
+  await statusWhen('healthy')
+})
+
+test('the faults of scripts add up, outlast a restart, and end with their timer', async () => {
+  const shell = shellInClone()
+  expect(shell('jepsen-like/scripts/bridge 1 && jepsen-like/scripts/one-way 3 1').status).toBe(0)
+  const { faults } = await sendControl(folder, { type: 'restart', member: 3 })
+  expect(faults.map(({ from, to }) => `${from}>${to}`)).toEqual(['2>3', '3>2', '3>1'])
+  await until(
+    () => /member 3 cannot reach member 1 .* or member 2/.test(cli('status').stdout),
+    () => 'the cut links of the restarted member',
+  )
+  expect(shell('DLEDGER_HEAL_AFTER=1 jepsen-like/scripts/slow 1 20 5').status).toBe(0)
+  await dev.says(/member 2 has a delay of 20 ± 5 ms from member 1.*all links are healed/s)
+  await statusWhen('healthy')
+})
+
+test.each([
+  ['jepsen-like/scripts/flaky 1 10', 'needs the kernel'],
+  ['DLEDGER_NODES=absent jepsen-like/scripts/isolate 1', "'absent' cannot be read"],
+  ['DLEDGER_PROFILE=absent jepsen-like/scripts/isolate 1', "'absent' cannot be read"],
+  ['DLEDGER_CONTEXT=production jepsen-like/scripts/heal', 'set DLEDGER_NODES'],
+])('%s is refused beside a development cluster', (command, reason) => {
+  expect(shellInClone()(command)).toMatchObject({ status: 64, stderr: expect.stringContaining(reason) })
+})
+
 test('an idle consume times out without doubt about a change', () => {
   const { status: code, stderr } = cli('consume', 'hello', '-g', 'first', '--timeout', '1s')
   expect(code).toBe(1)
@@ -215,6 +260,17 @@ function cli(...words: readonly string[]) {
     env: { ...process.env, DLEDGER_ENDPOINTS: clients },
   } as const
   return spawnSync(process.execPath, [join(BIN, 'dledger-cli.cjs'), ...words], options)
+}
+
+/** A shell in a directory that looks like a clone in which `npm start` runs this cluster. */
+function shellInClone() {
+  const cwd = mkdtempSync(join(tmpdir(), 'dledger clone-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  for (const name of ['bin', 'dist', 'jepsen-like', 'package.json', 'scripts'])
+    symlinkSync(join(BIN, '..', name), join(cwd, name))
+  symlinkSync(folder, join(cwd, '.dledger'))
+  return (commands: string) =>
+    spawnSync('sh', ['-c', commands], { cwd, encoding: 'utf8', timeout: READY_MS_MAX })
 }
 
 function status(): Status {
