@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import { TOPIC_TYPES } from '../../base/attributes/topic.ts'
 import { messageOf } from '../../base/errors.ts'
-import { checkTopic } from '../../base/text/request-rules.ts'
+import { checkNewTopic } from '../../base/text/request-rules.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { configKeys } from '../../config/config-keys.ts'
 import { brokerSchema } from '../../config/config-schema.ts'
@@ -50,7 +50,7 @@ export function addSetting(text: string, earlier: DevSettings = {}): DevSettings
 export function addTopic(text: string, earlier: readonly DevTopic[] = []): DevTopic[] {
   const [, name = '', type = 'NORMAL'] = /^([^:]*)(?::(.*))?$/s.exec(text) ?? []
   try {
-    checkTopic(name)
+    checkNewTopic(name)
   } catch (error) {
     throw new InvalidArgumentError(`${messageOf(error)}.`)
   }
