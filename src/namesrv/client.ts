@@ -59,7 +59,8 @@ export class Registrar {
     while (!signal.aborted) {
       const current = AbortSignal.any([signal, this.#replaced.signal])
       // Without name servers, only the end of the list's lifetime is awaited.
-      const ended = new Promise((resolve) => current.addEventListener('abort', resolve))
+      // Node retains a combined signal while it has a listener, and with its abort reason the whole closed member.
+      const ended = new Promise((resolve) => current.addEventListener('abort', resolve, { once: true }))
       await Promise.all([ended, ...this.#addresses.map((address) => this.#serve(address, current))])
     }
   }
