@@ -57,7 +57,7 @@ export class WorkerCalls {
   async #request(method: keyof TestCluster, args: readonly unknown[]): Promise<unknown> {
     const id = ++this.#lastId
     this.#worker.ref()
-    this.#worker.postMessage({ id, method, args } satisfies WorkerRequest)
+    this.#worker.postMessage({ id, method, args } satisfies WorkerRequest, [])
     const reply = await new Promise<WorkerReply>((resolve) => this.#pending.set(id, resolve))
     if ('error' in reply) throw new Error(reply.error)
     return reply.result

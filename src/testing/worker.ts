@@ -18,7 +18,7 @@ export type WorkerReply = { readonly id: number } & (
 const cluster = new TestCluster(workerData as DevSettings)
 
 parentPort?.on('message', (request: WorkerRequest) => {
-  void answer(request).then((reply) => parentPort?.postMessage(reply))
+  void answer(request).then((reply) => parentPort?.postMessage(reply, []))
 })
 
 async function answer({ id, method, args }: WorkerRequest): Promise<WorkerReply> {

@@ -107,14 +107,14 @@ test('a producer and a consumer keep working through reset', async () => {
     .next()
   await broker.caughtUp('steady')
   const statuses = new Set<string>()
-  let isResetting = true
+  const ended = new AbortController()
   const probe = async (): Promise<void> => {
-    while (isResetting) {
+    while (!ended.signal.aborted) {
       await using fresh = await connect({ endpoints: broker.endpoints, timeoutMs: 20 })
       await fresh.send('payments', { body: 'a', messageGroup: 'one' }).catch(({ code }) => statuses.add(code))
     }
   }
-  await Promise.all([probe(), broker.reset().finally(() => (isResetting = false))])
+  await Promise.all([probe(), broker.reset().finally(() => ended.abort())])
   expect(statuses).not.toContain('TOPIC_NOT_FOUND')
   expect(await texts('orders')).toEqual([])
   await client.send('reminders', { body: 'after', tag: 'new', delayMs: 1 })
