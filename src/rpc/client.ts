@@ -2,6 +2,7 @@
  * A grpc-js client for one service at one address, used by the name server clients, the CLI and the benchmarks. Every
  * failure is a `BrokerError`.
  */
+import { clearInterval, setInterval } from 'node:timers'
 import { Client, type CallOptions, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { broken } from '../base/assert.ts'
 import { BrokerError, messageOf } from '../base/errors.ts'
@@ -132,7 +133,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
     options: RequestOptions,
   ): Promise<Calls[Name]['response']> {
     const { request: requests, response: responses, path } = this.#definition(name)
-    return this.#settle(options, (done, fail) => {
+    return this.#settle(this.#client, options, (done, fail) => {
       const answered = (error: ServiceError | null, response?: object): void => {
         if (error === null && response !== undefined) done(response)
         else fail(error)
@@ -166,7 +167,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
     take: (item: Calls[Name]['response']) => void | Promise<void>,
   ): Promise<void> {
     const { request: requests, response: responses, path } = this.#definition(name)
-    return this.#settle<undefined>(options, (done, fail) => {
+    return this.#settle<undefined>(this.#streams, options, (done, fail) => {
       const method = [path, requests.encode, responses.decode] as const
       const settings = [metadataOf(options, this.#credentials), callOptions(options)] as const
       const duplex = options.staysOpen
@@ -214,6 +215,7 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
   }
 
   #settle<T>(
+    client: Client,
     options: RequestOptions,
     start: (done: (value: T) => void, fail: (error: unknown) => void) => { cancel(): void },
   ): Promise<T> {
@@ -223,7 +225,10 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
         return
       }
       const cancel = (): void => call.cancel()
-      const settled = (): void => options.signal?.removeEventListener('abort', cancel)
+      const settled = (): void => {
+        clearInterval(keepAlive)
+        options.signal?.removeEventListener('abort', cancel)
+      }
       const call = start(
         (value) => {
           settled()
@@ -236,6 +241,9 @@ class GrpcServiceClient<Calls extends CallTypes> implements StreamingClient<Call
           reject(failure)
         },
       )
+      // While grpc-js connects, only its global timers keep the process alive, and an application's test may fake them.
+      const isConnected = client.getChannel().getConnectivityState(false) === connectivityState.READY
+      const keepAlive = isConnected ? undefined : setInterval(() => {}, RECONNECT_MS_MAX)
       options.signal?.addEventListener('abort', cancel)
     })
   }
