@@ -47,7 +47,7 @@ export class EmbeddedServer implements DevServer {
     this.#stopped ??= this.#started.then(async (running) => {
       if (running === undefined) return
       await running.close()
-      this.#events.ended(EXIT.ok, null)
+      return this.#events.ended(EXIT.ok, null)
     })
     return this.#stopped
   }

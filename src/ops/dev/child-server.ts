@@ -54,7 +54,7 @@ export class ChildServer implements DevServer {
     this.#ended = new Promise((resolve) => child.on('error', resolve).once('exit', resolve)).then(() => {
       this.resume()
       for (const reply of this.#replies.values()) reply('the member ended before it replied')
-      events.ended(child.exitCode, child.signalCode)
+      return events.ended(child.exitCode, child.signalCode)
     })
     if (isMember) this.#send({ id: 0, orders: plan.firstOrders })
   }

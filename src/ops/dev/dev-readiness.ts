@@ -61,7 +61,7 @@ export async function awaitRoutes(
   for (const { name, messageType } of topics) {
     const routedType = await retry(async () => {
       const { topic } = await client.call('DescribeTopicRoute', { topic: name }, options)
-      if (topic === undefined) throw new BrokerError('TIMEOUT', `the name server has no route for ${name}`)
+      if (topic === null) throw new BrokerError('TIMEOUT', `the name server has no route for ${name}`)
       return topic.messageType
     }, signal)
     if (messageType !== undefined && routedType !== messageType)
