@@ -192,6 +192,7 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ['cli/dledger-cli.ts', 'test/integration/loaded-code.test.ts runs its commands'],
   ['cli/dev/fault-script.ts', 'test/integration/dev.test.ts runs the partition scripts'],
   ['cli/dledger.ts', 'test/host-faults/log-output.test.ts starts its servers'],
+  ['cli/dev/member-program.ts', 'test/integration/dev.test.ts runs its members'],
   ['testing/dev-entry.ts', 'test/integration/testing.test.ts starts its broker with it'],
   ['messaging/send/sent-by.ts', 'test/frontends/grpc/session/client-commands.test.ts checks with a sender'],
   ['broker/query/sent-message.ts', 'test/frontends/classic/message/stages.test.ts looks up offset ids'],
@@ -209,7 +210,6 @@ const TESTED_ELSEWHERE: readonly (readonly [path: string, by: string])[] = [
   ...[
     'observe/result-file.ts',
     'ops/bench/',
-    'ops/dev/',
     'ops/doctor/file-check.ts',
     'ops/import/',
     'ops/member/init-member.ts',
