@@ -74,6 +74,26 @@ test('a retry arrives as the next attempt, and a message that is being handled d
   expect(await bodies()).toEqual([])
 })
 
+test.each([false, true])(
+  'a renewed message stays with its consumer until it fails (FIFO: %s)',
+  async (fifo) => {
+    await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 9), fifo }))
+    await sim.finish(sim.broker.operations.send(typed('t', 'slow', { messageType: 2, hash: 7n << 32n })))
+    for (const periodMs of [12_000, 10_000]) {
+      const [message] = await sim.finish(sim.receive({ topic: 't', invisibleMs: periodMs }))
+      const { receipt } = message ?? expect.unreachable()
+      for (const invisibleMs of [periodMs, periodMs, HOUR_MS]) {
+        expect(await bodies()).toEqual([])
+        await sim.run(4_000, 100)
+        const request = { requestKey: requestKey(), clientId: 'client', receipt, invisibleMs }
+        await sim.finish(sim.broker.operations.changeInvisible(request))
+        await makeDue()
+      }
+    }
+    expect(await bodies()).toEqual(['slow'])
+  },
+)
+
 test('a FIFO retry arrives in order with the messages behind it, also after a restart', async () => {
   await sim.finish(sim.admin.createGroup({ ...groupRequest('g', 'earliest', 0, 9), fifo: true }))
   for (const body of ['a1', 'a2'])

@@ -119,6 +119,7 @@ export function hold(
   joinBatch(state, claim, batch)
   claim.autoRenew = autoRenew
   claim.mayBePostponed = false
+  claim.receivedForMs = 0
   moveTo(state, claim, visibleAt)
 }
 

@@ -181,10 +181,12 @@ export class Claim extends Row implements Opened {
   rejected = false
   autoRenew = false
   /**
-   * The receiver may have changed the invisible time, which is how it asks for a retry. Rule: `apply` never reads this
+   * The receiver may have changed the invisible time to ask for a retry. Rule: no row or reply depends on this
    * field, because it is not stored, and is true for a loaded claim.
    */
   mayBePostponed = false
+  /** The invisible time of the receive, or 0 until the receiver changes it. Not stored; it decides only `mayBePostponed`. */
+  receivedForMs = 0
   /** The batch that it was delivered in; `undefined` if it has no holder. */
   batch: ClaimBatch | undefined
   /** In a FIFO group: the message's lane. `place` is its order within the lane. */

@@ -265,14 +265,24 @@ export function changeInvisible(state: MachineState, command: ChangeInvisible): 
   const valid = held !== undefined
   const deadline = valid ? ((state.timeWithLeader + command.invisibleMs) as Millis) : NO_DEADLINE
   if (held !== undefined) {
+    noteRetryOrRenewal(held, command.invisibleMs, state.timeWithLeader)
     held.autoRenew = false
-    held.mayBePostponed = true
     if (command.suspend === true) suspend(held)
     moveTo(state, held, deadline)
     if (command.invisibleMs === 0) state.arrived.add(held.consumer.queue.topicId)
   }
   state.requests.rememberChange(command.request, valid, deadline, state.timeWithLeader)
   return { type: 'changed', valid, deadline }
+}
+
+/**
+ * The protocols have one call for a retry and for more time. A receiver is taken to renew if it repeats the invisible time of
+ * its receive after a quarter of that time.
+ */
+function noteRetryOrRenewal(held: Claim, invisibleMs: number, now: Millis): void {
+  held.receivedForMs ||= held.visibleAt - held.firstClaimedAt
+  const isRenewal = invisibleMs === held.receivedForMs && now - held.firstClaimedAt >= invisibleMs / 4
+  held.mayBePostponed = held.autoRenew || !isRenewal
 }
 
 /** Excludes the delivery from the attempt count, only once however often it is suspended. */
