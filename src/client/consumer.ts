@@ -95,12 +95,13 @@ export class GroupConsumer implements Consumer {
       filterExpression: expressionOf(filter),
       batchSize,
       invisibleDuration: durationOf(invisibleMs),
-      longPollingTimeout: durationOf(waitMs),
       // A retry with the same id returns the messages of a lost response.
       attemptId: randomUUID(),
     }
     return this.#connection.run({ signal, waitMs }, async ({ messaging }, request) => {
-      const items = await messaging.collect('ReceiveMessage', receive, request)
+      // A member refuses a long poll whose deadline is near, as that of the last attempt can be.
+      const longPollingTimeout = durationOf(Math.min(waitMs, request.timeoutMs))
+      const items = await messaging.collect('ReceiveMessage', { ...receive, longPollingTimeout }, request)
       for (const { status } of items) {
         if (status != null && status.code !== Code.MESSAGE_NOT_FOUND) checkStatus(status)
       }

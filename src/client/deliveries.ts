@@ -35,11 +35,18 @@ export class Deliveries {
   async process(message: ReceivedMessage): Promise<void> {
     const held = this.#connection.scope(undefined)
     const working = this.#connection.scope(undefined)
+    const renewal = new AbortController()
+    const handle = async (): Promise<boolean> => {
+      const succeeded = await this.#handleInTurn(message, held.signal).finally(() => working.end())
+      // A failing renewal could hold up the acknowledgement until the delivery expires. A retry does wait for the renewal,
+      // which could otherwise replace its delay.
+      if (succeeded) renewal.abort('handled')
+      return succeeded
+    }
     try {
-      // The last renewal must end first, or it could replace the delay of a retry.
       const [succeeded] = await Promise.all([
-        this.#handleInTurn(message, held.signal).finally(() => working.end()),
-        this.#renew(message, held, working.signal),
+        handle(),
+        this.#renew(message, held, working.signal, renewal.signal),
       ])
       if (!held.signal.aborted) await this.#settle(message, succeeded)
     } finally {
@@ -71,12 +78,17 @@ export class Deliveries {
     }
   }
 
-  async #renew(message: ReceivedMessage, held: Scope, handled: AbortSignal): Promise<void> {
+  async #renew(
+    message: ReceivedMessage,
+    held: Scope,
+    handled: AbortSignal,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { invisibleMs } = this.#options
     const intervalMs = invisibleMs / RENEWALS_PER_PERIOD
     await this.#connection.pause(intervalMs, handled)
     while (!handled.aborted) {
-      const error = await this.#errorOf(message.changeInvisible(invisibleMs))
+      const error = await this.#errorOf(message.changeInvisible(invisibleMs, { signal }))
       if (error?.code === 'INVALID_RECEIPT_HANDLE') return held.end()
       await this.#connection.pause(
         error !== undefined && isTransient(error) ? RETRY_PAUSE_MS : intervalMs,

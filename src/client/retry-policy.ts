@@ -1,4 +1,5 @@
 /** A consumer group's retry policy. It is read through Telemetry, which needs no permission beyond that to consume. */
+import { INVISIBLE_MS_MAX } from '../base/limits.ts'
 import type { Draft } from '../rpc/draft.ts'
 import { durationMs } from '../rpc/durations.ts'
 import type { RetryPolicy, Subscription } from '../rpc/generated/apache-definition.ts'
@@ -28,7 +29,8 @@ export class GroupRetryPolicy {
     const { maxAttempts, customizedBackoff } = await this.#cached.policy
     if (attempt >= maxAttempts) return 0
     const delays = customizedBackoff?.next ?? []
-    return durationMs(delays[attempt - 1] ?? delays.at(-1)) ?? 0
+    // The broker would refuse a longer time, and redeliver the message without any backoff.
+    return Math.min(durationMs(delays[attempt - 1] ?? delays.at(-1)) ?? 0, INVISIBLE_MS_MAX)
   }
 
   #read(): Promise<RetryPolicy> {

@@ -1,23 +1,28 @@
 /** `consumer.run` against members in memory, on a manual clock. */
 import { expect, test } from 'vitest'
+import { INVISIBLE_MS_MAX } from '../../src/base/limits.ts'
 import { GroupConsumer } from '../../src/client/consumer.ts'
+import { pollingMs } from '../../src/frontends/grpc/receive/polling.ts'
 import { durationMs, durationOf } from '../../src/rpc/durations.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
-import type { ChangeInvisibleDurationRequest } from '../../src/rpc/generated/apache-service.ts'
+import type {
+  ChangeInvisibleDurationRequest,
+  ReceiveMessageRequest,
+} from '../../src/rpc/generated/apache-service.ts'
 import { settle } from '../support/manual-clock.ts'
 import { fakeGroup, OK } from './fake-group.ts'
 
 const POLICY = { maxAttempts: 4, customizedBackoff: { next: [100, 700].map(durationOf) } }
 
 /** Runs a consumer whose handlers end when the test says so. `state.code` is the status of every call. */
-function start(ids: readonly string[], concurrency = 1) {
+function start(ids: readonly string[], concurrency = 1, backoffPolicy = POLICY) {
   const waiting = [...ids]
   const attempts = new Map<string, number>()
-  const state: { code: number; result?: unknown } = { code: OK.code }
+  const state: { code: number; isDiskFull?: true; result?: unknown } = { code: OK.code }
   const settled: string[] = []
   const group = fakeGroup(async ({ name, request, options }) => {
     const status = { code: state.code, message: 'status' }
-    if (name === 'Telemetry') return [{ status, settings: { backoffPolicy: POLICY } }]
+    if (name === 'Telemetry') return [{ status, settings: { backoffPolicy } }]
     if (name === 'ReceiveMessage') {
       if (status.code !== OK.code && status.code !== Code.INVALID_RECEIPT_HANDLE) return [{ status }]
       if (waiting.length === 0) await group.connection.pause(1_000, options.signal as AbortSignal)
@@ -28,6 +33,7 @@ function start(ids: readonly string[], concurrency = 1) {
         return { message: { body: Buffer.from('body'), systemProperties: { messageId, deliveryAttempt } } }
       })
     }
+    if (state.isDiskFull && name !== 'AckMessage') return { status: { code: Code.INTERNAL_SERVER_ERROR } }
     const { invisibleDuration } = request as ChangeInvisibleDurationRequest
     if (status.code === OK.code)
       settled.push(name === 'AckMessage' ? 'ack' : `hide ${durationMs(invisibleDuration)}`)
@@ -81,6 +87,24 @@ test('failures follow the policy: its last delay repeats, and the last attempt h
   }
   expect(settled).toEqual(['hide 100', 'hide 700', 'hide 700', 'hide 0'])
   expect(reports[0]).toMatchObject({ code: 'HANDLER_FAILED', cause })
+})
+
+test('a backoff beyond the longest invisible time is shortened to it', async () => {
+  const customizedBackoff = { next: [durationOf(2 * INVISIBLE_MS_MAX)] }
+  const { handlers, pass, settled } = start(['a'], 1, { ...POLICY, customizedBackoff })
+  await pass(0)
+  handlers[0]?.fail(new Error('declined'))
+  await pass(0)
+  expect(settled).toEqual([`hide ${INVISIBLE_MS_MAX}`])
+})
+
+test('an acknowledgement does not wait for a failing renewal', async () => {
+  const { handlers, pass, settled, state } = start(['a'])
+  state.isDiskFull = true
+  await pass(28)
+  handlers[0]?.succeed()
+  await pass(0)
+  expect(settled).toEqual(['ack'])
 })
 
 test('a stop handles the message of a running poll, renews it, and leaves no timer', async () => {
@@ -166,4 +190,17 @@ test('a bad option is refused by name', async () => {
   const { pass, state } = start([], 0)
   await pass(0)
   expect(String(state.result)).toContain('options.concurrency')
+})
+
+test('a receive is not refused when an outage ends just before its timeout', async () => {
+  const { connection, clock, calls } = fakeGroup(({ request, options }) => {
+    if (calls.length === 1) {
+      clock.now = 24_800
+      return [{ status: { code: Code.HA_NOT_AVAILABLE } }]
+    }
+    const askedMs = durationMs((request as ReceiveMessageRequest).longPollingTimeout)
+    pollingMs({ askedMs, remainingMs: options.timeoutMs, clientVersion: '5.0.0' })
+    return [{ status: OK }]
+  })
+  expect(await new GroupConsumer(connection, { topic: 'orders', group: 'billing' }).receive()).toEqual([])
 })
