@@ -149,7 +149,8 @@ test('a killed leader is named, replaced by another member and started again', a
 test('the quick start cuts off the leader, sees another elected, heals and loses nothing', async () => {
   const shell = shellInClone()
   const [, send = '', partition = ''] = blocksUnder('README.md', 'Quick start')
-  expect(shell(send.replaceAll('127.0.0.1:8081', clients.split(',')[0] ?? '')).status).toBe(0)
+  const sent = shell(send.replaceAll('127.0.0.1:8081', clients.split(',')[0] ?? ''))
+  expect(sent.status, sent.stdout + sent.stderr + dev.output).toBe(0)
   const [isolate = '', produce = '', show = '', ...rest] = partition.split('\n')
   expect(shell(`${isolate}\n${produce}`).stdout).toContain('Sent to greetings')
   const fault = /.*(\d) leads in term.*fault: member (\d) hears nothing from member \d, /s
