@@ -308,7 +308,9 @@ export class Receivers {
     const topic = view.topicById(waitList.topicId)
     if (group === undefined || topic === undefined) {
       const code = group === undefined ? 'GROUP_NOT_FOUND' : 'TOPIC_NOT_FOUND'
-      this.#failWaitList(waitList, new BrokerError(code, 'it was deleted while the receiver waited'))
+      const [{ request } = broken('the wait list has a receiver')] = waitList.waiting
+      const subject = group === undefined ? `consumer group "${request.group}"` : `topic "${request.topic}"`
+      this.#failWaitList(waitList, new BrokerError(code, `${subject} was deleted while the receiver waited`))
       return
     }
     const refusal = deliveryRefusal(group, topic)

@@ -28,6 +28,20 @@ function sendOf(bodies: readonly string[], hash?: bigint): SendRequest {
   }
 }
 
+test.each([
+  ['topic "t"', 'TOPIC_NOT_FOUND', (sim: SimBroker) => sim.admin.deleteTopic('t')],
+  ['consumer group "g"', 'GROUP_NOT_FOUND', (sim: SimBroker) => sim.admin.deleteGroup('g')],
+])('a planning pass tells a waiting receive that %s was deleted', async (subject, code, remove) => {
+  const sim = await SimBroker.start()
+  await sim.finish(sim.admin.createTopic('t', FIFO, 1))
+  const failure = sim.receive({ pollUntilMono: sim.clock.mono() + 10_000 }).catch((error: unknown) => error)
+  await sim.run(200)
+  await sim.finish(remove(sim))
+  sim.broker.receivers.pumpAll()
+  const message = `${subject} was deleted while the receiver waited`
+  expect(await sim.finish(failure)).toMatchObject({ code, message })
+})
+
 test('a receive that has ended leaves no listener on its signal', async () => {
   const sim = await SimBroker.start()
   await sim.finish(sim.admin.createTopic('t', FIFO, 1))
