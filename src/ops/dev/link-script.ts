@@ -24,6 +24,7 @@ export function scriptLines({ members, faults, healsInMs }: ClusterState, group:
 
 /** Reads lines `FROM TO` for a cut and `FROM TO DELAY_MS JITTER_MS` for a delay. Throws `UsageError`. */
 export function parseFaults(text: string, { members }: ClusterState): LinkFault[] {
+  if (members.length === 1) throw new UsageError('a single member has no links: start dev with --nodes 3')
   const lines = text.split('\n').filter((line) => line !== '')
   if (lines.length === 0) throw new UsageError('the fault affects no link between two members')
   const memberAt = (host?: string): number => members.findIndex((one) => hostOf(one) === host) + 1

@@ -34,6 +34,10 @@ test('the lines of a script become cuts and delays', () => {
   ])
 })
 
+test('a fault on a single member names the option that adds members', () => {
+  expect(() => parseFaults('', { ...STATE, members: STATE.members.slice(0, 1) })).toThrow('--nodes 3')
+})
+
 test.each([
   ['', 'affects no link'],
   ['::1:1 ::1:2 600001 0', 'from 0 to 600000'],
