@@ -1,6 +1,7 @@
 /** The operations of a test broker: faults go to the supervisor, and reads go to the leader. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BrokerError, messageOf } from '../base/errors.ts'
+import { DEAD_LETTER_PREFIX, isDeadLetterTopic } from '../broker/api/catalog.ts'
 import { isTransient, publicError } from '../client/error-mapping.ts'
 import type { ClusterState } from '../ops/dev/control.ts'
 import { openClient, type ServiceClient } from '../rpc/client.ts'
@@ -34,7 +35,15 @@ export class TestCluster {
   messages(topic: string): Promise<MessageData[]> {
     return this.#atLeader(`topic "${topic}" was not listed`, LEADER_WAIT_MS_MAX, async (leader) => {
       await using query = this.#open<QueryCalls>('dledger.v1.Query', leader)
-      return await listMessages(query, topic, REQUEST)
+      try {
+        return await listMessages(query, topic, REQUEST)
+      } catch (error) {
+        if (publicError(error).code !== 'TOPIC_NOT_FOUND' || !isDeadLetterTopic(topic)) throw error
+        // The first dead letter creates the topic. Until then the list is empty, provided that the group exists.
+        await using admin = this.#open<AdminCalls>('dledger.v1.Admin', leader)
+        await admin.call('DescribeGroup', { name: topic.slice(DEAD_LETTER_PREFIX.length) }, REQUEST)
+        return []
+      }
     })
   }
 

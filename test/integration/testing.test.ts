@@ -54,6 +54,12 @@ test('messages keeps the order of a message group whose ids descend', async () =
   expect(await texts('payments')).toEqual(['C', 'B', 'A'])
 })
 
+test('messages lists no dead letters for a group that has had none, and fails for an unknown group', async () => {
+  await expect(broker.messages('%DLQ%flawless')).rejects.toThrow('consumer group "flawless" does not exist')
+  await client.admin.createGroup('flawless')
+  expect(await texts('%DLQ%flawless')).toEqual([])
+})
+
 test('a delayed message is listed before and after makeDue', async () => {
   await client.send('reminders', { body: 'call back', delayMs: HOUR_MS })
   expect(await broker.messages('reminders')).toMatchObject([{ isDue: false, deliverAt: expect.any(Date) }])
