@@ -269,6 +269,10 @@ export const AUTO_CREATE_ACTION_LEVEL = 17
 export const MERGED_ACKS_LEVEL = 17
 /** `fire` can take timers before they are due. */
 export const EARLY_FIRE_LEVEL = 17
+/** A ledger can elect a writer, and refuses the appends of others. */
+export const LEDGER_WRITERS_LEVEL = 17
+/** A ledger can change its limits, and can keep a snapshot. */
+export const LEDGER_SNAPSHOTS_LEVEL = 17
 
 /** Whether a group at this level serves classic clients, but cannot isolate their namespaces. */
 export function ignoresClassicNamespaces(level: number): boolean {

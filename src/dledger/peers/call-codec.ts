@@ -40,6 +40,8 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   INCOMPLETE: true,
   INDEX_OUT_OF_RANGE: true,
   LEDGER_FORKED: true,
+  WRITER_FENCED: true,
+  SNAPSHOT_NOT_FOUND: true,
   ILLEGAL_TOPIC: true,
   ILLEGAL_GROUP: true,
   INVALID_RECEIPT_HANDLE: true,

@@ -20,7 +20,7 @@ import type {
  * error, "dledger-outcome" is "none" (nothing happened and nothing will) or "unknown" (it may have happened or may
  * still happen). Codes of this service: LEDGER_NOT_FOUND, LEDGER_EXISTS, ILLEGAL_LEDGER, CONDITION_FAILED (another
  * last index than expected), LIMIT_REACHED (the ledger is full), INDEX_OUT_OF_RANGE, LEDGER_FORKED, BAD_REQUEST, BUSY,
- * DISK_FULL, NO_LEADER, NOT_LEADER, TIMEOUT, CLOSED.
+ * WRITER_FENCED (the token is not the current writer's), SNAPSHOT_NOT_FOUND, DISK_FULL, NO_LEADER, NOT_LEADER, TIMEOUT, CLOSED.
  */
 export type LedgerCalls = {
   /**
@@ -43,10 +43,28 @@ export type LedgerCalls = {
   readonly Status: { readonly request: LedgerStatusRequest; readonly response: LedgerStatus }
   /** Making a ledger that is there, with the same retention, goes well and changes nothing. */
   readonly CreateLedger: { readonly request: CreateLedgerRequest; readonly response: CreateLedgerResponse }
+  /** Changes the limits. Entries that exceed the new ones are deleted only up to `first_index_max`. */
+  readonly UpdateLedger: { readonly request: UpdateLedgerRequest; readonly response: UpdateLedgerResponse }
   readonly DeleteLedger: { readonly request: DeleteLedgerRequest; readonly response: DeleteLedgerResponse }
   readonly ListLedgers: { readonly request: ListLedgersRequest; readonly response: ListLedgersResponse }
   /** Lets the entries before an index go. Indexes of the others do not change. */
   readonly Trim: { readonly request: TrimRequest; readonly response: TrimResponse }
+  /**
+   * Joins the queue of candidates for the ledger's writer, or renews the candidate's lease. The first candidate is the
+   * writer. Repeat the call at least every third of the lease, both while waiting and while leading.
+   */
+  readonly Campaign: { readonly request: CampaignRequest; readonly response: CampaignResponse }
+  /** Leaves the queue, so that the next candidate wins at once. Succeeds for an unknown candidate too. */
+  readonly Resign: { readonly request: ResignRequest; readonly response: ResignResponse }
+  /** Returns the writer as soon as its token differs from `known_token`, or after `wait_ms`. */
+  readonly WatchWriter: { readonly request: WatchWriterRequest; readonly response: WatchWriterResponse }
+  /**
+   * Stores one chunk of a snapshot. Send the chunks in order; a repeated chunk changes nothing. The snapshot becomes
+   * visible with its last chunk. Fails with CONDITION_FAILED if the ledger has another snapshot at this index or a later one.
+   */
+  readonly SaveSnapshot: { readonly request: SaveLedgerSnapshotRequest; readonly response: SaveLedgerSnapshotResponse }
+  /** Returns one chunk of a snapshot. For a while after each call, the snapshot and the entries after it are not deleted. */
+  readonly LoadSnapshot: { readonly request: LoadLedgerSnapshotRequest; readonly response: LoadLedgerSnapshotResponse }
   /** Lets another member lead, without losing an append: Transfer of dledger.v1.Members. */
   readonly Transfer: { readonly request: TransferRequest; readonly response: TransferResponse }
   /** Changes who keeps the ledgers, as the calls of dledger.v1.Members do. Answers with the members as they are then. */
@@ -65,6 +83,11 @@ export interface AppendRequest {
    * nothing and is answered like that one, also by another leader. With other entries it is refused.
    */
   readonly idempotencyKey: string
+  /**
+   * The fencing token from `Campaign`. The append fails with WRITER_FENCED unless this is the token of the current
+   * writer, or 0 while the ledger has no writer.
+   */
+  readonly token: number
 }
 
 export interface AppendResponse {
@@ -166,6 +189,28 @@ export interface CreateLedgerRequest {
 
 export type CreateLedgerResponse = Readonly<Record<string, never>>
 
+/** An absent limit stays as it is. The values mean the same as in `Retention`. */
+export interface UpdateLedgerRequest {
+  readonly name: string
+  readonly entriesMax?: number
+  readonly bytesMax?: number
+  readonly ageMsMax?: number
+  /** Enum `WhenFull`. */
+  readonly whenFull?: number
+  /** Only reports what the update would delete. */
+  readonly dryRun: boolean
+  /** The update fails with CONDITION_FAILED if it would delete the entry at this index or a later one. 0: it may delete nothing. */
+  readonly firstIndexMax: number
+}
+
+export interface UpdateLedgerResponse {
+  readonly retention: RetentionMessage | null
+  /** The oldest entry after the update. */
+  readonly firstIndex: number
+  readonly deletedEntries: number
+  readonly deletedBytes: number
+}
+
 export interface DeleteLedgerRequest {
   readonly name: string
 }
@@ -204,6 +249,12 @@ export interface LedgerStatus {
   /** Who leads the group, as the asked member knows it; 0 for nobody. */
   readonly leaderId: number
   readonly term: number
+  /** Absent if no candidate holds a lease. */
+  readonly writer: LedgerWriter | null
+  /** The candidates that wait for their turn. */
+  readonly waitingCandidates: number
+  /** The newest snapshot, if there is one. */
+  readonly snapshot: LedgerSnapshot | null
   /** In a cluster, the broker group that holds the ledger. */
   readonly brokerGroup?: string
 }
@@ -220,9 +271,108 @@ export interface TrimRequest {
   readonly ledger: string
   /** The first entry that stays; at most last_index + 1. */
   readonly firstIndex: number
+  /** Unless 0, the trim fails with WRITER_FENCED if this is not the token of the current writer. */
+  readonly token: number
+  /** Allows a trim beyond the newest snapshot, which deletes the snapshot. Without it, such a trim fails with CONDITION_FAILED. */
+  readonly discardSnapshot: boolean
 }
 
 export interface TrimResponse {
-  /** The oldest entry now. */
+  /** The oldest entry now. It is lower than requested while a reader of an older snapshot needs the entries. */
   readonly firstIndex: number
+}
+
+export interface CampaignRequest {
+  readonly ledger: string
+  /** A random value of up to 64 bytes, new for each campaign. No call reveals it to other clients. */
+  readonly candidateId: string
+  /** What others see of this candidate, such as its address. At most 256 bytes. */
+  readonly label: string
+  /** 2,000 to 60,000. 0: 10,000. */
+  readonly leaseMs: number
+  /** How long the call waits for the candidate to win. It waits for a third of the lease at most. */
+  readonly waitMs: number
+  /** A writer renews with its token. The call then fails with WRITER_FENCED if the lease was lost, and joins no queue. */
+  readonly token: number
+}
+
+export interface CampaignResponse {
+  /** The candidate's fencing token, or 0 while it waits. Each writer gets a higher token than all before it. */
+  readonly token: number
+  /** With a token: no other candidate wins for this long, counted from the moment when the request was sent. */
+  readonly validMs: number
+}
+
+export interface ResignRequest {
+  readonly ledger: string
+  readonly candidateId: string
+}
+
+export type ResignResponse = Readonly<Record<string, never>>
+
+export interface WatchWriterRequest {
+  readonly ledger: string
+  /** 0 stands for no writer. */
+  readonly knownToken: number
+  /** At most 30,000. */
+  readonly waitMs: number
+}
+
+export interface WatchWriterResponse {
+  /** Absent if no candidate holds a lease. */
+  readonly writer: LedgerWriter | null
+}
+
+export interface LedgerWriter {
+  readonly label: string
+  readonly token: number
+  readonly electedAtMs: number
+}
+
+export interface SaveLedgerSnapshotRequest {
+  readonly ledger: string
+  /** A random value of up to 64 bytes, the same for all chunks of one snapshot. */
+  readonly uploadId: string
+  /**
+   * The last entry that the snapshot includes, with its `appended_at_ms`. The call fails with LEDGER_FORKED if that entry
+   * was lost, and with INDEX_OUT_OF_RANGE if the entry after it has been deleted.
+   */
+  readonly index: number
+  readonly appendedAtMs: number
+  /** The size of the chunks before this one. The call fails with SNAPSHOT_NOT_FOUND if the upload has expired. */
+  readonly offset: number
+  /** At most 1 MiB. A snapshot has at most 1 GiB. */
+  readonly data: Uint8Array
+  /** Marks the last chunk: the CRC-32 of the whole snapshot, as zlib computes it. */
+  readonly checksum?: number
+  /** As in TrimRequest. */
+  readonly token: number
+}
+
+export type SaveLedgerSnapshotResponse = Readonly<Record<string, never>>
+
+export interface LoadLedgerSnapshotRequest {
+  readonly ledger: string
+  /**
+   * 0 for the first chunk of the newest snapshot, and then the index of that snapshot. The call fails with
+   * SNAPSHOT_NOT_FOUND if that snapshot has been deleted.
+   */
+  readonly index: number
+  /** The size of the chunks so far. At the snapshot's size, the call returns no data and only keeps the entries for longer. */
+  readonly offset: number
+}
+
+export interface LoadLedgerSnapshotResponse {
+  /** Absent if the ledger has no snapshot. */
+  readonly snapshot: LedgerSnapshot | null
+  readonly data: Uint8Array
+}
+
+export interface LedgerSnapshot {
+  readonly index: number
+  /** Of the entry at `index`. */
+  readonly appendedAtMs: number
+  readonly bytes: number
+  readonly checksum: number
+  readonly savedAtMs: number
 }
