@@ -3,6 +3,7 @@ import type { Admin } from './admin-api.ts'
 import type { CallOptions } from './call-options.ts'
 import type { DledgerError, ErrorCode } from './dledger-error.ts'
 import type { ConsumerRunOptions, MessageHandler } from './handler-api.ts'
+import type { Ledger } from './ledger-api.ts'
 import type { Message, ReceivedMessage } from './message-api.ts'
 import type { TransactionalProducer, TransactionalProducerOptions } from './transaction-api.ts'
 
@@ -106,69 +107,6 @@ export interface Consumer extends AsyncIterable<ReceivedMessage> {
   messages(options?: ReceiveOptions): AsyncIterableIterator<ReceivedMessage>
   /** One long poll. The result is empty if no message arrived in time. */
   receive(options?: ReceiveOptions): Promise<ReceivedMessage[]>
-}
-
-/** A replicated append-only log. Indexes are consecutive and start at 1. */
-export interface Ledger {
-  readonly name: string
-  /** Succeeds if the ledger already exists with the same retention. */
-  create(retention?: LedgerRetention, options?: CallOptions): Promise<void>
-  /** Appends up to 8,192 entries and 16 MiB, all or none. Appends are never spooled. */
-  append(entries: readonly (string | Uint8Array)[], options?: AppendOptions): Promise<AppendResult>
-  /** Yields each entry once, in order, up to the last one at the start of the read. */
-  read(options?: ReadOptions): AsyncIterableIterator<LedgerEntry>
-  /** Like `read`, but continues with new entries and waits out outages. */
-  tail(options?: ReadOptions): AsyncIterableIterator<LedgerEntry>
-  status(options?: CallOptions): Promise<LedgerStatus>
-  /** Deletes the entries before `firstIndex`. */
-  trim(firstIndex: number, options?: CallOptions): Promise<void>
-}
-
-export interface LedgerRetention {
-  readonly entriesMax?: number | undefined
-  /** Default: 1 GiB. */
-  readonly bytesMax?: number | undefined
-  readonly ageMsMax?: number | undefined
-  /** Default: `refuse`. */
-  readonly whenFull?: 'refuse' | 'dropOldest' | undefined
-}
-
-export interface AppendOptions extends CallOptions {
-  /** The append fails with `CONDITION_FAILED` unless this is the last index; 0 for a new ledger. */
-  readonly expectedLastIndex?: number | undefined
-  /** Default: a new key. Set it to have your own retries deduplicated too. */
-  readonly idempotencyKey?: string | undefined
-}
-
-export interface AppendResult {
-  readonly firstIndex: number
-  readonly lastIndex: number
-  readonly appendedAt: Date
-}
-
-export interface ReadOptions extends CallOptions {
-  /** An index, a time, or `end` for new entries only. Default: the oldest entry. */
-  readonly from?: number | Date | 'end' | undefined
-  /** Instead of `from`: continues after an entry of an earlier read, or fails with `LEDGER_FORKED` if that entry was lost. */
-  readonly after?: Pick<LedgerEntry, 'index' | 'appendedAt'> | undefined
-  /** The last index to yield. */
-  readonly to?: number | undefined
-}
-
-export interface LedgerEntry {
-  readonly index: number
-  readonly appendedAt: Date
-  readonly body: Uint8Array
-  /** The body, decoded as UTF-8. */
-  text(): string
-}
-
-export interface LedgerStatus {
-  /** `lastIndex + 1` if the ledger is empty. */
-  readonly firstIndex: number
-  readonly lastIndex: number
-  readonly bytes: number
-  readonly createdAt: Date
 }
 
 export interface SpoolOptions {

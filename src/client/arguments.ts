@@ -5,6 +5,9 @@ import { DledgerError } from './dledger-error.ts'
 /** The fields of `CallOptions`. */
 export const CALL_OPTIONS = z.strictObject({ signal: z.instanceof(AbortSignal).optional() })
 
+/** The fields of `FencedOptions`. */
+export const FENCED_OPTIONS = CALL_OPTIONS.extend({ token: z.int().min(1).optional() })
+
 /** A body or an entry. The result is a copy, so the caller can reuse its buffer while the call is retried. */
 export const BYTES = z
   .custom<string | Uint8Array>(

@@ -31,7 +31,7 @@ export interface Channels {
 export interface ConnectionOptions {
   readonly book: AddressBook
   readonly open: (address: string) => Channels
-  readonly clock: Pick<Clock, 'mono' | 'sleep' | 'timer'>
+  readonly clock: Pick<Clock, 'mono' | 'wall' | 'sleep' | 'timer'>
   readonly clientId: string
   /** The namespace of topics and consumer groups. */
   readonly namespace?: string | undefined

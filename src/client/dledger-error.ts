@@ -23,12 +23,13 @@ export type ErrorCode =
   | 'LEDGER_FORKED'
   | 'WRITER_FENCED'
   | 'SNAPSHOT_NOT_FOUND'
+  | 'SNAPSHOT_DAMAGED'
   | 'LIMIT_REACHED'
   | 'UNAUTHENTICATED'
   | 'FORBIDDEN'
   | 'TLS_FAILED'
   | 'NOT_IMPLEMENTED'
-  // The application's handler or checker threw `cause`. Only `onError` receives this code.
+  // The application's handler, checker or state machine threw `cause`.
   | 'HANDLER_FAILED'
   // The local spool.
   | 'SPOOL_FULL'
@@ -43,11 +44,18 @@ export type Outcome = 'none' | 'unknown'
 export class DledgerError extends Error {
   readonly code: ErrorCode
   readonly outcome: Outcome
+  /** The ledger index at which a replica stopped. */
+  declare readonly index?: number
 
-  constructor(code: ErrorCode, message: string, options: { outcome?: Outcome; cause?: unknown } = {}) {
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options: { outcome?: Outcome; cause?: unknown; index?: number | undefined } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = 'DledgerError'
     this.code = code
     this.outcome = options.outcome ?? 'none'
+    if (options.index !== undefined) this.index = options.index
   }
 }

@@ -4,8 +4,8 @@
  */
 import { Readable } from 'node:stream'
 import type { Draft } from '../rpc/draft.ts'
-import type { ReadRequest, ReadResponse } from '../rpc/generated/ledger-types.ts'
-import type { LedgerEntry, ReadOptions } from './api.ts'
+import type { LedgerStatus, ReadRequest, ReadResponse } from '../rpc/generated/ledger-types.ts'
+import type { LedgerEntry, ReadOptions } from './ledger-api.ts'
 import type { Channels, Connection } from './connection.ts'
 import { DledgerError } from './dledger-error.ts'
 import { isTransient, publicError } from './error-mapping.ts'
@@ -14,20 +14,21 @@ const RESUME_PAUSE_MS = 100
 
 /**
  * Yields each entry once, in order, and so fails with LEDGER_FORKED rather than repeat an index. Without `follow`, it fails
- * when no entry has arrived for the client's timeout.
+ * when no entry has arrived for the client's timeout. `inspect` sees the status before each stream, and can end the read by throwing.
  */
 export async function* readLedger(
   connection: Connection,
   name: string,
   options: ReadOptions,
   follow: boolean,
+  inspect?: (status: LedgerStatus) => void,
 ): AsyncIterableIterator<LedgerEntry> {
   const { clock, report, timeoutMs, attemptTimeoutMs } = connection.options
   const scope = connection.scope(options.signal)
   const { signal } = scope
   let { from, to = Number.POSITIVE_INFINITY } = options
   if (options.after !== undefined) from = options.after.index + 1
-  let previousAppendedAtMs = options.after?.appendedAt.getTime() ?? null
+  let previousAppendedAtMs = options.after === undefined ? null : timeOf(options.after)
   let createdAtMs: number | undefined
   let progressAt = clock.mono()
   try {
@@ -47,6 +48,7 @@ export async function* readLedger(
         if (createdAtMs !== status.createdAtMs) {
           throw new DledgerError('LEDGER_NOT_FOUND', `ledger "${name}" was deleted during the read`)
         }
+        inspect?.(status)
         if (from === 'end') {
           from = status.lastIndex + 1
           if (follow) previousAppendedAtMs = status.lastAppendedAtMs || null
@@ -71,6 +73,7 @@ export async function* readLedger(
             yield {
               index: entry.index,
               appendedAt: new Date(entry.appendedAtMs),
+              position: { index: entry.index, appendedAtMs: entry.appendedAtMs },
               body,
               text: () => body.toString(),
             }
@@ -95,6 +98,10 @@ export async function* readLedger(
   } finally {
     scope.end()
   }
+}
+
+function timeOf(after: NonNullable<ReadOptions['after']>): number {
+  return 'appendedAtMs' in after ? after.appendedAtMs : new Date(after.appendedAt).getTime()
 }
 
 function startOf(from: number | Date | undefined): Draft<ReadRequest> {

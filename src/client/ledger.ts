@@ -8,16 +8,32 @@ import type { LedgerCalls } from '../rpc/generated/ledger-types.ts'
 import type {
   AppendOptions,
   AppendResult,
-  CallOptions,
+  FencedOptions,
+  Leadership,
+  LeadOptions,
   Ledger,
   LedgerEntry,
+  LedgerPosition,
   LedgerRetention,
   LedgerStatus,
+  LedgerUpdateOptions,
+  LedgerUpdateResult,
+  LedgerWriter,
+  LoadedSnapshot,
   ReadOptions,
-} from './api.ts'
-import { BYTES, CALL_OPTIONS, parseArgument, signalOf } from './arguments.ts'
+  Replica,
+  ReplicaOptions,
+  SnapshotData,
+  TrimOptions,
+} from './ledger-api.ts'
+import { BYTES, CALL_OPTIONS, FENCED_OPTIONS, parseArgument, signalOf } from './arguments.ts'
+import type { CallOptions } from './call-options.ts'
 import type { Connection } from './connection.ts'
+import { callLedger } from './ledger-call.ts'
+import { lead, watchWriters, writerOf } from './ledger-election.ts'
+import { chunksOf, loadSnapshot, saveSnapshot, snapshotOf } from './ledger-snapshots.ts'
 import { readLedger } from './ledger-stream.ts'
+import { LedgerReplica } from './replica/replica.ts'
 
 const INDEX = z.int().min(1)
 const RETENTION = z.strictObject({
@@ -26,13 +42,22 @@ const RETENTION = z.strictObject({
   ageMsMax: z.int().min(1).optional(),
   whenFull: z.enum(['refuse', 'dropOldest']).optional(),
 })
+const WHEN_FULL = { refuse: WhenFull.WHEN_FULL_REFUSE, dropOldest: WhenFull.WHEN_FULL_DROP_OLDEST }
+const RETENTION_CHANGE = RETENTION.extend({ ageMsMax: z.int().min(0).optional() })
+const UPDATE_OPTIONS = CALL_OPTIONS.extend({
+  dryRun: z.boolean().optional(),
+  firstIndexMax: z.int().min(0).optional(),
+})
+const TRIM_OPTIONS = FENCED_OPTIONS.extend({ discardSnapshot: z.boolean().optional() })
+const POSITION = z.object({ index: INDEX, appendedAtMs: z.int().min(0) })
+const ENTRY = z.object({ index: INDEX, appendedAt: z.union([z.date(), z.iso.datetime()]) })
 const ENTRIES = z
   .array(BYTES)
   .refine(
     (entries) => entries.reduce((sum, entry) => sum + entry.byteLength, 0) <= BATCH_BYTES_MAX,
     `expected at most ${BATCH_BYTES_MAX} bytes`,
   )
-const APPEND_OPTIONS = CALL_OPTIONS.extend({
+const APPEND_OPTIONS = FENCED_OPTIONS.extend({
   expectedLastIndex: z.int().min(0).optional(),
   idempotencyKey: z
     .string()
@@ -43,7 +68,7 @@ const READ_OPTIONS = CALL_OPTIONS.extend({
   from: z
     .union([INDEX, z.date(), z.literal('end')], { error: 'expected an index, a Date or "end"' })
     .optional(),
-  after: z.object({ index: INDEX, appendedAt: z.date() }).optional(),
+  after: z.union([POSITION, ENTRY], { error: 'expected an entry or its position' }).optional(),
   to: INDEX.optional(),
 }).refine(({ from, after }) => from === undefined || after === undefined, 'expected either from or after')
 
@@ -58,12 +83,20 @@ export class LedgerHandle implements Ledger {
 
   async create(retention: LedgerRetention = {}, options?: CallOptions): Promise<void> {
     const { whenFull: policy, ...limits } = parseArgument('retention', RETENTION, retention)
-    const whenFull = policy === 'dropOldest' ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
+    const whenFull = WHEN_FULL[policy ?? 'refuse']
     await this.#call(
       'CreateLedger',
       { name: this.name, retention: { ...limits, whenFull } },
       signalOf(options),
     )
+  }
+
+  async update(retention: LedgerRetention, options: LedgerUpdateOptions = {}): Promise<LedgerUpdateResult> {
+    const { whenFull, ...limits } = parseArgument('retention', RETENTION_CHANGE, retention)
+    const { signal, ...conditions } = parseArgument('options', UPDATE_OPTIONS, options)
+    const request = { name: this.name, ...limits, whenFull: whenFull && WHEN_FULL[whenFull], ...conditions }
+    const { firstIndex, deletedEntries, deletedBytes } = await this.#call('UpdateLedger', request, signal)
+    return { firstIndex, deletedEntries, deletedBytes }
   }
 
   async append(
@@ -86,13 +119,53 @@ export class LedgerHandle implements Ledger {
 
   async status(options?: CallOptions): Promise<LedgerStatus> {
     const status = await this.#call('Status', { ledger: this.name }, signalOf(options))
-    const { firstIndex, lastIndex, bytes } = status
-    return { firstIndex, lastIndex, bytes, createdAt: new Date(status.createdAtMs) }
+    const { firstIndex, lastIndex, bytes, writer, snapshot } = status
+    return {
+      firstIndex,
+      lastIndex,
+      bytes,
+      createdAt: new Date(status.createdAtMs),
+      ...(writer && { writer: writerOf(writer) }),
+      ...(snapshot && { snapshot: snapshotOf(snapshot) }),
+    }
   }
 
-  async trim(firstIndex: number, options?: CallOptions): Promise<void> {
+  async trim(firstIndex: number, options: TrimOptions = {}): Promise<void> {
     const request = { ledger: this.name, firstIndex: parseArgument('firstIndex', INDEX, firstIndex) }
-    await this.#call('Trim', request, signalOf(options))
+    const { signal, ...conditions } = parseArgument('options', TRIM_OPTIONS, options)
+    await this.#call('Trim', { ...request, ...conditions }, signal)
+  }
+
+  lead(options: LeadOptions = {}): Promise<Leadership> {
+    return lead(this.#connection, this.name, options)
+  }
+
+  writers(options?: CallOptions): AsyncIterableIterator<LedgerWriter | undefined> {
+    return watchWriters(this.#connection, this.name, signalOf(options))
+  }
+
+  async saveSnapshot(
+    position: LedgerPosition,
+    data: SnapshotData,
+    options: FencedOptions = {},
+  ): Promise<void> {
+    await saveSnapshot(
+      this.#connection,
+      this.name,
+      parseArgument('position', POSITION, position),
+      chunksOf(data),
+      parseArgument('options', FENCED_OPTIONS, options),
+    )
+  }
+
+  async loadSnapshot(options?: CallOptions): Promise<LoadedSnapshot | undefined> {
+    return loadSnapshot(this.#connection, this.name, signalOf(options))
+  }
+
+  replicate<State, Command, Result>(
+    options: ReplicaOptions<State, Command, Result>,
+  ): Promise<Replica<State, Command, Result>> {
+    return LedgerReplica.start(this.#connection, this.name, options)
   }
 
   #call<Name extends keyof LedgerCalls>(
@@ -100,9 +173,6 @@ export class LedgerHandle implements Ledger {
     request: Draft<LedgerCalls[Name]['request']>,
     signal: AbortSignal | undefined,
   ): Promise<LedgerCalls[Name]['response']> {
-    return this.#connection.run(
-      { signal, allowsBackup: name === 'Append' || name === 'Status' },
-      ({ ledger }, options) => ledger.call(name, request, options),
-    )
+    return callLedger(this.#connection, name, request, { signal })
   }
 }

@@ -26,6 +26,7 @@ export function fakeGroup(answer: (call: Call) => unknown) {
   const timers = new ManualClock()
   const clock = {
     timer: (ms: number, run: () => void) => timers.timer(ms, run),
+    wall: () => timers.wall(),
     now: 0,
     mono: () => clock.now,
     sleep: async (ms: number) => {

@@ -1,0 +1,155 @@
+/**
+ * Takes a replica's snapshots and trims the ledger. A replica that finds a snapshot due says so in its next entry. The
+ * first such offer in the ledger wins, so one replica uploads, and a replica that only reads never writes.
+ */
+import { messageOf } from '../../base/errors.ts'
+import { LEDGER_BYTES_DEFAULT, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
+import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
+import type { LedgerStatus } from '../../rpc/generated/ledger-types.ts'
+import type { Connection } from '../connection.ts'
+import { DledgerError } from '../dledger-error.ts'
+import type { LedgerPosition } from '../ledger-api.ts'
+import { callLedger } from '../ledger-call.ts'
+import { saveSnapshot } from '../ledger-snapshots.ts'
+import type { Envelope } from './formats.ts'
+
+/** A ledger holds two intervals between snapshots, and needs room for more during an upload. */
+const INTERVALS_PER_LEDGER = 4
+const BATCHES_PER_LEDGER = 16
+const BATCH_BYTES_MAX = 256 * 1_024
+
+/** A copy of the state, ready for upload. */
+export interface Capture {
+  readonly position: LedgerPosition
+  readonly chunks: readonly Uint8Array[]
+}
+
+export interface CompactorOptions {
+  readonly snapshotEvery: number
+  /** Copies the state as it is at the call. */
+  capture(): Promise<Capture>
+}
+
+export class Compactor {
+  readonly #connection: Connection
+  readonly #ledger: string
+  readonly #options: CompactorOptions
+  #status: LedgerStatus | undefined
+  #snapshotBytes = 0
+  /** What was applied after `index`, which is that of the last winning offer or loaded snapshot. */
+  #since = { index: 0, entries: 0, commands: 0, bytes: 0 }
+  #running: Promise<void> | undefined
+  #failedMono = Number.NEGATIVE_INFINITY
+
+  constructor(connection: Connection, ledger: string, options: CompactorOptions) {
+    this.#connection = connection
+    this.#ledger = ledger
+    this.#options = options
+  }
+
+  get batchBytesMax(): number {
+    return Math.min(
+      BATCH_BYTES_MAX,
+      (this.#status?.retention?.bytesMax || LEDGER_BYTES_DEFAULT) / BATCHES_PER_LEDGER,
+    )
+  }
+
+  get isDue(): boolean {
+    const retention = this.#status?.retention
+    if (retention == null || this.#running !== undefined) return false
+    const { index, entries, commands, bytes } = this.#since
+    // Only a snapshot keeps automatic trimming from deleting entries that a new replica needs.
+    const trimsItself = retention.ageMsMax > 0 || retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST
+    if (trimsItself && index === 0) return true
+    if (entries * INTERVALS_PER_LEDGER >= (retention.entriesMax || LEDGER_ENTRIES_MAX)) return true
+    if (bytes * INTERVALS_PER_LEDGER >= (retention.bytesMax || LEDGER_BYTES_DEFAULT)) return true
+    // The entries must outweigh the last snapshot, so that a large state is saved rarely (Raft thesis 5.1.2).
+    return commands >= this.#options.snapshotEvery && bytes >= this.#snapshotBytes
+  }
+
+  observe(status: LedgerStatus): void {
+    this.#status = status
+    if (status.snapshot != null) this.#snapshotBytes = status.snapshot.bytes
+  }
+
+  restartAt(index: number): void {
+    this.#since = { index, entries: 0, commands: 0, bytes: 0 }
+  }
+
+  /** Counts an entry, and starts a snapshot if the entry is this replica's winning offer. */
+  applied(envelope: Envelope<unknown>, index: number, bytes: number, isOwn: boolean): void {
+    this.#since.entries++
+    this.#since.commands += envelope.commands.length
+    this.#since.bytes += bytes
+    if (!envelope.snapshot || envelope.applied < this.#since.index) return
+    this.restartAt(index)
+    if (isOwn) this.#running ??= this.#reporting(this.#compact())
+  }
+
+  /** Frees a full ledger, which cannot store an offer. */
+  async makeRoom(): Promise<void> {
+    const { clock, timeoutMs } = this.#connection.options
+    await this.idle()
+    // Without this pause, each refused proposal would save the whole state again.
+    if (clock.mono() - this.#failedMono < timeoutMs) return
+    await (this.#running ??= this.#reporting(this.#compactAll()))
+  }
+
+  async idle(): Promise<void> {
+    await this.#running
+  }
+
+  /** Keeps the entries since the previous snapshot, so that a replica that lags a little need not load the new one. */
+  async #compact(): Promise<void> {
+    const capture = await this.#options.capture()
+    const previous = (await this.#readStatus()).snapshot
+    await this.#upload(capture)
+    if (previous != null && previous.index < capture.position.index) await this.#trim(previous.index)
+  }
+
+  async #compactAll(): Promise<void> {
+    const { snapshot, lastIndex } = await this.#readStatus()
+    // The trim comes first, because a new snapshot needs room in the quota.
+    if (snapshot != null) await this.#trim(snapshot.index + 1)
+    if (lastIndex === (snapshot?.index ?? 0)) return
+    const capture = await this.#options.capture()
+    if (capture.position.index <= (snapshot?.index ?? 0)) return
+    await this.#upload(capture)
+    await this.#trim(capture.position.index + 1)
+  }
+
+  async #upload({ position, chunks }: Capture): Promise<void> {
+    try {
+      await saveSnapshot(this.#connection, this.#ledger, position, chunks)
+    } catch (error) {
+      // Another replica has stored this snapshot or a newer one.
+      const code = error instanceof DledgerError ? error.code : undefined
+      if (code !== 'CONDITION_FAILED' && code !== 'INDEX_OUT_OF_RANGE') throw error
+    } finally {
+      this.#snapshotBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+    }
+  }
+
+  #readStatus(): Promise<LedgerStatus> {
+    return callLedger(this.#connection, 'Status', { ledger: this.#ledger })
+  }
+
+  async #trim(firstIndex: number): Promise<void> {
+    await callLedger(this.#connection, 'Trim', { ledger: this.#ledger, firstIndex })
+  }
+
+  /** A failed snapshot leaves the state intact, so the replica continues. */
+  async #reporting(work: Promise<void>): Promise<void> {
+    const { clock, report } = this.#connection.options
+    try {
+      await work
+    } catch (cause) {
+      this.#failedMono = clock.mono()
+      const code = cause instanceof DledgerError ? cause.code : 'HANDLER_FAILED'
+      const message = `the replica could not snapshot and trim ledger "${this.#ledger}": ${messageOf(cause)}`
+      if (code !== 'CLOSED') report(new DledgerError(code, message, { cause }))
+    } finally {
+      this.#running = undefined
+    }
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * What replicas store. An entry is an envelope in JSON. A snapshot is one line of JSON with the session table, followed
+ * by the application's bytes. In both, `replica` is the version of the format.
+ */
+import { z } from 'zod'
+import { DledgerError } from '../dledger-error.ts'
+
+const VERSION = 1
+const COUNT = z.int().min(0)
+const VERSIONED = z.object({ replica: z.literal(VERSION) })
+const ENVELOPE = VERSIONED.extend({
+  session: z.string().max(64),
+  sequence: COUNT,
+  /** The index that the proposer had applied. */
+  applied: COUNT,
+  /** The proposer offers to take a snapshot at this entry. */
+  snapshot: z.boolean(),
+  commands: z.array(z.unknown()),
+})
+const HEADER = VERSIONED.extend({
+  evictedIndex: COUNT,
+  /** Each session with the sequence and index of its last entry, oldest first. */
+  sessions: z.array(z.tuple([z.string(), COUNT, COUNT])),
+})
+
+export type EnvelopeHead = Readonly<Omit<z.infer<typeof ENVELOPE>, 'replica' | 'commands'>>
+export type Envelope<Command> = EnvelopeHead & { readonly commands: readonly Command[] }
+export type SnapshotHeader = Readonly<Omit<z.infer<typeof HEADER>, 'replica'>>
+
+/** Each command is already JSON. */
+export function encodeEnvelope(head: EnvelopeHead, commands: readonly string[]): Buffer {
+  const fields = JSON.stringify({ replica: VERSION, ...head }).slice(1, -1)
+  return Buffer.from(`{${fields},"commands":[${commands.join(',')}]}`)
+}
+
+export function decodeEnvelope<Command>(text: string): Envelope<Command> {
+  return parse(ENVELOPE, text, 'entry') as Envelope<Command>
+}
+
+export function encodeHeader(header: SnapshotHeader): string {
+  return `${JSON.stringify({ replica: VERSION, ...header })}\n`
+}
+
+export function decodeSnapshot(bytes: Buffer): { readonly header: SnapshotHeader; readonly state: Buffer } {
+  const end = bytes.indexOf('\n') + 1
+  return { header: parse(HEADER, bytes.toString('utf8', 0, end), 'snapshot'), state: bytes.subarray(end) }
+}
+
+function parse<T>(schema: z.ZodType<T>, text: string, subject: string): T {
+  try {
+    return schema.parse(JSON.parse(text))
+  } catch (cause) {
+    throw new DledgerError(
+      'BAD_REQUEST',
+      `the ${subject} was not written by a replica, or needs a newer client`,
+      { cause },
+    )
+  }
+}

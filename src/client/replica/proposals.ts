@@ -1,0 +1,204 @@
+/**
+ * A replica's proposals, from the call until their entry is applied. One append is in flight, which keeps the sequence
+ * numbers in order, and the commands that gather meanwhile share the next entry.
+ */
+import { randomBytes } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { messageOf } from '../../base/errors.ts'
+import { LEDGER_ENTRY_BYTES_MAX } from '../../base/limits.ts'
+import type { Connection } from '../connection.ts'
+import { DledgerError, type Outcome } from '../dledger-error.ts'
+import type { FencedOptions } from '../ledger-api.ts'
+import { callLedger } from '../ledger-call.ts'
+import { encodeEnvelope } from './formats.ts'
+
+/** Leaves room for the envelope. */
+const COMMAND_BYTES_MAX = LEDGER_ENTRY_BYTES_MAX - 1_024
+const PENDING_MAX = 65_536
+const PENDING_BYTES_MAX = 64 * 2 ** 20
+
+/** What proposals need from their replica. */
+export interface Proposer {
+  readonly signal: AbortSignal
+  appliedIndex(): number
+  /** Commands share an entry up to this size. */
+  batchBytesMax(): number
+  isSnapshotDue(): boolean
+  makeRoom(): Promise<void>
+}
+
+interface Proposal<Result> {
+  readonly json: string
+  readonly bytes: number
+  readonly token: number | undefined
+  readonly deadlineMono: number
+  resolve(result: Result): void
+  reject(error: unknown): void
+}
+
+interface Batch<Result> {
+  readonly proposals: readonly Proposal<Result>[]
+  cancelTimeout?: () => void
+}
+
+export class Proposals<Result> {
+  readonly session = randomBytes(12).toString('base64url')
+  readonly #connection: Connection
+  readonly #ledger: string
+  readonly #proposer: Proposer
+  readonly #queued = new Set<Proposal<Result>>()
+  /** By sequence, the batches that were sent and are not applied yet. */
+  readonly #sent = new Map<number, Batch<Result>>()
+  #sequence = 0
+  #pending = 0
+  #pendingBytes = 0
+  #sending: Promise<void> | undefined
+
+  constructor(connection: Connection, ledger: string, proposer: Proposer) {
+    this.#connection = connection
+    this.#ledger = ledger
+    this.#proposer = proposer
+  }
+
+  async add(command: unknown, { token, signal }: FencedOptions): Promise<Result> {
+    const { clock, timeoutMs } = this.#connection.options
+    const json = jsonOf(command)
+    const bytes = Buffer.byteLength(json)
+    if (bytes > COMMAND_BYTES_MAX)
+      throw new DledgerError('BAD_REQUEST', `command: expected at most ${COMMAND_BYTES_MAX} bytes of JSON`)
+    if (signal?.aborted === true) throw this.#connection.interruption('none')
+    if (this.#pending >= PENDING_MAX || this.#pendingBytes + bytes > PENDING_BYTES_MAX)
+      throw new DledgerError(
+        'BUSY',
+        `a replica has at most ${PENDING_MAX} pending proposals, with ${PENDING_BYTES_MAX} bytes`,
+      )
+    this.#pending++
+    this.#pendingBytes += bytes
+    let cancel = (): void => {}
+    try {
+      return await new Promise<Result>((resolve, reject) => {
+        const proposal = { json, bytes, token, deadlineMono: clock.mono() + timeoutMs, resolve, reject }
+        cancel = () =>
+          reject(this.#connection.interruption(this.#queued.delete(proposal) ? 'none' : 'unknown'))
+        signal?.addEventListener('abort', cancel)
+        this.#queued.add(proposal)
+        this.#sending ??= this.#sendAll()
+      })
+    } finally {
+      signal?.removeEventListener('abort', cancel)
+      this.#pending--
+      this.#pendingBytes -= bytes
+    }
+  }
+
+  applied(sequence: number, results: readonly Result[]): void {
+    const proposals = this.#take(sequence)
+    for (const [at, result] of results.entries()) proposals[at]?.resolve(result)
+  }
+
+  /** Does nothing for a second copy of an entry, because the first one settled its proposals. */
+  skipped(sequence: number): void {
+    this.#fail(sequence, new DledgerError('BUSY', 'the replica was too far behind to propose'))
+  }
+
+  /** Fails the proposals up to `lastSequence`, whose entries a loaded snapshot may have replaced. */
+  overtaken(lastSequence: number): void {
+    const message = 'the replica fell behind and loaded a snapshot, which does not have the result'
+    for (const sequence of this.#sent.keys())
+      if (sequence <= lastSequence)
+        this.#fail(sequence, new DledgerError('UNAVAILABLE', message, { outcome: 'unknown' }))
+  }
+
+  stop(error: DledgerError): void {
+    for (const sequence of this.#sent.keys()) this.#fail(sequence, withOutcome(error, 'unknown'))
+    for (const proposal of this.#queued) proposal.reject(error)
+    this.#queued.clear()
+  }
+
+  async #sendAll(): Promise<void> {
+    do {
+      await nextTurn()
+      const proposals = this.#nextBatch()
+      if (proposals.length === 0) continue
+      const sequence = ++this.#sequence
+      await this.#send(sequence, { proposals }).catch((error: unknown) => this.#fail(sequence, error))
+    } while (this.#queued.size > 0)
+    this.#sending = undefined
+  }
+
+  #nextBatch(): Proposal<Result>[] {
+    const { clock, timeoutMs } = this.#connection.options
+    const mono = clock.mono()
+    const batch: Proposal<Result>[] = []
+    let room = this.#proposer.batchBytesMax()
+    for (const proposal of this.#queued) {
+      room -= proposal.bytes + 1
+      if (batch.length > 0 && (room < 0 || proposal.token !== batch[0]?.token)) break
+      this.#queued.delete(proposal)
+      if (mono < proposal.deadlineMono) batch.push(proposal)
+      else
+        proposal.reject(new DledgerError('UNAVAILABLE', `the proposal was not sent within ${timeoutMs} ms`))
+    }
+    return batch
+  }
+
+  async #send(sequence: number, batch: Batch<Result>): Promise<void> {
+    const { clock, timeoutMs } = this.#connection.options
+    const proposer = this.#proposer
+    const head = {
+      session: this.session,
+      sequence,
+      applied: proposer.appliedIndex(),
+      snapshot: proposer.isSnapshotDue(),
+    }
+    const commands = batch.proposals.map(({ json }) => json)
+    const request = {
+      ledger: this.#ledger,
+      entries: [encodeEnvelope(head, commands)],
+      idempotencyKey: `${this.session}.${sequence}`,
+      token: batch.proposals[0]?.token,
+    }
+    const append = (): Promise<unknown> =>
+      callLedger(this.#connection, 'Append', request, { signal: proposer.signal })
+    this.#sent.set(sequence, batch)
+    try {
+      await append()
+    } catch (error) {
+      if (!(error instanceof DledgerError) || error.code !== 'LIMIT_REACHED' || error.outcome !== 'none')
+        throw error
+      await proposer.makeRoom()
+      await append()
+    }
+    if (!this.#sent.has(sequence)) return
+    batch.cancelTimeout = clock.timer(timeoutMs, () => {
+      const message = `the proposal was stored, but this replica did not apply it within ${timeoutMs} ms`
+      this.#fail(sequence, new DledgerError('UNAVAILABLE', message, { outcome: 'unknown' }))
+    })
+  }
+
+  #fail(sequence: number, error: unknown): void {
+    for (const proposal of this.#take(sequence)) proposal.reject(error)
+  }
+
+  #take(sequence: number): readonly Proposal<Result>[] {
+    const batch = this.#sent.get(sequence)
+    this.#sent.delete(sequence)
+    batch?.cancelTimeout?.()
+    return batch?.proposals ?? []
+  }
+}
+
+function withOutcome({ code, message, cause, index }: DledgerError, outcome: Outcome): DledgerError {
+  return new DledgerError(code, message, { outcome, cause, index })
+}
+
+function jsonOf(command: unknown): string {
+  let json: string | undefined
+  try {
+    json = JSON.stringify(command)
+  } catch (cause) {
+    throw new DledgerError('BAD_REQUEST', `command: ${messageOf(cause)}`, { cause })
+  }
+  if (json === undefined) throw new DledgerError('BAD_REQUEST', 'command: expected a JSON value')
+  return json
+}

@@ -1,0 +1,348 @@
+/** A replica of an application's state machine: it follows a ledger and applies each command once, in order. */
+import { setMaxListeners } from 'node:events'
+import { z } from 'zod'
+import { assert } from '../../base/assert.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { LedgerStatus } from '../../rpc/generated/ledger-types.ts'
+import { CALL_OPTIONS, callback, FENCED_OPTIONS, parseArgument, signalOf } from '../arguments.ts'
+import type { CallOptions } from '../call-options.ts'
+import type { Connection, Scope } from '../connection.ts'
+import { DledgerError, type ErrorCode } from '../dledger-error.ts'
+import type { FencedOptions, LedgerEntry, LedgerPosition, Replica, ReplicaOptions } from '../ledger-api.ts'
+import { callLedger, throughOutages } from '../ledger-call.ts'
+import { chunksOf, loadSnapshot } from '../ledger-snapshots.ts'
+import { readLedger } from '../ledger-stream.ts'
+import { type Capture, Compactor } from './compactor.ts'
+import { decodeEnvelope, decodeSnapshot, encodeHeader } from './formats.ts'
+import { Proposals } from './proposals.ts'
+import { SessionTable } from './sessions.ts'
+
+const STATE = z.custom(
+  (value) => Object(value) === value,
+  'expected an object, because apply changes the state in place',
+)
+const OPTIONS = CALL_OPTIONS.extend({
+  initial: STATE,
+  apply: callback(),
+  save: callback(),
+  load: callback(),
+  snapshotEvery: z.int().min(1).default(10_000),
+})
+
+export class LedgerReplica<State, Command, Result> implements Replica<State, Command, Result> {
+  readonly stopped: Promise<void>
+  readonly #connection: Connection
+  readonly #ledger: string
+  readonly #machine: ReplicaOptions<State, Command, Result>
+  readonly #createdAtMs: number
+  readonly #scope: Scope
+  readonly #proposals: Proposals<Result>
+  readonly #compactor: Compactor
+  // Rule: the state, the sessions and the position change together, and never while `#capturing` is set.
+  #state: State
+  #sessions = new SessionTable()
+  #position: LedgerPosition = { index: 0, appendedAtMs: 0 }
+  #capturing: Promise<unknown> | undefined
+  #stopReason: DledgerError | undefined
+  /** Reads are confirmed in rounds, one at a time. A read joins the next round, which begins after the read did. */
+  #lastRound: Promise<unknown> = Promise.resolve()
+  #nextRound: Promise<void> | undefined
+  /** By index, the times of the entries applied during the current round. */
+  #roundTimes: Map<number, number> | undefined
+  #waiter: { readonly index: number; readonly wake: () => void } | undefined
+
+  static async start<State, Command, Result>(
+    connection: Connection,
+    ledger: string,
+    options: ReplicaOptions<State, Command, Result>,
+  ): Promise<Replica<State, Command, Result>> {
+    const { signal, snapshotEvery } = parseArgument('options', OPTIONS, options)
+    const status = await callLedger(connection, 'Status', { ledger }, { signal })
+    const replica = new LedgerReplica(connection, ledger, options, snapshotEvery, status)
+    try {
+      await replica.#unlessAborted(replica.#reach(status.lastIndex), signal)
+      replica.#requireRunning()
+    } catch (error) {
+      await replica.close()
+      throw error
+    }
+    replica.stopped.catch(connection.options.report)
+    return replica
+  }
+
+  private constructor(
+    connection: Connection,
+    ledger: string,
+    machine: ReplicaOptions<State, Command, Result>,
+    snapshotEvery: number,
+    status: LedgerStatus,
+  ) {
+    this.#connection = connection
+    this.#ledger = ledger
+    this.#machine = machine
+    this.#createdAtMs = status.createdAtMs
+    this.#state = isFactory(machine.initial) ? machine.initial() : machine.initial
+    parseArgument('options.initial', STATE, this.#state)
+    this.#scope = connection.scope(undefined)
+    const { signal } = this.#scope
+    setMaxListeners(0, signal)
+    this.#compactor = new Compactor(connection, ledger, { snapshotEvery, capture: () => this.#capture() })
+    this.#compactor.observe(status)
+    this.#proposals = new Proposals(connection, ledger, {
+      signal,
+      appliedIndex: () => this.#position.index,
+      batchBytesMax: () => this.#compactor.batchBytesMax,
+      isSnapshotDue: () => this.#compactor.isDue,
+      makeRoom: () => this.#compactor.makeRoom(),
+    })
+    this.stopped = this.#run(status.snapshot != null)
+    this.stopped.catch(() => {})
+  }
+
+  async propose(command: Command, options?: FencedOptions): Promise<Result> {
+    this.#requireRunning()
+    return this.#proposals.add(
+      command,
+      options === undefined ? {} : parseArgument('options', FENCED_OPTIONS, options),
+    )
+  }
+
+  async read(options?: CallOptions): Promise<State> {
+    const signal = options === undefined ? undefined : signalOf(options)
+    this.#requireRunning()
+    if (this.#nextRound === undefined) {
+      this.#nextRound = this.#lastRound.then(() => this.#confirm())
+      this.#lastRound = this.#nextRound.catch(() => {})
+    }
+    await this.#unlessAborted(this.#nextRound, signal)
+    this.#requireRunning()
+    return this.#state
+  }
+
+  async close(): Promise<void> {
+    this.#stop(new DledgerError('CLOSED', 'the replica is closed'))
+    // Otherwise a ledger whose replicas are all short-lived would never get a snapshot.
+    await this.#compactor.idle()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #run(hasSnapshot: boolean): Promise<void> {
+    const { signal } = this.#scope
+    try {
+      if (hasSnapshot) await this.#restore()
+      while (!signal.aborted) {
+        try {
+          await this.#follow()
+        } catch (error) {
+          if (!hasCode(error, 'INDEX_OUT_OF_RANGE')) throw error
+          await this.#restore()
+        }
+      }
+    } catch (error) {
+      if (!signal.aborted) this.#fail(error)
+    }
+    this.#stop(this.#connection.interruption('none'))
+    if (this.#stopReason?.index !== undefined) throw this.#stopReason
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#scope
+    const start = this.#position.index === 0 ? { from: 1 } : { after: this.#position }
+    const inspect = (status: LedgerStatus): void => {
+      this.#observe(status)
+      // A member cannot compare a trimmed entry, so the entries after it could belong to another history.
+      const { index, appendedAtMs } = this.#position
+      const isAtSnapshot = status.snapshot?.index === index && status.snapshot.appendedAtMs === appendedAtMs
+      if (index > 0 && index < status.firstIndex && !isAtSnapshot) throw trimmed()
+    }
+    for await (const entry of readLedger(
+      this.#connection,
+      this.#ledger,
+      { ...start, signal },
+      true,
+      inspect,
+    )) {
+      while (this.#capturing !== undefined) await this.#capturing
+      if (signal.aborted) return
+      try {
+        this.#apply(entry)
+      } catch (error) {
+        this.#fail(error, entry.index)
+      }
+    }
+  }
+
+  #apply(entry: LedgerEntry): void {
+    const { index, position } = entry
+    assert(index === this.#position.index + 1, 'a replica applies consecutive entries')
+    const envelope = decodeEnvelope<Command>(entry.text())
+    const isOwn = envelope.session === this.#proposals.session
+    if (this.#sessions.admit(envelope, index)) {
+      const results = envelope.commands.map((command) => this.#machine.apply(this.#state, command, position))
+      if (results.some((result) => result instanceof Promise))
+        throw new TypeError('apply returned a promise, but must be synchronous')
+      if (isOwn) this.#proposals.applied(envelope.sequence, results)
+    } else if (isOwn) this.#proposals.skipped(envelope.sequence)
+    this.#advance(position)
+    this.#compactor.applied(envelope, index, entry.body.length, isOwn)
+  }
+
+  #advance(position: LedgerPosition): void {
+    this.#position = { ...position }
+    this.#roundTimes?.set(position.index, position.appendedAtMs)
+    if (this.#waiter !== undefined && position.index >= this.#waiter.index) this.#waiter.wake()
+  }
+
+  /** Replaces the state with the newest snapshot. */
+  async #restore(): Promise<void> {
+    const { position, chunks } = await throughOutages(this.#connection, () => this.#download())
+    if (position.index <= this.#position.index) throw forked()
+    let restored: { readonly sessions: SessionTable; readonly state: State }
+    try {
+      const { header, state } = decodeSnapshot(Buffer.concat(chunks))
+      restored = { sessions: new SessionTable(header), state: await this.#machine.load(state) }
+      parseArgument('the result of load', STATE, restored.state)
+    } catch (error) {
+      return this.#fail(error, position.index)
+    }
+    if (!restored.sessions.canFollow(this.#sessions)) throw forked()
+    while (this.#capturing !== undefined) await this.#capturing
+    this.#state = restored.state
+    this.#sessions = restored.sessions
+    this.#advance(position)
+    this.#compactor.restartAt(position.index)
+    this.#proposals.overtaken(this.#sessions.sequenceMax(this.#proposals.session))
+  }
+
+  async #download(): Promise<Capture> {
+    for (;;) {
+      const snapshot = await loadSnapshot(this.#connection, this.#ledger, this.#scope.signal)
+      if (snapshot === undefined) throw trimmed()
+      try {
+        return { position: snapshot.position, chunks: await collect(snapshot.data) }
+      } catch (error) {
+        if (!hasCode(error, 'SNAPSHOT_NOT_FOUND')) throw error
+      }
+    }
+  }
+
+  /** Copies the output of `save` into memory, so that commands wait for `save` but not for the upload. */
+  #capture(): Promise<Capture> {
+    const copy = async (): Promise<Capture> => {
+      // A failed `apply` can leave half a change in the state.
+      this.#requireRunning()
+      const data = await this.#machine.save(this.#state)
+      const chunks = await collect(chunksOf(encodeHeader(this.#sessions.header()), data))
+      return { position: this.#position, chunks }
+    }
+    const capture = copy().finally(() => (this.#capturing = undefined))
+    this.#capturing = capture.catch(() => {})
+    return capture
+  }
+
+  /** One round of reads: waits for the leader's last entry, and checks that the replica has applied that very entry. */
+  async #confirm(): Promise<void> {
+    const { clock, timeoutMs } = this.#connection.options
+    const before = this.#position
+    const times = new Map([[before.index, before.appendedAtMs]])
+    this.#nextRound = undefined
+    this.#roundTimes = times
+    try {
+      const status = await callLedger(
+        this.#connection,
+        'Status',
+        { ledger: this.#ledger },
+        { signal: this.#scope.signal },
+      )
+      this.#observe(status)
+      const { lastIndex, lastAppendedAtMs } = status
+      if (lastIndex < before.index) throw forked()
+      if (this.#position.index < lastIndex) {
+        const cancelTimeout = clock.timer(timeoutMs, () => this.#waiter?.wake())
+        await this.#reach(lastIndex)
+        cancelTimeout()
+      }
+      if (this.#position.index < lastIndex)
+        throw new DledgerError(
+          'UNAVAILABLE',
+          `the replica did not reach index ${lastIndex} within ${timeoutMs} ms`,
+        )
+      if (lastIndex > 0 && (times.get(lastIndex) ?? lastAppendedAtMs) !== lastAppendedAtMs) throw forked()
+    } catch (error) {
+      if (hasCode(error, 'LEDGER_FORKED') || hasCode(error, 'LEDGER_NOT_FOUND')) this.#fail(error)
+      throw this.#stopReason ?? error
+    } finally {
+      this.#roundTimes = undefined
+    }
+  }
+
+  /** Waits until `index` is applied or the replica stops. */
+  async #reach(index: number): Promise<void> {
+    if (this.#position.index >= index || this.#stopReason !== undefined) return
+    assert(this.#waiter === undefined, 'one caller waits for a replica at a time')
+    await new Promise<void>((wake) => (this.#waiter = { index, wake }))
+    this.#waiter = undefined
+  }
+
+  #observe(status: LedgerStatus): void {
+    if (status.createdAtMs !== this.#createdAtMs)
+      throw new DledgerError('LEDGER_NOT_FOUND', 'the ledger was deleted and created again')
+    this.#compactor.observe(status)
+  }
+
+  #unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+    if (signal === undefined) return work
+    return new Promise((resolve, reject) => {
+      const cancel = (): void => reject(this.#connection.interruption('none'))
+      if (signal.aborted) cancel()
+      signal.addEventListener('abort', cancel)
+      work.finally(() => signal.removeEventListener('abort', cancel)).then(resolve, reject)
+    })
+  }
+
+  #requireRunning(): void {
+    if (this.#stopReason !== undefined) throw this.#stopReason
+  }
+
+  #fail(cause: unknown, index = this.#position.index): void {
+    const code = cause instanceof DledgerError ? cause.code : 'HANDLER_FAILED'
+    const message = `the replica of ledger "${this.#ledger}" stopped at index ${index}: ${messageOf(cause)}`
+    this.#stop(new DledgerError(code, message, { cause, index }))
+  }
+
+  #stop(reason: DledgerError): void {
+    if (this.#stopReason !== undefined) return
+    this.#stopReason = reason
+    this.#proposals.stop(reason)
+    this.#scope.end()
+    this.#waiter?.wake()
+  }
+}
+
+function isFactory<State>(initial: State | (() => State)): initial is () => State {
+  return typeof initial === 'function'
+}
+
+function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof DledgerError && error.code === code
+}
+
+function forked(): DledgerError {
+  return new DledgerError(
+    'LEDGER_FORKED',
+    'a site failover or a restore lost entries that the replica has seen',
+  )
+}
+
+function trimmed(): DledgerError {
+  return new DledgerError('INDEX_OUT_OF_RANGE', 'entries were deleted, and no snapshot replaces them')
+}
+
+async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const all: Uint8Array[] = []
+  for await (const chunk of chunks) all.push(chunk)
+  return all
+}
