@@ -26,7 +26,7 @@ import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 const UPGRADE = 'rolling-upgrade'
 const FOLDERS = ['bin', 'proto']
 const CACHE = 'dist-releases'
-const EMIT_ONLY = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false']
+const EMIT_ONLY = ['--noCheck', '--sourceMap', 'false']
 
 /**
  * The directory of the build of a commit, branch or tag, which is compiled on first use. Concurrent callers are safe,
