@@ -298,6 +298,16 @@ export const LEDGER_NAME_LENGTH_MAX = 127
 export const LEDGER_ENTRY_BYTES_MAX = 4 * MIB
 export const LEDGER_APPEND_ENTRIES_MAX = 8_192
 export const LEDGER_KEY_BYTES_MAX = 256
+/** Candidates for the writer of one ledger, and of all ledgers together. */
+export const LEDGER_CANDIDATES_MAX = 256
+export const LEDGER_ALL_CANDIDATES_MAX = 16_384
+export const LEDGER_CANDIDATE_ID_BYTES_MAX = 64
+export const LEDGER_LABEL_BYTES_MAX = 256
+export const LEDGER_LEASE_MS_MIN = 2_000
+export const LEDGER_LEASE_MS_DEFAULT = 10_000
+/** Also how long no candidate wins after a restore or a site failover. */
+export const LEDGER_LEASE_MS_MAX = 60_000
+export const LEDGER_WATCH_MS_MAX = 30_000
 /** The most that a ledger can retain. */
 export const LEDGER_ENTRIES_MAX = 1 << 26
 export const LEDGER_BYTES_MAX = 1024 * 1024 * MIB

@@ -59,9 +59,9 @@ export interface MachinePart {
   knows(kind: number, version: number): boolean
   /**
    * An entry begins; `now` is its log time. Ages are measured against `expiryTime`: `now`, or 0 in a grace period.
-   * `level` is the format level before the entry.
+   * `level` is the format level before the entry. Leases use `timeWithLeader`. `setBackMs` is the sum of all steps back of log time.
    */
-  begin(now: Millis, expiryTime: Millis, level: number): void
+  begin(now: Millis, expiryTime: Millis, level: number, timeWithLeader: number, setBackMs: number): void
   /**
    * Applies one of the part's commands, whose body is `[start, end)` of an entry. `position` is the log position of the
    * entry's first byte.

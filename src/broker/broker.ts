@@ -37,6 +37,7 @@ import { Jobs } from './jobs.ts'
 import type { ChangeJournal } from './lease/change-journal.ts'
 import type { MemoryAdmission } from './lease/home-leader.ts'
 import type { Leases } from './lease/leases.ts'
+import type { WriterKeeper } from './ledger/writer-keeper.ts'
 import type { LiteOperations } from './lite/lite-operations.ts'
 import type { Reply } from './machine/commands.ts'
 import type { BrokerMachine } from './machine/index.ts'
@@ -84,6 +85,7 @@ export class Broker {
   /** Its `submit` works only on the leader. */
   readonly amqp: AmqpStore
   readonly leases: Leases
+  readonly ledgerWriters: WriterKeeper
   readonly diskGuard: DiskGuard
   readonly groupSpace: GroupDiskSpace
   readonly receivers: Receivers
@@ -203,6 +205,7 @@ export class Broker {
     this.lite = shared.lite
     this.delays = shared.delays
     this.operations = shared.operations
+    this.ledgerWriters = shared.ledgerWriters
 
     const protocols = wireProtocols(shared)
     this.repeats = protocols.repeats

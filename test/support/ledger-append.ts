@@ -8,6 +8,7 @@ import { encodeAppend, encodeAppendBody, KEY_HASH_BYTES } from '../../src/broker
 export interface AppendOptions {
   readonly key?: string
   readonly expectedLast?: number
+  readonly token?: number
 }
 
 /** The command that appends texts, whose bytes stand in one chunk with something around each. */
@@ -25,8 +26,9 @@ export function appendOf(
     chunks.push(Uint8Array.of(0x12), bytes)
     at += 1 + bytes.byteLength
   }
-  const { key, expectedLast } = options
+  const { key, expectedLast, token = 0 } = options
   const terms = {
+    token,
     expectedLast: expectedLast ?? null,
     key: key === undefined ? null : { hash: keyHash(key), crc: crc32(utf8(texts.join(''))) },
   }

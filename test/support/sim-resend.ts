@@ -140,7 +140,14 @@ function methodsOf({ broker, ledgers, clock }: SimBroker): Method[] {
   const calls = testCalls({ clock })
   const service = new LedgerService({
     ...common,
-    leaderPart: new LedgerLeader({ ...common, room, repeats, term: () => log.role.term, requireSpace() {} }),
+    leaderPart: new LedgerLeader({
+      ...common,
+      room,
+      repeats,
+      term: () => log.role.term,
+      requireSpace() {},
+      requireCurrentWriters() {},
+    }),
     cluster: { leaderPlace: () => 'here', leaderChange: () => new Promise(() => undefined) },
     leadership: () => log.role,
     members: { Transfer() {} },

@@ -5,16 +5,20 @@ export {
   type AppendBody,
   encodeAppend,
   encodeAppendBody,
+  hasToken,
   KEY_HASH_BYTES,
 } from '../machine/ledger/append-codec.ts'
 export { decodeLedgerCommand, encodeLedgerCommand } from '../machine/ledger/command-codec.ts'
 export {
+  type Campaign,
   isLedgerReply,
   type LedgerCommand,
   type LedgerId,
   type LedgerReply,
+  type Resign,
   type Retention,
 } from '../machine/ledger/commands.ts'
 export type { LedgerMachine } from '../machine/ledger/machine.ts'
 export { pointerAt, pointersIn } from '../machine/ledger/page.ts'
 export type { LedgersView, LedgerView } from '../machine/ledger/view.ts'
+export { candidateProblem } from '../machine/ledger/writer-commands.ts'

@@ -193,7 +193,7 @@ export class BrokerMachine extends MachineView implements StateMachine<Reply> {
     expireMessages(state)
     state.requests.expire(state.timeWithLeader)
     state.ended.expire(state.timeWithLeader)
-    this.#part?.begin(state.now, state.expiryTime, state.level)
+    this.#part?.begin(state.now, state.expiryTime, state.level, state.timeWithLeader, state.setBackMs)
     const replies: Reply[] = []
     let at = header.size
     for (let i = 0; i < header.commandCount; i++) {

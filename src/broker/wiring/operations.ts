@@ -13,6 +13,7 @@ import { DeadLetters } from '../consume/dead-letter-operations.ts'
 import { QueueReads } from '../consume/offset-operations.ts'
 import { OffsetReset } from '../consume/offset-reset.ts'
 import { Forwarder } from '../forward/forwarder.ts'
+import { WriterKeeper } from '../ledger/writer-keeper.ts'
 import { LiteCleanup } from '../lite/lite-cleanup.ts'
 import { LiteOperations } from '../lite/lite-operations.ts'
 import { Operations } from '../operations.ts'
@@ -36,6 +37,7 @@ export interface OperationParts {
   readonly lite: LiteOperations
   readonly delays: MessageRecall
   readonly operations: Operations
+  readonly ledgerWriters: WriterKeeper
 }
 
 type Earlier = Foundation & Delivery & RetentionParts
@@ -68,12 +70,21 @@ export function wireOperations(parts: Earlier): OperationParts {
   const offsetReset = new OffsetReset({ ...context, names, resets, arrivals })
   const lite = new LiteOperations({ ...context, names, receivers })
   const delays = new MessageRecall({ ...context, metrics: parts.timerMetrics, time })
+  const hasPredecessor = (): boolean => options.foundedAt !== undefined || context.view.forks.length > 0
+  const ledgerWriters = new WriterKeeper({
+    ...context,
+    writers: options.ledgers.writers,
+    timeWithLeader: () => time.timeWithLeader(),
+    clusterId: options.clusterId ?? '',
+    hasPredecessor,
+  })
+  parts.jobs.add('leader', ledgerWriters)
   const operations = new Operations({
     ...context,
     directory: parts.brokerGroups,
     names,
     uses,
-    hasPredecessor: () => options.foundedAt !== undefined || context.view.forks.length > 0,
+    hasPredecessor,
     mover: new TransactionMover(context.view, context.log, context.reader),
     lite,
     receivers,
@@ -97,6 +108,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     lite,
     delays,
     operations,
+    ledgerWriters,
   }
 }
 

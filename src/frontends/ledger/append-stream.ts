@@ -210,7 +210,7 @@ export class AppendStream {
     this.#wakeReader()
   }
 
-  /** The next batch: either one request, or several that have neither a key nor a condition. */
+  /** The next batch: either one request, or several that have the same token, and neither a key nor a condition. */
   #nextGroup(): Group | undefined {
     const [first] = this.#waiting
     if (first?.cut == null) return undefined
@@ -218,7 +218,7 @@ export class AppendStream {
     let entries = 0
     let bytes = 0
     for (const { cut } of this.#waiting) {
-      if (cut === null || cut.ledger !== first.cut.ledger) break
+      if (cut === null || cut.ledger !== first.cut.ledger || cut.token !== first.cut.token) break
       const isPlain = cut.key === null && cut.expectedLast === null
       const more = cut.places.length / 2
       const fits =

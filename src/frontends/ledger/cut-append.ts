@@ -21,6 +21,7 @@ const FIELD_LEDGER = 1
 const FIELD_ENTRIES = 2
 const FIELD_EXPECTED = 3
 const FIELD_KEY = 4
+const FIELD_TOKEN = 5
 
 /** A parsed append request. */
 export interface CutAppend {
@@ -32,6 +33,8 @@ export interface CutAppend {
   readonly expectedLast: number | null
   /** The idempotency key, or `null` without one. */
   readonly key: Uint8Array | null
+  /** The fencing token, or 0 without one. */
+  readonly token: number
 }
 
 /** Throws `BrokerError` BAD_REQUEST or ILLEGAL_LEDGER. */
@@ -53,6 +56,7 @@ function cut(raw: Uint8Array): CutAppend {
   let bytes = 0
   let expectedLast: number | null = null
   let key: Uint8Array | null = null
+  let token: number | undefined
   while (reader.next()) {
     const { field, wireType, valueStart } = reader
     const size = reader.valueEnd - valueStart
@@ -71,25 +75,42 @@ function cut(raw: Uint8Array): CutAppend {
     } else if (field === FIELD_KEY && wireType === WIRE_BYTES) {
       if (size > LEDGER_KEY_BYTES_MAX) refuse(`a key has at most ${LEDGER_KEY_BYTES_MAX} bytes`)
       key = size === 0 ? null : raw.subarray(valueStart, reader.valueEnd)
+    } else if (field === FIELD_TOKEN) {
+      token = tokenOf(reader, token)
     }
   }
   if (count === 0 || count > LEDGER_APPEND_ENTRIES_MAX) {
     refuse(`an append has 1 to ${LEDGER_APPEND_ENTRIES_MAX} entries, this one has ${count}`)
   }
   if (bytes > BATCH_BYTES_MAX) refuse(`the entries of an append have at most ${BATCH_BYTES_MAX} bytes`)
-  return { ledger: utf8Text(raw.subarray(nameStart, nameEnd)), places, raw, expectedLast, key }
+  return {
+    ledger: utf8Text(raw.subarray(nameStart, nameEnd)),
+    places,
+    raw,
+    expectedLast,
+    key,
+    token: token ?? 0,
+  }
+}
+
+/** A member of an earlier version merges the requests of a stream, so the last token must not stand in for the others. */
+function tokenOf({ wireType, high, low }: WireReader, earlier: number | undefined): number {
+  const token = high * 0x1_0000_0000 + low
+  if (wireType !== WIRE_VARINT || !Number.isSafeInteger(token)) refuse('a token is an integer below 2^53')
+  if (earlier !== undefined && earlier !== token) refuse('an append has two different tokens')
+  return token
 }
 
 function refuse(message: string): never {
   throw new BrokerError('BAD_REQUEST', message)
 }
 
-/** Builds one log body from a single append, or from several that have neither a key nor a condition. */
+/** Builds one log body from a single append, or from several that have the same token, and neither a key nor a condition. */
 export function bodyOf(appends: readonly CutAppend[]): AppendBody {
   const [first] = appends
   if (appends.length === 1 && first !== undefined) {
-    const { places, raw, expectedLast } = first
-    return encodeAppendBody({ expectedLast, key: keyOf(first) }, places, [raw], raw.byteLength)
+    const { places, raw, expectedLast, token } = first
+    return encodeAppendBody({ expectedLast, key: keyOf(first), token }, places, [raw], raw.byteLength)
   }
   const places: number[] = []
   const raw: Uint8Array[] = []
@@ -101,7 +122,7 @@ export function bodyOf(appends: readonly CutAppend[]): AppendBody {
     raw.push(append.raw)
     at += append.raw.byteLength
   }
-  return encodeAppendBody({ expectedLast: null, key: null }, places, raw, at)
+  return encodeAppendBody({ expectedLast: null, key: null, token: first?.token ?? 0 }, places, raw, at)
 }
 
 function keyOf({ key, places, raw }: CutAppend): { readonly hash: Uint8Array; readonly crc: number } | null {

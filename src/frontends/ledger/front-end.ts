@@ -20,6 +20,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
   const leaderPart = new LedgerLeader({
     ...shared,
     term: () => broker.log.role.term,
+    requireCurrentWriters: () => broker.ledgerWriters.requireCurrent(),
     requireSpace: () => {
       broker.groupSpace.requireSpace()
       const refusal = core.memory.admit(0) ?? broker.pacer.refusal()
@@ -58,6 +59,7 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     facts: () => ({ jobs: [sweeper.health] }),
     applied: () => service.changed(view.takeChanged()),
     start: () => sweeper.start(),
+    disconnect: () => service.endWaits(),
     close: () => sweeper.stop(),
   }
 }

@@ -6,6 +6,7 @@ import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import {
   encodeAppend,
   encodeLedgerCommand,
+  hasToken,
   isLedgerReply,
   type LedgerCommand,
   type LedgerReply,
@@ -27,6 +28,8 @@ export interface LedgerLeaderOptions {
   /** Throws LIMIT_REACHED when the limit on retained data is reached. */
   readonly room: Pick<RetainedBudget, 'admitEntries'>
   readonly pacer?: Pick<SendPacer, 'pace'>
+  /** Throws BUSY until the writers from before a fork of the log are deposed. */
+  readonly requireCurrentWriters: () => void
   readonly repeats: Pick<DroppedRepeats, 'counts'>
 }
 
@@ -46,6 +49,7 @@ export class LedgerLeader {
   async run(request: LedgerRequest, term: number): Promise<LedgerAnswer> {
     const { log } = this.#options
     if (!log.leading || (term !== 0 && term !== this.#options.term())) throw notLeader()
+    if (concernsWriter(request)) this.#options.requireCurrentWriters()
     switch (request.type) {
       case 'append': {
         this.#options.requireSpace()
@@ -105,6 +109,12 @@ export class LedgerLeader {
 export function ledgerMissing(name: string): never {
   const hint = `to create it: dledger-cli ledger create ${name}`
   throw new BrokerError('LEDGER_NOT_FOUND', `ledger "${name}" does not exist; ${hint}`)
+}
+
+function concernsWriter(request: LedgerRequest): boolean {
+  if (request.type !== 'command') return request.type === 'append' && hasToken(request.body.chunks[0])
+  const { command } = request
+  return command.type === 'campaign' || ('token' in command && (command.token ?? 0) !== 0)
 }
 
 function answerOf(index: LogIndex, reply: LedgerReply): LedgerAnswer {

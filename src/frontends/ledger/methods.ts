@@ -39,6 +39,13 @@ export const LEDGER_SERVICE: DeclaredService<Omit<LedgerCalls, keyof Appends> & 
     },
     Read: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Sub')], console: 'hidden' },
     ReadPage: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Sub')] },
+    Campaign: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Pub')], console: 'hidden' },
+    Resign: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Pub')], console: 'hidden' },
+    WatchWriter: {
+      ...DATA,
+      requires: ({ ledger }) => [onLedger(ledger, 'Pub', 'Sub', 'Get')],
+      console: 'hidden',
+    },
     Status: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Pub', 'Sub', 'Get')] },
     CreateLedger: { ...BY_NAME, requires: ({ name }) => [onLedger(name, 'Create')] },
     DeleteLedger: { ...BY_NAME, requires: ({ name }) => [onLedger(name, 'Delete')] },

@@ -54,6 +54,7 @@ import type { LedgerAnswer, LedgerHead, LedgerRequest } from './leader-calls.ts'
 import { ledgerMissing, type LedgerLeader } from './ledger-leader.ts'
 import { readStream } from './read-stream.ts'
 import { TailWatch } from './tail-watch.ts'
+import { WriterCalls } from './writer-calls.ts'
 
 const SERVICE = 'dledger.v1.Ledger'
 const READ_WAIT_MS_MAX = 10_000
@@ -96,12 +97,19 @@ export class LedgerService {
   readonly #router: Router<LedgerHead, LedgerRequest, LedgerAnswer>
   readonly #admission = new Admission(REQUESTS_WAITING_MAX, REQUEST_BYTES_WAITING_MAX)
   readonly #reads = new Admission(LEDGER_READS_MAX, REQUEST_BYTES_WAITING_MAX)
+  readonly #writers: WriterCalls
   readonly #reader: EntryReader
   readonly #watch = new TailWatch()
 
   constructor(options: LedgerServiceOptions) {
     this.#options = options
     const { cluster, clock, leaderPart } = options
+    this.#writers = new WriterCalls({
+      view: options.view,
+      clock,
+      change: (context, command) => this.#change(context, command, true),
+      catchUp: (context) => this.#catchUp(context),
+    })
     this.#router = new Router<LedgerHead, LedgerRequest, LedgerAnswer>({
       cluster,
       clock,
@@ -113,6 +121,12 @@ export class LedgerService {
   /** Wakes the readers of ledgers that gained or lost entries on this member. */
   changed(ids: ReadonlySet<LedgerId>): void {
     this.#watch.changed(ids)
+    this.#writers.changed(ids)
+  }
+
+  /** Answers the calls that wait for a writer, because the member is stopping. */
+  endWaits(): void {
+    this.#writers.endWaits()
   }
 
   /** Whether this group has the ledger, as of all acknowledged changes. */
@@ -162,6 +176,9 @@ export class LedgerService {
         else throw new BrokerError('BAD_REQUEST', 'specify a member to add, replace or remove')
         return members.List(context, {})
       },
+      Campaign: (context, request) => this.#writers.campaign(context, request),
+      Resign: (context, request) => this.#writers.resign(context, request),
+      WatchWriter: (context, request) => this.#writers.watch(context, request),
       ReadPage: (context, request) => this.#readPage(context, request),
       Status: async (context, { ledger, stale }) => {
         if (!stale) await this.#catchUp(context)
@@ -321,6 +338,7 @@ export class LedgerService {
     const { entriesMax, bytesMax, ageMsMax, dropOldest } = ledger.retention
     const whenFull = dropOldest ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
     return {
+      ...this.#writers.status(ledger.name),
       name: ledger.name,
       firstIndex: ledger.firstIndex,
       lastIndex: ledger.nextIndex - 1,

@@ -1,11 +1,12 @@
 /** Tracks the readers that wait at the end of a ledger for its next change. */
+import type { Signal } from '../../base/signal.ts'
 import type { LedgerId } from '../../broker/api/ledger.ts'
 
 export class TailWatch {
   readonly #waiting = new Map<LedgerId, Set<() => void>>()
 
   /** Resolves when the ledger changes next, or the signal aborts. */
-  next(id: LedgerId, signal: AbortSignal): Promise<void> {
+  next(id: LedgerId, signal: Signal): Promise<void> {
     return new Promise((resolve) => {
       if (signal.aborted) return resolve()
       const waiting = this.#waiting.get(id) ?? new Set()

@@ -41,6 +41,7 @@ class Case {
       leaderPart: new LedgerLeader({
         ...common,
         term: () => broker.log.role.term,
+        requireCurrentWriters: () => broker.ledgerWriters.requireCurrent(),
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
         repeats: broker.repeats,

@@ -341,6 +341,7 @@ export class ServiceMember {
       ledgerLeader: new LedgerLeader({
         ...shared,
         term: () => broker.log.role.term,
+        requireCurrentWriters: () => broker.ledgerWriters.requireCurrent(),
         requireSpace: () => broker.groupSpace.requireSpace(),
         room: broker.room,
         repeats: broker.repeats,

@@ -3,13 +3,14 @@
  * original offsets in those bytes and are not copied.
  *
  *   0  u32  ledger id
- *   4  u8   flags: 1 has an expected last index, 2 has an idempotency key
+ *   4  u8   flags: 1 has an expected last index, 2 has an idempotency key, 4 has a token (only in version 2)
  *   5  u8   0, u16 0
  *   8  u64  expected last index, 0 without one
  *  16  16   hash of the idempotency key, zeros without one
  *  32  u32  CRC-32 of the concatenated entries if there is a key, else 0
  *  36  u32  entry count
- *  40       for each entry: u32 offset in the raw bytes, u32 size
+ *  40  u64  fencing token, absent without its flag
+ *   .       for each entry: u32 offset in the raw bytes, u32 size
  *   .       raw bytes
  *
  * The hash of a key is the first half of its SHA-256.
@@ -30,12 +31,17 @@ export const KEY_HASH_BYTES = 16
 
 const FLAG_EXPECTED = 1
 const FLAG_KEY = 2
+const FLAG_TOKEN = 4
+const TOKEN_BYTES = 8
+const TOKEN_VERSION = 2
 
-/** The optional condition and idempotency key of an append. */
+/** The optional condition, idempotency key and fencing token of an append. */
 export interface AppendTerms {
   /** The index that the ledger must end at; 0 requires that it has never had an entry. */
   readonly expectedLast: number | null
   readonly key: { readonly hash: Uint8Array; readonly crc: number } | null
+  /** Absent or 0 without a token. */
+  readonly token?: number
 }
 
 /** An encoded append without its ledger id, which the leader fills in. */
@@ -54,9 +60,16 @@ export function encodeAppendBody(
 ): AppendBody {
   const count = places.length / 2
   assert(count > 0 && Number.isInteger(count), 'an append has entries')
-  const head = smallBytes(APPEND_HEADER_BYTES + count * APPEND_PLACE_BYTES)
+  const { token = 0 } = terms
+  let at = APPEND_HEADER_BYTES + (token === 0 ? 0 : TOKEN_BYTES)
+  const head = smallBytes(at + count * APPEND_PLACE_BYTES)
   const view = viewOf(head)
-  view.setUint8(4, (terms.expectedLast === null ? 0 : FLAG_EXPECTED) | (terms.key === null ? 0 : FLAG_KEY))
+  view.setUint8(
+    4,
+    (terms.expectedLast === null ? 0 : FLAG_EXPECTED) |
+      (terms.key === null ? 0 : FLAG_KEY) |
+      (token === 0 ? 0 : FLAG_TOKEN),
+  )
   setUint64(view, 8, terms.expectedLast ?? 0)
   if (terms.key !== null) {
     assert(terms.key.hash.byteLength === KEY_HASH_BYTES, 'the hash of a key has 16 bytes')
@@ -64,7 +77,7 @@ export function encodeAppendBody(
     view.setUint32(32, terms.key.crc)
   }
   view.setUint32(36, count)
-  let at = APPEND_HEADER_BYTES
+  if (token !== 0) setUint64(view, APPEND_HEADER_BYTES, token)
   for (const value of places) {
     view.setUint32(at, value)
     at += 4
@@ -77,18 +90,29 @@ export function encodeAppend(ledgerId: LedgerId, body: AppendBody): EncodedComma
   const header = smallBytes(COMMAND_HEADER_BYTES)
   const view = viewOf(header)
   view.setUint8(0, APPEND_KIND)
-  view.setUint8(1, FIRST_VERSION)
   view.setUint32(4, body.size)
   const [head, ...raw] = body.chunks
   assert(head !== undefined && head.byteLength >= APPEND_HEADER_BYTES, 'an append has a head')
+  view.setUint8(1, appendVersionOf(head))
   viewOf(head).setUint32(0, ledgerId)
   return { size: header.byteLength + body.size, chunks: [header, head, ...raw] }
+}
+
+/** Whether the append with this head has a fencing token. */
+export function hasToken(head: Uint8Array | undefined): boolean {
+  return ((head?.[4] ?? 0) & FLAG_TOKEN) !== 0
+}
+
+export function appendVersionOf(head: Uint8Array): number {
+  return hasToken(head) ? TOKEN_VERSION : FIRST_VERSION
 }
 
 /** An append, parsed in place within a log entry. */
 export interface AppendPlace {
   readonly ledgerId: LedgerId
   readonly expectedLast: number | null
+  /** 0 without a token. */
+  readonly token: number
   readonly hasKey: boolean
   readonly crc: number
   readonly count: number
@@ -109,9 +133,13 @@ export function readAppend(entry: DataView, start: number, end: number): AppendP
   if (end - start < APPEND_HEADER_BYTES || entry.getUint32(start + 8) > 0x1f_ffff) return undefined
   const flags = entry.getUint8(start + 4)
   const count = entry.getUint32(start + 36)
-  const placesAt = start + APPEND_HEADER_BYTES
+  const tokenAt = start + APPEND_HEADER_BYTES
+  const placesAt = (flags & FLAG_TOKEN) === 0 ? tokenAt : tokenAt + TOKEN_BYTES
   const rawAt = placesAt + count * APPEND_PLACE_BYTES
-  if (flags > 3 || count === 0 || count > LEDGER_APPEND_ENTRIES_MAX || rawAt > end) return undefined
+  if (flags > 7 || count === 0 || count > LEDGER_APPEND_ENTRIES_MAX || rawAt > end) return undefined
+  const token =
+    placesAt === tokenAt ? 0 : entry.getUint32(tokenAt) * 0x1_0000_0000 + entry.getUint32(tokenAt + 4)
+  if (placesAt > tokenAt && token === 0) return undefined
   const rawBytes = end - rawAt
   let bytes = 0
   for (let at = placesAt; at < rawAt; at += APPEND_PLACE_BYTES) {
@@ -123,6 +151,7 @@ export function readAppend(entry: DataView, start: number, end: number): AppendP
   return {
     ledgerId: entry.getUint32(start),
     expectedLast: (flags & FLAG_EXPECTED) === 0 ? null : expected,
+    token,
     hasKey: (flags & FLAG_KEY) !== 0,
     crc: entry.getUint32(start + 32),
     count,

@@ -2,11 +2,12 @@
 import { fitsShare } from '../../../base/access/fair-share.ts'
 import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
 import { LEDGER_PAGES_MAX } from '../../../base/limits.ts'
-import { OWNER_SHARES_LEVEL } from '../levels.ts'
+import { LEDGER_WRITERS_LEVEL, OWNER_SHARES_LEVEL } from '../levels.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import type { Ledger } from './ledger.ts'
 import type { LedgerState } from './state.ts'
+import { tokenRefusal } from './writer-commands.ts'
 
 const KEY_AT = 16
 
@@ -21,6 +22,10 @@ export function append(
 ): LedgerReply {
   const place = readAppend(entry, start, end)
   if (place === undefined) return ledgerRefused('BAD_REQUEST', 'an append holds bytes that are no entries')
+  // A leader of an earlier version proposes a forwarded append unread, and its `apply` refuses the unknown flag here.
+  if (place.token !== 0 && state.level < LEDGER_WRITERS_LEVEL) {
+    return ledgerRefused('BAD_REQUEST', `a token needs format level ${LEDGER_WRITERS_LEVEL}`)
+  }
   const ledger = state.byId.get(place.ledgerId)
   if (ledger === undefined) return ledgerRefused('LEDGER_NOT_FOUND', 'the ledger does not exist any more')
   const known = place.hasKey ? state.keys.find(ledger.id, entry, start + KEY_AT, now) : undefined
@@ -32,7 +37,7 @@ export function append(
     return { part: 'ledger', type: 'appended', firstIndex, count, stampMs, repeated: true }
   }
   ledger.expire(state.expiryTime)
-  const refusal = refusalOf(state, ledger, place)
+  const refusal = tokenRefusal(state, ledger.name, place.token) ?? refusalOf(state, ledger, place)
   if (refusal !== undefined) return refusal
   return store(state, ledger, place, entry, start, position, now)
 }

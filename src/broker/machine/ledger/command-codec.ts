@@ -1,16 +1,17 @@
 /** Declares the commands of ledgers, and encodes and decodes them. */
 import { BytesError } from '../../../base/bytes.ts'
-import { converted, REST, struct, TEXT, U64, U8 } from '../../../base/encoding/layout.ts'
+import { converted, REST, struct, TEXT, U32, U64, U8 } from '../../../base/encoding/layout.ts'
 import { type EncodedCommand, FIRST_VERSION } from '../codec/command-header.ts'
 import { type Declaration, decodeAs, encodeAs, indexByKind, kindsOf } from '../codec/declaration.ts'
-import { FIRST_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL } from '../levels.ts'
-import { APPEND_KIND } from './append-codec.ts'
+import { FIRST_LEVEL, LEDGER_WRITERS_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL } from '../levels.ts'
+import { APPEND_KIND, appendVersionOf } from './append-codec.ts'
 import { append } from './append.ts'
 import { createLedger, deleteLedger, expireLedgers, trimLedger } from './catalog.ts'
 import type { LedgerCommand, LedgerReply, Retention } from './commands.ts'
 import { MOVE_KIND } from './move-codec.ts'
 import { moveEntries } from './move.ts'
 import type { LedgerState } from './state.ts'
+import { campaign, deposeWriters, resign } from './writer-commands.ts'
 
 /** `append-codec.ts` and `move-codec.ts` encode and parse these two bodies, without copying the entries. */
 type AnyCommand = LedgerCommand | { readonly type: 'append' | 'moveEntries'; readonly body: Uint8Array }
@@ -27,7 +28,11 @@ const LEDGER_COMMANDS: {
 } = {
   append: {
     kind: APPEND_KIND,
-    versions: [{ level: FIRST_LEVEL, layout: struct({ body: REST }) }],
+    versions: [
+      { level: FIRST_LEVEL, layout: struct({ body: REST }) },
+      { level: LEDGER_WRITERS_LEVEL, layout: struct({ body: REST }) },
+    ],
+    versionOf: ({ body }) => appendVersionOf(body),
     apply: {
       inPlace: (state, entry, start, end, position) => {
         const reply = append(state, entry, start, end, position, state.now)
@@ -71,6 +76,38 @@ const LEDGER_COMMANDS: {
     kind: 68,
     versions: [{ level: FIRST_LEVEL, layout: struct({}) }],
     apply: expireLedgers,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  campaign: {
+    kind: 160,
+    versions: [
+      {
+        level: LEDGER_WRITERS_LEVEL,
+        layout: struct({ name: TEXT, candidateId: TEXT, label: TEXT, leaseMs: U32, token: U64 }),
+      },
+    ],
+    apply: campaign,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  resign: {
+    kind: 161,
+    versions: [{ level: LEDGER_WRITERS_LEVEL, layout: struct({ name: TEXT, candidateId: TEXT }) }],
+    apply: resign,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  deposeWriters: {
+    kind: 162,
+    versions: [{ level: LEDGER_WRITERS_LEVEL, layout: struct({ clusterId: TEXT, wallMs: U64 }) }],
+    apply: deposeWriters,
     diskSpace: 'frees',
     isBulk: false,
     isLazy: false,

@@ -18,6 +18,30 @@ export interface Retention {
   readonly dropOldest: boolean
 }
 
+/** Joins the candidates for a ledger's writer, or renews the lease. With a `token`, it only renews that writer's lease. */
+export interface Campaign {
+  readonly type: 'campaign'
+  readonly name: string
+  readonly candidateId: string
+  readonly label: string
+  readonly leaseMs: number
+  readonly token: number
+}
+
+export interface Resign {
+  readonly type: 'resign'
+  readonly name: string
+  readonly candidateId: string
+}
+
+/** Dismisses the candidates of all ledgers, once for each cluster that a fork of the log founds. */
+export interface DeposeWriters {
+  readonly type: 'deposeWriters'
+  readonly clusterId: string
+  /** The leader's clock. Log time continues from the time of the backup until a majority of the clocks agrees. */
+  readonly wallMs: number
+}
+
 export interface CreateLedger {
   readonly type: 'createLedger'
   readonly name: string
@@ -43,7 +67,14 @@ export interface ExpireLedgers {
 }
 
 /** The commands that are decoded before they are applied. An append is applied in place instead. */
-export type LedgerCommand = CreateLedger | DeleteLedger | TrimLedger | ExpireLedgers
+export type LedgerCommand =
+  | CreateLedger
+  | DeleteLedger
+  | TrimLedger
+  | ExpireLedgers
+  | Campaign
+  | Resign
+  | DeposeWriters
 
 /** The append was applied, now or before. */
 export interface Appended extends PartReply {

@@ -10,7 +10,13 @@ import type { LedgerId } from './commands.ts'
 import { Ledger } from './ledger.ts'
 import { LedgerPage } from './page.ts'
 import type { LedgerState } from './state.ts'
-import { TABLE_LEDGER, TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
+import {
+  TABLE_LEDGER,
+  TABLE_LEDGER_KEY,
+  TABLE_LEDGER_META,
+  TABLE_LEDGER_PAGE,
+  TABLE_LEDGER_WRITER,
+} from './tables.ts'
 
 const KEY_START = 2
 
@@ -37,6 +43,8 @@ export class LedgerLoader {
         return this.#addLedger(key, value)
       case TABLE_LEDGER_PAGE:
         return this.#addPage(key, value)
+      case TABLE_LEDGER_WRITER:
+        return this.#state.writers.restore(key, value)
       case TABLE_LEDGER_KEY: {
         const reader = new Reader(key, KEY_START)
         const page = reader.uint64()

@@ -15,7 +15,7 @@ import { LEDGER_COMMANDS_BY_KIND } from './command-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import { LedgerLoader } from './loader.ts'
 import { LedgerState } from './state.ts'
-import { TABLE_LEDGER_KEY, TABLE_LEDGER_META, TABLE_LEDGER_PAGE } from './tables.ts'
+import { TABLE_LEDGER_META, TABLE_LEDGER_PAGE, TABLE_LEDGER_WRITER } from './tables.ts'
 import type {
   AppendObserver,
   LedgerCounts,
@@ -24,6 +24,7 @@ import type {
   LedgersView,
   LedgerView,
 } from './view.ts'
+import type { WritersView } from './writers.ts'
 
 /** What a page keeps in memory once its pointers are drained. */
 const PAGE_MEMORY_BYTES = 300
@@ -46,13 +47,16 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   ownsTable(table: number): boolean {
-    return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_KEY
+    return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_WRITER
   }
 
-  begin(now: Millis, expiryTime: Millis, level: number): void {
+  begin(now: Millis, expiryTime: Millis, level: number, timeWithLeader: number, setBackMs: number): void {
     this.#state.expiryTime = expiryTime
     this.#state.level = level
     this.#state.now = now
+    this.#state.timeWithLeader = timeWithLeader
+    this.#state.setBackMs = setBackMs
+    this.#state.writers.expire()
     this.#state.keys.expire(now)
     this.#state.keysMoved()
   }
@@ -113,7 +117,11 @@ export class LedgerMachine implements MachinePart, LedgersView {
     }
     if (pages !== accounting.count) faults.push('all pages of ledgers are counted')
     if (bytes !== accounting.bytes) faults.push('all bytes of ledgers are counted')
-    return faults
+    return [...faults, ...this.#state.writers.faults((name) => this.ledger(name) !== undefined)]
+  }
+
+  get writers(): WritersView {
+    return this.#state.writers
   }
 
   ledger(name: string): LedgerView | undefined {

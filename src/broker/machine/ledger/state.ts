@@ -13,6 +13,7 @@ import { KeyWindow } from './key-window.ts'
 import type { Ledger, PageAccounting } from './ledger.ts'
 import { TABLE_LEDGER_META } from './tables.ts'
 import type { AppendObserver } from './view.ts'
+import { Writers } from './writers.ts'
 
 /** The state that all ledgers share. Its row exists once the first ledger has been created. */
 export class LedgerMeta extends Row {
@@ -49,22 +50,31 @@ export class LedgerState {
   readonly rows: RowTracker
   readonly meta = new LedgerMeta()
   readonly keys: KeyWindow
+  readonly writers: Writers
   readonly accounting: PageAccounting
   readonly byId = new Map<LedgerId, Ledger>()
   readonly #byName = new Map<string, Ledger>()
   /** The format level before the entry that is being applied. */
   level = FIRST_LEVEL
-  /** The ledgers that gained or lost entries since the last `takeChanged`. */
+  /** The ledgers that gained or lost entries or a writer since the last `takeChanged`. */
   changed = new Set<LedgerId>()
   /** The time against which ages are measured while the current log entry is applied. */
   expiryTime = 0 as Millis
   /** Log time of the last entry; 0 until one was applied. */
   now = 0 as Millis
+  /** The same time without its steps, for leases. */
+  timeWithLeader = 0
+  /** The sum of all steps back of log time. */
+  setBackMs = 0
   observer: AppendObserver | undefined
 
   /** Tests may lower `keysMax`. It must be the same on all members. */
   constructor(rows: RowTracker, keysMax?: number) {
     this.rows = rows
+    this.writers = new Writers(rows, this, (name) => {
+      const ledger = this.named(name)
+      if (ledger !== undefined) this.changed.add(ledger.id)
+    })
     this.keys = new KeyWindow(rows, keysMax)
     this.accounting = { rows, count: 0, entries: 0, bytes: 0, filled: [] }
   }
@@ -81,6 +91,7 @@ export class LedgerState {
   delete(ledger: Ledger): void {
     this.byId.delete(ledger.id)
     this.#byName.delete(ledger.name)
+    this.writers.ledgerDeleted(ledger.name)
   }
 
   /** Brings the meta row up to date with the ring of keys. */

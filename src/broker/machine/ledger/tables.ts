@@ -7,6 +7,7 @@
  *    65 ledger        u32 ledger id                         each ledger
  *    66 ledger page   u32 ledger id, u64 first index        up to 256 pointers
  *    67 ledger key    u64 page number                       128 remembered idempotency keys
+ *    68 ledger writer text16 ledger name                    each election; without a name, the tokens of all
  */
 import { Writer } from '../../../base/bytes.ts'
 import { startKey } from '../rows/tables.ts'
@@ -15,6 +16,7 @@ export const TABLE_LEDGER_META = 64
 export const TABLE_LEDGER = 65
 export const TABLE_LEDGER_PAGE = 66
 export const TABLE_LEDGER_KEY = 67
+export const TABLE_LEDGER_WRITER = 68
 
 /** The key of a page of pointers. */
 export function ledgerPageKey(ledgerId: number, firstIndex: number): Uint8Array {

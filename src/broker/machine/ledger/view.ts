@@ -4,6 +4,7 @@
  */
 import type { LedgerIndex, LogPosition, Millis } from '../../../base/brand.ts'
 import type { LedgerId, Retention } from './commands.ts'
+import type { WritersView } from './writers.ts'
 
 export interface LedgerView {
   readonly id: LedgerId
@@ -40,6 +41,7 @@ export interface LedgerPageLocation {
 }
 
 export interface LedgersView {
+  readonly writers: WritersView
   ledger(name: string): LedgerView | undefined
   ledgerById(id: LedgerId): LedgerView | undefined
   ledgers(): Iterable<LedgerView>

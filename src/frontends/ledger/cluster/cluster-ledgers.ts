@@ -31,6 +31,7 @@ import { brokerErrorOf, withGrpcErrors } from '../../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
 import type { LedgersView } from '../../../broker/api/ledger.ts'
 import { type LedgerService, retentionOf } from '../service.ts'
+import { withWaitWithin } from './forwarded-wait.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
 import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'
 
@@ -114,12 +115,13 @@ export class ClusterLedgers {
     const isRepeatable = append === undefined ? method !== 'DeleteLedger' : append.key !== null
     this.#calls.enter(bytes.byteLength)
     try {
+      const dueMono = this.#dueMono(context)
       // A copy, because the transport reuses the request's memory while a failed attempt may still be queued.
       return await this.#remote(context).unary(
         ledger,
         method,
-        Buffer.from(bytes),
-        this.#dueMono(context),
+        withWaitWithin(method, bytes, dueMono - this.#options.clock.mono()),
+        dueMono,
         isRepeatable,
       )
     } finally {

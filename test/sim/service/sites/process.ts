@@ -181,6 +181,7 @@ function serviceOf(parts: MemberParts): Service {
       log: broker.log,
       clock,
       term: () => broker.log.role.term,
+      requireCurrentWriters: () => broker.ledgerWriters.requireCurrent(),
       requireSpace: () => broker.groupSpace.requireSpace(),
       room: broker.room,
       repeats: broker.repeats,
