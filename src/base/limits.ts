@@ -313,6 +313,18 @@ export const LEDGER_ENTRIES_MAX = 1 << 26
 export const LEDGER_BYTES_MAX = 1024 * 1024 * MIB
 /** The default retention size of a ledger. */
 export const LEDGER_BYTES_DEFAULT = 1024 * MIB
+export const LEDGER_SNAPSHOT_BYTES_MAX = 1024 * MIB
+export const LEDGER_SNAPSHOT_CHUNK_BYTES_MAX = 1 * MIB
+export const LEDGER_SNAPSHOT_CHUNKS_MAX = 65_536
+/** The complete snapshots of a ledger: the newest one, and the replaced ones that readers hold. */
+export const LEDGER_SNAPSHOTS_MAX = 16
+/** A load holds a snapshot for the first time. A replaced snapshot can be held for the second time in total. */
+export const LEDGER_SNAPSHOT_HOLD_MS = 30_000
+export const LEDGER_SNAPSHOT_HOLD_MS_MAX = 600_000
+/** The unfinished snapshots of a ledger, and how long each is kept without a new chunk. */
+export const LEDGER_UPLOADS_MAX = 4
+export const LEDGER_UPLOAD_IDLE_MS = 60_000
+export const LEDGER_UPLOAD_ID_BYTES_MAX = 64
 /** Concurrent ledger reads on a member. Each holds at most one response message. */
 export const LEDGER_READS_MAX = 2_048
 /** Idempotency keys are remembered for this much log time, and up to this count. */

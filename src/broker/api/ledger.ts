@@ -1,5 +1,6 @@
 /** The state and the commands of ledgers. */
 export { EntryReader } from '../ledger/entry-reader.ts'
+export { bypassesQuota, chargedBytesOf } from '../ledger/snapshot-quota.ts'
 export {
   APPEND_HEADER_BYTES,
   type AppendBody,
@@ -8,6 +9,7 @@ export {
   hasToken,
   KEY_HASH_BYTES,
 } from '../machine/ledger/append-codec.ts'
+export { withLimits } from '../machine/ledger/catalog.ts'
 export { decodeLedgerCommand, encodeLedgerCommand } from '../machine/ledger/command-codec.ts'
 export {
   type Campaign,
@@ -17,8 +19,9 @@ export {
   type LedgerReply,
   type Resign,
   type Retention,
+  type SaveSnapshot,
 } from '../machine/ledger/commands.ts'
 export type { LedgerMachine } from '../machine/ledger/machine.ts'
 export { pointerAt, pointersIn } from '../machine/ledger/page.ts'
-export type { LedgersView, LedgerView } from '../machine/ledger/view.ts'
+export type { LedgersView, LedgerView, SnapshotView } from '../machine/ledger/view.ts'
 export { candidateProblem } from '../machine/ledger/writer-commands.ts'

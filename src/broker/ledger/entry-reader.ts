@@ -55,6 +55,18 @@ export class EntryReader {
     return entries
   }
 
+  /** Reads the concatenated entries from a byte offset. Returns nothing in the cases in which `entries` does. */
+  async bytesAt(id: LedgerId, offset: number, bytesMax: number): Promise<Uint8Array> {
+    const page = this.#view.pageAtByte(id, offset)
+    const pointers = page && (await this.pointers(id, page))
+    if (page === undefined || pointers === undefined) return NOTHING
+    let skipped = offset - page.bytesBefore
+    let slot = 0
+    while (pointerAt(pointers, slot).size <= skipped) skipped -= pointerAt(pointers, slot++).size
+    const entries = await this.entries(id, page.firstIndex + slot, page.endIndex - 1, bytesMax)
+    return Buffer.concat(entries.map(({ body }) => body)).subarray(skipped)
+  }
+
   /** `undefined` if the entry has been deleted or moved, in which case the caller must look it up again. */
   async #read(id: LedgerId, index: number, position: number, size: number): Promise<Uint8Array | undefined> {
     try {

@@ -1,4 +1,4 @@
-/** Applies the quotas of the calling user to ledger appends. Ledgers have no namespaces, and no quotas of their own. */
+/** Applies the quotas of the calling user to appends and snapshots. Ledgers have no namespaces or quotas of their own. */
 import type { AccessControl } from '../../auth/access-control.ts'
 import { authenticateCall } from '../../auth/grpc-caller.ts'
 import { AccessRefusal } from '../../auth/refusal.ts'
@@ -18,13 +18,17 @@ export class AppendQuotas {
     this.#access = access
   }
 
-  /** The same methods, of which the unary `Append` is admitted first. */
+  /** The same methods, of which the unary `Append` and `SaveSnapshot` are admitted first. */
   before(methods: readonly Method[]): readonly Method[] {
     return methods.map((method) => {
-      if (method.type !== 'unary' || !APPEND_PATHS.includes(method.path)) return method
+      const isChunk = method.path.endsWith('/SaveSnapshot')
+      if (method.type !== 'unary' || !(isChunk || APPEND_PATHS.includes(method.path))) return method
       const handle: UnaryMethod = (context, request) => {
         try {
-          if (this.#quotas.isAnySet) this.ofCall(context)(cutAppend(request))
+          if (this.#quotas.isAnySet)
+            this.ofCall(context)(
+              isChunk ? { places: [0, request.byteLength], raw: request } : cutAppend(request),
+            )
         } catch (error) {
           return Promise.reject(failureOf(asBrokerError(error)))
         }
@@ -35,7 +39,7 @@ export class AppendQuotas {
   }
 
   /** Admits each append of a call. The user is identified once, because a stream outlives its signature. */
-  ofCall(context: CallContext): (append: CutAppend) => void {
+  ofCall(context: CallContext): (append: Pick<CutAppend, 'places' | 'raw'>) => void {
     const { connection, forwarded } = context
     const isIdentified = forwarded === undefined && this.#access.mode !== 'off'
     const caller = isIdentified ? authenticateCall(this.#access, context) : undefined

@@ -52,7 +52,12 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
   })
   const reads = new ReadShares(core.waitingReceives, access)
   const logger = core.logger.child({ part: 'ledger' })
-  const sweeper = new Sweeper({ ...shared, logger, now: () => broker.grace.expiryTime() })
+  const sweeper = new Sweeper({
+    ...shared,
+    logger,
+    now: () => broker.grace.expiryTime(),
+    timeWithLeader: () => broker.time.timeWithLeader(),
+  })
   return {
     clients: null,
     grpc: grpcService(LEDGER_SERVICE, quotas.before(reads.around(allGroups.methods())), core),

@@ -10,7 +10,8 @@
  *           confirm: nothing
  *
  * answer: u64 index of the log entry, u64 value, u32 count, u64 stamp, u8 repeated. The value is the first index of
- * an append, or the oldest remaining index after a trim.
+ * an append, or the oldest remaining index after a trim or an update, or the id of a held snapshot's chunks.
+ * An update counts the deleted entries, and adds their u64 size.
  */
 import type { LogIndex, Millis } from '../../base/brand.ts'
 import { BytesError, Reader, Writer } from '../../base/bytes.ts'
@@ -23,6 +24,7 @@ import {
   type LedgerCommand,
 } from '../../broker/api/ledger.ts'
 import { COMMAND_HEADER_BYTES } from '../../broker/api/state.ts'
+import { NEWEST_LEVEL } from '../../broker/machine/levels.ts'
 
 const VERSION = 1
 const METHODS = { append: 1, command: 2, confirm: 3 } as const
@@ -57,6 +59,8 @@ export interface LedgerAnswer {
   readonly count: number
   readonly stampMs: Millis
   readonly repeated: boolean
+  /** Only an update has this field. */
+  readonly deletedBytes?: number
 }
 
 /** Encodes a call for the peer link, without copying entry bodies. */
@@ -103,8 +107,9 @@ function readRequest(method: number, reader: Reader): LedgerRequest {
     }
     case METHODS.command: {
       const kind = reader.uint8()
-      reader.skip(COMMAND_HEADER_BYTES - 1)
-      const command = decodeLedgerCommand(kind, reader.take(reader.left))
+      const version = reader.uint8()
+      reader.skip(COMMAND_HEADER_BYTES - 2)
+      const command = decodeLedgerCommand(kind, reader.take(reader.left), NEWEST_LEVEL, version)
       return { type: 'command', byteLength: reader.bytes.byteLength, command }
     }
     case METHODS.confirm:
@@ -117,7 +122,9 @@ function readRequest(method: number, reader: Reader): LedgerRequest {
 export function encodeLedgerAnswer(answer: LedgerAnswer): Uint8Array {
   const into = new Writer(ANSWER_BYTES).uint64(answer.index).uint64(answer.value)
   into.uint32(answer.count).uint64(answer.stampMs)
-  return into.uint8(answer.repeated ? 1 : 0).done()
+  into.uint8(answer.repeated ? 1 : 0)
+  if (answer.deletedBytes !== undefined) into.uint64(answer.deletedBytes)
+  return into.done()
 }
 
 /** Throws `BytesError`. */
@@ -129,6 +136,7 @@ export function decodeLedgerAnswer(bytes: Uint8Array): LedgerAnswer {
     count: reader.uint32(),
     stampMs: reader.uint64() as Millis,
     repeated: reader.uint8() === 1,
+    ...(reader.left > 0 && { deletedBytes: reader.uint64() }),
   }
   reader.end()
   return answer

@@ -2,8 +2,9 @@
 import { unreachable } from '../../base/assert.ts'
 import type { LogIndex, Millis } from '../../base/brand.ts'
 import { BrokerError, notLeader } from '../../base/errors.ts'
-import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import {
+  bypassesQuota,
+  chargedBytesOf,
   encodeAppend,
   encodeLedgerCommand,
   hasToken,
@@ -11,6 +12,7 @@ import {
   type LedgerCommand,
   type LedgerReply,
   type LedgersView,
+  type SaveSnapshot,
 } from '../../broker/api/ledger.ts'
 import type { ReplicatedLog, RetainedBudget, SendPacer } from '../../broker/api/lifecycle.ts'
 import type { DroppedRepeats } from '../../broker/api/messages.ts'
@@ -56,14 +58,16 @@ export class LedgerLeader {
         const { view, room, pacer } = this.#options
         const paced = (stored: Promise<LedgerAnswer>): Promise<LedgerAnswer> => pacer?.pace(stored) ?? stored
         const { body } = request
-        const { id, bytes, entries } = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
+        const ledger = view.ledger(request.ledger) ?? (await this.#missing(request.ledger))
+        const { id } = ledger
         const append = (): Promise<LedgerAnswer> => this.#propose(encodeAppend(id, body))
         const [head] = body.chunks
         // A repeat stores nothing, so it bypasses the limit. A client that lost the answer gets it again.
         if (head !== undefined && view.isRepeat(id, head)) return paced(append())
-        return paced(room.admitEntries(bytes + entries * LEDGER_POINTER_BYTES, body.size, append))
+        return paced(room.admitEntries(chargedBytesOf(ledger), body.size, append))
       }
       case 'command':
+        if (request.command.type === 'saveSnapshot') return this.#saveChunk(request.command)
         return this.#command(request.command)
       case 'confirm':
         return answer(await log.requests.readIndex())
@@ -79,6 +83,18 @@ export class LedgerLeader {
   async #missing(name: string): Promise<never> {
     await this.#options.log.requests.readIndex()
     return ledgerMissing(name)
+  }
+
+  #saveChunk(chunk: SaveSnapshot): Promise<LedgerAnswer> {
+    const { view, room, pacer, requireSpace } = this.#options
+    requireSpace()
+    const ledger = view.ledgerById(chunk.ledgerId)
+    const save = (): Promise<LedgerAnswer> => this.#propose(encodeLedgerCommand(chunk))
+    const saved =
+      ledger === undefined || bypassesQuota(view, ledger, chunk)
+        ? save()
+        : room.admitEntries(chargedBytesOf(ledger), chunk.data.byteLength, save)
+    return pacer?.pace(saved) ?? saved
   }
 
   /** A large ledger is deleted in steps, which bounds the work of applying one log entry. */
@@ -125,6 +141,12 @@ function answerOf(index: LogIndex, reply: LedgerReply): LedgerAnswer {
       const { firstIndex, count, stampMs, repeated } = reply
       return { index, value: firstIndex, count, stampMs, repeated }
     }
+    case 'updated': {
+      const { firstIndex, deletedEntries, deletedBytes } = reply
+      return { ...answer(index), value: firstIndex, count: deletedEntries, deletedBytes }
+    }
+    case 'held':
+      return { ...answer(index), value: reply.chunksId }
     case 'trimmed':
       return { ...answer(index), value: reply.firstIndex }
     case 'created':

@@ -2,6 +2,7 @@
 import { transferLeadership } from '../../cluster/fan-out/leadership.ts'
 import { onCluster, onLedger, onSome, type Permission } from '../../auth/permission.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { LEDGER_UPLOAD_ID_BYTES_MAX } from '../../base/limits.ts'
 import type { DeclaredService } from '../../core/admin-method.ts'
 import { LEDGER } from '../../rpc/checks/field-limits.ts'
 import type { LedgerCalls } from '../../rpc/generated/ledger-types.ts'
@@ -48,6 +49,11 @@ export const LEDGER_SERVICE: DeclaredService<Omit<LedgerCalls, keyof Appends> & 
     },
     Status: { ...DATA, requires: ({ ledger }) => [onLedger(ledger, 'Pub', 'Sub', 'Get')] },
     CreateLedger: { ...BY_NAME, requires: ({ name }) => [onLedger(name, 'Create')] },
+    UpdateLedger: {
+      ...BY_NAME,
+      requires: ({ name }) => [onLedger(name, 'Update')],
+      audit: ({ name, dryRun }) => `Ledger:${name}${dryRun ? ' (dry run)' : ''}`,
+    },
     DeleteLedger: { ...BY_NAME, requires: ({ name }) => [onLedger(name, 'Delete')] },
     ListLedgers: {
       ...DATA,
@@ -56,10 +62,23 @@ export const LEDGER_SERVICE: DeclaredService<Omit<LedgerCalls, keyof Appends> & 
         ledgers: ledgers.filter(({ name }) => caller.may(onLedger(name, 'List', 'Get'))),
       }),
     },
+    SaveSnapshot: {
+      ...DATA,
+      requires: ({ ledger }) => [onLedger(ledger, 'Pub')],
+      limits: { ledger: LEDGER, uploadId: { bytesMax: LEDGER_UPLOAD_ID_BYTES_MAX } },
+      console: 'hidden',
+    },
+    LoadSnapshot: {
+      ...DATA,
+      requires: ({ ledger }) => [onLedger(ledger, 'Sub')],
+      limits: { ledger: LEDGER },
+      console: 'hidden',
+    },
     Trim: {
       ...LEDGERS,
       requires: (request) => [onLedger(request.ledger, 'Delete')],
-      audit: (request) => `Ledger:${request.ledger} before ${request.firstIndex}`,
+      audit: ({ ledger, firstIndex, discardSnapshot }) =>
+        `Ledger:${ledger} before ${firstIndex}${discardSnapshot ? ' (may discard the snapshot)' : ''}`,
     },
     Transfer: {
       ...MEMBERS,

@@ -81,7 +81,8 @@ async function checkPrevious(
   if (previousAppendedAtMs === undefined || fromIndex <= 1 || fromTimeMs !== undefined) return true
   const index = fromIndex - 1
   if (index < (view.ledgerById(id) ?? ledgerMissing(name)).nextIndex) {
-    const timeMs = await reader.timeOf(id, index)
+    const snapshot = view.ledgerById(id)?.snapshots.find((one) => one.index === index)
+    const timeMs = snapshot?.appendedAtMs ?? (await reader.timeOf(id, index))
     if (timeMs === undefined || timeMs === previousAppendedAtMs) return true
   } else if (stale) return false
   throw new BrokerError(

@@ -32,6 +32,8 @@ import type {
   ReadRequest,
   ReadResponse,
   RetentionMessage,
+  UpdateLedgerRequest,
+  UpdateLedgerResponse,
 } from '../../rpc/generated/ledger-types.ts'
 import type { MembersCalls } from '../../rpc/generated/members-types.ts'
 import { callsOf, codecOf } from '../../rpc/protos.ts'
@@ -48,11 +50,13 @@ import {
   type LedgersView,
   type LedgerView,
   type Retention,
+  withLimits,
 } from '../../broker/api/ledger.ts'
 import type { ReplicatedLog } from '../../broker/api/lifecycle.ts'
 import type { LedgerAnswer, LedgerHead, LedgerRequest } from './leader-calls.ts'
 import { ledgerMissing, type LedgerLeader } from './ledger-leader.ts'
 import { readStream } from './read-stream.ts'
+import { loadSnapshot, saveSnapshot, type SnapshotCallOptions, snapshotMessage } from './snapshot-calls.ts'
 import { TailWatch } from './tail-watch.ts'
 import { WriterCalls } from './writer-calls.ts'
 
@@ -166,7 +170,14 @@ export class LedgerService {
   }
 
   #handlers(): TypedHandlers<UnaryCalls> {
-    const { view, members, access } = this.#options
+    const { view, members, access, budget } = this.#options
+    const snapshots: SnapshotCallOptions = {
+      view,
+      budget,
+      reader: this.#reader,
+      catchUp: (context) => this.#catchUp(context),
+      change: (context, command) => this.#change(context, command, true),
+    }
     return {
       Transfer: members.Transfer,
       ChangeMembers: async (context, { add, replace, remove }) => {
@@ -195,17 +206,35 @@ export class LedgerService {
           create())
         return {}
       },
+      UpdateLedger: (context, request) => this.#update(context, request),
+      SaveSnapshot: (context, request) => saveSnapshot(snapshots, context, request),
+      LoadSnapshot: (context, request) => loadSnapshot(snapshots, context, request),
       DeleteLedger: async (context, { name }) => {
         await this.#change(context, { type: 'deleteLedger', name }, false)
         return {}
       },
-      Trim: async (context, { ledger, firstIndex }) => {
+      Trim: async (context, { ledger, firstIndex, token, discardSnapshot }) => {
         if (!Number.isSafeInteger(firstIndex))
           throw new BrokerError('BAD_REQUEST', 'the index is beyond 2^53')
-        const command = { type: 'trimLedger', name: ledger, firstIndex } as const
+        const command = { type: 'trimLedger', name: ledger, firstIndex, token, discardSnapshot } as const
         return { firstIndex: (await this.#change(context, command, true)).value }
       },
     }
+  }
+
+  async #update(context: CallContext, request: UpdateLedgerRequest): Promise<UpdateLedgerResponse> {
+    const { name, entriesMax, bytesMax, ageMsMax, whenFull, firstIndexMax, dryRun } = request
+    const limits = {
+      entriesMax: entriesMax === 0 ? LEDGER_ENTRIES_MAX : entriesMax,
+      bytesMax: bytesMax === 0 ? LEDGER_BYTES_DEFAULT : bytesMax,
+      ageMsMax,
+      dropOldest: whenFull === undefined ? undefined : whenFull === WhenFull.WHEN_FULL_DROP_OLDEST,
+    }
+    const command = { type: 'updateLedger', name, limits, firstIndexMax, dryRun } as const
+    const { value, count, deletedBytes = 0 } = await this.#change(context, command, true)
+    const ledger = this.#options.view.ledger(name) ?? ledgerMissing(name)
+    const retention = retentionMessage(withLimits(ledger.retention, limits))
+    return { retention, firstIndex: value, deletedEntries: count, deletedBytes }
   }
 
   async #append(context: CallContext, bytes: Buffer): Promise<Uint8Array> {
@@ -315,7 +344,8 @@ export class LedgerService {
   }
 
   async #change(context: CallContext, command: LedgerCommand, repeatable: boolean): Promise<LedgerAnswer> {
-    const answer = await this.#ask(context, { type: 'command', byteLength: 0, command }, repeatable)
+    const byteLength = command.type === 'saveSnapshot' ? command.data.byteLength : 0
+    const answer = await this.#ask(context, { type: 'command', byteLength, command }, repeatable)
     await this.#waitApplied(context, answer.index)
     return answer
   }
@@ -335,8 +365,6 @@ export class LedgerService {
 
   #status(ledger: LedgerView): Draft<LedgerStatus> {
     const { leader, term } = this.#options.leadership()
-    const { entriesMax, bytesMax, ageMsMax, dropOldest } = ledger.retention
-    const whenFull = dropOldest ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
     return {
       ...this.#writers.status(ledger.name),
       name: ledger.name,
@@ -346,7 +374,8 @@ export class LedgerService {
       bytes: ledger.bytes,
       lastAppendedAtMs: ledger.lastStampMs,
       createdAtMs: ledger.createdAt,
-      retention: { entriesMax, bytesMax, ageMsMax, whenFull },
+      retention: retentionMessage(ledger.retention),
+      ...(ledger.snapshot && { snapshot: snapshotMessage(ledger.snapshot) }),
       leaderId: leader,
       term,
     }
@@ -370,6 +399,11 @@ export function retentionOf(message: RetentionMessage | null): Retention {
     ageMsMax,
     dropOldest: whenFull === WhenFull.WHEN_FULL_DROP_OLDEST,
   }
+}
+
+function retentionMessage({ entriesMax, bytesMax, ageMsMax, dropOldest }: Retention): RetentionMessage {
+  const whenFull = dropOldest ? WhenFull.WHEN_FULL_DROP_OLDEST : WhenFull.WHEN_FULL_REFUSE
+  return { entriesMax, bytesMax, ageMsMax, whenFull }
 }
 
 function appendResponse({ value, count, stampMs, repeated }: LedgerAnswer): AppendResponse {

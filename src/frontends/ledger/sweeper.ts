@@ -1,4 +1,4 @@
-/** On the leader, proposes the deletion of expired entries, so that ledgers without appends also expire them. */
+/** On the leader, proposes the deletion of expired entries and snapshots, so that ledgers without appends also expire them. */
 import type { Millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { JobHealth } from '../../base/health/job-health.ts'
@@ -16,6 +16,8 @@ export interface SweeperOptions {
   readonly logger: Logger
   /** The time against which ages are measured: `RetentionGrace.expiryTime`. */
   readonly now: () => Millis
+  /** The time of the leases of snapshots. */
+  readonly timeWithLeader: () => number
 }
 
 export class Sweeper {
@@ -43,8 +45,9 @@ export class Sweeper {
   }
 
   async #expireIfDue(): Promise<void> {
-    const { view, log, now } = this.#options
-    if (!log.leading || !view.isExpiryDue(now())) return this.health.clear()
+    const { view, log, now, timeWithLeader } = this.#options
+    const isDue = log.leading && (view.isExpiryDue(now()) || view.hasExpiredSnapshots(timeWithLeader()))
+    if (!isDue) return this.health.clear()
     try {
       await log.propose(encodeLedgerCommand({ type: 'expireLedgers' }))
       this.health.clear()

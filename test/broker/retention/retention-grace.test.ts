@@ -145,7 +145,14 @@ describe('after an outage longer than the retention time', () => {
     await append(sim)
     const { ledgers: view, broker, clock, logger } = sim
     const now = () => broker.grace.expiryTime()
-    await new Sweeper({ view, log: broker.log, clock, logger, now }).start()
+    await new Sweeper({
+      view,
+      log: broker.log,
+      clock,
+      logger,
+      now,
+      timeWithLeader: () => broker.time.timeWithLeader(),
+    }).start()
     await sim.run(GRACE_MS - 15_000, 5_000)
     expect(view.ledger('l')?.firstIndex).toBe(1)
     await sim.run(30_000, 1_000)

@@ -338,6 +338,7 @@ describe('changing', () => {
       clock,
       logger: new QuietLogger(),
       now: () => broker.now(),
+      timeWithLeader: () => broker.time.timeWithLeader(),
     })
     await sweeper.start()
     await one.unary('CreateLedger', { name: 'l', retention: { ageMsMax: 3_000 } })

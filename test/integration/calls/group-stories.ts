@@ -1,4 +1,5 @@
 /** What is done with ledgers, and with the broker group as a whole. */
+import { crc32 } from 'node:zlib'
 import { expect, vi } from 'vitest'
 import type { Group } from '../../../harness/group.ts'
 import type { Member } from '../../../harness/member.ts'
@@ -27,6 +28,9 @@ const ledgers: Story = {
     'AppendStream',
     'Read',
     'ReadPage',
+    'UpdateLedger',
+    'SaveSnapshot',
+    'LoadSnapshot',
     'Status',
     'Trim',
   ].map((name) => `${LEDGER}/${name}`),
@@ -34,7 +38,12 @@ const ledgers: Story = {
     const ledger = 'journal'
     for (const name of [ledger, 'burnt']) await calls.ask(`${LEDGER}/CreateLedger`, { name })
     const entries = ['a', 'b', 'c'].map((text) => Buffer.from(text))
-    await calls.ask(`${LEDGER}/Append`, { ledger, entries })
+    const { appendedAtMs } = await calls.ask(`${LEDGER}/Append`, { ledger, entries })
+    const data = Buffer.from('ab')
+    const snapshot = { index: 2, appendedAtMs, checksum: crc32(data) }
+    await calls.ask(`${LEDGER}/SaveSnapshot`, { ledger, uploadId: 'u', data, ...snapshot })
+    const update = { name: ledger, entriesMax: 9 }
+    expect(await calls.ask(`${LEDGER}/UpdateLedger`, update)).toMatchObject({ firstIndex: 1 })
     const stream = calls.open(`${LEDGER}/AppendStream`)
     const results: Answer[] = []
     stream.on('data', (answer: Answer) => results.push(...answer.results))
@@ -53,7 +62,15 @@ const ledgers: Story = {
         [4, 'd'],
         [5, 'e'],
       ])
-      const state = { name: ledger, firstIndex: 3, lastIndex: 5, entries: 3 }
+      const state = {
+        name: ledger,
+        firstIndex: 3,
+        lastIndex: 5,
+        entries: 3,
+        snapshot,
+        retention: { entriesMax: 9 },
+      }
+      expect(await after.ask(`${LEDGER}/LoadSnapshot`, { ledger })).toMatchObject({ snapshot, data })
       expect(await after.ask(`${LEDGER}/Status`, { ledger })).toMatchObject(state)
       expect((await after.ask(`${LEDGER}/ListLedgers`, {})).ledgers).toMatchObject([state])
     }

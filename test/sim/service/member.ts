@@ -317,7 +317,12 @@ export class ServiceMember {
     const { broker } = core
     process.core = core
     const shared = { view: opened.ledgers, log: broker.log, clock: process.clock }
-    const sweeper = new Sweeper({ ...shared, logger: this.#logger, now: () => broker.grace.expiryTime() })
+    const sweeper = new Sweeper({
+      ...shared,
+      logger: this.#logger,
+      now: () => broker.grace.expiryTime(),
+      timeWithLeader: () => broker.time.timeWithLeader(),
+    })
     const { checkpoint } = broker.log.retained
     const jobs = [
       ...broker.jobs,

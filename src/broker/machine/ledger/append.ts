@@ -6,6 +6,7 @@ import { LEDGER_WRITERS_LEVEL, OWNER_SHARES_LEVEL } from '../levels.ts'
 import { APPEND_PLACE_BYTES, type AppendPlace, hasKey, readAppend } from './append-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import type { Ledger } from './ledger.ts'
+import { CHUNKS_NAME } from './snapshot.ts'
 import type { LedgerState } from './state.ts'
 import { tokenRefusal } from './writer-commands.ts'
 
@@ -27,7 +28,8 @@ export function append(
     return ledgerRefused('BAD_REQUEST', `a token needs format level ${LEDGER_WRITERS_LEVEL}`)
   }
   const ledger = state.byId.get(place.ledgerId)
-  if (ledger === undefined) return ledgerRefused('LEDGER_NOT_FOUND', 'the ledger does not exist any more')
+  if (ledger === undefined || ledger.name === CHUNKS_NAME)
+    return ledgerRefused('LEDGER_NOT_FOUND', 'the ledger does not exist any more')
   const known = place.hasKey ? state.keys.find(ledger.id, entry, start + KEY_AT, now) : undefined
   if (known !== undefined) {
     if (known.crc !== place.crc || known.count !== place.count) {
@@ -57,10 +59,18 @@ function refusalOf(state: LedgerState, ledger: Ledger, place: AppendPlace): Ledg
   }
   const { entriesMax, bytesMax, dropOldest } = ledger.retention
   if (!dropOldest && ledger.entries + place.count > entriesMax) {
-    return ledgerRefused('LIMIT_REACHED', `ledger "${ledger.name}" is full: it holds ${entriesMax} entries`)
+    return full(ledger, `${entriesMax} entries`)
   }
   if (!dropOldest && ledger.bytes + place.bytes > bytesMax) {
-    return ledgerRefused('LIMIT_REACHED', `ledger "${ledger.name}" is full: it holds ${bytesMax} bytes`)
+    return full(ledger, `${bytesMax} bytes`)
+  }
+  if (dropOldest && ledger.snapshots.length > 0) {
+    const { keptFrom } = ledger
+    if (
+      ledger.nextIndex - keptFrom + place.count > entriesMax ||
+      ledger.bytesFrom(keptFrom) + place.bytes > bytesMax
+    )
+      return full(ledger, `${entriesMax} entries or ${bytesMax} bytes`)
   }
   const growth = ledger.pagesFor(place.count, place.bytes)
   if (state.accounting.count + growth > LEDGER_PAGES_MAX) {
@@ -74,6 +84,12 @@ function refusalOf(state: LedgerState, ledger: Ledger, place: AppendPlace): Ledg
     )
   }
   return undefined
+}
+
+function full({ name, snapshots, keptFrom }: Ledger, limit: string): LedgerReply {
+  const keeper = snapshots.length > 1 ? 'the reader of an older snapshot' : 'its newest snapshot'
+  const cause = snapshots.length > 0 ? `, and ${keeper} needs the entries from ${keptFrom}` : ''
+  return ledgerRefused('LIMIT_REACHED', `ledger "${name}" is full: it holds ${limit}${cause}`)
 }
 
 function store(

@@ -1,4 +1,4 @@
-/** Applies the commands that create, delete, trim and expire ledgers. */
+/** Applies the commands that create, update, delete, trim and expire ledgers. */
 import {
   IDS_END,
   BULK_STEP_COST_MAX,
@@ -15,16 +15,24 @@ import {
   type LedgerReply,
   type Retention,
   type TrimLedger,
+  type UpdateLedger,
 } from './commands.ts'
 import { Ledger } from './ledger.ts'
+import { expireSnapshots, removeSnapshots } from './snapshot-leases.ts'
 import type { LedgerState } from './state.ts'
+import { tokenRefusal } from './writer-commands.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
+const BAD_RETENTION = ledgerRefused(
+  'BAD_REQUEST',
+  `a ledger keeps 1 to ${LEDGER_ENTRIES_MAX} entries and 1 to ${LEDGER_BYTES_MAX} bytes`,
+)
 
 export function deleteLedger(state: LedgerState, command: DeleteLedger): LedgerReply {
   const ledger = state.named(command.name)
   if (ledger === undefined) return missing(command.name)
   state.changed.add(ledger.id)
+  removeSnapshots(state, ledger, [...ledger.uploads, ...ledger.snapshots])
   if (!ledger.remove()) return { part: 'ledger', type: 'trimmed', firstIndex: ledger.firstIndex }
   state.delete(ledger)
   return DONE
@@ -33,8 +41,9 @@ export function deleteLedger(state: LedgerState, command: DeleteLedger): LedgerR
 /** Stops after a bounded number of pages; the sweeper proposes the command again while any ledger is due. */
 export function expireLedgers(state: LedgerState): LedgerReply {
   const pagesBefore = state.accounting.count
-  for (const ledger of [...state.byId.values()].sort((one, other) => one.id - other.id)) {
+  for (const ledger of [...state.byName.values()].sort((one, other) => one.id - other.id)) {
     if (state.level >= BULK_LEVEL && pagesBefore - state.accounting.count >= BULK_STEP_COST_MAX) break
+    expireSnapshots(state, ledger)
     if (!ledger.isExpiryDue(state.expiryTime)) continue
     ledger.expire(state.expiryTime)
     state.changed.add(ledger.id)
@@ -49,16 +58,13 @@ export function createLedger(state: LedgerState, command: CreateLedger): LedgerR
     const allowed = allowedNames(LEDGER_NAME)
     return ledgerRefused('ILLEGAL_LEDGER', `"${name}" is no name for a ledger: it takes ${allowed}`)
   }
-  if (!isRetention(retention)) {
-    const limits = `1 to ${LEDGER_ENTRIES_MAX} entries and 1 to ${LEDGER_BYTES_MAX} bytes`
-    return ledgerRefused('BAD_REQUEST', `a ledger keeps ${limits}`)
-  }
+  if (!isRetention(retention)) return BAD_RETENTION
   const known = state.named(name)
   if (known !== undefined) {
     if (isSame(known.retention, retention)) return { part: 'ledger', type: 'created', ledgerId: known.id }
     return ledgerRefused('LEDGER_EXISTS', `ledger "${name}" exists with another retention`)
   }
-  if (state.byId.size >= LEDGERS_MAX) {
+  if (state.byName.size >= LEDGERS_MAX) {
     return ledgerRefused('LIMIT_REACHED', `a group has at most ${LEDGERS_MAX} ledgers`)
   }
   if (state.level >= COUNTER_LIMITS_LEVEL && state.meta.nextId >= IDS_END) {
@@ -71,14 +77,65 @@ export function createLedger(state: LedgerState, command: CreateLedger): LedgerR
   return { part: 'ledger', type: 'created', ledgerId: ledger.id }
 }
 
+export function updateLedger(state: LedgerState, command: UpdateLedger): LedgerReply {
+  const { name, limits } = command
+  const ledger = state.named(name)
+  if (ledger === undefined) return missing(name)
+  const retention = withLimits(ledger.retention, limits)
+  if (!isRetention(retention)) return BAD_RETENTION
+  // What the old limits delete is not the effect of the update.
+  ledger.expire(state.expiryTime)
+  state.changed.add(ledger.id)
+  // The reply includes the entries that only a reader holds, because they are deleted as soon as its lease ends.
+  const firstMax = ledger.snapshot === undefined ? ledger.nextIndex : ledger.snapshot.index + 1
+  const firstIndex = ledger.firstIndexUnder(retention, state.expiryTime, firstMax)
+  const deletedEntries = firstIndex - ledger.firstIndex
+  const deletedBytes = ledger.bytesFrom(ledger.firstIndex) - ledger.bytesFrom(firstIndex)
+  if (!command.dryRun) {
+    if (deletedEntries > 0 && firstIndex > command.firstIndexMax) {
+      return ledgerRefused(
+        'CONDITION_FAILED',
+        `the update would delete entries ${ledger.firstIndex} to ${firstIndex - 1} of ledger "${name}": to allow that, set first_index_max to ${firstIndex}`,
+      )
+    }
+    ledger.setRetention(retention)
+    ledger.expire(state.expiryTime)
+  }
+  return { part: 'ledger', type: 'updated', firstIndex, deletedEntries, deletedBytes }
+}
+
+export function withLimits(retention: Retention, limits: UpdateLedger['limits']): Retention {
+  return {
+    entriesMax: limits.entriesMax ?? retention.entriesMax,
+    bytesMax: limits.bytesMax ?? retention.bytesMax,
+    ageMsMax: limits.ageMsMax ?? retention.ageMsMax,
+    dropOldest: limits.dropOldest ?? retention.dropOldest,
+  }
+}
+
+/** Stops at the entries that the reader of a replaced snapshot needs. */
 export function trimLedger(state: LedgerState, command: TrimLedger): LedgerReply {
   const ledger = state.named(command.name)
   if (ledger === undefined) return missing(command.name)
+  const { token = 0 } = command
+  const fenced = token === 0 ? undefined : tokenRefusal(state, ledger.name, token)
+  if (fenced !== undefined) return fenced
   if (command.firstIndex > ledger.nextIndex) {
     const last = ledger.nextIndex - 1
     return ledgerRefused('INDEX_OUT_OF_RANGE', `ledger "${ledger.name}" ends at ${last}`)
   }
-  ledger.moveFirst(command.firstIndex)
+  const { snapshot } = ledger
+  if (snapshot !== undefined && command.firstIndex > snapshot.index + 1) {
+    if (command.discardSnapshot !== true) {
+      return ledgerRefused(
+        'CONDITION_FAILED',
+        `the snapshot of ledger "${ledger.name}" needs the entries from ${snapshot.index + 1}: save a newer snapshot, or discard it with the trim`,
+      )
+    }
+    removeSnapshots(state, ledger, ledger.snapshots)
+  }
+  expireSnapshots(state, ledger)
+  ledger.moveFirst(Math.min(command.firstIndex, ledger.keptFrom))
   state.changed.add(ledger.id)
   return { part: 'ledger', type: 'trimmed', firstIndex: ledger.firstIndex }
 }

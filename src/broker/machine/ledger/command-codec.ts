@@ -1,15 +1,23 @@
 /** Declares the commands of ledgers, and encodes and decodes them. */
 import { BytesError } from '../../../base/bytes.ts'
-import { converted, REST, struct, TEXT, U32, U64, U8 } from '../../../base/encoding/layout.ts'
+import { converted, FLAG, optional, REST, struct, TEXT, U32, U64, U8 } from '../../../base/encoding/layout.ts'
 import { type EncodedCommand, FIRST_VERSION } from '../codec/command-header.ts'
 import { type Declaration, decodeAs, encodeAs, indexByKind, kindsOf } from '../codec/declaration.ts'
-import { FIRST_LEVEL, LEDGER_WRITERS_LEVEL, NEWEST_LEVEL, PART_MOVES_LEVEL } from '../levels.ts'
+import {
+  FIRST_LEVEL,
+  LEDGER_SNAPSHOTS_LEVEL,
+  LEDGER_WRITERS_LEVEL,
+  NEWEST_LEVEL,
+  PART_MOVES_LEVEL,
+} from '../levels.ts'
 import { APPEND_KIND, appendVersionOf } from './append-codec.ts'
 import { append } from './append.ts'
-import { createLedger, deleteLedger, expireLedgers, trimLedger } from './catalog.ts'
+import { createLedger, deleteLedger, expireLedgers, trimLedger, updateLedger } from './catalog.ts'
 import type { LedgerCommand, LedgerReply, Retention } from './commands.ts'
 import { MOVE_KIND } from './move-codec.ts'
 import { moveEntries } from './move.ts'
+import { holdSnapshot } from './snapshot-leases.ts'
+import { saveSnapshot } from './snapshot-save.ts'
 import type { LedgerState } from './state.ts'
 import { campaign, deposeWriters, resign } from './writer-commands.ts'
 
@@ -65,8 +73,78 @@ const LEDGER_COMMANDS: {
   },
   trimLedger: {
     kind: 67,
-    versions: [{ level: FIRST_LEVEL, layout: struct({ name: TEXT, firstIndex: U64 }) }],
+    versions: [
+      { level: FIRST_LEVEL, layout: struct({ name: TEXT, firstIndex: U64 }) },
+      {
+        level: LEDGER_SNAPSHOTS_LEVEL,
+        layout: struct({
+          name: TEXT,
+          firstIndex: U64,
+          token: optional(U64),
+          discardSnapshot: optional(FLAG),
+        }),
+      },
+    ],
+    versionOf: ({ token = 0, discardSnapshot = false }) => (token !== 0 || discardSnapshot ? 2 : 1),
     apply: trimLedger,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  updateLedger: {
+    kind: 164,
+    versions: [
+      {
+        level: LEDGER_SNAPSHOTS_LEVEL,
+        layout: struct({
+          name: TEXT,
+          limits: struct({
+            entriesMax: optional(U64),
+            bytesMax: optional(U64),
+            ageMsMax: optional(U64),
+            dropOldest: optional(FLAG),
+          }),
+          firstIndexMax: U64,
+          dryRun: FLAG,
+        }),
+      },
+    ],
+    apply: updateLedger,
+    diskSpace: 'frees',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  saveSnapshot: {
+    kind: 165,
+    versions: [
+      {
+        level: LEDGER_SNAPSHOTS_LEVEL,
+        layout: struct({
+          ledgerId: U32,
+          uploadId: TEXT,
+          index: U64,
+          appendedAtMs: U64,
+          offset: U64,
+          token: U64,
+          checksum: optional(U32),
+          data: REST,
+        }),
+      },
+    ],
+    apply: (state, command, _position, origin) =>
+      saveSnapshot(state, command, origin + command.data.byteOffset),
+    diskSpace: 'uses',
+    isBulk: false,
+    isLazy: false,
+    trace: null,
+  },
+  holdSnapshot: {
+    kind: 166,
+    versions: [{ level: LEDGER_SNAPSHOTS_LEVEL, layout: struct({ name: TEXT, index: U64 }) }],
+    apply: holdSnapshot,
+    // A replica must load a snapshot before it can trim.
     diskSpace: 'frees',
     isBulk: false,
     isLazy: false,
@@ -133,9 +211,14 @@ export function encodeLedgerCommand(command: LedgerCommand): EncodedCommand {
 }
 
 /** Decodes the body of a command other than an append or a move. Throws `BytesError`. */
-export function decodeLedgerCommand(kind: number, body: Uint8Array, level = NEWEST_LEVEL): LedgerCommand {
+export function decodeLedgerCommand(
+  kind: number,
+  body: Uint8Array,
+  level = NEWEST_LEVEL,
+  version = FIRST_VERSION,
+): LedgerCommand {
   const declared = LEDGER_COMMANDS_BY_KIND[kind]
-  const command = declared && decodeAs(declared, FIRST_VERSION, body, level)
+  const command = declared?.versions[version - 1] && decodeAs(declared, version, body, level)
   if (command === undefined || 'body' in command) throw new BytesError('unknown command kind')
   return command
 }

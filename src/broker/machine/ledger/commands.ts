@@ -59,9 +59,45 @@ export interface TrimLedger {
   readonly type: 'trimLedger'
   readonly name: string
   readonly firstIndex: number
+  /** Unless absent or 0, the fencing token that the current writer must have. */
+  readonly token?: number
+  /** Allows a trim beyond the newest snapshot, which deletes all snapshots. */
+  readonly discardSnapshot?: boolean
 }
 
-/** Deletes the entries that have exceeded their maximum age when this command is applied. */
+/** Changes the limits that are not `undefined`. */
+export interface UpdateLedger {
+  readonly type: 'updateLedger'
+  readonly name: string
+  readonly limits: { readonly [Limit in keyof Retention]?: Retention[Limit] | undefined }
+  /** The update is refused if it would delete the entry at this index or a later one. */
+  readonly firstIndexMax: number
+  readonly dryRun: boolean
+}
+
+/** One chunk of a snapshot that includes the entries up to `index`. */
+export interface SaveSnapshot {
+  readonly type: 'saveSnapshot'
+  readonly ledgerId: LedgerId
+  readonly uploadId: string
+  readonly index: number
+  readonly appendedAtMs: number
+  readonly offset: number
+  /** As in `TrimLedger`. */
+  readonly token: number
+  /** Marks the last chunk: the CRC-32 of all chunks. */
+  readonly checksum: number | undefined
+  readonly data: Uint8Array
+}
+
+/** Keeps the snapshot at `index` (0: the newest) and the entries after it for a reader. The reply `done` means no snapshot. */
+export interface HoldSnapshot {
+  readonly type: 'holdSnapshot'
+  readonly name: string
+  readonly index: number
+}
+
+/** Deletes the entries beyond their maximum age, and the uploads and replaced snapshots whose leases have ended. */
 export interface ExpireLedgers {
   readonly type: 'expireLedgers'
 }
@@ -71,6 +107,9 @@ export type LedgerCommand =
   | CreateLedger
   | DeleteLedger
   | TrimLedger
+  | UpdateLedger
+  | SaveSnapshot
+  | HoldSnapshot
   | ExpireLedgers
   | Campaign
   | Resign
@@ -91,6 +130,14 @@ export interface Appended extends PartReply {
 /** The result of applying a ledger command. */
 export type LedgerReply =
   | Appended
+  | (PartReply & { readonly part: 'ledger'; readonly type: 'held'; readonly chunksId: LedgerId })
+  | (PartReply & {
+      readonly part: 'ledger'
+      readonly type: 'updated'
+      readonly firstIndex: number
+      readonly deletedEntries: number
+      readonly deletedBytes: number
+    })
   | (PartReply & {
       readonly part: 'ledger'
       readonly type: 'refused'

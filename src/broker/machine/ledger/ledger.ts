@@ -1,9 +1,9 @@
 /**
  * One ledger: entries with consecutive indexes from 1. Retention or a trim deletes the oldest ones.
  *
- * Ledger row: u8 version, u8 when full (0 refuse, 1 drop the oldest), u16 0, u64 entries max, u64 bytes max,
- * u64 age max in ms (0: none), u64 created at, u64 first index, u64 next index, u64 bytes of all entries ever
- * appended, name.
+ * Ledger row: u8 version, u8 when full (0 refuse, 1 drop the oldest), u16 flags (1: has sealed pages), u64 entries max,
+ * u64 bytes max, u64 age max in ms (0: none), u64 created at, u64 first index, u64 next index, u64 bytes of all entries
+ * ever appended, name, and with flag 1 the u64 end index of the sealed pages.
  */
 import { assert } from '../../../base/assert.ts'
 import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
@@ -20,6 +20,7 @@ import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import type { LedgerId, Retention } from './commands.ts'
 import type { MovedPage } from './move-codec.ts'
 import { LedgerPage } from './page.ts'
+import type { Snapshot } from './snapshot.ts'
 import { TABLE_LEDGER } from './tables.ts'
 import type { LedgerView } from './view.ts'
 
@@ -41,13 +42,18 @@ export interface PageAccounting {
 export class Ledger extends Row implements LedgerView {
   readonly id: LedgerId
   readonly name: string
-  readonly retention: Retention
+  retention: Retention
   readonly createdAt: Millis
   /** Rule: firstIndex <= nextIndex. They are equal when the ledger is empty. */
   firstIndex = ledgerIndex(1)
   nextIndex = ledgerIndex(1)
   /** The total size of all entries ever appended. */
   bytesEnd = 0
+  /** Pages that end at or before this index are full, whatever their size. */
+  sealedEnd = 0
+  /** The complete snapshots by rising index. Rule: the entries after each of them are retained. */
+  snapshots: readonly Snapshot[] = []
+  uploads: readonly Snapshot[] = []
   readonly #accounting: PageAccounting
   /**
    * Elements before `#front` are dropped. Rule: pages have no gaps, and the last one ends at `nextIndex`. A command
@@ -80,6 +86,37 @@ export class Ledger extends Row implements LedgerView {
   /** The size of the entries in the remaining pages. A partly trimmed page counts in full. */
   get bytes(): number {
     return this.bytesEnd - (this.#firstPage?.bytesBefore ?? this.bytesEnd)
+  }
+
+  /** What `bytes` would be after a trim to this index. */
+  bytesFrom(index: number): number {
+    return this.bytesEnd - (this.pageAt(index)?.bytesBefore ?? this.bytesEnd)
+  }
+
+  get snapshot(): Snapshot | undefined {
+    return this.snapshots.at(-1)
+  }
+
+  /** The first entry that a snapshot needs; `nextIndex` without a snapshot. */
+  get keptFrom(): number {
+    const oldest = this.snapshots.at(0)
+    return oldest === undefined ? this.nextIndex : oldest.index + 1
+  }
+
+  adopt(snapshot: Snapshot): void {
+    if (!snapshot.isComplete) this.uploads = [...this.uploads, snapshot]
+    else this.snapshots = [...this.snapshots, snapshot].sort((one, other) => one.index - other.index)
+  }
+
+  /** A new page size seals the existing pages: a full page may have been evicted, so it must never grow again. */
+  setRetention(retention: Retention): void {
+    const pageBytes = this.#pageBytes
+    this.retention = retention
+    this.#accounting.rows.touch(this)
+    const last = this.#pages.at(-1)
+    if (last === undefined || this.#pageBytes === pageBytes) return
+    this.sealedEnd = last.endIndex
+    this.#accounting.filled.push(last)
   }
 
   /** The lowest log position that the ledger still needs; `undefined` if it has no entries. */
@@ -159,7 +196,9 @@ export class Ledger extends Row implements LedgerView {
   }
 
   #isFull(page: LedgerPage): boolean {
-    return page.count === LEDGER_PAGE_POINTERS || page.bytes >= this.#pageBytes
+    return (
+      page.count === LEDGER_PAGE_POINTERS || page.bytes >= this.#pageBytes || page.endIndex <= this.sealedEnd
+    )
   }
 
   /** The page that holds an index; `undefined` outside the ledger. */
@@ -171,6 +210,11 @@ export class Ledger extends Row implements LedgerView {
   /** The first page whose newest entry is at or after a log time. */
   pageAtTime(timeMs: number): LedgerPage | undefined {
     return this.#pages[this.#binarySearch((page) => page.lastStampMs >= timeMs)]
+  }
+
+  /** The page that holds a byte of the concatenation of all entries ever appended. */
+  pageAtByte(offset: number): LedgerPage | undefined {
+    return this.#pages[this.#binarySearch((page) => page.bytesEnd > offset)]
   }
 
   /** The first array index at which `holds` is true. `holds` must also be true for all later pages. */
@@ -185,19 +229,24 @@ export class Ledger extends Row implements LedgerView {
     return low
   }
 
-  /** Applies retention at this log time. The size and age limits delete only whole pages. */
+  /** Applies retention at this log time. */
   expire(now: Millis): void {
-    const { entriesMax, bytesMax, ageMsMax, dropOldest } = this.retention
+    this.moveFirst(this.firstIndexUnder(this.retention, now, this.keptFrom))
+  }
+
+  /** The oldest entry that a retention keeps, up to `firstMax`. The size and age limits delete only whole pages. */
+  firstIndexUnder(retention: Retention, now: Millis, firstMax: number): number {
+    const { entriesMax, bytesMax, ageMsMax, dropOldest } = retention
     let first: number = this.firstIndex
     if (dropOldest) first = Math.max(first, this.nextIndex - entriesMax)
     for (let at = this.#binarySearch((page) => page.endIndex > first); at < this.#pages.length; at++) {
       const page = this.#pages[at] as LedgerPage
       const isLarge = dropOldest && this.bytesEnd - page.bytesEnd >= bytesMax
       const isOld = ageMsMax > 0 && page.lastStampMs + ageMsMax <= now
-      if (!isLarge && !isOld) break
+      if ((!isLarge && !isOld) || first >= firstMax) break
       first = Math.max(first, page.endIndex)
     }
-    this.moveFirst(first)
+    return Math.min(first, firstMax)
   }
 
   /** Whether `expire` would delete entries by age, or drop pages that have no retained entries. */
@@ -205,13 +254,15 @@ export class Ledger extends Row implements LedgerView {
     const page = this.#firstPage
     if (page === undefined) return false
     const { ageMsMax } = this.retention
-    return page.endIndex <= this.firstIndex || (ageMsMax > 0 && page.lastStampMs + ageMsMax <= now)
+    const isOld = ageMsMax > 0 && page.lastStampMs + ageMsMax <= now
+    return page.endIndex <= this.firstIndex || (isOld && this.firstIndex < this.keptFrom)
   }
 
   /** Deletes the entries before `first`, and drops a bounded number of pages that have no retained entries. */
   moveFirst(first: number): void {
     if (first > this.firstIndex) {
       assert(first <= this.nextIndex, 'a ledger begins at or before its end')
+      assert(first <= this.keptFrom, 'the entries after a snapshot are retained')
       this.firstIndex = ledgerIndex(first)
       this.#accounting.rows.touch(this)
     }
@@ -267,6 +318,7 @@ export class Ledger extends Row implements LedgerView {
     const faults: string[] = []
     const pages = this.#pages.slice(this.#front)
     if (this.firstIndex > this.nextIndex) faults.push('a ledger does not end before it begins')
+    if (this.firstIndex > this.keptFrom) faults.push('the entries after a snapshot are retained')
     if (this.neededFrom !== this.#findLowest()) faults.push('the lowest entry is known')
     if (pages.length === 0 && this.entries > 0) faults.push('entries have pages')
     if (pages.length > 0 && pages.at(-1)?.endIndex !== this.nextIndex) faults.push('pages reach the end')
@@ -293,8 +345,9 @@ export class Ledger extends Row implements LedgerView {
     into
       .uint8(ROW_VERSION)
       .uint8(dropOldest ? 1 : 0)
-      .uint16(0)
+      .uint16(this.sealedEnd > 0 ? 1 : 0)
     into.uint64(entriesMax).uint64(bytesMax).uint64(ageMsMax).uint64(this.createdAt)
     into.uint64(this.firstIndex).uint64(this.nextIndex).uint64(this.bytesEnd).text16(this.name)
+    if (this.sealedEnd > 0) into.uint64(this.sealedEnd)
   }
 }

@@ -9,12 +9,14 @@ import { readRowVersion } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { Ledger } from './ledger.ts'
 import { LedgerPage } from './page.ts'
+import { SnapshotLoader } from './snapshot-loader.ts'
 import type { LedgerState } from './state.ts'
 import {
   TABLE_LEDGER,
   TABLE_LEDGER_KEY,
   TABLE_LEDGER_META,
   TABLE_LEDGER_PAGE,
+  TABLE_LEDGER_SNAPSHOT,
   TABLE_LEDGER_WRITER,
 } from './tables.ts'
 
@@ -24,6 +26,7 @@ const KEY_START = 2
 export class LedgerLoader {
   readonly #state: LedgerState
   readonly #ledgers: Ledger[] = []
+  readonly #snapshots = new SnapshotLoader()
   readonly #pages = new Map<LedgerId, LedgerPage[]>()
   readonly #keyPages = new Map<number, Uint8Array>()
 
@@ -41,6 +44,8 @@ export class LedgerLoader {
         return
       case TABLE_LEDGER:
         return this.#addLedger(key, value)
+      case TABLE_LEDGER_SNAPSHOT:
+        return this.#snapshots.add(key, value)
       case TABLE_LEDGER_PAGE:
         return this.#addPage(key, value)
       case TABLE_LEDGER_WRITER:
@@ -62,11 +67,12 @@ export class LedgerLoader {
     const id = keyReader.uint32()
     const reader = new Reader(value, 1)
     const dropOldest = reader.uint8() === 1
-    reader.skip(2)
+    const hasSealedPages = reader.uint16() === 1
     const [entriesMax, bytesMax, ageMsMax] = [reader.uint64(), reader.uint64(), reader.uint64()]
     const createdAt = reader.uint64() as Millis
     const [firstIndex, nextIndex, bytesEnd] = [reader.uint64(), reader.uint64(), reader.uint64()]
     const name = reader.text16()
+    const sealedEnd = hasSealedPages ? reader.uint64() : 0
     keyReader.end()
     reader.end()
     if (firstIndex > nextIndex || bytesMax === 0) throw new BytesError('a ledger ends before it begins')
@@ -74,6 +80,7 @@ export class LedgerLoader {
     const ledger = new Ledger(id, name, retention, createdAt, this.#state.accounting)
     ledger.firstIndex = ledgerIndex(firstIndex)
     ledger.nextIndex = ledgerIndex(nextIndex)
+    ledger.sealedEnd = sealedEnd
     ledger.bytesEnd = bytesEnd
     this.#ledgers.push(ledger)
     this.#state.rows.restore(ledger, key, value)
@@ -101,6 +108,7 @@ export class LedgerLoader {
       if (ledger.id >= state.meta.nextId) problems.push('a ledger has an id that was never assigned')
       state.add(ledger)
     }
+    problems.push(...this.#snapshots.finish(state))
     if (this.#pages.size > 0) problems.push('a page has no ledger')
     const { keysHead, keysTail } = state.meta
     problems.push(...state.keys.ring.restore(keysHead, keysTail, this.#keyPages))

@@ -14,8 +14,9 @@ import { isRepeat } from './append.ts'
 import { LEDGER_COMMANDS_BY_KIND } from './command-codec.ts'
 import { type LedgerId, ledgerRefused, type LedgerReply } from './commands.ts'
 import { LedgerLoader } from './loader.ts'
+import { expiredSnapshots } from './snapshot-leases.ts'
 import { LedgerState } from './state.ts'
-import { TABLE_LEDGER_META, TABLE_LEDGER_PAGE, TABLE_LEDGER_WRITER } from './tables.ts'
+import { TABLE_LEDGER_META, TABLE_LEDGER_PAGE, TABLE_LEDGER_SNAPSHOT } from './tables.ts'
 import type {
   AppendObserver,
   LedgerCounts,
@@ -47,7 +48,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   ownsTable(table: number): boolean {
-    return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_WRITER
+    return table >= TABLE_LEDGER_META && table <= TABLE_LEDGER_SNAPSHOT
   }
 
   begin(now: Millis, expiryTime: Millis, level: number, timeWithLeader: number, setBackMs: number): void {
@@ -133,7 +134,7 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   ledgers(): Iterable<LedgerView> {
-    return this.#state.byId.values()
+    return this.#state.byName.values()
   }
 
   pageAt(id: LedgerId, index: number): LedgerPageView | undefined {
@@ -142,6 +143,16 @@ export class LedgerMachine implements MachinePart, LedgersView {
 
   pageAtTime(id: LedgerId, timeMs: number): LedgerPageView | undefined {
     return this.#state.byId.get(id)?.pageAtTime(timeMs)
+  }
+
+  pageAtByte(id: LedgerId, offset: number): LedgerPageView | undefined {
+    return this.#state.byId.get(id)?.pageAtByte(offset)
+  }
+
+  hasExpiredSnapshots(timeWithLeader: number): boolean {
+    for (const ledger of this.#state.byName.values())
+      if (expiredSnapshots(ledger, timeWithLeader).length > 0) return true
+    return false
   }
 
   isExpiryDue(now: Millis): boolean {
@@ -162,8 +173,8 @@ export class LedgerMachine implements MachinePart, LedgersView {
   }
 
   get counts(): LedgerCounts {
-    const { byId, accounting, meta } = this.#state
-    return { ledgers: byId.size, ledgerPages: accounting.count, ledgerIds: meta.nextId - 1 }
+    const { byName, accounting, meta } = this.#state
+    return { ledgers: byName.size, ledgerPages: accounting.count, ledgerIds: meta.nextId - 1 }
   }
 
   get memoryBytes(): number {

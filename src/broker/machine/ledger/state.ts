@@ -11,6 +11,7 @@ import { ROW_VERSION, startKey } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
 import { KeyWindow } from './key-window.ts'
 import type { Ledger, PageAccounting } from './ledger.ts'
+import { CHUNKS_NAME } from './snapshot.ts'
 import { TABLE_LEDGER_META } from './tables.ts'
 import type { AppendObserver } from './view.ts'
 import { Writers } from './writers.ts'
@@ -52,8 +53,9 @@ export class LedgerState {
   readonly keys: KeyWindow
   readonly writers: Writers
   readonly accounting: PageAccounting
+  /** Includes the nameless ledgers that hold the chunks of snapshots. */
   readonly byId = new Map<LedgerId, Ledger>()
-  readonly #byName = new Map<string, Ledger>()
+  readonly byName = new Map<string, Ledger>()
   /** The format level before the entry that is being applied. */
   level = FIRST_LEVEL
   /** The ledgers that gained or lost entries or a writer since the last `takeChanged`. */
@@ -80,17 +82,18 @@ export class LedgerState {
   }
 
   named(name: string): Ledger | undefined {
-    return this.#byName.get(name)
+    return this.byName.get(name)
   }
 
   add(ledger: Ledger): void {
     this.byId.set(ledger.id, ledger)
-    this.#byName.set(ledger.name, ledger)
+    if (ledger.name !== CHUNKS_NAME) this.byName.set(ledger.name, ledger)
   }
 
   delete(ledger: Ledger): void {
     this.byId.delete(ledger.id)
-    this.#byName.delete(ledger.name)
+    if (ledger.name === CHUNKS_NAME) return
+    this.byName.delete(ledger.name)
     this.writers.ledgerDeleted(ledger.name)
   }
 

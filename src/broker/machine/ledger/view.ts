@@ -15,9 +15,28 @@ export interface LedgerView {
   readonly firstIndex: LedgerIndex
   /** The index that the next entry gets. */
   readonly nextIndex: LedgerIndex
+  /** The newest snapshot. */
+  readonly snapshot: SnapshotView | undefined
+  /** The replaced snapshots that readers hold, and then the newest one. */
+  readonly snapshots: readonly SnapshotView[]
+  readonly uploads: readonly SnapshotView[]
+  /** What `bytes` would be after a trim to this index. */
+  bytesFrom(index: number): number
   readonly entries: number
   readonly bytes: number
   readonly lastStampMs: Millis
+}
+
+export interface SnapshotView {
+  readonly uploadId: string
+  /** The last entry that the snapshot includes, and its log time. */
+  readonly index: number
+  readonly appendedAtMs: number
+  readonly bytes: number
+  readonly checksum: number
+  readonly savedAtMs: number
+  /** The nameless ledger whose entries are the snapshot's data. */
+  readonly chunks: LedgerView
 }
 
 /** A page of pointers to consecutive entries. */
@@ -28,6 +47,8 @@ export interface LedgerPageView {
   readonly lowestPosition: LogPosition
   /** The size of the page's entries. */
   readonly bytes: number
+  /** The total size of the ledger's entries before the page, including deleted ones. */
+  readonly bytesBefore: number
   /** The key of the row that holds the pointers. */
   readonly key: Uint8Array
   /** The pointers while they are in memory (`pointerAt`). */
@@ -49,6 +70,10 @@ export interface LedgersView {
   pageAt(id: LedgerId, index: number): LedgerPageView | undefined
   /** The first page with an entry that was appended at or after a log time; `undefined` without one. */
   pageAtTime(id: LedgerId, timeMs: number): LedgerPageView | undefined
+  /** The page that holds a byte of the concatenation of all entries ever appended. */
+  pageAtByte(id: LedgerId, offset: number): LedgerPageView | undefined
+  /** Whether the lease of any upload or replaced snapshot has ended. */
+  hasExpiredSnapshots(timeWithLeader: number): boolean
   /** The pages with entries below a log position. */
   pagesBelow(position: LogPosition): Iterable<LedgerPageLocation>
   /** Whether an append's idempotency key was already used, so it would store nothing. `head` is its first chunk. */

@@ -81,6 +81,7 @@ export const TABLE_MEMORY: Readonly<Record<TableName, Bound>> = {
   TABLE_AMQP_LOST: 'fixed',
   TABLE_AMQP_REASON: 'fixed',
   TABLE_LEDGER_WRITER: 'fixed',
+  TABLE_LEDGER_SNAPSHOT: 'fixed',
   TABLE_LEDGER_META: 'fixed',
   TABLE_LEDGER: 'fixed',
   TABLE_LEDGER_KEY: 'fixed',
