@@ -13,7 +13,7 @@ import {
 import { APPEND_KIND, appendVersionOf } from './append-codec.ts'
 import { append } from './append.ts'
 import { createLedger, deleteLedger, expireLedgers, trimLedger, updateLedger } from './catalog.ts'
-import type { LedgerCommand, LedgerReply, Retention } from './commands.ts'
+import type { LedgerCommand, LedgerReply, Retention, TrimLedger } from './commands.ts'
 import { MOVE_KIND } from './move-codec.ts'
 import { moveEntries } from './move.ts'
 import { holdSnapshot } from './snapshot-leases.ts'

@@ -60,9 +60,9 @@ export interface TrimLedger {
   readonly name: string
   readonly firstIndex: number
   /** Unless absent or 0, the fencing token that the current writer must have. */
-  readonly token?: number
+  readonly token?: number | undefined
   /** Allows a trim beyond the newest snapshot, which deletes all snapshots. */
-  readonly discardSnapshot?: boolean
+  readonly discardSnapshot?: boolean | undefined
 }
 
 /** Changes the limits that are not `undefined`. */

@@ -1,0 +1,195 @@
+/** Snapshots and updates of ledgers, through the service of a simulated member. */
+import { crc32 } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import { Sweeper } from '../../../src/frontends/ledger/sweeper.ts'
+import { LONG_TICKS, SimBroker, type SimBrokerOptions } from '../../support/sim-broker.ts'
+import { SimCluster } from '../../support/sim-resend.ts'
+
+const ledger = 'l'
+const SEGMENT_BYTES = 1 << 17
+const SMALL = {
+  segmentBytes: SEGMENT_BYTES,
+  retention: { hours: 1_000, bytes: 4 * SEGMENT_BYTES, awayBytes: 0 },
+}
+
+async function start(options: SimBrokerOptions = {}, retention = {}) {
+  const sim = await SimBroker.start({ ...LONG_TICKS, ...options })
+  while (!sim.broker.log.leading) await sim.run(250, 250)
+  const cluster = new SimCluster({ a: sim })
+  const call = (name: string, request = {}) =>
+    cluster.call('Ledger', name, { ledger, name: ledger, ...request })
+  await call('CreateLedger', { retention })
+  const append = async (count = 1, size = 10) => {
+    const entries = Array.from({ length: count }, () => Buffer.alloc(size))
+    const { lastIndex, appendedAtMs } = await call('Append', { entries })
+    return { index: lastIndex, appendedAtMs }
+  }
+  const save = async (position, content: Buffer, size = 10_000) => {
+    for (let offset = 0; offset <= content.length; offset += size) {
+      const data = content.subarray(offset, offset + size)
+      const last = data.length < size && { checksum: crc32(content) }
+      await call('SaveSnapshot', { uploadId: `u${position.index}`, ...position, offset, data, ...last })
+    }
+  }
+  const load = async (): Promise<string> => {
+    let { snapshot, data } = await call('LoadSnapshot')
+    while (data.length < snapshot.bytes)
+      data = Buffer.concat([
+        data,
+        (await call('LoadSnapshot', { index: snapshot.index, offset: data.length })).data,
+      ])
+    return Buffer.from(data).toString()
+  }
+  return { sim, call, append, save, load }
+}
+
+const contentOf = (bytes: number): Buffer =>
+  Buffer.from(
+    Array.from({ length: bytes }, (_, n) => n)
+      .join()
+      .slice(0, bytes),
+  )
+const codeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ok',
+    (error) => error.metadata?.['dledger-code'] ?? error.code,
+  )
+
+test('a snapshot of many small chunks loads whole, and from any offset', async () => {
+  const { call, append, save, load } = await start()
+  expect((await call('LoadSnapshot')).snapshot).toBeNull()
+  const [position, content] = [await append(), contentOf(900)]
+  await save(position, content, 3)
+  expect(await load()).toBe(content.toString())
+  for (const offset of [770, 900])
+    expect([...(await call('LoadSnapshot', { index: 1, offset })).data]).toEqual([
+      ...content.subarray(offset),
+    ])
+  expect(await codeOf(call('LoadSnapshot', { index: 1, offset: 901 }))).toBe('BAD_REQUEST')
+  expect(await codeOf(call('LoadSnapshot', { index: 2 }))).toBe('SNAPSHOT_NOT_FOUND')
+  const snapshot = { ...position, bytes: 900, checksum: crc32(content) }
+  expect((await call('ListLedgers')).ledgers).toMatchObject([{ name: ledger, bytes: 10, snapshot }])
+})
+
+test('a bad chunk is refused with its cause, and stores nothing', async () => {
+  const { sim, call, append } = await start()
+  const good = { ...(await append(5)), uploadId: 'u', data: Buffer.from('a'), checksum: crc32('a') }
+  await call('Trim', { firstIndex: 3 })
+  const { retainedBytes } = sim.ledgers
+  for (const [change, code] of [
+    [{ uploadId: '' }, 'BAD_REQUEST'],
+    [{ index: 0 }, 'BAD_REQUEST'],
+    [{ checksum: 1 }, 'BAD_REQUEST'],
+    [{ data: Buffer.alloc(2 ** 20 + 1) }, 'BAD_REQUEST'],
+    [{ offset: 1 }, 'SNAPSHOT_NOT_FOUND'],
+    [{ index: 1 }, 'INDEX_OUT_OF_RANGE'],
+    [{ index: 6 }, 'LEDGER_FORKED'],
+    [{ appendedAtMs: good.appendedAtMs + 1 }, 'LEDGER_FORKED'],
+    [{ token: 1 }, 'WRITER_FENCED'],
+    [{ ledger: '' }, 'LEDGER_NOT_FOUND'],
+  ] as const)
+    expect(await codeOf(call('SaveSnapshot', { ...good, ...change })), Object.keys(change)[0]).toBe(code)
+  expect(sim.ledgers.retainedBytes).toBe(retainedBytes)
+  for (let attempt = 0; attempt < 2; attempt++) await call('SaveSnapshot', good)
+  expect(await codeOf(call('SaveSnapshot', { ...good, uploadId: 'other' }))).toBe('CONDITION_FAILED')
+})
+
+test('a former writer can neither trim nor finish its snapshot', async () => {
+  const { call, append } = await start()
+  const chunk = { ...(await append(3)), uploadId: 'u' }
+  const { token } = await call('Campaign', { candidateId: 'a' })
+  await call('SaveSnapshot', { ...chunk, token, data: Buffer.from('a') })
+  expect(await call('Trim', { firstIndex: 2, token })).toEqual({ firstIndex: 2 })
+  await call('Resign', { candidateId: 'a' })
+  expect(await codeOf(call('Trim', { firstIndex: 3, token }))).toBe('WRITER_FENCED')
+  expect(await codeOf(call('SaveSnapshot', { ...chunk, token, offset: 1, checksum: crc32('a') }))).toBe(
+    'WRITER_FENCED',
+  )
+})
+
+test('a read after a trimmed entry is checked for a fork against the snapshot', async () => {
+  const { call, append, save } = await start()
+  const position = await append()
+  await save(position, contentOf(0))
+  await call('Trim', { firstIndex: 2 })
+  const read = (previousAppendedAtMs: number) =>
+    codeOf(call('ReadPage', { fromIndex: 2, previousAppendedAtMs }))
+  expect([await read(position.appendedAtMs), await read(1)]).toEqual(['ok', 'LEDGER_FORKED'])
+})
+
+test.each([0, 1])(
+  'a full ledger (when_full %i) says why, and recovers by a snapshot and a trim',
+  async (whenFull) => {
+    const { call, append, save } = await start({}, { bytesMax: 50, whenFull })
+    await save(await append(), contentOf(500))
+    await call('Trim', { firstIndex: 2 })
+    const position = await append(5)
+    await expect(append()).rejects.toThrow('its newest snapshot needs the entries from 2')
+    await save(position, contentOf(500))
+    await call('Trim', { firstIndex: 7 })
+    expect(await append()).toMatchObject({ index: 7 })
+  },
+)
+
+test('a full quota admits only a snapshot that replaces as much, and counts it', async () => {
+  const { call, append, save } = await start(SMALL)
+  const fill = async (): Promise<number> => {
+    let count = 0
+    while ((await codeOf(append(1, 10_000))) === 'ok') count++
+    return count
+  }
+  const last = async () => {
+    const { lastIndex, lastAppendedAtMs } = await call('Status')
+    return { index: lastIndex, appendedAtMs: lastAppendedAtMs }
+  }
+  const capacity = await fill()
+  for (const size of [15, 16]) {
+    const position = await last()
+    await save(position, contentOf(size * 10_000))
+    await call('Trim', { firstIndex: position.index + 1 })
+    expect(await fill()).toBe(capacity - size)
+  }
+  expect(await codeOf(save(await last(), contentOf((capacity + 1) * 10_000)))).toBe('LIMIT_REACHED')
+})
+
+test('the leader frees abandoned uploads and snapshots without a client', async () => {
+  const { sim, call, append, save, load } = await start()
+  const { broker, ledgers: view, clock, logger } = sim
+  const times = { now: () => broker.now(), timeWithLeader: () => broker.time.timeWithLeader() }
+  await new Sweeper({ view, log: broker.log, clock, logger, ...times }).start()
+  await save(await append(), contentOf(100))
+  await load()
+  await save(await append(), contentOf(0))
+  await call('SaveSnapshot', { ...(await append()), uploadId: 'left', data: contentOf(100) })
+  const before = view.retainedBytes
+  await sim.run(65_000, 1_000)
+  expect(before - view.retainedBytes).toBe(2 * 124)
+})
+
+test('a snapshot outlives the log that it was written to, and a crash', async () => {
+  const { sim, append, save } = await start(SMALL)
+  const content = contentOf(50_000)
+  await save(await append(), content)
+  await sim.finish(sim.admin.createTopic('t', 0, 1))
+  const { lastIndex } = sim.log
+  for (let n = 0; sim.log.base.index < lastIndex; n++) {
+    await sim.send('t', [String(n).padEnd(16_000)])
+    await sim.run(1_000, 500)
+  }
+  sim.crash(new Prng(1))
+  expect(await (await start({ ...SMALL, after: sim })).load()).toBe(content.toString())
+})
+
+test('an update shows what it would delete, and deletes only that', async () => {
+  const { call, append } = await start({}, { bytesMax: 160, ageMsMax: 3_600_000 })
+  await append(5)
+  const limits = { entriesMax: 2, bytesMax: 0, whenFull: 1 }
+  const shown = await call('UpdateLedger', { ...limits, dryRun: true })
+  const retention = { ...limits, bytesMax: 2 ** 30, ageMsMax: 3_600_000 }
+  expect(shown).toEqual({ retention, firstIndex: 4, deletedEntries: 3, deletedBytes: 30 })
+  expect(await codeOf(call('UpdateLedger', { ...limits, firstIndexMax: 3 }))).toBe('CONDITION_FAILED')
+  expect(await codeOf(call('UpdateLedger', { bytesMax: 2 ** 41 }))).toBe('BAD_REQUEST')
+  expect(await call('UpdateLedger', { ...limits, firstIndexMax: 4 })).toEqual(shown)
+  expect(await call('Status')).toMatchObject({ retention, firstIndex: 4 })
+})
