@@ -77,7 +77,7 @@ const LEDGER_COMMANDS: {
       { level: FIRST_LEVEL, layout: struct({ name: TEXT, firstIndex: U64 }) },
       {
         level: LEDGER_SNAPSHOTS_LEVEL,
-        layout: struct({
+        layout: struct<Omit<TrimLedger, 'type'>>({
           name: TEXT,
           firstIndex: U64,
           token: optional(U64),
