@@ -1,6 +1,12 @@
 /** Campaigns for a ledger, holds the writer's lease, and watches who leads. */
 import { randomUUID } from 'node:crypto'
 import { z } from 'zod'
+import {
+  LEDGER_LABEL_BYTES_MAX,
+  LEDGER_LEASE_MS_DEFAULT,
+  LEDGER_LEASE_MS_MAX,
+  LEDGER_LEASE_MS_MIN,
+} from '../base/limits.ts'
 import type { LedgerWriter as WireWriter } from '../rpc/generated/ledger-types.ts'
 import { CALL_OPTIONS, parseArgument } from './arguments.ts'
 import type { Connection } from './connection.ts'
@@ -16,7 +22,7 @@ const WATCH_WAIT_MS = 5_000
 
 const OPTIONS = CALL_OPTIONS.extend({
   label: z.string().optional(),
-  leaseMs: z.int().min(2_000).max(60_000).default(10_000),
+  leaseMs: z.int().min(LEDGER_LEASE_MS_MIN).max(LEDGER_LEASE_MS_MAX).default(LEDGER_LEASE_MS_DEFAULT),
 })
 
 interface Candidate {
@@ -39,7 +45,8 @@ export async function lead(
   ledger: string,
   options: LeadOptions,
 ): Promise<Leadership> {
-  const { signal, leaseMs, label = connection.options.clientId } = parseArgument('options', OPTIONS, options)
+  const defaultLabel = connection.options.clientId.slice(0, LEDGER_LABEL_BYTES_MAX)
+  const { signal, leaseMs, label = defaultLabel } = parseArgument('options', OPTIONS, options)
   const candidate = { ledger, candidateId: randomUUID(), label, leaseMs }
   try {
     for (;;) {

@@ -1,6 +1,7 @@
 /** Stores and loads the snapshots of a ledger, in chunks and with a checksum. */
 import { randomUUID } from 'node:crypto'
 import { crc32 } from '../base/crc32.ts'
+import { LEDGER_SNAPSHOT_BYTES_MAX, LEDGER_SNAPSHOT_CHUNK_BYTES_MAX } from '../base/limits.ts'
 import type { LedgerSnapshot as WireSnapshot } from '../rpc/generated/ledger-types.ts'
 import type { Connection } from './connection.ts'
 import { DledgerError } from './dledger-error.ts'
@@ -12,9 +13,6 @@ import type {
   SnapshotData,
 } from './ledger-api.ts'
 import { callLedger } from './ledger-call.ts'
-
-const LEDGER_SNAPSHOT_CHUNK_BYTES_MAX = 2 ** 20
-const LEDGER_SNAPSHOT_BYTES_MAX = 2 ** 30
 
 /** Each chunk must fit one call, as those of `chunksOf` do. */
 export async function saveSnapshot(

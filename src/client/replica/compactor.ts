@@ -15,6 +15,8 @@ import type { Envelope } from './formats.ts'
 
 /** A ledger holds two intervals between snapshots, and needs room for more during an upload. */
 const INTERVALS_PER_LEDGER = 4
+/** The log time for which replicas wait to see the snapshot of a winning offer, whose proposer may have died. */
+const UPLOAD_WAIT_MS = 60_000
 const BATCHES_PER_LEDGER = 16
 const BATCH_BYTES_MAX = 256 * 1_024
 
@@ -35,9 +37,10 @@ export class Compactor {
   readonly #ledger: string
   readonly #options: CompactorOptions
   #status: LedgerStatus | undefined
-  #snapshotBytes = 0
+  #newest = { index: 0, bytes: 0 }
+  #appliedAtMs = 0
   /** What was applied after `index`, which is that of the last winning offer or loaded snapshot. */
-  #since = { index: 0, entries: 0, commands: 0, bytes: 0 }
+  #since = { index: 0, appendedAtMs: 0, entries: 0, commands: 0, bytes: 0 }
   #running: Promise<void> | undefined
   #failedMono = Number.NEGATIVE_INFINITY
 
@@ -57,32 +60,34 @@ export class Compactor {
   get isDue(): boolean {
     const retention = this.#status?.retention
     if (retention == null || this.#running !== undefined) return false
-    const { index, entries, commands, bytes } = this.#since
-    // Only a snapshot keeps automatic trimming from deleting entries that a new replica needs.
-    const trimsItself = retention.ageMsMax > 0 || retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST
-    if (trimsItself && index === 0) return true
+    const { index, appendedAtMs, entries, commands, bytes } = this.#since
     if (entries * INTERVALS_PER_LEDGER >= (retention.entriesMax || LEDGER_ENTRIES_MAX)) return true
     if (bytes * INTERVALS_PER_LEDGER >= (retention.bytesMax || LEDGER_BYTES_DEFAULT)) return true
+    if (this.#newest.index < index && this.#appliedAtMs - appendedAtMs < UPLOAD_WAIT_MS) return false
+    // Only a snapshot keeps automatic trimming from deleting entries that a new replica needs.
+    const trimsItself = retention.ageMsMax > 0 || retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST
+    if (trimsItself && this.#newest.index === 0) return true
     // The entries must outweigh the last snapshot, so that a large state is saved rarely (Raft thesis 5.1.2).
-    return commands >= this.#options.snapshotEvery && bytes >= this.#snapshotBytes
+    return commands >= this.#options.snapshotEvery && bytes >= this.#newest.bytes
   }
 
   observe(status: LedgerStatus): void {
     this.#status = status
-    if (status.snapshot != null) this.#snapshotBytes = status.snapshot.bytes
+    if (status.snapshot != null && status.snapshot.index > this.#newest.index) this.#newest = status.snapshot
   }
 
-  restartAt(index: number): void {
-    this.#since = { index, entries: 0, commands: 0, bytes: 0 }
+  restartAt(position: LedgerPosition): void {
+    this.#since = { ...position, entries: 0, commands: 0, bytes: 0 }
   }
 
   /** Counts an entry, and starts a snapshot if the entry is this replica's winning offer. */
-  applied(envelope: Envelope<unknown>, index: number, bytes: number, isOwn: boolean): void {
+  applied(envelope: Envelope<unknown>, position: LedgerPosition, bytes: number, isOwn: boolean): void {
+    this.#appliedAtMs = position.appendedAtMs
     this.#since.entries++
     this.#since.commands += envelope.commands.length
     this.#since.bytes += bytes
     if (!envelope.snapshot || envelope.applied < this.#since.index) return
-    this.restartAt(index)
+    this.restartAt(position)
     if (isOwn) this.#running ??= this.#reporting(this.#compact())
   }
 
@@ -121,12 +126,11 @@ export class Compactor {
   async #upload({ position, chunks }: Capture): Promise<void> {
     try {
       await saveSnapshot(this.#connection, this.#ledger, position, chunks)
+      this.#newest = { index: position.index, bytes: chunks.reduce((sum, chunk) => sum + chunk.length, 0) }
     } catch (error) {
       // Another replica has stored this snapshot or a newer one.
       const code = error instanceof DledgerError ? error.code : undefined
       if (code !== 'CONDITION_FAILED' && code !== 'INDEX_OUT_OF_RANGE') throw error
-    } finally {
-      this.#snapshotBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
     }
   }
 

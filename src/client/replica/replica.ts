@@ -187,7 +187,7 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
       if (isOwn) this.#proposals.applied(envelope.sequence, results)
     } else if (isOwn) this.#proposals.skipped(envelope.sequence)
     this.#advance(position)
-    this.#compactor.applied(envelope, index, entry.body.length, isOwn)
+    this.#compactor.applied(envelope, position, entry.body.length, isOwn)
   }
 
   #advance(position: LedgerPosition): void {
@@ -213,7 +213,7 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
     this.#state = restored.state
     this.#sessions = restored.sessions
     this.#advance(position)
-    this.#compactor.restartAt(position.index)
+    this.#compactor.restartAt(position)
     this.#proposals.overtaken(this.#sessions.sequenceMax(this.#proposals.session))
   }
 
