@@ -122,6 +122,23 @@ test('one stream appends to both groups in order, and a read of several pages is
   expect((await tail.ended).result).toBe('LEDGER_NOT_FOUND')
 })
 
+test('a writer is elected and fenced in the other group, also within one stream', async () => {
+  const ledger = 'elected'
+  await call('CreateLedger', { name: ledger, brokerGroup: 'broker-b' })
+  const [{ token }] = (await call('Campaign', { ledger, candidateId: 'a', leaseMs: 60_000 })).responses
+  const stream = entry.open(`${LEDGER}AppendStream`, ROOT)
+  for (const [at, one] of [token - 1, token, token, 0].entries())
+    stream.write({ ledger, entries: entriesOf(String(at)), token: one })
+  stream.end()
+  await stream.ended
+  expect(textsOf(await call('Read', { ledger }))).toEqual(['1', '2'])
+  await call('Resign', { ledger, candidateId: 'a' })
+  const watch = await call('WatchWriter', { ledger, knownToken: token, waitMs: 30_000 })
+  expect(watch.responses).toEqual([{ writer: null }])
+  expect(await resultOf('Append', { ledger, entries: entriesOf('late'), token })).toBe('WRITER_FENCED')
+  await call('DeleteLedger', { name: ledger })
+})
+
 test('sends follow the election that replaces a frozen leader', async () => {
   await expect.poll(send, WAIT).toBe('ok')
   const leader = await cluster.group(1).healthy()
@@ -161,6 +178,9 @@ test('a group that restarts with access control off finds the other one, and is 
   for (const method of [
     'Append',
     'AppendStream',
+    'Campaign',
+    'Resign',
+    'WatchWriter',
     'Read',
     'ReadPage',
     'Trim',

@@ -152,7 +152,8 @@ export class LedgerOracle {
     acknowledged: readonly AcknowledgedAppend[],
     refused: readonly LedgerAppend[],
   ): void {
-    assert([...ledgers.ledgers()].length === this.#models.size, 'there are the ledgers that were made')
+    const modelled = [...ledgers.ledgers()].filter(({ name }) => name in LEDGERS)
+    assert(modelled.length === this.#models.size, 'there are the ledgers that were made')
     for (const [id, model] of this.#models) {
       const ledger = ledgers.ledgerById(id)
       assert(ledger !== undefined, 'a ledger that was made is there', { id })

@@ -4,10 +4,10 @@ import type { LogIndex } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Reply } from '../../src/broker/machine/commands.ts'
 import { BrokerMachine } from '../../src/broker/machine/index.ts'
-import { isLedgerReply, type LedgerReply } from '../../src/broker/machine/ledger/commands.ts'
 import { LedgerMachine } from '../../src/broker/machine/ledger/index.ts'
 import { type LedgerCall, LedgerClient, ledgerCommandOf } from './ledger-client.ts'
 import { LedgerOracle } from './ledger-oracle.ts'
+import { ledgerReplyOf, WriterWorkload } from './ledger-writer-workload.ts'
 import { entryOf, type LogTime, LogTimes } from './log-times.ts'
 import type { Row } from './tables.ts'
 import type { Action, ContactedMember, Workload } from './workload.ts'
@@ -22,13 +22,14 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
   readonly #parts = new WeakMap<BrokerMachine, LedgerMachine>()
   /** The call in each proposed entry, keyed by the identity of its buffer. */
   readonly #calls = new WeakMap<Uint8Array, { readonly call: LedgerCall; readonly time: LogTime }>()
+  readonly #writers = new WriterWorkload(this.#times, this.start([]), (machine) => this.#partOf(machine))
 
   constructor(settings: { readonly clientCount: number }) {
     this.#clients = Array.from({ length: settings.clientCount }, (_, at) => new LedgerClient(at + 1))
   }
 
   get counts(): Readonly<Record<string, number>> {
-    return this.#oracle.counts
+    return { ...this.#oracle.counts, ...this.#writers.oracle.counts }
   }
 
   start(rows: readonly Row[]): BrokerMachine {
@@ -49,6 +50,8 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
   }
 
   act(number: number, asked: ContactedMember<BrokerMachine>, prng: Prng): Action<Reply> {
+    const ofCandidate = this.#writers.act(asked, prng)
+    if (ofCandidate !== undefined) return ofCandidate
     const client = this.#clients[number]
     assert(client !== undefined, 'the client exists', { number })
     const time = this.#times.at(asked)
@@ -65,7 +68,7 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
   }
 
   observe(index: LogIndex, data: Uint8Array, replies: readonly Reply[]): void {
-    if (data.byteLength === 0) return
+    if (data.byteLength === 0 || this.#writers.observe(data, replies)) return
     const known = this.#calls.get(data)
     assert(known !== undefined, 'an entry is somebody’s call', { index })
     this.#times.pass(known.time)
@@ -75,6 +78,7 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
   finish(machine: BrokerMachine): void {
     const faults = machine.faults()
     assert(faults.length === 0, 'the machine’s invariants hold', { faults })
+    this.#writers.finish()
     const acknowledged = this.#clients.flatMap((client) => client.acknowledged)
     const refused = this.#clients.flatMap((client) => client.refused)
     this.#oracle.finish(this.#partOf(machine), acknowledged, refused)
@@ -85,9 +89,4 @@ export class LedgerWorkload implements Workload<Reply, BrokerMachine> {
     assert(part !== undefined, 'each machine was made here')
     return part
   }
-}
-
-function ledgerReplyOf([reply]: readonly Reply[]): LedgerReply {
-  assert(reply?.type === 'part' && isLedgerReply(reply.reply), 'ledgers answer')
-  return reply.reply
 }

@@ -157,6 +157,13 @@ describe('appending through a stream', () => {
     expect(one.outcomes).toEqual(['5+1', '6+2', '8+1'])
   })
 
+  test('only requests with the same token share a command', async () => {
+    const one = new Case()
+    one.stream.feed(draft('a', { token: 2 }), draft('b', { token: 2 }), draft('c', { token: 1 }), draft('d'))
+    await one.pass()
+    expect(one.texts).toEqual(['a+b', 'c', 'd'])
+  })
+
   test('a request with a key or a condition is a command of its own', async () => {
     const one = new Case()
     one.stream.feed(

@@ -27,6 +27,14 @@ function stored(appends: readonly CutAppend[]): { readonly entries: string[]; re
 const anyEntries = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 8 })
 
 describe('a request', () => {
+  test('keeps its token in a batch, and is refused if it was merged with another token', () => {
+    const token = Number.MAX_SAFE_INTEGER
+    const [stale, current] = [1, token].map((one) => requests.encode({ entries: [Buffer.of(1)], token: one }))
+    const body = Buffer.concat(bodyOf([cutAppend(current), cutAppend(current)]).chunks)
+    expect(readAppend(viewOf(body), 0, body.byteLength)).toMatchObject({ token, count: 2 })
+    expect(() => cutAppend(Buffer.concat([stale, current]))).toThrow('two different tokens')
+  })
+
   test('is cut into what the codec would decode, without decoding it', () => {
     fc.assert(
       fc.property(anyEntries, fc.option(fc.nat(), { nil: undefined }), fc.string(), (entries, last, key) => {

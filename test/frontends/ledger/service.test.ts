@@ -136,6 +136,34 @@ async function codeOf(promise: Promise<unknown>): Promise<string | undefined> {
   return undefined
 }
 
+test.each([true, false])(
+  'after a restore no candidate wins for the longest lease, once (the backup has a writer: %s)',
+  async (hasWriter) => {
+    const campaign = async (at: Case, candidateId: string, token = 0): Promise<number> =>
+      (await at.unary('Campaign', { ledger: 'l', candidateId, token, leaseMs: 60_000 })).token
+    const start = async (options: SimBrokerOptions, former?: Case): Promise<Case> => {
+      await former?.sim.finish(former.sim.broker.close())
+      const next = await Case.start({ ...options, after: former?.sim, tickMs: 250 })
+      await next.sim.run(5_000, 250)
+      return next
+    }
+    const old = await start({ clusterId: 'old' })
+    await old.unary('CreateLedger', { name: 'l' })
+    const token = hasWriter ? await campaign(old, 'a') : 1
+    const founded = { clusterId: 'new', foundedAt: old.sim.log.lastIndex }
+    const restored = await start(founded, old)
+    const append = { ledger: 'l', entries: [Buffer.from('a')], token }
+    expect(await codeOf(restored.unary('Append', append))).toBe('WRITER_FENCED')
+    expect(await codeOf(campaign(restored, 'a', token))).toBe('WRITER_FENCED')
+    await restored.sim.run(50_000, 250)
+    expect(await campaign(restored, 'b')).toBe(0)
+    await restored.sim.run(10_000, 250)
+    const { writer } = await restored.unary('Status', { ledger: 'l' })
+    expect(writer.token).toBeGreaterThan(token)
+    expect(await campaign(await start(founded, restored), 'b', writer.token)).toBe(writer.token)
+  },
+)
+
 test('a follower forwards the appends of many streams at once without a listener warning', async () => {
   const warnings = vi.spyOn(process, 'emitWarning')
   onTestFinished(() => warnings.mockRestore())

@@ -26,6 +26,9 @@ const ledgers: Story = {
     'ListLedgers',
     'Append',
     'AppendStream',
+    'Campaign',
+    'Resign',
+    'WatchWriter',
     'Read',
     'ReadPage',
     'UpdateLedger',
@@ -53,8 +56,13 @@ const ledgers: Story = {
     await new Promise((resolve, reject) => stream.once('end', resolve).once('error', reject))
     expect(results.map(({ appended }) => appended.lastIndex)).toEqual([4, 5])
     await calls.ask(`${LEDGER}/Trim`, { ledger, firstIndex: 3 })
+    const candidate = { ledger, candidateId: 'c', leaseMs: 60_000 }
+    const { token } = await calls.ask(`${LEDGER}/Campaign`, candidate)
+    expect((await calls.ask(`${LEDGER}/WatchWriter`, { ledger })).writer.token).toBe(token)
+    await calls.ask(`${LEDGER}/Resign`, candidate)
     await calls.ask(`${LEDGER}/DeleteLedger`, { name: 'burnt' })
     return async (after) => {
+      expect((await after.ask(`${LEDGER}/WatchWriter`, { ledger })).writer).toBeNull()
       const page = await after.ask(`${LEDGER}/ReadPage`, { ledger })
       expect(page.entries.map(({ index }: Answer) => index)).toEqual([3, 4, 5])
       expect(await entriesOf(after, ledger)).toEqual([
