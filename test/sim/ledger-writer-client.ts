@@ -65,7 +65,13 @@ export class WriterClient {
   }
 
   /** `reply` is absent after a failure. `ledgers` is the state of the member that answers. */
-  ended(call: WriterCall, reply: LedgerReply | undefined, ledgers: LedgersView, sentMono: number, mono: number): void {
+  ended(
+    call: WriterCall,
+    reply: LedgerReply | undefined,
+    ledgers: LedgersView,
+    sentMono: number,
+    mono: number,
+  ): void {
     this.#isCalling = false
     if (call.type !== 'campaign' || reply === undefined) return
     if (reply.type === 'refused') return this.#startAgain()

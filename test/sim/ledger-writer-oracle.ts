@@ -46,7 +46,8 @@ export class WriterOracle {
       const held = tenures.filter((one) => one.name === name && one.startMono < one.endMono)
       let latest: Tenure | undefined
       for (const next of held.sort((one, other) => one.startMono - other.startMono)) {
-        const isAlone = latest === undefined || latest.token === next.token || latest.endMono <= next.startMono
+        const isAlone =
+          latest === undefined || latest.token === next.token || latest.endMono <= next.startMono
         assert(isAlone, 'no two clients are the writer by their own clocks', { latest, next })
         if (next.endMono > (latest?.endMono ?? 0)) latest = next
       }
@@ -67,7 +68,10 @@ export class WriterOracle {
       } else if (call.type === 'resign' && call.name === name) {
         queue.remove(call.candidateId)
       } else if (call.type === 'campaign' && call.name === name) {
-        queue.leases.set(call.candidateId, Math.max(queue.leases.get(call.candidateId) ?? 0, time + call.leaseMs))
+        queue.leases.set(
+          call.candidateId,
+          Math.max(queue.leases.get(call.candidateId) ?? 0, time + call.leaseMs),
+        )
       }
     }
   }
@@ -78,7 +82,11 @@ export class WriterOracle {
     const [first] = queue.leases.keys()
     const facts = { name, token, id, first, writer: queue.writer }
     if (queue.writer !== undefined) {
-      assert(id === queue.writer.id && token === queue.writer.token, 'a writer stays for its whole lease', facts)
+      assert(
+        id === queue.writer.id && token === queue.writer.token,
+        'a writer stays for its whole lease',
+        facts,
+      )
     } else if (token === 0) {
       assert(first === undefined || time < queue.mayBeVacantUntil, 'a vacancy is filled at once', facts)
     } else {

@@ -3,7 +3,7 @@ import { assert } from '../../src/base/assert.ts'
 import { logIndex, logPosition } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/base/prng.ts'
 import type { Reply } from '../../src/broker/machine/commands.ts'
-import type { BrokerMachine } from '../../src/broker/machine/index.ts'
+import { type BrokerMachine, encodeCommand } from '../../src/broker/machine/index.ts'
 import { isLedgerReply, type LedgerReply } from '../../src/broker/machine/ledger/commands.ts'
 import type { LedgersView } from '../../src/broker/machine/ledger/view.ts'
 import { LEDGER_WRITERS_LEVEL } from '../../src/broker/machine/levels.ts'
@@ -18,7 +18,7 @@ const SHARE_OF_CALLS = 0.35
 export class WriterWorkload {
   readonly oracle = new WriterOracle()
   readonly #clients = Array.from({ length: CLIENTS }, (_, at) => new WriterClient(at))
-  readonly #calls = new WeakMap<Uint8Array, { readonly call: WriterCall; readonly time: LogTime }>()
+  readonly #calls = new WeakMap<Uint8Array, { readonly call?: WriterCall; readonly time: LogTime }>()
   readonly #times: LogTimes
   /** Applies each committed entry, so that the oracle sees every writer. */
   readonly #witness: BrokerMachine
@@ -38,9 +38,14 @@ export class WriterWorkload {
     const { machine, mono, wall } = asked
     this.#mono = mono
     const client = prng.pick(this.#clients)
-    if (machine.level < LEDGER_WRITERS_LEVEL || !client.isReady(mono) || !prng.chance(SHARE_OF_CALLS)) return undefined
+    if (!client.isReady(mono) || !prng.chance(SHARE_OF_CALLS)) return undefined
     const ledgers = this.#partOf(machine)
     const time = this.#times.at(asked)
+    if (machine.level < LEDGER_WRITERS_LEVEL) {
+      const activation = entryOf(time, encodeCommand({ type: 'activate', level: LEDGER_WRITERS_LEVEL }))
+      this.#calls.set(activation, { time })
+      return { data: activation, done: () => undefined }
+    }
     const call = client.next(ledgers, mono, wall, prng)
     const data = entryOf(time, writerCommandOf(call))
     this.#calls.set(data, { call, time })
@@ -61,7 +66,7 @@ export class WriterWorkload {
     const known = this.#calls.get(data)
     if (known !== undefined) this.#times.pass(known.time)
     const { writers } = this.#partOf(witness)
-    this.oracle.observe(writers, witness.timeWithLeader, known?.call, known && ledgerReplyOf(replies))
+    this.oracle.observe(writers, witness.timeWithLeader, known?.call, known?.call && ledgerReplyOf(replies))
     return known !== undefined
   }
 

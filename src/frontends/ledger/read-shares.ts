@@ -4,9 +4,13 @@ import { enforcedCaller } from '../../auth/grpc-caller.ts'
 import { Holdings, overShare, ownerText } from '../../base/access/fair-share.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { LEDGER_READS_MAX } from '../../base/limits.ts'
+import type { CampaignRequest } from '../../rpc/generated/ledger-types.ts'
 import type { WaitingReceives } from '../../rpc/limits/waiting-receives.ts'
+import { codecOf } from '../../rpc/protos.ts'
 import type { CallContext, Method } from '../../rpc/service.ts'
 import { withGrpcErrors } from '../../rpc/status.ts'
+
+const campaigns = codecOf<CampaignRequest>('dledger.v1.CampaignRequest')
 
 export class ReadShares {
   readonly #waiting: WaitingReceives
@@ -19,7 +23,7 @@ export class ReadShares {
     this.#access = access
   }
 
-  /** The same methods, of which `Read` and `ReadPage` are charged. Other broker groups read through `ReadPage`. */
+  /** The same methods, of which reads and waits for a writer are charged. Other broker groups read through `ReadPage`. */
   around(methods: readonly Method[]): readonly Method[] {
     return methods.map((method): Method => {
       if (method.type === 'flow') {
@@ -27,9 +31,12 @@ export class ReadShares {
           withGrpcErrors(this.#during(context, request, () => method.handle(context, request, flow)))
         return { ...method, handle }
       }
-      if (method.type !== 'unary' || !method.path.endsWith('/ReadPage')) return method
-      const handle: typeof method.handle = (context, request) =>
-        withGrpcErrors(this.#during(context, request, () => method.handle(context, request)))
+      if (method.type !== 'unary' || !/\/(ReadPage|WatchWriter|Campaign)$/.test(method.path)) return method
+      const isCampaign = method.path.endsWith('/Campaign')
+      const handle: typeof method.handle = async (context, request) =>
+        isCampaign && !mayWait(campaigns.decode(request))
+          ? method.handle(context, request)
+          : withGrpcErrors(this.#during(context, request, () => method.handle(context, request)))
       return { ...method, handle }
     })
   }
@@ -53,4 +60,9 @@ export class ReadShares {
       this.#holdings.add(owner, -1)
     }
   }
+}
+
+/** A writer's renewal never waits, so readers cannot crowd it out. */
+function mayWait({ token, waitMs }: CampaignRequest): boolean {
+  return token === 0 && waitMs > 0
 }

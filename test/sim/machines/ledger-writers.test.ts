@@ -66,11 +66,17 @@ test('a wait ends at a third of the lease, before the deadline of the call, and 
   const { world, call, ask, mono } = await started()
   const { token } = await ask('Campaign', { candidateId: 'a' })
   const sentMono = mono()
-  expect(await ask('Campaign', { candidateId: 'b', leaseMs: 3_000, waitMs: 9_000 })).toEqual({ token: 0, validMs: 0 })
+  expect(await ask('Campaign', { candidateId: 'b', leaseMs: 3_000, waitMs: 9_000 })).toEqual({
+    token: 0,
+    validMs: 0,
+  })
   const watch = { knownToken: token, waitMs: 30_000 }
   expect((await ask('WatchWriter', watch, 1_000)).writer.token).toBe(token)
   expect(mono() - sentMono).toBeLessThan(2_000)
-  const waits = Promise.allSettled([call('WatchWriter', watch), call('Campaign', { candidateId: 'b', waitMs: 9_000 })])
+  const waits = Promise.allSettled([
+    call('WatchWriter', watch),
+    call('Campaign', { candidateId: 'b', waitMs: 9_000 }),
+  ])
   await world.run(100)
   await ask('DeleteLedger', { name: 'l' })
   const missing = { reason: { metadata: { 'dledger-code': 'LEDGER_NOT_FOUND' } } }

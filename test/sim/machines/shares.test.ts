@@ -114,11 +114,22 @@ test('the ledgers and the ledger reads of one user leave room for another user',
   ])
   await ask('a', 'CreateLedger', { name: 'a0' })
   await ask('b', 'CreateLedger', { name: 'b' })
+  const writer = { ledger: 'a0', candidateId: 'c', waitMs: 1_000 }
+  const [{ token }] = await ask('a', 'Campaign', writer)
   const read = (user: string, ledger: string) =>
     call(follower, user, 'ReadPage', { ledger, follow: true, stale: true })
   const reads = [...Array.from({ length: LEDGER_READS_MAX }, () => read('a', 'a0')), read('b', 'b')]
-  expect((await finish(world, Promise.allSettled(reads))).slice(-2)).toMatchObject([
-    { reason: { message: expect.stringContaining('user "a" has used its share') } },
+  reads.push(
+    call(follower, 'a', 'WatchWriter', writer),
+    call(follower, 'a', 'Campaign', { ...writer, candidateId: 'waiting' }),
+    call(follower, 'a', 'Campaign', { ...writer, token }),
+  )
+  const refused = { reason: { message: expect.stringContaining('user "a" has used its share') } }
+  expect((await finish(world, Promise.allSettled(reads))).slice(-5)).toMatchObject([
+    refused,
+    { status: 'fulfilled' },
+    refused,
+    refused,
     { status: 'fulfilled' },
   ])
 })

@@ -82,7 +82,8 @@ test('a member that restarted gives out the same tokens when several leases end 
   const [running, restarted] = [new Case(), new Case()]
   for (const one of [running, restarted]) {
     one.create('k')
-    for (const name of ['l', 'k']) for (const leaseMs of [2_000, 9_000]) one.join(`${leaseMs}`, { name, leaseMs })
+    for (const name of ['l', 'k'])
+      for (const leaseMs of [2_000, 9_000]) one.join(`${leaseMs}`, { name, leaseMs })
   }
   restarted.drain()
   const rows = [...restarted.table].reverse()
@@ -126,7 +127,10 @@ test('a full disk accepts renewals and resignations', () => {
 })
 
 test('only an append with a token needs the level, and below it not even a repeat is answered', () => {
-  expect([0, 1].map((token) => levelOf(appendOf(1, ['a'], { token })))).toEqual([FIRST_LEVEL, LEDGER_WRITERS_LEVEL])
+  expect([0, 1].map((token) => levelOf(appendOf(1, ['a'], { token })))).toEqual([
+    FIRST_LEVEL,
+    LEDGER_WRITERS_LEVEL,
+  ])
   const one = new Case(LEDGER_WRITERS_LEVEL - 1)
   one.append(1, ['a'], { key: 'k' })
   expect(one.append(1, ['a'], { key: 'k', token: 1 })).toMatchObject({ code: 'BAD_REQUEST' })
