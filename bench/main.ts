@@ -44,6 +44,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'AppendStream of a ledger against three files with fdatasync: rate, latency, CPU (--seconds 4 --rounds 3)',
   ],
   [
+    'replica',
+    'key-value writes and election handovers beside the etcd on the PATH (--rows writes,handover --out FILE --warm 1 --seconds 3 --rounds 3)',
+  ],
+  [
     'receive',
     'receive and acknowledge against send, together, and end to end latency (--seconds 30 --rounds 3)',
   ],
