@@ -248,6 +248,20 @@ test('the entries of a ledger are paged and opened', async () => {
   expect(await page.getByRole('dialog').locator('pre').innerText()).toContain('"sku": "SKU-400"')
 })
 
+test('a ledger shows its snapshot, and the label of its writer as text', async () => {
+  const ledger = client.ledger('store')
+  await ledger.create()
+  const { lastIndex, appendedAt } = await ledger.append(['a', 'b'])
+  await ledger.saveSnapshot({ index: lastIndex, appendedAtMs: appendedAt.getTime() }, 'state')
+  await using writer = await ledger.lead({ label: MARKUP, leaseMs: 60_000 })
+  const page = await open('#/ledgers')
+  await rowsOf(page).filter({ hasText: MARKUP }).getByRole('link', { name: 'store' }).click()
+  await page.getByText(String(writer.token)).waitFor()
+  const [election, snapshot] = await page.locator('.facts').allInnerTexts()
+  expect(election).toContain(MARKUP)
+  expect(snapshot).toMatch(/Index\s+2\s+Size\s+5\sB/)
+})
+
 test.for([
   { name: 'rooms', messageType: 5, field: 'Lite topic', value: 'room-7' },
   { name: 'urgent', messageType: 6, field: 'Priority', value: '3' },

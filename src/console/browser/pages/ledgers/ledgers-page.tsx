@@ -1,7 +1,7 @@
 /** The list of ledgers, and the status of one. */
 import { BookOpen } from 'lucide-preact'
 import type { JSX } from 'preact'
-import type { LedgerStatus } from '../../../../rpc/generated/ledger-types.ts'
+import type { LedgerSnapshot, LedgerStatus, LedgerWriter } from '../../../../rpc/generated/ledger-types.ts'
 import {
   Card,
   type Column,
@@ -22,6 +22,7 @@ import {
   Stats,
   Table,
   tableState,
+  Text,
   TextLink,
   Time,
   Toolbar,
@@ -47,6 +48,19 @@ function List(): JSX.Element {
     sort: (row) => row.brokerGroup,
     render: (row) => row.brokerGroup,
   }
+  const writers: Column<LedgerStatus> = {
+    key: 'writer',
+    title: t.writer,
+    sort: ({ writer }) => writer?.label,
+    render: ({ writer }) => (writer ? labelOf(writer) : '–'),
+  }
+  const snapshots: Column<LedgerStatus> = {
+    key: 'snapshot',
+    title: t.snapshotIndex,
+    align: 'right',
+    sort: ({ snapshot }) => snapshot?.index,
+    render: ({ snapshot }) => (snapshot ? formatNumber(snapshot.index) : '–'),
+  }
   const columns: Column<LedgerStatus>[] = [
     {
       key: 'name',
@@ -55,8 +69,10 @@ function List(): JSX.Element {
       render: ({ name }) => <TextLink href={href(['ledgers', name])} value={name} />,
     },
     ...(isCluster ? [group] : []),
+    ...(query.data?.ledgers.some(({ writer }) => writer) ? [writers] : []),
     numberColumn('entries', t.entries, (row) => row.entries),
     { key: 'indexes', title: t.indexes, align: 'right', render: indexRange },
+    ...(query.data?.ledgers.some(({ snapshot }) => snapshot) ? [snapshots] : []),
     numberColumn('bytes', t.size, (row) => row.bytes, formatBytes),
     {
       key: 'appended',
@@ -114,6 +130,8 @@ function Detail({ ledger }: { readonly ledger: string }): JSX.Element {
               <Stat label={t.indexes} value={indexRange(status)} />
               <Stat label={t.lastAppend} value={lastAppend(status)} />
             </Stats>
+            {(status.writer || status.waitingCandidates > 0) && <Writer {...status} />}
+            {status.snapshot && <Snapshot {...status.snapshot} />}
             <Entries ledger={ledger} />
             <Card title={t.settings}>
               <Settings {...status} />
@@ -122,6 +140,39 @@ function Detail({ ledger }: { readonly ledger: string }): JSX.Element {
         )}
       </Loaded>
     </Page>
+  )
+}
+
+function Writer({ writer, waitingCandidates }: LedgerStatus): JSX.Element {
+  return (
+    <Card title={t.writer}>
+      <Facts
+        items={[
+          writer ? [t.label, labelOf(writer)] : [t.writer, common.none],
+          writer ? [t.token, String(writer.token)] : false,
+          writer ? [t.elected, <Time key="elected" ms={writer.electedAtMs} />] : false,
+          [t.waiting, formatNumber(waitingCandidates)],
+        ]}
+      />
+    </Card>
+  )
+}
+
+function labelOf({ label }: LedgerWriter): JSX.Element {
+  return label === '' ? <span class="muted">{t.noLabel}</span> : <Text value={label} />
+}
+
+function Snapshot({ index, bytes, savedAtMs }: LedgerSnapshot): JSX.Element {
+  return (
+    <Card title={t.snapshot}>
+      <Facts
+        items={[
+          [t.index, formatNumber(index)],
+          [t.size, formatBytes(bytes)],
+          [t.saved, <Time key="saved" ms={savedAtMs} />],
+        ]}
+      />
+    </Card>
   )
 }
 
