@@ -13,6 +13,7 @@ import { Group } from '../../harness/group.ts'
 import type { Member } from '../../harness/member.ts'
 import { sleep } from '../../harness/wait.ts'
 import { until } from '../../jepsen-like/workloads/official-client.ts'
+import { connect } from '../../src/client/index.ts'
 import { cli, cliUntil } from './programs.ts'
 
 const PROJECT = join(import.meta.dirname, '..', '..')
@@ -176,6 +177,49 @@ describe('one group', () => {
       /It keeps up to \d+ entries, 10 MiB, 2592000 s, then rejects appends\. Member \d leads in term \d+\./,
     )
     expect((await cli('ledger', 'status', 'nothing', ...at)).text).toContain('ledger create nothing')
+  })
+
+  test('an update on the command line keeps the other limits, and deletes only when confirmed', async () => {
+    const { endpoint } = await group.healthy()
+    await using client = await connect({ endpoints: endpoint })
+    const ledger = client.ledger('limited')
+    await ledger.create({ bytesMax: 1024 ** 2, ageMsMax: 3_600_000, whenFull: 'dropOldest' })
+    await ledger.append(['a', 'b', 'c'])
+    const update = (flags: string): ReturnType<typeof cli> =>
+      cli('ledger', 'update', 'limited', '-e', endpoint, ...flags.split(' '))
+    expect((await update('--entries 1 --dry-run --yes')).text).toContain('Would delete 2 entries')
+    expect((await update('--entries 1')).text).toMatch(/deletes 2 entries .*add --yes/)
+    expect(await ledger.status()).toMatchObject({ firstIndex: 1 })
+    expect(JSON.parse((await update('--entries 1 --yes --json')).text)).toMatchObject({
+      dryRun: false,
+      deletedEntries: 2,
+      retention: { ageMsMax: 3_600_000 },
+    })
+    expect(await ledger.status()).toMatchObject({ firstIndex: 3 })
+    expect((await update('--entries 5 --age none --no-drop-oldest')).text).toContain(
+      'now keeps up to 5 entries, 1 MiB, then rejects appends.\nDeleted no entries.',
+    )
+  })
+
+  test('the command line shows the writer and the snapshot, and discards a snapshot only on request', async () => {
+    const { endpoint } = await group.healthy()
+    await using client = await connect({ endpoints: endpoint })
+    const ledger = client.ledger('led')
+    await ledger.create()
+    const { appendedAt } = await ledger.append(['a', 'b', 'c'])
+    await ledger.saveSnapshot({ index: 2, appendedAtMs: appendedAt.getTime() }, 'state')
+    await using writer = await ledger.lead({ label: 'web\n\u001b[2J', leaseMs: 60_000 })
+    const run = (line: string): ReturnType<typeof cli> => cli('ledger', ...line.split(' '), '-e', endpoint)
+    const { text } = await run('status led')
+    expect(text).toContain(`Writer: web\\n\\u001b[2J, with token ${writer.token} since`)
+    expect(text).toContain('Snapshot: at index 2, 5 bytes')
+    expect((await run('list')).text).toContain(' 2  web\\n\\u001b[2J')
+    expect(await run('trim led 4')).toMatchObject({
+      code: 1,
+      text: expect.stringContaining('--discard-snapshot'),
+    })
+    expect((await run('trim led 4 --discard-snapshot')).text).toContain('begins at 4')
+    expect(await ledger.loadSnapshot()).toBeUndefined()
   })
 
   test('the command line follows a ledger until it is stopped, from an index or from its end', async () => {
