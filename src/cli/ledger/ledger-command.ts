@@ -166,7 +166,9 @@ function reportUpdate(name: string, result: UpdateLedgerResponse, options: Updat
 function deletionText({ deletedEntries, deletedBytes, firstIndex }: UpdateLedgerResponse): string {
   if (deletedEntries === 0) return 'no entries'
   const entries = deletedEntries === 1 ? '1 entry' : `${deletedEntries} entries`
-  return `${entries} (${sizeText(deletedBytes)}) before index ${firstIndex}`
+  // Only whole pages count as deleted bytes, and "0 bytes" would suggest that the entries are empty.
+  const freed = deletedBytes === 0 ? '' : ` (freeing ${sizeText(deletedBytes)})`
+  return `${entries}${freed} before index ${firstIndex}`
 }
 
 function whenFullOf(dropOldest: boolean): number {
