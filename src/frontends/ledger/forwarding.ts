@@ -1,4 +1,7 @@
 /** Forwards ledger calls to the leader over the peer link, and answers forwarded calls there. */
+import { BrokerError } from '../../base/errors.ts'
+import { encodeLedgerCommand } from '../../broker/api/ledger.ts'
+import type { EncodedCommand } from '../../broker/api/state.ts'
 import { type Call, CLIENT_CALL_MS_MAX } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
 import type { Leadership } from '../../routing/cluster.ts'
@@ -31,12 +34,24 @@ export function ledgerCluster(
   own: Leadership,
   calls: Calls,
   leaderPart: Pick<LedgerLeader, 'run'>,
+  levelRefusal: (command: EncodedCommand) => BrokerError | null,
 ): LedgerCluster {
   calls.serve(LEDGER_CALL, ({ head, request }) => leaderPart.run(request, head.term))
   return {
     leaderPlace: () => own.leaderPlace(),
     leaderChange: (signal) => own.leaderChange(signal),
-    callLeader: (head, request, signal) =>
-      calls.forward(LEDGER_CALL, { head, request }, { signal, timeoutMs: Math.max(1, head.remainingMs) }),
+    callLeader: (head, request, signal) => {
+      const answer = calls.forward(
+        LEDGER_CALL,
+        { head, request },
+        { signal, timeoutMs: Math.max(1, head.remainingMs) },
+      )
+      if (request.type !== 'command') return answer
+      return answer.catch((error: unknown) => {
+        // A leader of an earlier version cannot decode a newer command, and so cannot name the level that it needs.
+        if (!(error instanceof BrokerError) || error.code !== 'BAD_REQUEST') throw error
+        throw levelRefusal(encodeLedgerCommand(request.command)) ?? error
+      })
+    },
   }
 }

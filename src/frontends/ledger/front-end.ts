@@ -38,7 +38,9 @@ export function ledgerFrontEnd(core: Core): FrontEnd {
     budget,
     quotas,
     access,
-    cluster: ledgerCluster(core.cluster, core.calls, leaderPart),
+    cluster: ledgerCluster(core.cluster, core.calls, leaderPart, (command) =>
+      broker.activation.refusalOf(command),
+    ),
     leadership: () => broker.log.role,
   })
   const allGroups = new ClusterLedgers({

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { logIndex, millis, type NodeId, nodeId } from '../../../src/base/brand.ts'
+import { BrokerError } from '../../../src/base/errors.ts'
 import { ledgerCluster } from '../../../src/frontends/ledger/forwarding.ts'
 import { decodeLedgerCall, encodeLedgerAnswer } from '../../../src/frontends/ledger/leader-calls.ts'
 import { testCalls } from '../../support/test-calls.ts'
@@ -17,7 +18,7 @@ function forward(leader: NodeId | 0, answer: Uint8Array, sent: unknown[] = []): 
     },
   })
   const own = { leaderPlace: () => 'elsewhere' as const, leaderChange: async () => undefined }
-  const cluster = ledgerCluster(own, calls, { run: () => expect.unreachable() })
+  const cluster = ledgerCluster(own, calls, { run: () => expect.unreachable() }, () => null)
   return cluster.callLeader(
     { method: 'confirm', remainingMs: 700, term: 3 },
     REQUEST,
@@ -43,4 +44,19 @@ test('a malformed answer leaves the outcome unknown', async () => {
     code: 'CLOSED',
     outcome: 'unknown',
   })
+})
+
+test('a command that an older leader cannot decode is refused with the level that it needs', async () => {
+  const route = (): never => {
+    throw new BrokerError('BAD_REQUEST', 'the call could not be read')
+  }
+  const refusal = new BrokerError('NOT_IMPLEMENTED', 'this needs format level 17')
+  const own = { leaderPlace: () => 'elsewhere' as const, leaderChange: async () => undefined }
+  const calls = testCalls({ leader: () => nodeId(2), route })
+  const answer = ledgerCluster(own, calls, { run: () => expect.unreachable() }, () => refusal).callLeader(
+    { method: 'command', remainingMs: 700, term: 0 },
+    { type: 'command', byteLength: 0, command: { type: 'holdSnapshot', name: 'l', index: 0 } },
+    new AbortController().signal,
+  )
+  await expect(answer).rejects.toBe(refusal)
 })
