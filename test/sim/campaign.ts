@@ -1,6 +1,7 @@
 /** Runs single seeds of any kind, and shrinks a failing seed to fewer faults. */
 import { BrokerWorkload } from './broker-workload.ts'
 import { HashWorkload } from './hash-workload.ts'
+import { SnapshotWorkload } from './ledger-snapshot-workload.ts'
 import { LedgerWorkload } from './ledger-workload.ts'
 import { withClientLoad, stretch } from './long-run.ts'
 import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
@@ -90,6 +91,7 @@ async function run(
   const settings = change(drawSettings(seed, without.filter(isFault)))
   if (kind === 'log') return runSeed(settings, new HashWorkload(), keepLines)
   const loaded = withClientLoad(settings)
+  if (kind === 'ledger' && seed % 3 === 0) return runSeed(loaded, new SnapshotWorkload(loaded), keepLines)
   const workload = kind === 'ledger' ? new LedgerWorkload(loaded) : new BrokerWorkload(loaded)
   return runSeed(loaded, workload, keepLines)
 }
