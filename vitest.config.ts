@@ -133,7 +133,7 @@ const HOST_FAULTS = ['test/host-faults/*.test.ts', testFile('integration/diverge
 /** Whole guides, the handling of backups and data directories, and the chaos runner from outside. Each starts dozens of processes. Only `.ci/run --full` runs them. */
 const PROCEDURES = [
   testFile(
-    'integration/{vm-guide,backups,folders,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends}',
+    'integration/{vm-guide,backups,folders,containers,init-groups,securing,migrate,drill,jepsen,jepsen-ends,porcupine}',
   ),
 ]
 

@@ -12,6 +12,7 @@ import { messageOf } from '../src/base/errors.ts'
 import { breakAll } from './broken/broken.ts'
 import { withOlder } from './builds/build.ts'
 import { campaign } from './campaign/campaign.ts'
+import { buildPorcupine } from './checkers/counters.ts'
 import { makeNamespaces, noNamespaces } from './cluster/namespaces.ts'
 import { markChildren } from './cluster/processes.ts'
 import { GROUP_FAULTS } from './groups/faults.ts'
@@ -28,7 +29,7 @@ import { healNow } from './scripts.ts'
 import { generateSecurity } from './security.ts'
 import { SITE_FAULTS } from './sites/faults.ts'
 import { LAYOUTS } from './sites/layout.ts'
-import { WORKLOADS } from './workloads/all.ts'
+import { isStore, WORKLOADS } from './workloads/all.ts'
 import { CLASSIC_ORDERLY } from './workloads/classic/orderly.ts'
 
 const WRONG_USAGE = 64
@@ -84,8 +85,9 @@ async function many(
 async function supervise(program: string, asked: RunOptions): Promise<void> {
   // An older build may predate the security settings, so a secure run upgrades only from an explicit build.
   const options = program === 'run' && !asked.secure ? withOlder(asked, projectFolder()) : asked
-  // The clients' namespace cannot reach a Maven repository.
+  // The clients' namespace cannot reach a Maven repository or a Go module proxy.
   if (options.workloads.includes(CLASSIC_ORDERLY.name)) await apacheJars('')
+  if (options.workloads.some(isStore)) buildPorcupine()
   // Ctrl-C may also reach the child. This process exits after the child does.
   onEndSignal((signal) => (child === undefined ? process.exit(1) : child.kill(signal)))
   let attempts = 0

@@ -8,7 +8,7 @@ import { HALF_WORKING_FAULTS } from './nemesis/half-working-faults.ts'
 import { PROCESS_FAULTS } from './nemesis/process-faults.ts'
 import { SITE_FAULTS } from './sites/faults.ts'
 import type { SiteCount } from './sites/layout.ts'
-import { isClassic, isStream, WORKLOADS } from './workloads/all.ts'
+import { isClassic, isStore, isStream, WORKLOADS } from './workloads/all.ts'
 import { FAILOVER } from './workloads/failover.ts'
 
 export const USAGE = `npm run jepsen -- [options]      one run: a group of three, clients, faults, a verdict
@@ -18,7 +18,7 @@ export const USAGE = `npm run jepsen -- [options]      one run: a group of three
                      always at work together: kill-leader+isolate-follower. half-working stands for every
                      black-hole, lossy, trickle and stall fault, and slow-all
   --once             injects each kind once, in quick succession, however long that takes
-  --workload queue   workloads, with commas, each with a history of its own; all leaves out mqtt, jms, failover, the classic ones and those that fill the log
+  --workload queue   workloads, with commas, each with a history of its own; all leaves out mqtt, jms, failover, the stores, the classic ones and those that fill the log
   --rate 300         sends a second of each workload
   --sites 2          three voters and three standbys on two sites, or with 3, five voters on three sites. The faults
                      are those of sites; kills, restarts and pauses can be named too
@@ -290,14 +290,14 @@ function workloadsOf(
   },
 ): string[] {
   const { nodes, secure } = values
-  const needsPort = (name: string): boolean => isClassic(name) || isStream(name)
+  const needsSetup = (name: string): boolean => isClassic(name) || isStream(name) || isStore(name)
   const filling = WORKLOADS.filter(({ fillsLog }) => fillsLog).map(({ name }) => name)
   const names = chosen(
     'workload',
     text,
     WORKLOADS.map(({ name }) => name),
   )
-  if (text === 'all') return names.filter((name) => !filling.includes(name) && !needsPort(name))
+  if (text === 'all') return names.filter((name) => !filling.includes(name) && !needsSetup(name))
   if (names.includes(FAILOVER.name)) {
     if (names.length > 1 || values.sites !== '2')
       throw new Error(
@@ -310,12 +310,12 @@ function workloadsOf(
     throw new Error(`the workloads ${first} and ${second} both fill the log: choose one`)
   if (first !== undefined && nodes !== '')
     throw new Error(`the workload ${first} reads the members' files, so it cannot run with --nodes`)
-  const own = names.find(needsPort)
+  const own = names.find(needsSetup)
   if (own === undefined) return names
   if (nodes !== '' || secure) throw new Error(`the workload ${own} cannot run with --nodes or --secure`)
-  const stream = names.find(isStream)
-  if (stream !== undefined && values['upgrade-from'] !== '')
-    throw new Error(`the workload ${stream} cannot run with --upgrade-from`)
+  const recent = names.find((name) => isStream(name) || isStore(name))
+  if (recent !== undefined && values['upgrade-from'] !== '')
+    throw new Error(`the workload ${recent} cannot run with --upgrade-from`)
   // The write pause is measured on the first history. That of these clients depends on when they try another member.
   return [...new Set(['queue', ...names])]
 }

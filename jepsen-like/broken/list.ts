@@ -311,6 +311,18 @@ export const BROKEN: readonly Broken[] = [
     shows: /consumed by two transactions/,
   },
   {
+    name: 'writer-not-fenced',
+    bug: 'a ledger accepts the token of a deposed writer',
+    mutants: changes([
+      'broker/machine/ledger/writer-commands.ts',
+      'if (token === state.writers.tokenOf(name)) return undefined',
+      'if (token >= 0) return undefined',
+    ]),
+    workload: 'store-elected',
+    nemesis: 'kill-leader',
+    shows: /Porcupine: .* is not linearizable/,
+  },
+  {
     name: 'keys-move-early',
     bug: 'FIFO keys move to another broker group before consumers have finished them in the old one',
     mutants: changes([

@@ -19,7 +19,7 @@ import { projectFolder } from '../../harness/processes.ts'
 import { LAST_RELEASE } from '../../harness/releases.ts'
 import { partsOf } from '../nemesis/schedule.ts'
 import type { RunOptions } from '../options.ts'
-import { isStream } from '../workloads/all.ts'
+import { isStore, isStream } from '../workloads/all.ts'
 import { compileAt, copySources, mutated, type SourceEdit } from './sources.ts'
 
 /** The fault that needs an older build. */
@@ -70,7 +70,7 @@ export function buildBroken(root: string, folder: string, bugs: readonly SourceE
 export function withOlder(options: RunOptions, root: string): RunOptions {
   const { faults, upgradeFrom, nodes, workloads } = options
   if (upgradeFrom !== '' || nodes !== '' || !faults.flatMap(partsOf).includes(UPGRADE)) return options
-  if (workloads.some(isStream)) return options
+  if (workloads.some(isStream) || workloads.some(isStore)) return options
   const { status } = spawnSync('git', ['-C', root, 'cat-file', '-e', LAST_RELEASE.commit])
   return status === 0 ? { ...options, upgradeFrom: LAST_RELEASE.commit } : options
 }

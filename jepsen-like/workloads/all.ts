@@ -14,6 +14,7 @@ import { OFFSETS } from './offsets.ts'
 import { PURGE } from './purge.ts'
 import { FORWARD, QUEUE } from './queue.ts'
 import { SHOP } from './shop.ts'
+import { STORE_WORKLOADS } from './store/store.ts'
 import { TOPICS } from './topics.ts'
 import { TRANSACTIONS } from './transactions.ts'
 import type { Workload } from './workload.ts'
@@ -37,11 +38,17 @@ export const WORKLOADS: readonly Workload[] = [
   MQTT,
   JMS,
   FAILOVER,
+  ...STORE_WORKLOADS,
 ]
 
 /** Whether the named workload uses MQTT or AMQP. Its clients have no credentials, and early releases do not serve them. */
 export function isStream(name: string): boolean {
   return name === MQTT.name || name === JMS.name || name === FAILOVER.name
+}
+
+/** Whether the named workload needs Porcupine. Its replicas have no credentials, and early releases do not serve them. */
+export function isStore(name: string): boolean {
+  return STORE_WORKLOADS.some((workload) => workload.name === name)
 }
 
 /** Whether the named workload uses the Remoting protocol. */

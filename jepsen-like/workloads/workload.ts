@@ -24,7 +24,7 @@ export interface GroupsSetting {
   readonly onRecovery: (listener: () => void) => void
 }
 
-/** The setting of MQTT and AMQP clients. */
+/** The setting of MQTT and AMQP clients, and of the replicas of a store. */
 export interface StreamSetting {
   /** A replacement changes the id of a member. */
   readonly members: () => readonly {

@@ -141,6 +141,7 @@ function exclusiveCampaigns(seed) {
     part('jepsen-protocols', 1800, `${JEPSEN} --seed 1 --rate 60 --workload classic-orderly,mqtt,jms --once --nemesis transfer-leader,transfer-leader,kill-follower,${LEADER_FAULTS},one-way-to-leader,backup-restore`),
     part('jepsen-groups', 1800, `${JEPSEN} groups --seed 1 --rate 150 --time 180`),
     part('jepsen-space', 1800, `${JEPSEN} --seed 1 --rate 50 --workload queue,delay,transactions,purge --once --nemesis purge,purge+kill-leader,compact,compact+kill-leader,reserve-reached-all,reserve-reached-follower`),
+    part('jepsen-stores', 1800, `${JEPSEN} --seed ${seed} --rate 100 --workload store,store-elected --once --nemesis ${LEADER_FAULTS},kill-leader,kill-follower,pause-follower,transfer-leader,power-cut-all`),
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
     part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(6)}site-switch-crash,site-switch-crash`),
     part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),

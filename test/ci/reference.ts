@@ -16,7 +16,7 @@ export const PROOFS: Readonly<Record<string, readonly string[]>> = {
   HTTP: ['soak', 'http'],
   MQTT: ['sim-service', 'jepsen-protocols', 'mqtt', 'programs'],
   JMS: ['sim-service', 'jepsen-protocols', 'jms', 'programs'],
-  Ledgers: ['sim-ledger', 'jepsen', 'integration'],
+  Ledgers: ['sim-ledger', 'jepsen', 'jepsen-stores', 'integration'],
   'Retention and full disks': ['sim-service', 'jepsen', 'jepsen-space', 'integration'],
   'Kept messages': ['sim-year', 'sim-keeping', 'soak', 'integration', 'upgrade'],
   'Backup and restore': ['sim-service', 'jepsen', 'jepsen-restores', 'procedures', 'object-storage'],

@@ -5,7 +5,7 @@ import { BOUNDARIES } from '../../jepsen-like/cluster/aging.ts'
 import { CAMPAIGN_FAULTS as FAULTS } from '../../jepsen-like/nemesis/faults.ts'
 import { STORAGE_FAULTS } from '../../jepsen-like/nemesis/storage-faults.ts'
 import type { Summary } from '../../jepsen-like/report/summary.ts'
-import { WORKLOADS } from '../../jepsen-like/workloads/all.ts'
+import { isStore, WORKLOADS } from '../../jepsen-like/workloads/all.ts'
 import { Prng } from '../../src/base/prng.ts'
 
 const RUNS = 25
@@ -73,7 +73,7 @@ test('every run has the first workload and another one, and all workloads have t
   expect(workloads.every(([first]) => first === 'queue')).toBe(true)
   expect(new Set(workloads.flat())).toEqual(
     new Set(
-      WORKLOADS.filter(({ isClassic, name }) => isClassic !== true && name !== 'purge').map(
+      WORKLOADS.filter(({ isClassic, name }) => isClassic !== true && name !== 'purge' && !isStore(name)).map(
         ({ name }) => name,
       ),
     ),

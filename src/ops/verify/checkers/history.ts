@@ -25,6 +25,8 @@ export type Operation =
   /** A register: the offset that a group stored. */
   | { readonly f: 'write'; readonly key: string; readonly value: number }
   | { readonly f: 'read'; readonly key: string }
+  /** A counter: adds to it and returns the sum. */
+  | { readonly f: 'add'; readonly key: string; readonly amount: number }
   /** A ledger: entries at its end, if `expected` is given only when that is its last index. */
   | { readonly f: 'append'; readonly key: string; readonly expected?: number }
   /** What a ledger holds from an index to its end. */
@@ -75,7 +77,7 @@ export type HistoryEvent =
 
 /** Whether its success shows that the group takes writes. */
 export function isWrite({ f }: Operation): boolean {
-  return f === 'send' || f === 'half' || f === 'append' || f === 'write' || f === 'create'
+  return f === 'send' || f === 'half' || f === 'append' || f === 'write' || f === 'add' || f === 'create'
 }
 
 /** Where the events of a history are kept, in their order. */
