@@ -1,6 +1,6 @@
 /** Forwards ledger calls to the leader over the peer link, and answers forwarded calls there. */
 import { BrokerError } from '../../base/errors.ts'
-import { encodeLedgerCommand } from '../../broker/api/ledger.ts'
+import { encodeAppend, encodeLedgerCommand } from '../../broker/api/ledger.ts'
 import type { EncodedCommand } from '../../broker/api/state.ts'
 import { type Call, CLIENT_CALL_MS_MAX } from '../../routing/calls/call.ts'
 import type { Calls } from '../../routing/calls/calls.ts'
@@ -46,11 +46,13 @@ export function ledgerCluster(
         { head, request },
         { signal, timeoutMs: Math.max(1, head.remainingMs) },
       )
-      if (request.type !== 'command') return answer
+      if (request.type === 'confirm') return answer
       return answer.catch((error: unknown) => {
         // A leader of an earlier version cannot decode a newer command, and so cannot name the level that it needs.
         if (!(error instanceof BrokerError) || error.code !== 'BAD_REQUEST') throw error
-        throw levelRefusal(encodeLedgerCommand(request.command)) ?? error
+        const command =
+          request.type === 'append' ? encodeAppend(0, request.body) : encodeLedgerCommand(request.command)
+        throw levelRefusal(command) ?? error
       })
     },
   }

@@ -10,7 +10,7 @@ import { levelOf } from '../../../src/broker/machine/codec/command-traits.ts'
 import { encodeEntry } from '../../../src/broker/machine/codec/entry-codec.ts'
 import { FIRST_LEVEL, NEWEST_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { TABLE_META } from '../../../src/broker/machine/rows/tables.ts'
-import { LEDGER_KINDS } from '../../../src/broker/machine/ledger/command-codec.ts'
+import { LEDGER_COMMANDS_BY_KIND, LEDGER_KINDS } from '../../../src/broker/machine/ledger/command-codec.ts'
 import { Harness, load } from './support/harness.ts'
 
 /** Kinds and versions that programs of the first level know, as `kind.version`. This list never changes. */
@@ -62,9 +62,14 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
     '128.3',
     '42.2',
     '8.3',
+    '64.2',
+    '67.2',
     '160.1',
     '161.1',
     '162.1',
+    '164.1',
+    '165.1',
+    '166.1',
   ],
 }
 
@@ -81,8 +86,8 @@ describe('levels of formats', () => {
     const levels = new Map<string, number>()
     for (const kind of [...Object.values(COMMAND_KINDS), ...Object.values(LEDGER_KINDS)]) {
       if (kind === COMMAND_KINDS.activate) continue
-      const isOfLedgers = Object.values<number>(LEDGER_KINDS).includes(kind)
-      for (let version = 1; isOfLedgers ? version === 1 : isKnownVersion(kind, version); version++) {
+      const ledgerVersions = LEDGER_COMMANDS_BY_KIND[kind]?.versions.length ?? 0
+      for (let version = 1; version <= ledgerVersions || isKnownVersion(kind, version); version++) {
         levels.set(`${kind}.${version}`, levelOf({ chunks: [Uint8Array.of(kind, version)] }))
       }
     }

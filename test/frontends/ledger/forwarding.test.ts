@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { logIndex, millis, type NodeId, nodeId } from '../../../src/base/brand.ts'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { encodeAppendBody } from '../../../src/broker/api/ledger.ts'
 import { ledgerCluster } from '../../../src/frontends/ledger/forwarding.ts'
 import { decodeLedgerCall, encodeLedgerAnswer } from '../../../src/frontends/ledger/leader-calls.ts'
 import { testCalls } from '../../support/test-calls.ts'
@@ -46,7 +47,12 @@ test('a malformed answer leaves the outcome unknown', async () => {
   })
 })
 
-test('a command that an older leader cannot decode is refused with the level that it needs', async () => {
+const body = encodeAppendBody({ expectedLast: null, key: null, token: 1 }, [0, 0], [], 0)
+
+test.each([
+  { type: 'command', byteLength: 0, command: { type: 'holdSnapshot', name: 'l', index: 0 } },
+  { type: 'append', byteLength: 0, ledger: 'l', body },
+] as const)('a new $type that an older leader cannot decode is refused by its level', async (request) => {
   const route = (): never => {
     throw new BrokerError('BAD_REQUEST', 'the call could not be read')
   }
@@ -54,8 +60,8 @@ test('a command that an older leader cannot decode is refused with the level tha
   const own = { leaderPlace: () => 'elsewhere' as const, leaderChange: async () => undefined }
   const calls = testCalls({ leader: () => nodeId(2), route })
   const answer = ledgerCluster(own, calls, { run: () => expect.unreachable() }, () => refusal).callLeader(
-    { method: 'command', remainingMs: 700, term: 0 },
-    { type: 'command', byteLength: 0, command: { type: 'holdSnapshot', name: 'l', index: 0 } },
+    { method: request.type, remainingMs: 700, term: 0 },
+    request,
     new AbortController().signal,
   )
   await expect(answer).rejects.toBe(refusal)

@@ -164,6 +164,16 @@ test.each([true, false])(
   },
 )
 
+test('until a fork is recorded, the leader accepts neither a campaign nor a token', async () => {
+  const one = await Case.start({ clusterId: 'new', foundedAt: 1 })
+  await one.unary('CreateLedger', { name: 'l' })
+  vi.spyOn(one.sim.ledgers.writers, 'clusterId', 'get').mockReturnValue('old')
+  expect(await codeOf(one.unary('Campaign', { ledger: 'l', candidateId: 'a' }))).toBe('BUSY')
+  expect(await codeOf(one.unary('Append', { ledger: 'l', entries: [Buffer.of(1)], token: 1 }))).toBe('BUSY')
+  expect(await codeOf(one.unary('Trim', { ledger: 'l', firstIndex: 1, token: 1 }))).toBe('BUSY')
+  expect(await one.append('l', ['a'])).toMatchObject({ firstIndex: 1 })
+})
+
 test('a follower forwards the appends of many streams at once without a listener warning', async () => {
   const warnings = vi.spyOn(process, 'emitWarning')
   onTestFinished(() => warnings.mockRestore())
