@@ -56,6 +56,7 @@ const LATER: Readonly<Record<number, readonly string[]>> = {
     '144.2',
     '151.1',
     '152.1',
+    '28.5',
     '29.5',
     '146.1',
     '147.1',
