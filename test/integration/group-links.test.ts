@@ -5,6 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { stringify } from 'yaml'
 import { JoinedGroups } from '../../harness/joined-groups.ts'
@@ -86,6 +87,23 @@ test('a name is unique in the cluster, and a creation can be repeated through an
   expect(await resultOf('DeleteLedger', { name: 'raced' })).toBe('ok')
   expect(await ledgerCli('list')).toMatch(/far +broker-b.*near +broker-a/s)
   expect(await ledgerCli('list', '--broker-group', 'broker-b')).not.toContain('near')
+})
+
+test('a ledger of another group is updated, and its snapshot is saved, loaded and discarded', async () => {
+  const ask = (method: string, request = {}): Promise<Outcome> =>
+    call(method, { ledger: 'state', name: 'state', ...request })
+  await ask('CreateLedger', { brokerGroup: 'broker-b' })
+  const [{ appendedAtMs }] = (await ask('Append', { entries: entriesOf('a', 'b') })).responses
+  const data = Buffer.alloc(1 << 20, 'state')
+  const snapshot = { index: 1, appendedAtMs, checksum: crc32(data) }
+  expect(await ask('SaveSnapshot', { ...snapshot, uploadId: 'u', data })).toMatchObject({ result: 'ok' })
+  const [loaded] = (await ask('LoadSnapshot')).responses
+  expect([loaded.snapshot, data.equals(loaded.data)]).toMatchObject([snapshot, true])
+  const update = { entriesMax: 1, whenFull: 1, firstIndexMax: 2 }
+  expect((await ask('UpdateLedger', update)).responses).toMatchObject([{ deletedEntries: 1 }])
+  expect((await ask('Trim', { firstIndex: 3 })).message).toContain('needs the entries from 2')
+  expect((await ask('Trim', { firstIndex: 3, discardSnapshot: true })).responses).toEqual([{ firstIndex: 3 }])
+  await ask('DeleteLedger')
 })
 
 test('the commands reach a ledger of the other group', async () => {

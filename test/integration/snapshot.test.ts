@@ -1,11 +1,13 @@
 /** A group saved from a stopped member while the others go on, and a new group made from the file. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RawClient } from '../../harness/clients/raw-client.ts'
 import { Group } from '../../harness/group.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { cli, editConfig } from './programs.ts'
+import { SignedCaller } from './signed-caller.ts'
 
 const TOPIC = 'saved'
 
@@ -30,12 +32,26 @@ async function send(names: readonly string[]): Promise<void> {
   client.close()
 }
 
+async function callLedger(id: number, method: string, request = {}) {
+  const caller = new SignedCaller(group.member(id).endpoint)
+  const outcome = await caller.call(`/dledger.v1.Ledger/${method}`, { ledger: 'l', name: 'l', ...request })
+  caller.close()
+  expect(outcome).toMatchObject({ result: 'ok' })
+  return outcome.responses[0]
+}
+
 test('a group that was saved from one stopped member is a new group with all that it held', async () => {
   const names = Array.from({ length: 100 }, (_, n) => `m${n}`)
   await send(names)
   const leader = await group.healthy()
   // A leader that stops hands over, which adds an entry between the two backups.
   const source = group.member(leader.id === 3 ? 2 : 3)
+  await callLedger(source.id, 'CreateLedger')
+  const { appendedAtMs } = await callLedger(source.id, 'Append', { entries: [Buffer.from('entry')] })
+  const data = Buffer.from('the state of an application')
+  const snapshot = { index: 1, appendedAtMs, checksum: crc32(data) }
+  await callLedger(source.id, 'SaveSnapshot', { ...snapshot, uploadId: 'u', data })
+  await callLedger(source.id, 'Trim', { firstIndex: 2 })
   const running = await cli('snapshot', 'save', file, '-c', source.configFile)
   expect(running.code).not.toBe(0)
   const whileItRuns = `${file}.running`
@@ -75,6 +91,7 @@ test('a group that was saved from one stopped member is a new group with all tha
   const got = (await client.drain(TOPIC, 'g', names.length)).map((message) => message.body.toString())
   expect(got.toSorted()).toEqual(names.toSorted())
   client.close()
+  expect(await callLedger(3, 'LoadSnapshot')).toMatchObject({ snapshot, data })
   await send(['new'])
   await group.sameDigest()
 })
