@@ -39,7 +39,7 @@ export class FakeLedger {
 
   Status() {
     const { firstIndex, createdAtMs, retention, entries } = this
-    const lastAppendedAtMs = entries.at(-1)?.appendedAtMs ?? 0
+    const lastAppendedAtMs = entries.slice(firstIndex - 1).at(-1)?.appendedAtMs ?? 0
     return {
       firstIndex,
       createdAtMs,

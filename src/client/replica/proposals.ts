@@ -52,7 +52,7 @@ export class Proposals<Result> {
   #sequence = 0
   #pending = 0
   #pendingBytes = 0
-  #sending: Promise<void> | undefined
+  #isSending = false
 
   constructor(connection: Connection, ledger: string, proposer: Proposer) {
     this.#connection = connection
@@ -82,7 +82,7 @@ export class Proposals<Result> {
           reject(this.#connection.interruption(this.#queued.delete(proposal) ? 'none' : 'unknown'))
         signal?.addEventListener('abort', cancel)
         this.#queued.add(proposal)
-        this.#sending ??= this.#sendAll()
+        if (!this.#isSending) this.#sendAll().catch(reject)
       })
     } finally {
       signal?.removeEventListener('abort', cancel)
@@ -116,6 +116,7 @@ export class Proposals<Result> {
   }
 
   async #sendAll(): Promise<void> {
+    this.#isSending = true
     do {
       await nextTurn()
       const proposals = this.#nextBatch()
@@ -123,7 +124,7 @@ export class Proposals<Result> {
       const sequence = ++this.#sequence
       await this.#send(sequence, { proposals }).catch((error: unknown) => this.#fail(sequence, error))
     } while (this.#queued.size > 0)
-    this.#sending = undefined
+    this.#isSending = false
   }
 
   #nextBatch(): Proposal<Result>[] {

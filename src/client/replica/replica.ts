@@ -258,7 +258,9 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
         { signal: this.#scope.signal },
       )
       this.#observe(status)
-      const { lastIndex, lastAppendedAtMs } = status
+      const { firstIndex, lastIndex, snapshot } = status
+      // Once all entries are trimmed, only the snapshot has the time of the last one.
+      const lastAtMs = firstIndex > lastIndex ? snapshot?.appendedAtMs : status.lastAppendedAtMs
       if (lastIndex < before.index) throw forked()
       if (this.#position.index < lastIndex) {
         const cancelTimeout = clock.timer(timeoutMs, () => this.#waiter?.wake())
@@ -270,7 +272,7 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
           'UNAVAILABLE',
           `the replica did not reach index ${lastIndex} within ${timeoutMs} ms`,
         )
-      if (lastIndex > 0 && (times.get(lastIndex) ?? lastAppendedAtMs) !== lastAppendedAtMs) throw forked()
+      if (lastAtMs !== undefined && (times.get(lastIndex) ?? lastAtMs) !== lastAtMs) throw forked()
     } catch (error) {
       if (hasCode(error, 'LEDGER_FORKED') || hasCode(error, 'LEDGER_NOT_FOUND')) this.#fail(error)
       throw this.#stopReason ?? error
