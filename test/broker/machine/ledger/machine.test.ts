@@ -284,7 +284,7 @@ describe('as a part of the broker machine', () => {
     const harness = new LedgerHarness()
     for (const [kind, version] of [
       [70, 1],
-      [64, 2],
+      [64, 3],
       [57, 1],
     ] as const) {
       const bytes = Uint8Array.of(kind, version, 0, 0, 0, 0, 0, 0)
