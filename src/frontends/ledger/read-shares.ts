@@ -33,10 +33,11 @@ export class ReadShares {
       }
       if (method.type !== 'unary' || !/\/(ReadPage|WatchWriter|Campaign)$/.test(method.path)) return method
       const isCampaign = method.path.endsWith('/Campaign')
-      const handle: typeof method.handle = async (context, request) =>
+      const charged: typeof method.handle = async (context, request) =>
         isCampaign && !mayWait(campaigns.decode(request))
           ? method.handle(context, request)
-          : withGrpcErrors(this.#during(context, request, () => method.handle(context, request)))
+          : this.#during(context, request, () => method.handle(context, request))
+      const handle: typeof method.handle = (context, request) => withGrpcErrors(charged(context, request))
       return { ...method, handle }
     })
   }
