@@ -22,5 +22,7 @@ test('the table is current, apart from the results, which change during a full r
 
 test('a part is marked unless its latest run passed', () => {
   const record = { 'sim-ledger': { result: 'passed' }, jepsen: { result: 'failed' } }
-  expect(withCurrentTables(page, record)).toContain('| Ledgers | `sim-ledger` | `jepsen`† | `integration`† |')
+  expect(withCurrentTables(page, record)).toContain(
+    '| Ledgers | `sim-ledger` | `jepsen`†, `jepsen-stores`† | `integration`† |',
+  )
 })
