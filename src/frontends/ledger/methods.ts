@@ -64,7 +64,8 @@ export const LEDGER_SERVICE: DeclaredService<Omit<LedgerCalls, keyof Appends> & 
     },
     SaveSnapshot: {
       ...DATA,
-      requires: ({ ledger }) => [onLedger(ledger, 'Pub')],
+      // A snapshot deletes the previous one, and suspends the retention of the entries after it.
+      requires: ({ ledger }) => [onLedger(ledger, 'Pub'), onLedger(ledger, 'Delete')],
       limits: { ledger: LEDGER, uploadId: { bytesMax: LEDGER_UPLOAD_ID_BYTES_MAX } },
       console: 'hidden',
     },

@@ -261,7 +261,7 @@ export function methodCases(leaderId: number): readonly MethodCase[] {
       ['UpdateLedger', ['Update Ledger:l'], { name: 'l', entriesMax: 1000 }],
       [
         'SaveSnapshot',
-        ['Pub Ledger:l'],
+        ['Pub Ledger:l', 'Delete Ledger:l'],
         { ledger: 'l', uploadId: 'u', index: 1, appendedAtMs: 1, checksum: 0 },
         'LEDGER_FORKED',
       ],
