@@ -17,16 +17,19 @@ export interface LedgerCounts {
   unreadable: number
   /** The ledger has lines, and does not exist in the cluster. */
   needsCreation: boolean
+  /** The index of a snapshot that replaces trimmed entries which the cluster may lack. The file has no snapshots. */
+  readonly omittedSnapshotIndex?: number
 }
 
-/** Returns the counts of each ledger that has entries in the directory. */
+/** Returns the counts of each ledger that has entries or a snapshot in the directory. */
 export async function exportLackingEntries(
   state: DirectoryState,
   target: ExportTarget,
 ): Promise<LedgerCounts[]> {
   const counts: LedgerCounts[] = []
   for (const ledger of state.ledgers.ledgers())
-    if (ledger.entries > 0) counts.push(await exportLedger(state, ledger, target))
+    if (ledger.entries > 0 || ledger.snapshot !== undefined)
+      counts.push(await exportLedger(state, ledger, target))
   return counts
 }
 
@@ -35,7 +38,7 @@ async function exportLedger(
   ledger: LedgerView,
   { group, write, cluster, shared, skipsDeleted }: ExportTarget,
 ): Promise<LedgerCounts> {
-  const { name, retention, firstIndex } = ledger
+  const { name, retention, firstIndex, snapshot } = ledger
   const running = await cluster.ledger(name)
   const skipped = skipsDeleted ? shared : { endPosition: state.startPosition, endMs: 0 }
   const common = await lastCommon(state, ledger, running, skipped)
@@ -60,7 +63,9 @@ async function exportLedger(
     }
   }
   counts.needsCreation = counts.missing > 0 && running === undefined
-  return counts
+  if (snapshot === undefined || common.index + 1 >= firstIndex) return counts
+  const isShared = running !== undefined && snapshot.appendedAtMs < shared.endMs
+  return isShared ? counts : { ...counts, omittedSnapshotIndex: snapshot.index }
 }
 
 async function lastCommon(

@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto'
 import { logIndex, logPosition, millis } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
-import { LEDGER_POINTER_BYTES } from '../../base/limits.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import { RECORD_HEADER_BYTES } from '../../dledger/log/files/record-codec.ts'
 import type { Broker } from '../broker.ts'
 import type { BrokerOptions } from '../broker-options.ts'
 import { expectReply, requireTopic } from '../catalog/name-resolver.ts'
+import { chargedBytesOf } from '../ledger/snapshot-quota.ts'
 import { COMMAND_HEADER_BYTES, type EncodedCommand } from '../machine/codec/command-header.ts'
 import type { Reply, Timer } from '../machine/commands.ts'
 import {
@@ -161,6 +161,12 @@ export class ResendLeader {
   async #append(name: string, entries: readonly ResendItem[]): Promise<Reply> {
     const { log, room } = this.#broker
     const ledger = this.#requireLedger(name)
+    if (this.#stores.ledgers.writers.tokenOf(name) !== 0) {
+      throw new BrokerError(
+        'WRITER_FENCED',
+        `only the writer of ledger "${name}" may append: stop its candidates and repeat the command, or give the ledger's lines a new "ledger" and add --create`,
+      )
+    }
     const items = entries.map(({ position, check, bytes }) => {
       const body = encodeAppendBody(
         { expectedLast: null, key: null },
@@ -171,8 +177,7 @@ export class ResendLeader {
       return { origin: { position, check }, body: bodyOf(encodeAppend(ledger.id, body)) }
     })
     const command = encodeCommand({ type: 'resend', target: targetOf(ledger), kind: 'append', items })
-    const heldBytes = ledger.bytes + ledger.entries * LEDGER_POINTER_BYTES
-    return (await room.admitEntries(heldBytes, command.size, () => log.propose(command))).reply
+    return (await room.admitEntries(chargedBytesOf(ledger), command.size, () => log.propose(command))).reply
   }
 
   /** Stores the first item at least. A batch without any bytes only records its origins. */

@@ -44,6 +44,11 @@ export function exportText(result: DirectoryExport, connection: string): string 
       ({ ledger, missing, present }) =>
         `Entries of ledger ${ledger}: ${missing} missing, ${present} present.`,
     ),
+    ...ledgers.map(
+      ({ ledger, omittedSnapshotIndex }) =>
+        omittedSnapshotIndex !== undefined &&
+        `Left out the snapshot of ledger ${ledger} at index ${omittedSnapshotIndex}. The cluster may lack the entries that it replaces, so keep this directory.`,
+    ),
     `Wrote ${listText(written)} that the cluster lacks to ${output}.`,
     sum('shared') > 0 &&
       `The file also names the newer readers of ${countText(sum('shared'), 'delayed message')} that the cluster has.`,

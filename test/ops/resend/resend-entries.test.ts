@@ -334,3 +334,26 @@ test.each([
   expect(await active.resend(await old.exportAfter(fork)).catch((error) => error)).toMatchObject(expected)
   expect(await active.texts()).toContain('y'.repeat(bytes))
 })
+
+test('a ledger with a writer refuses a resend, says what to do, and accepts it afterwards', async () => {
+  const { old, active } = await forked()
+  await old.append(['lost'])
+  const lines = await old.exportAgainst(active)
+  await active.call('Campaign', { ledger, candidateId: 'a', leaseMs: 60_000 })
+  await expect(active.resend(lines)).rejects.toThrow('stop its candidates and repeat the command')
+  await active.call('Resign', { ledger, candidateId: 'a' })
+  expect(await active.resend(lines)).toEqual({ appended: 1, present: 0 })
+})
+
+test('an export reports a snapshot that replaces entries which the cluster lacks', async () => {
+  const { old, active } = await forked()
+  const { lastIndex: index, appendedAtMs } = await old.append(['lost', 'too'])
+  await old.sim.run(100)
+  await old.call('SaveSnapshot', { ledger, uploadId: 'u', index, appendedAtMs, checksum: 0 })
+  expect((await old.compareWith(active)).counts[0]).not.toHaveProperty('omittedSnapshotIndex')
+  for (const firstIndex of [4, 5]) {
+    await old.call('Trim', { ledger, firstIndex })
+    expect((await old.compareWith(active)).counts).toMatchObject([{ omittedSnapshotIndex: 4 }])
+  }
+  expect((await old.compareWith(await old.branch())).counts[0]).not.toHaveProperty('omittedSnapshotIndex')
+})
