@@ -22,7 +22,7 @@ def call(method, request, until=float("inf")):
             code = dict(error.trailing_metadata() or ()).get("dledger-code")
             if code == "WRITER_FENCED":
                 break
-            if code != "BUSY" and error.code().name not in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
+            if code not in ("BUSY", "DISK_FULL") and error.code().name not in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
                 raise
             members.append(members.pop(0))
             time.sleep(0.1)

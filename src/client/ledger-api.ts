@@ -4,7 +4,7 @@ import type { CallOptions } from './call-options.ts'
 /** A replicated append-only log. Indexes are consecutive and start at 1. */
 export interface Ledger {
   readonly name: string
-  /** Succeeds if the ledger already exists with the same retention. */
+  /** Succeeds and changes nothing if the ledger has this retention, or was created with it. */
   create(retention?: LedgerRetention, options?: CallOptions): Promise<void>
   /** Changes the given limits. An `ageMsMax` of 0 removes the age limit. */
   update(retention: LedgerRetention, options?: LedgerUpdateOptions): Promise<LedgerUpdateResult>

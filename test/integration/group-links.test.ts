@@ -101,6 +101,7 @@ test('a ledger of another group is updated, and its snapshot is saved, loaded an
   expect([loaded.snapshot, data.equals(loaded.data)]).toMatchObject([snapshot, true])
   const update = { entriesMax: 1, whenFull: 1, firstIndexMax: 2 }
   expect((await ask('UpdateLedger', update)).responses).toMatchObject([{ deletedEntries: 1 }])
+  expect(await ask('CreateLedger')).toMatchObject({ result: 'ok' })
   expect((await ask('Trim', { firstIndex: 3 })).message).toContain('needs the entries from 2')
   expect((await ask('Trim', { firstIndex: 3, discardSnapshot: true })).responses).toEqual([{ firstIndex: 3 }])
   await ask('DeleteLedger')

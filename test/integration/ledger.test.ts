@@ -199,6 +199,7 @@ describe('one group', () => {
     expect((await update('--entries 5 --age none --no-drop-oldest')).text).toContain(
       'now keeps up to 5 entries, 1 MiB, then rejects appends.\nDeleted no entries.',
     )
+    expect((await update('--entries 1 --dry-run')).text).toContain('would be full')
   })
 
   test('the command line shows the writer and the snapshot, and discards a snapshot only on request', async () => {

@@ -161,6 +161,9 @@ function reportUpdate(name: string, result: UpdateLedgerResponse, options: Updat
   if (options.json === true) return say(JSON.stringify({ name, dryRun, ...result }))
   say(`Ledger ${name} ${dryRun ? 'would keep' : 'now keeps'} ${retentionText(result)}.`)
   say(`${dryRun ? 'Would delete' : 'Deleted'} ${deletionText(result)}.`)
+  if (!result.full) return
+  const remedy = result.retention?.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST ? 'a newer snapshot' : 'a trim'
+  say(`The ledger ${dryRun ? 'would be' : 'is'} full: further appends need ${remedy} or higher limits.`)
 }
 
 function deletionText({ deletedEntries, deletedBytes, firstIndex }: UpdateLedgerResponse): string {

@@ -233,8 +233,14 @@ export class LedgerService {
     const command = { type: 'updateLedger', name, limits, firstIndexMax, dryRun } as const
     const { value, count, deletedBytes = 0 } = await this.#change(context, command, true)
     const ledger = this.#options.view.ledger(name) ?? ledgerMissing(name)
-    const retention = retentionMessage(withLimits(ledger.retention, limits))
-    return { retention, firstIndex: value, deletedEntries: count, deletedBytes }
+    const retention = withLimits(ledger.retention, limits)
+    return {
+      retention: retentionMessage(retention),
+      firstIndex: value,
+      deletedEntries: count,
+      deletedBytes,
+      full: isFull(ledger, retention, value),
+    }
   }
 
   async #append(context: CallContext, bytes: Buffer): Promise<Uint8Array> {
@@ -399,6 +405,14 @@ export function retentionOf(message: RetentionMessage | null): Retention {
     ageMsMax,
     dropOldest: whenFull === WhenFull.WHEN_FULL_DROP_OLDEST,
   }
+}
+
+/** Whether a ledger that begins at `firstIndex` has no room under a retention, and cannot drop entries to make any. */
+function isFull(ledger: LedgerView, retention: Retention, firstIndex: number): boolean {
+  const { nextIndex, snapshot } = ledger
+  const neededFrom = snapshot === undefined ? nextIndex : snapshot.index + 1
+  const keptFrom = retention.dropOldest ? neededFrom : Math.max(firstIndex, ledger.firstIndex)
+  return nextIndex - keptFrom >= retention.entriesMax || ledger.bytesFrom(keptFrom) >= retention.bytesMax
 }
 
 function retentionMessage({ entriesMax, bytesMax, ageMsMax, dropOldest }: Retention): RetentionMessage {

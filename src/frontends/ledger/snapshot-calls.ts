@@ -1,6 +1,7 @@
 /** Serves `SaveSnapshot` and `LoadSnapshot`. The leader stores chunks and holds snapshots; any member reads chunks. */
 import { BrokerError } from '../../base/errors.ts'
 import { LEDGER_SNAPSHOT_CHUNK_BYTES_MAX } from '../../base/limits.ts'
+import { unless } from '../../base/tasks/unless.ts'
 import type { EntryReader, LedgerCommand, LedgersView, SnapshotView } from '../../broker/api/ledger.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type {
@@ -61,19 +62,17 @@ export async function saveSnapshot(
 }
 
 export async function loadSnapshot(
-  { view, reader, budget, change }: SnapshotCallOptions,
+  options: SnapshotCallOptions,
   context: CallContext,
   { ledger: name, index, offset }: LoadLedgerSnapshotRequest,
 ): Promise<Draft<LoadLedgerSnapshotResponse>> {
   if (index === 0 && offset > 0)
     throw new BrokerError('BAD_REQUEST', 'a chunk after the first needs the index of its snapshot')
-  const { value: chunksId } = await change(context, { type: 'holdSnapshot', name, index })
+  const { view, reader, budget } = options
+  const chunksId = await hold(options, context, name, index)
   if (chunksId === 0) return {}
-  const held = (): SnapshotView => {
-    const found = view.ledger(name)?.snapshots.find(({ chunks }) => chunks.id === chunksId)
-    if (found !== undefined) return found
-    throw new BrokerError('SNAPSHOT_NOT_FOUND', `the snapshot of ledger "${name}" has been deleted`)
-  }
+  const held = (): SnapshotView =>
+    view.ledger(name)?.snapshots.find(({ chunks }) => chunks.id === chunksId) ?? snapshotDeleted(name)
   const snapshot = snapshotMessage(held())
   if (offset > snapshot.bytes)
     throw new BrokerError('BAD_REQUEST', `offset ${offset} is beyond the snapshot's ${snapshot.bytes} bytes`)
@@ -88,6 +87,26 @@ export async function loadSnapshot(
   } finally {
     memory?.release()
   }
+}
+
+/** Holds a snapshot, and returns the id of its chunks. Index 0 stands for the newest snapshot, and id 0 for none. */
+async function hold(
+  { view, change, catchUp }: SnapshotCallOptions,
+  context: CallContext,
+  name: string,
+  index: number,
+): Promise<number> {
+  const answer = await unless(['DISK_FULL'], change(context, { type: 'holdSnapshot', name, index }))
+  if (answer !== undefined) return answer.value
+  // A disk without room for the lease has none for a newer snapshot either, so the load continues without a lease.
+  await catchUp(context)
+  const { snapshot, snapshots } = view.ledger(name) ?? ledgerMissing(name)
+  if (index === 0) return snapshot?.chunks.id ?? 0
+  return snapshots.find((one) => one.index === index)?.chunks.id ?? snapshotDeleted(name)
+}
+
+function snapshotDeleted(name: string): never {
+  throw new BrokerError('SNAPSHOT_NOT_FOUND', `the snapshot of ledger "${name}" has been deleted`)
 }
 
 export function snapshotMessage({

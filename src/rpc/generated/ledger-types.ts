@@ -41,7 +41,7 @@ export type LedgerCalls = {
   /** The first response of `Read` as a unary call. Members use it to read a ledger of another broker group. */
   readonly ReadPage: { readonly request: ReadRequest; readonly response: ReadPageResponse }
   readonly Status: { readonly request: LedgerStatusRequest; readonly response: LedgerStatus }
-  /** Making a ledger that is there, with the same retention, goes well and changes nothing. */
+  /** Succeeds and changes nothing if the ledger has this retention, or was created with it. */
   readonly CreateLedger: { readonly request: CreateLedgerRequest; readonly response: CreateLedgerResponse }
   /** Changes the limits. Entries that exceed the new ones are deleted only up to `first_index_max`. */
   readonly UpdateLedger: { readonly request: UpdateLedgerRequest; readonly response: UpdateLedgerResponse }
@@ -209,6 +209,8 @@ export interface UpdateLedgerResponse {
   readonly firstIndex: number
   readonly deletedEntries: number
   readonly deletedBytes: number
+  /** The remaining entries reach a limit, so the ledger refuses appends. */
+  readonly full: boolean
 }
 
 export interface DeleteLedgerRequest {

@@ -159,6 +159,29 @@ describe('after an outage longer than the retention time', () => {
     expect(view.ledger('l')?.firstIndex).toBe(3)
   })
 
+  test('a new age limit of a ledger needs consent for what it deletes after the grace period', async () => {
+    const first = await start()
+    const retention = { entriesMax: 10, bytesMax: 1_000, ageMsMax: 0, dropOldest: false }
+    const body = encodeAppendBody({ expectedLast: null, key: null }, [0, 1], [Buffer.from('x')], 1)
+    const create = encodeLedgerCommand({ type: 'createLedger', name: 'l', retention })
+    for (const command of [create, encodeAppend(1, body)])
+      await first.finish(first.broker.log.propose(command))
+    const sim = await outage(first, 100 * HOUR_MS)
+    const update = async (limits: object, firstIndexMax: number): Promise<unknown> => {
+      const command = encodeLedgerCommand({
+        type: 'updateLedger',
+        name: 'l',
+        limits,
+        firstIndexMax,
+        dryRun: false,
+      })
+      return (await sim.finish(sim.broker.log.propose(command))).reply.reply
+    }
+    expect(await update({ ageMsMax: HOUR_MS }, 0)).toMatchObject({ code: 'CONDITION_FAILED' })
+    expect(await update({ ageMsMax: HOUR_MS }, 2)).toMatchObject({ deletedEntries: 1 })
+    expect(await update({ entriesMax: 20 }, 0)).toMatchObject({ deletedEntries: 0, firstIndex: 1 })
+  })
+
   test('an idle lite topic stays for the grace period', async () => {
     const world = await LiteWorld.start(OPTIONS)
     await world.sync('client', ['chat'])

@@ -187,9 +187,44 @@ test('an update shows what it would delete, and deletes only that', async () => 
   const limits = { entriesMax: 2, bytesMax: 0, whenFull: 1 }
   const shown = await call('UpdateLedger', { ...limits, dryRun: true })
   const retention = { ...limits, bytesMax: 2 ** 30, ageMsMax: 3_600_000 }
-  expect(shown).toEqual({ retention, firstIndex: 4, deletedEntries: 3, deletedBytes: 30 })
+  expect(shown).toEqual({ retention, firstIndex: 4, deletedEntries: 3, deletedBytes: 30, full: false })
   expect(await codeOf(call('UpdateLedger', { ...limits, firstIndexMax: 3 }))).toBe('CONDITION_FAILED')
   expect(await codeOf(call('UpdateLedger', { bytesMax: 2 ** 41 }))).toBe('BAD_REQUEST')
   expect(await call('UpdateLedger', { ...limits, firstIndexMax: 4 })).toEqual(shown)
   expect(await call('Status')).toMatchObject({ retention, firstIndex: 4 })
+})
+
+test('an update reports whether it leaves the ledger full', async () => {
+  const { call, append, save } = await start()
+  const first = await append()
+  await append(4)
+  const isFull = async (limits: object): Promise<boolean> =>
+    (await call('UpdateLedger', { ...limits, dryRun: true })).full
+  expect([await isFull({ entriesMax: 5 }), await isFull({ entriesMax: 6 })]).toEqual([true, false])
+  expect([await isFull({ bytesMax: 50 }), await isFull({ bytesMax: 51 })]).toEqual([true, false])
+  expect(await isFull({ entriesMax: 4, whenFull: 1 })).toBe(false)
+  await save(first, contentOf(0))
+  expect(await isFull({ entriesMax: 4, whenFull: 1 })).toBe(true)
+  expect(await isFull({ entriesMax: 5, whenFull: 1 })).toBe(false)
+})
+
+test('elections, updates and loads work on a full disk, but leave the end of its reserve to retention', async () => {
+  const diskReserveBytes = 1 << 26
+  const { sim, call, append, save, load } = await start({ diskReserveBytes })
+  await save(await append(), contentOf(900), 3)
+  const codesAt = async (share: number): Promise<string[]> => {
+    sim.disk.capacityBytes = sim.disk.usedBytes + share * diskReserveBytes
+    await sim.run(3_000, 500)
+    const codes: string[] = []
+    for (const name of ['Campaign', 'Resign', 'UpdateLedger'])
+      codes.push(await codeOf(call(name, { candidateId: 'a', dryRun: true })))
+    return codes
+  }
+  expect(await codesAt(1 / 2)).toEqual(['ok', 'ok', 'ok'])
+  expect(await codesAt(1 / 10)).toEqual(['DISK_FULL', 'DISK_FULL', 'DISK_FULL'])
+  const { lastIndex } = sim.log
+  expect(await load()).toBe(contentOf(900).toString())
+  expect(await codeOf(call('LoadSnapshot', { index: 2 }))).toBe('SNAPSHOT_NOT_FOUND')
+  expect(sim.log.lastIndex).toBe(lastIndex)
+  expect(await call('Trim', { firstIndex: 2 })).toEqual({ firstIndex: 2 })
 })

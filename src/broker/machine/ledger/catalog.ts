@@ -20,6 +20,7 @@ import {
 import { Ledger } from './ledger.ts'
 import { expireSnapshots, removeSnapshots } from './snapshot-leases.ts'
 import type { LedgerState } from './state.ts'
+import type { LedgerView } from './view.ts'
 import { tokenRefusal } from './writer-commands.ts'
 
 const DONE: LedgerReply = { part: 'ledger', type: 'done' }
@@ -51,7 +52,6 @@ export function expireLedgers(state: LedgerState): LedgerReply {
   return DONE
 }
 
-/** Idempotent: succeeds if the ledger already exists with the same retention. */
 export function createLedger(state: LedgerState, command: CreateLedger): LedgerReply {
   const { name, retention } = command
   if (!isName(LEDGER_NAME, name)) {
@@ -61,7 +61,7 @@ export function createLedger(state: LedgerState, command: CreateLedger): LedgerR
   if (!isRetention(retention)) return BAD_RETENTION
   const known = state.named(name)
   if (known !== undefined) {
-    if (isSame(known.retention, retention)) return { part: 'ledger', type: 'created', ledgerId: known.id }
+    if (isRepeatedCreation(known, retention)) return { part: 'ledger', type: 'created', ledgerId: known.id }
     return ledgerRefused('LEDGER_EXISTS', `ledger "${name}" exists with another retention`)
   }
   if (state.byName.size >= LEDGERS_MAX) {
@@ -77,6 +77,14 @@ export function createLedger(state: LedgerState, command: CreateLedger): LedgerR
   return { part: 'ledger', type: 'created', ledgerId: ledger.id }
 }
 
+/** An application may create its ledger at every start, so the retention at creation still matches after an update. */
+export function isRepeatedCreation(
+  { retention, createdWith = retention }: LedgerView,
+  requested: Retention,
+): boolean {
+  return isSame(retention, requested) || isSame(createdWith, requested)
+}
+
 export function updateLedger(state: LedgerState, command: UpdateLedger): LedgerReply {
   const { name, limits } = command
   const ledger = state.named(name)
@@ -88,7 +96,9 @@ export function updateLedger(state: LedgerState, command: UpdateLedger): LedgerR
   state.changed.add(ledger.id)
   // The reply includes the entries that only a reader holds, because they are deleted as soon as its lease ends.
   const firstMax = ledger.snapshot === undefined ? ledger.nextIndex : ledger.snapshot.index + 1
-  const firstIndex = ledger.firstIndexUnder(retention, state.expiryTime, firstMax)
+  // A grace period only postpones what a new age limit deletes.
+  const time = retention.ageMsMax === ledger.retention.ageMsMax ? state.expiryTime : state.now
+  const firstIndex = ledger.firstIndexUnder(retention, time, firstMax)
   const deletedEntries = firstIndex - ledger.firstIndex
   const deletedBytes = ledger.bytesFrom(ledger.firstIndex) - ledger.bytesFrom(firstIndex)
   if (!command.dryRun) {

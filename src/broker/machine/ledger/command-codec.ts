@@ -1,6 +1,6 @@
 /** Declares the commands of ledgers, and encodes and decodes them. */
 import { BytesError } from '../../../base/bytes.ts'
-import { converted, FLAG, optional, REST, struct, TEXT, U32, U64, U8 } from '../../../base/encoding/layout.ts'
+import { FLAG, optional, REST, struct, TEXT, U32, U64 } from '../../../base/encoding/layout.ts'
 import { type EncodedCommand, FIRST_VERSION } from '../codec/command-header.ts'
 import { type Declaration, decodeAs, encodeAs, indexByKind, kindsOf } from '../codec/declaration.ts'
 import {
@@ -13,7 +13,8 @@ import {
 import { APPEND_KIND, appendVersionOf } from './append-codec.ts'
 import { append } from './append.ts'
 import { createLedger, deleteLedger, expireLedgers, trimLedger, updateLedger } from './catalog.ts'
-import type { LedgerCommand, LedgerReply, Retention, TrimLedger } from './commands.ts'
+import type { LedgerCommand, LedgerReply, TrimLedger } from './commands.ts'
+import { RETENTION } from './ledger.ts'
 import { MOVE_KIND } from './move-codec.ts'
 import { moveEntries } from './move.ts'
 import { holdSnapshot } from './snapshot-leases.ts'
@@ -23,13 +24,6 @@ import { campaign, deposeWriters, resign } from './writer-commands.ts'
 
 /** `append-codec.ts` and `move-codec.ts` encode and parse these two bodies, without copying the entries. */
 type AnyCommand = LedgerCommand | { readonly type: 'append' | 'moveEntries'; readonly body: Uint8Array }
-
-const RETENTION = struct<Retention>({
-  entriesMax: U64,
-  bytesMax: U64,
-  ageMsMax: U64,
-  dropOldest: converted<boolean, number>(U8, Number, (byte) => byte === 1),
-})
 
 const LEDGER_COMMANDS: {
   readonly [Value in AnyCommand as Value['type']]: Declaration<Value, LedgerState, LedgerReply>
@@ -111,7 +105,7 @@ const LEDGER_COMMANDS: {
       },
     ],
     apply: updateLedger,
-    diskSpace: 'frees',
+    diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
     trace: null,
@@ -144,8 +138,7 @@ const LEDGER_COMMANDS: {
     kind: 166,
     versions: [{ level: LEDGER_SNAPSHOTS_LEVEL, layout: struct({ name: TEXT, index: U64 }) }],
     apply: holdSnapshot,
-    // A replica must load a snapshot before it can trim.
-    diskSpace: 'frees',
+    diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
     trace: null,
@@ -168,7 +161,7 @@ const LEDGER_COMMANDS: {
       },
     ],
     apply: campaign,
-    diskSpace: 'frees',
+    diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
     trace: null,
@@ -177,7 +170,7 @@ const LEDGER_COMMANDS: {
     kind: 161,
     versions: [{ level: LEDGER_WRITERS_LEVEL, layout: struct({ name: TEXT, candidateId: TEXT }) }],
     apply: resign,
-    diskSpace: 'frees',
+    diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
     trace: null,

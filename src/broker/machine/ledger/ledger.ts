@@ -1,13 +1,14 @@
 /**
  * One ledger: entries with consecutive indexes from 1. Retention or a trim deletes the oldest ones.
  *
- * Ledger row: u8 version, u8 when full (0 refuse, 1 drop the oldest), u16 flags (1: has sealed pages), u64 entries max,
+ * Ledger row: u8 version, u8 when full (0 refuse, 1 drop the oldest), u16 flags (1: was updated), u64 entries max,
  * u64 bytes max, u64 age max in ms (0: none), u64 created at, u64 first index, u64 next index, u64 bytes of all entries
- * ever appended, name, and with flag 1 the u64 end index of the sealed pages.
+ * ever appended, name, and with flag 1 the u64 end index of the sealed pages and the `RETENTION` at creation.
  */
 import { assert } from '../../../base/assert.ts'
 import { ledgerIndex, type LogPosition, type Millis } from '../../../base/brand.ts'
 import type { Writer } from '../../../base/bytes.ts'
+import { converted, struct, U64, U8 } from '../../../base/encoding/layout.ts'
 import {
   LEDGER_PAGE_BYTES,
   LEDGER_PAGE_POINTERS,
@@ -27,6 +28,13 @@ import type { LedgerView } from './view.ts'
 /** The page array is compacted once this many dropped pages have accumulated at its front. */
 const FRONT_MAX = 1024
 
+export const RETENTION = struct<Retention>({
+  entriesMax: U64,
+  bytesMax: U64,
+  ageMsMax: U64,
+  dropOldest: converted<boolean, number>(U8, Number, (byte) => byte === 1),
+})
+
 /** Accounting for the pages of all ledgers. */
 export interface PageAccounting {
   readonly rows: RowTracker
@@ -43,6 +51,7 @@ export class Ledger extends Row implements LedgerView {
   readonly id: LedgerId
   readonly name: string
   retention: Retention
+  createdWith: Retention | undefined
   readonly createdAt: Millis
   /** Rule: firstIndex <= nextIndex. They are equal when the ledger is empty. */
   firstIndex = ledgerIndex(1)
@@ -111,6 +120,7 @@ export class Ledger extends Row implements LedgerView {
   /** A new page size seals the existing pages: a full page may have been evicted, so it must never grow again. */
   setRetention(retention: Retention): void {
     const pageBytes = this.#pageBytes
+    this.createdWith ??= this.retention
     this.retention = retention
     this.#accounting.rows.touch(this)
     const last = this.#pages.at(-1)
@@ -333,7 +343,7 @@ export class Ledger extends Row implements LedgerView {
   }
 
   override sizeHint(): number {
-    return 96 + this.name.length * 3
+    return 128 + this.name.length * 3
   }
 
   override writeKey(into: Writer): void {
@@ -345,9 +355,9 @@ export class Ledger extends Row implements LedgerView {
     into
       .uint8(ROW_VERSION)
       .uint8(dropOldest ? 1 : 0)
-      .uint16(this.sealedEnd > 0 ? 1 : 0)
+      .uint16(this.createdWith === undefined ? 0 : 1)
     into.uint64(entriesMax).uint64(bytesMax).uint64(ageMsMax).uint64(this.createdAt)
     into.uint64(this.firstIndex).uint64(this.nextIndex).uint64(this.bytesEnd).text16(this.name)
-    if (this.sealedEnd > 0) into.uint64(this.sealedEnd)
+    if (this.createdWith !== undefined) RETENTION.write(into.uint64(this.sealedEnd), this.createdWith)
   }
 }

@@ -7,7 +7,7 @@ import { BytesError, Reader } from '../../../base/bytes.ts'
 import { appendTo } from '../../../base/collections.ts'
 import { readRowVersion } from '../rows/tables.ts'
 import type { LedgerId } from './commands.ts'
-import { Ledger } from './ledger.ts'
+import { Ledger, RETENTION } from './ledger.ts'
 import { LedgerPage } from './page.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
 import type { LedgerState } from './state.ts'
@@ -67,12 +67,13 @@ export class LedgerLoader {
     const id = keyReader.uint32()
     const reader = new Reader(value, 1)
     const dropOldest = reader.uint8() === 1
-    const hasSealedPages = reader.uint16() === 1
+    const wasUpdated = reader.uint16() === 1
     const [entriesMax, bytesMax, ageMsMax] = [reader.uint64(), reader.uint64(), reader.uint64()]
     const createdAt = reader.uint64() as Millis
     const [firstIndex, nextIndex, bytesEnd] = [reader.uint64(), reader.uint64(), reader.uint64()]
     const name = reader.text16()
-    const sealedEnd = hasSealedPages ? reader.uint64() : 0
+    const sealedEnd = wasUpdated ? reader.uint64() : 0
+    const createdWith = wasUpdated ? RETENTION.read(reader) : undefined
     keyReader.end()
     reader.end()
     if (firstIndex > nextIndex || bytesMax === 0) throw new BytesError('a ledger ends before it begins')
@@ -81,6 +82,7 @@ export class LedgerLoader {
     ledger.firstIndex = ledgerIndex(firstIndex)
     ledger.nextIndex = ledgerIndex(nextIndex)
     ledger.sealedEnd = sealedEnd
+    ledger.createdWith = createdWith
     ledger.bytesEnd = bytesEnd
     this.#ledgers.push(ledger)
     this.#state.rows.restore(ledger, key, value)

@@ -10,6 +10,8 @@ export interface LedgerView {
   readonly id: LedgerId
   readonly name: string
   readonly retention: Retention
+  /** The retention at creation; `undefined` until the first update. */
+  readonly createdWith: Retention | undefined
   readonly createdAt: Millis
   /** The index of the oldest retained entry. Equal to `nextIndex` if the ledger is empty. */
   readonly firstIndex: LedgerIndex

@@ -2,7 +2,6 @@
  * `dledger.v1.Ledger` in a cluster: a call for a ledger that this member does not hold runs on the broker group that
  * does, which authorizes the caller again. `Transfer` and `ChangeMembers` always concern the member's own group.
  */
-import { isDeepStrictEqual } from 'node:util'
 import { bufferOf } from '../../../base/bytes.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { LEDGER_READS_MAX, REQUEST_BYTES_WAITING_MAX, REQUESTS_WAITING_MAX } from '../../../base/limits.ts'
@@ -29,7 +28,7 @@ import {
 } from '../../../rpc/service.ts'
 import { brokerErrorOf, withGrpcErrors } from '../../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
-import type { LedgersView } from '../../../broker/api/ledger.ts'
+import { isRepeatedCreation, type LedgersView } from '../../../broker/api/ledger.ts'
 import { type LedgerService, retentionOf } from '../service.ts'
 import { withWaitWithin } from './forwarded-wait.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
@@ -147,8 +146,9 @@ export class ClusterLedgers {
     const named = brokerGroup === '' ? undefined : this.#groups(brokerGroup)[0]
     if ((named ?? links.ownGroup) === links.ownGroup && (await local.holds(context, name))) {
       // A repeated creation changes nothing, so it needs no other group and works in a draining one.
-      if (isDeepStrictEqual(view.ledger(name)?.retention, retentionOf(retention))) return EMPTY_RESPONSE
-      if (view.ledger(name) !== undefined) {
+      const known = view.ledger(name)
+      if (known !== undefined) {
+        if (isRepeatedCreation(known, retentionOf(retention))) return EMPTY_RESPONSE
         throw new BrokerError('LEDGER_EXISTS', `ledger "${name}" exists with a different retention`)
       }
     }

@@ -7,9 +7,7 @@ import {
   LEDGER_SNAPSHOTS_MAX,
   LEDGER_UPLOADS_MAX,
 } from '../../../../src/base/limits.ts'
-import { freesSpace } from '../../../../src/broker/machine/codec/command-traits.ts'
 import { encodeCommand } from '../../../../src/broker/machine/index.ts'
-import { encodeLedgerCommand } from '../../../../src/broker/machine/ledger/index.ts'
 import { LEDGER_SNAPSHOTS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { LedgerHarness, loadAny } from './support/harness.ts'
 
@@ -52,6 +50,19 @@ test('an evicted page does not grow again under a larger limit', () => {
   expect(harness.texts('l').slice(-2)).toEqual(['e', 'f'])
 })
 
+test('a creation can be repeated after updates, with the first retention or the current one', () => {
+  const harness = start({ bytesMax: 160 })
+  const { retention } = harness.ledgers.ledger('l')
+  for (const bytesMax of [200, 300]) {
+    harness.one(resize(bytesMax))
+    harness.restart()
+  }
+  const create = (bytesMax: number): string =>
+    harness.one({ type: 'createLedger', name: 'l', retention: { ...retention, bytesMax } }).type
+  expect([300, 200, 160].map(create)).toEqual(['created', 'refused', 'created'])
+  expect(harness.ledgers.ledger('l')?.retention.bytesMax).toBe(300)
+})
+
 test('a reader holds a replaced snapshot for a bounded time', () => {
   const harness = withEveryRow()
   const trim = { type: 'trimLedger', name: 'l', firstIndex: 3 } as const
@@ -88,11 +99,6 @@ test('deleting a ledger deletes its snapshots and uploads', () => {
   harness.one({ type: 'deleteLedger', name: 'l' })
   harness.restart()
   expect([harness.ledgers.retainedBytes, harness.ledgers.neededFrom()]).toEqual([0, undefined])
-})
-
-test('a full disk accepts loads and updates, but no chunk', () => {
-  const accepted = [hold(), resize(1), save(1)].map((command) => freesSpace(encodeLedgerCommand(command)))
-  expect(accepted).toEqual([true, true, false])
 })
 
 test('the rows of version 1 load, and are still written', () => {

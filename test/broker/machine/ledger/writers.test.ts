@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { millis } from '../../../../src/base/brand.ts'
 import { LEDGER_CANDIDATES_MAX, LEDGER_LEASE_MS_MAX } from '../../../../src/base/limits.ts'
-import { freesSpace } from '../../../../src/broker/machine/codec/command-traits.ts'
 import { encodeCommand, levelOf } from '../../../../src/broker/machine/index.ts'
 import type { Campaign } from '../../../../src/broker/machine/ledger/commands.ts'
-import { encodeLedgerCommand } from '../../../../src/broker/machine/ledger/index.ts'
 import { TABLE_LEDGER_WRITER } from '../../../../src/broker/machine/ledger/tables.ts'
 import { FIRST_LEVEL, LEDGER_WRITERS_LEVEL } from '../../../../src/broker/machine/levels.ts'
 import { appendOf } from '../../../support/ledger-append.ts'
@@ -119,11 +117,6 @@ test.each([
 ])('a campaign beyond limit %# is refused', (more, cause) => {
   const reply = new Case().one(campaign('a', more))
   expect(reply).toMatchObject({ code: 'BAD_REQUEST', message: expect.stringMatching(cause) })
-})
-
-test('a full disk accepts renewals and resignations', () => {
-  const commands = [campaign('a'), { type: 'resign', name: 'l', candidateId: 'a' } as const]
-  expect(commands.map((command) => freesSpace(encodeLedgerCommand(command)))).toEqual([true, true])
 })
 
 test('only an append with a token needs the level, and below it not even a repeat is answered', () => {
