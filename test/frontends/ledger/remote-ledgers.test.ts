@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
 import type { LedgerLocator } from '../../../src/frontends/ledger/cluster/ledger-locator.ts'
-import { RemoteLedgers } from '../../../src/frontends/ledger/cluster/remote-ledgers.ts'
+import { type CallGroup, RemoteLedgers } from '../../../src/frontends/ledger/cluster/remote-ledgers.ts'
 import { cutAppend } from '../../../src/frontends/ledger/cut-append.ts'
 import type { AppendRequest, AppendResponse } from '../../../src/rpc/generated/ledger-types.ts'
 import { ByteBudget } from '../../../src/rpc/limits/byte-budget.ts'
@@ -49,6 +49,26 @@ test('a call to a group that stays down fails long before its deadline', async (
   const { append, clock } = start('none', Infinity)
   expect(await append()).toMatchObject({ code: 'NO_LEADER', outcome: 'none' })
   expect(clock.mono()).toBeLessThan(DUE_MS / 2)
+})
+
+test.each([
+  ['is answered in time', 0, 'answered'],
+  ['fails with TIMEOUT if the answer is late', 5_000, 'TIMEOUT unknown'],
+])('a campaign whose group returns shortly before the deadline %s', async (_, delayMs, expected) => {
+  const clock = new ManualClock()
+  const campaigns = codecOf('dledger.v1.CampaignRequest')
+  const call: CallGroup = (_group, _method, request, signal) =>
+    new Promise((resolve, reject) => {
+      if (clock.mono() < dueMono - 800) throw new BrokerError('NO_LEADER', 'no leader')
+      clock.timer(campaigns.decode(request).waitMs + delayMs, () => resolve(Buffer.from('answered')))
+      signal.addEventListener('abort', () => reject(new BrokerError('CANCELLED', '', { outcome: 'unknown' })))
+    })
+  const dueMono = clock.mono() + 2_000
+  const result = new RemoteLedgers(locator as LedgerLocator, call, clock)
+    .unary('l', 'Campaign', campaigns.encode({ ledger: 'l', waitMs: 1_000 }), dueMono, true)
+    .then(String, ({ code, outcome }) => `${code} ${outcome}`)
+  for (await settle(); clock.mono() < dueMono; await settle()) clock.advance(100)
+  expect(await result).toBe(expected)
 })
 
 test('only the first page of a stale read may be stale', async () => {

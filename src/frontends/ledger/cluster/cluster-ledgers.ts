@@ -30,9 +30,8 @@ import { brokerErrorOf, withGrpcErrors } from '../../../rpc/status.ts'
 import { cutAppend } from '../cut-append.ts'
 import { isRepeatedCreation, type LedgersView } from '../../../broker/api/ledger.ts'
 import { type LedgerService, retentionOf } from '../service.ts'
-import { withWaitWithin } from './forwarded-wait.ts'
 import { type LedgerLinks, LedgerLocator } from './ledger-locator.ts'
-import { type CallGroup, RemoteLedgers } from './remote-ledgers.ts'
+import { type CallGroup, explainCancellation, RemoteLedgers } from './remote-ledgers.ts'
 
 const PREFIX = '/dledger.v1.Ledger/'
 const EMPTY_RESPONSE = new Uint8Array(0)
@@ -116,13 +115,7 @@ export class ClusterLedgers {
     try {
       const dueMono = this.#dueMono(context)
       // A copy, because the transport reuses the request's memory while a failed attempt may still be queued.
-      return await this.#remote(context).unary(
-        ledger,
-        method,
-        withWaitWithin(method, bytes, dueMono - this.#options.clock.mono()),
-        dueMono,
-        isRepeatable,
-      )
+      return await this.#remote(context).unary(ledger, method, Buffer.from(bytes), dueMono, isRepeatable)
     } finally {
       this.#calls.leave(bytes.byteLength)
     }
@@ -200,6 +193,8 @@ export class ClusterLedgers {
     const deadline = new Deadline(this.#options.clock, this.#dueMono(context), context.signal)
     try {
       return await this.#callAs(context)(group, method, Buffer.from(bytes), deadline.signal)
+    } catch (error) {
+      throw error instanceof BrokerError ? explainCancellation(error, deadline) : error
     } finally {
       deadline.close()
     }

@@ -8,11 +8,11 @@ const RESERVE_MS = 1_000
 const campaigns = codecOf<CampaignRequest>('dledger.v1.CampaignRequest')
 const watches = codecOf<WatchWriterRequest>('dledger.v1.WatchWriterRequest')
 
-/** A copy of the request whose wait, if it has one, ends within `remainingMs`. */
+/** The request with a wait, if it has one, that ends within `remainingMs`. */
 export function withWaitWithin(method: string, request: Buffer, remainingMs: number): Buffer {
   const codec = method === 'Campaign' ? campaigns : method === 'WatchWriter' ? watches : undefined
   const waitMs = Math.max(1, Math.floor(Math.max(remainingMs - RESERVE_MS, remainingMs / 2)))
-  if (codec === undefined || codec.decode(request).waitMs <= waitMs) return Buffer.from(request)
+  if (codec === undefined || codec.decode(request).waitMs <= waitMs) return request
   // Concatenated protobuf messages merge, and the last value wins.
   return Buffer.concat([request, codec.encode({ waitMs })])
 }

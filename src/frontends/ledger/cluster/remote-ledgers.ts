@@ -18,6 +18,7 @@ import type { Flow } from '../../../rpc/service.ts'
 import type { CutAppend } from '../cut-append.ts'
 import type { LedgerAnswer } from '../leader-calls.ts'
 import { ledgerMissing } from '../ledger-leader.ts'
+import { withWaitWithin } from './forwarded-wait.ts'
 import type { LedgerLocator } from './ledger-locator.ts'
 
 const RETRY_MS = 200
@@ -58,7 +59,9 @@ export class RemoteLedgers {
     isRepeatable: boolean,
   ): Promise<Buffer> {
     return this.#retried(dueMono, RETRYING_MS_MAX, isRepeatable, undefined, (signal) =>
-      this.#locator.withGroup(ledger, signal, (group) => this.#call(group, method, request, signal)),
+      this.#locator.withGroup(ledger, signal, (group) =>
+        this.#call(group, method, withWaitWithin(method, request, dueMono - this.#clock.mono()), signal),
+      ),
     )
   }
 
@@ -159,7 +162,8 @@ export class RemoteLedgers {
           const nowMono = this.#clock.mono()
           lastTryMono = Math.min(lastTryMono, nowMono + retryingMs)
           if (!mayRetry || deadline.over !== undefined || nowMono >= lastTryMono) {
-            throw new BrokerError(error.code, error.message, {
+            const { code, message } = explainCancellation(error, deadline)
+            throw new BrokerError(code, message, {
               outcome: isUnknown ? 'unknown' : 'none',
               cause: error,
             })
@@ -171,4 +175,10 @@ export class RemoteLedgers {
       deadline.close()
     }
   }
+}
+
+/** A link reports every aborted call as CANCELLED, which gRPC clients do not retry. The deadline knows the reason. */
+export function explainCancellation(error: BrokerError, { over }: Deadline): BrokerError {
+  if (error.code !== 'CANCELLED' || over === undefined) return error
+  return new BrokerError(over.code, over.message, { outcome: error.outcome, cause: error })
 }
