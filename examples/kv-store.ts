@@ -15,7 +15,7 @@ await ledger.create().catch((error) => {
 })
 
 const store = await ledger.replicate({
-  initial: new Map<string, string>(),
+  initial: () => new Map<string, string>(),
   // Every copy applies the same commands in the same order. The proposer gets the result: the previous value.
   apply(map, { key, value }: { key: string; value?: string }) {
     const previous = map.get(key)

@@ -148,7 +148,7 @@ export interface LoadedSnapshot extends LedgerSnapshot {
 }
 
 export interface ReplicaOptions<State, Command, Result> extends CallOptions {
-  /** The state before the first entry. The replica changes this object. */
+  /** The state before the first entry. The replica changes this object, so each replica needs a new one. */
   readonly initial: State | (() => State)
   /** Changes the state in place. It must be synchronous and deterministic. An exception stops the replica. */
   readonly apply: (state: State, command: Command, position: LedgerPosition) => Result

@@ -4,7 +4,6 @@
  */
 import { messageOf } from '../../base/errors.ts'
 import { LEDGER_BYTES_DEFAULT, LEDGER_ENTRIES_MAX } from '../../base/limits.ts'
-import { WhenFull } from '../../rpc/generated/dledger-enums.ts'
 import type { LedgerStatus } from '../../rpc/generated/ledger-types.ts'
 import type { Connection } from '../connection.ts'
 import { DledgerError } from '../dledger-error.ts'
@@ -65,8 +64,8 @@ export class Compactor {
     if (bytes * INTERVALS_PER_LEDGER >= (retention.bytesMax || LEDGER_BYTES_DEFAULT)) return true
     if (this.#newest.index < index && this.#appliedAtMs - appendedAtMs < UPLOAD_WAIT_MS) return false
     // Only a snapshot keeps automatic trimming from deleting entries that a new replica needs.
-    const trimsItself = retention.ageMsMax > 0 || retention.whenFull === WhenFull.WHEN_FULL_DROP_OLDEST
-    if (trimsItself && this.#newest.index === 0) return true
+    // An operator can turn that trimming on while no replica proposes, so every ledger gets one at once.
+    if (this.#newest.index === 0) return true
     // The entries must outweigh the last snapshot, so that a large state is saved rarely (Raft thesis 5.1.2).
     return commands >= this.#options.snapshotEvery && bytes >= this.#newest.bytes
   }

@@ -17,7 +17,7 @@ import { decodeEnvelope, decodeSnapshot, encodeHeader } from './formats.ts'
 import { Proposals } from './proposals.ts'
 import { SessionTable } from './sessions.ts'
 
-const STATE = z.custom(
+const STATE = z.custom<object>(
   (value) => Object(value) === value,
   'expected an object, because apply changes the state in place',
 )
@@ -28,6 +28,9 @@ const OPTIONS = CALL_OPTIONS.extend({
   load: callback(),
   snapshotEvery: z.int().min(1).default(10_000),
 })
+
+/** The initial states that replicas have taken. A second replica would apply the same commands to one again. */
+const takenStates = new WeakSet<object>()
 
 export class LedgerReplica<State, Command, Result> implements Replica<State, Command, Result> {
   readonly stopped: Promise<void>
@@ -82,7 +85,13 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
     this.#machine = machine
     this.#createdAtMs = status.createdAtMs
     this.#state = isFactory(machine.initial) ? machine.initial() : machine.initial
-    parseArgument('options.initial', STATE, this.#state)
+    const initial = parseArgument('options.initial', STATE, this.#state)
+    if (takenStates.has(initial))
+      throw new DledgerError(
+        'BAD_REQUEST',
+        'options.initial: another replica has used this object; pass a function that creates a new state',
+      )
+    takenStates.add(initial)
     this.#scope = connection.scope(undefined)
     const { signal } = this.#scope
     setMaxListeners(0, signal)
@@ -204,7 +213,8 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
     try {
       const { header, state } = decodeSnapshot(Buffer.concat(chunks))
       restored = { sessions: new SessionTable(header), state: await this.#machine.load(state) }
-      parseArgument('the result of load', STATE, restored.state)
+      if (!STATE.safeParse(restored.state).success)
+        throw new TypeError('load must return the state, which is an object')
     } catch (error) {
       return this.#fail(error, position.index)
     }

@@ -160,15 +160,38 @@ test('a replica frees a ledger that is already full', async () => {
   expect(await (await start(fake)).replica.read()).toHaveLength(20)
 })
 
+test('the state survives an age limit that is set after the last proposal', async () => {
+  const fake = new FakeLedger()
+  const { replica } = await start(fake)
+  for (const command of ['a', 'b']) await replica.propose(command)
+  await replica.close()
+  // Only a snapshot stops the deletion of expired entries.
+  fake.Trim({ firstIndex: (fake.snapshots.at(-1)?.index ?? fake.entries.length) + 1 })
+  expect(await (await start(fake)).replica.read()).toEqual(['a', 'b'])
+})
+
+test('a replica refuses the initial state of another replica', async () => {
+  const fake = new FakeLedger()
+  const state: unknown[] = []
+  const { replica } = await start(fake, { initial: state })
+  await replica.propose('lost')
+  await replica.close()
+  fake.fork(0)
+  for (const initial of [state, () => state])
+    await expect(start(fake, { initial }).then((next) => next.replica.read())).rejects.toThrow(
+      'another replica has used this object',
+    )
+})
+
 test('short-lived replicas take snapshots too', async () => {
   const fake = new FakeLedger()
-  for (let n = 0; n < 4; n++) {
+  for (let n = 0; n < 5; n++) {
     const { replica, connection } = await start(fake, { snapshotEvery: 3 })
     await replica.propose(n)
     await replica.close()
     connection.close()
   }
-  expect(fake.snapshots).toMatchObject([{ index: 4 }])
+  expect(fake.snapshots).toMatchObject([{ index: 1 }, { index: 5 }])
 })
 
 test('the commands of a turn share an entry, unless their tokens differ or they are cancelled', async () => {
@@ -197,6 +220,14 @@ test.each([
   await expect(replica.propose(1)).rejects.toMatchObject({ ...failure, outcome: 'unknown' })
   await expect(replica.stopped).rejects.toMatchObject(failure)
   await expect(replica.read()).rejects.toMatchObject(failure)
+})
+
+test('a load that returns no state is a fault of the handler, not of the snapshot', async () => {
+  const fake = new FakeLedger()
+  const { replica } = await start(fake)
+  await replica.propose(1)
+  await replica.close()
+  await expect(start(fake, { load: () => {} })).rejects.toMatchObject({ code: 'HANDLER_FAILED', index: 1 })
 })
 
 test('a failed save is reported and trims nothing, and another replica takes the snapshot later', async () => {
