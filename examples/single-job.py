@@ -24,6 +24,7 @@ def call(method, request, until=float("inf")):
                 break
             if code not in ("BUSY", "DISK_FULL") and error.code().name not in ("UNAVAILABLE", "DEADLINE_EXCEEDED"):
                 raise
+            print("retrying:", error.details(), file=sys.stderr)
             members.append(members.pop(0))
             time.sleep(0.1)
     raise LeaseLost

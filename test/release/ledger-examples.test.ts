@@ -89,19 +89,21 @@ test('the job moves on from a paused host and from one that quits, and stops whe
 
   for (const member of [1, 2, 3]) await broker.kill(member)
   await expect.poll(first.output, WAIT).toMatch(/lost the lease\n$/)
+  await expect.poll(first.retries, WAIT).toBeGreaterThan(0)
 })
 
 function start(
   program: string,
   script: string,
   ...args: string[]
-): { child: ChildProcess; output: () => string } {
+): { child: ChildProcess; output: () => string; retries: () => number } {
   const env = { PYTHONPATH: 'node_modules/dledger/proto' }
   const child = spawn(program, [script, broker.endpoints.join(), ...args], { cwd: project, env })
   onTestFinished(() => void child.kill('SIGKILL'))
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (output += data))
-  return { child, output: () => output }
+  const retry = /^retrying: .*\n/gm
+  return { child, output: () => output.replace(retry, ''), retries: () => output.match(retry)?.length ?? 0 }
 }
 
 async function startStore(): Promise<(method: string, key: string, body?: string) => Promise<string>> {
