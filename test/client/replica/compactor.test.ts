@@ -17,8 +17,10 @@ function start(retention = {}) {
   return { ...client, fake, capture, compactor, apply }
 }
 
-test('a snapshot is due once the entries fill a quarter of the size limit', () => {
+test('a snapshot is due once the entries fill a quarter of the size limit', async () => {
   const { compactor, apply } = start({ bytesMax: 400 })
+  apply(1, { snapshot: true })
+  await compactor.idle()
   apply(99)
   expect(compactor.isDue).toBe(false)
   apply(1)

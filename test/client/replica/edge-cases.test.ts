@@ -64,6 +64,8 @@ test('a replica that frees a full ledger does not save the state of a failed app
     if (command === 'bad') throw new Error('half applied')
   }
   const replica = await ledger.replicate({ ...LIST, apply })
+  await replica.propose('first')
+  await expect.poll(() => fake.snapshots.length).toBe(1)
   await replica.propose('good')
   link.carry = async ({ name }, run) => {
     if (name === 'Append') throw new BrokerError('LIMIT_REACHED', 'full')
@@ -72,6 +74,6 @@ test('a replica that frees a full ledger does not save the state of a failed app
   }
   await expect(replica.propose('refused')).rejects.toMatchObject({ code: 'HANDLER_FAILED' })
   await replica.close()
-  expect([fake.snapshots, fake.firstIndex]).toEqual([[], 1])
+  expect([fake.snapshots, fake.firstIndex]).toMatchObject([[{ index: 1 }], 2])
   expect(reports.at(-1)?.message).toContain('could not snapshot')
 })
