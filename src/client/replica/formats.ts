@@ -28,9 +28,14 @@ export type Envelope<Command> = EnvelopeHead & { readonly commands: readonly Com
 export type SnapshotHeader = Readonly<Omit<z.infer<typeof HEADER>, 'replica'>>
 
 /** Each command is already JSON. */
-export function encodeEnvelope(head: EnvelopeHead, commands: readonly string[]): Buffer {
-  const fields = JSON.stringify({ replica: VERSION, ...head }).slice(1, -1)
+export function encodeEnvelope({ session, ...head }: EnvelopeHead, commands: readonly string[]): Buffer {
+  const fields = JSON.stringify({ replica: VERSION, session, ...head }).slice(1, -1)
   return Buffer.from(`{${fields},"commands":[${commands.join(',')}]}`)
+}
+
+/** Whether a replica of any version wrote the entry. Rule: every version of the envelope starts in this way. */
+export function isEnvelope(text: string): boolean {
+  return /^\{"replica":\d+,"session":/.test(text)
 }
 
 export function decodeEnvelope<Command>(text: string): Envelope<Command> {

@@ -13,7 +13,7 @@ import { callLedger, throughOutages } from '../ledger-call.ts'
 import { chunksOf, loadSnapshot } from '../ledger-snapshots.ts'
 import { readLedger } from '../ledger-stream.ts'
 import { type Capture, Compactor } from './compactor.ts'
-import { decodeEnvelope, decodeSnapshot, encodeHeader } from './formats.ts'
+import { decodeEnvelope, decodeSnapshot, encodeHeader, isEnvelope } from './formats.ts'
 import { Proposals } from './proposals.ts'
 import { SessionTable } from './sessions.ts'
 
@@ -187,7 +187,10 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
   #apply(entry: LedgerEntry): void {
     const { index, position } = entry
     assert(index === this.#position.index + 1, 'a replica applies consecutive entries')
-    const envelope = decodeEnvelope<Command>(entry.text())
+    const text = entry.text()
+    // A foreign first entry stops the replica, whose trims would otherwise delete another application's ledger.
+    if (index > 1 && !isEnvelope(text)) return this.#skipForeign(position)
+    const envelope = decodeEnvelope<Command>(text)
     const isOwn = envelope.session === this.#proposals.session
     if (this.#sessions.admit(envelope, index)) {
       const results = envelope.commands.map((command) => this.#machine.apply(this.#state, command, position))
@@ -197,6 +200,12 @@ export class LedgerReplica<State, Command, Result> implements Replica<State, Com
     } else if (isOwn) this.#proposals.skipped(envelope.sequence)
     this.#advance(position)
     this.#compactor.applied(envelope, position, entry.body.length, isOwn)
+  }
+
+  #skipForeign(position: LedgerPosition): void {
+    this.#advance(position)
+    const message = `entry ${position.index} of ledger "${this.#ledger}" was not written by a replica, and is skipped`
+    this.#connection.options.report(new DledgerError('BAD_REQUEST', message))
   }
 
   #advance(position: LedgerPosition): void {

@@ -283,3 +283,14 @@ test('a replica reads the entries and the snapshot of format 1', async () => {
   await ledger.trim(2)
   expect(await (await start(fake)).replica.read()).toEqual(['a', 'b', { c: 1 }])
 })
+
+test('replicas skip a stray entry, and stop at an entry of a newer client', async () => {
+  const fake = new FakeLedger()
+  const { replica, ledger } = await start(fake)
+  await replica.propose(1)
+  for (const stray of ['hello', '{"replica":"of a painting"}']) await ledger.append([stray])
+  await replica.propose(2)
+  expect(await (await start(fake)).replica.read()).toEqual([1, 2])
+  await ledger.append(['{"replica":2,"session":"s"}'])
+  await expect(replica.stopped).rejects.toMatchObject({ code: 'BAD_REQUEST', index: 5 })
+})
