@@ -13,7 +13,7 @@ import { fuzzedCalls } from './requests.ts'
 const RUNS = Number(process.env['FUZZ_REQUESTS'] ?? 25_000) / 100
 const OPTIONS = { numRuns: RUNS, seed: Number(process.env['FUZZ_SEED'] ?? 1), endOnFailure: true }
 const SERVICE = 'dledger.v1.Ledger'
-const REFUSALS = ['BAD_REQUEST', 'ILLEGAL_LEDGER', 'LEDGER_NOT_FOUND', 'CONDITION_FAILED']
+const REFUSALS = ['BAD_REQUEST', 'ILLEGAL_LEDGER', 'LEDGER_NOT_FOUND', 'CONDITION_FAILED', 'WRITER_FENCED']
 
 const appends = codecOf<LedgerCalls['Append']['request']>('dledger.v1.AppendRequest')
 const results = codecOf<LedgerCalls['AppendStream']['response']>('dledger.v1.AppendStreamResponse')

@@ -58,6 +58,16 @@ const AMQP_PARTS: readonly (amqp.Operation | amqp.Step)['type'][] = [
   'deleteSubscription',
 ]
 
+/** The ledger simulator draws these commands, and has their oracles. */
+const LEDGER_RING_KINDS = [
+  'campaign',
+  'resign',
+  'deposeWriters',
+  'updateLedger',
+  'saveSnapshot',
+  'holdSnapshot',
+]
+
 /** A seed with a short fault phase, and only these faults. */
 function shortened(seed: number, faults: readonly ServiceFault[]): ServiceSettings {
   const upgradeMs = faults.includes('upgrade') ? 10_000 : 0
@@ -73,7 +83,7 @@ test('a few seeds pass, and together commit every kind of command', async () => 
   const kinds = [
     // Only a successor cluster records forks, and these seeds found none. The year ring ends stranded messages, and the sites ring resends.
     ...[...KIND_NAMES.values()].filter(
-      (kind) => !['setForks', 'endStranded', 'resend', 'noteRecalls'].includes(kind),
+      (kind) => !['setForks', 'endStranded', 'resend', 'noteRecalls', ...LEDGER_RING_KINDS].includes(kind),
     ),
     ...MQTT_PARTS.map((part) => `MQTT ${part}`),
     ...AMQP_PARTS.map((part) => `AMQP ${part}`),
