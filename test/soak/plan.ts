@@ -8,6 +8,9 @@ export const FULL_MINUTES = 120
 export const SEGMENT_BYTES = 64 * MIB
 export const RETENTION_BYTES = 3 * SEGMENT_BYTES
 
+/** A member sizes its caches from this limit. With larger caches, light traffic still fills them after hours, which looks like a leak. */
+export const MEMORY_LIMIT_BYTES = 512 * MIB
+
 export interface Plan {
   readonly durationMs: number
   /** Whether the warm-up, a quarter of the run, fills the log, the caches and the backup directory. */

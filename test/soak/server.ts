@@ -1,9 +1,9 @@
 /** A member or name server that runs the command of its systemd unit. An exit that the soak did not cause ends the run. */
 import type { ChildProcess } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { totalmem } from 'node:os'
 import { join } from 'node:path'
 import { PROGRAM, sendSignal, startLogged, tailOf } from '../../harness/processes.ts'
+import { MEMORY_LIMIT_BYTES } from './plan.ts'
 import { abortable, type Run } from './run.ts'
 
 export class Server {
@@ -33,11 +33,8 @@ export class Server {
   start(): void {
     this.#run.signal.throwIfAborted()
     const [, ...args] = this.#settings('ExecStart').join().split(' ')
-    // Under systemd, a member reads this percentage of the host's memory from its cgroup.
-    const limit = this.#settings('MemoryMax').map(
-      (percent) =>
-        `DLEDGER_MEMORY_LIMIT_BYTES=${Math.floor((totalmem() * Number.parseFloat(percent)) / 100)}`,
-    )
+    // Under systemd, a member reads its limit from its cgroup.
+    const limit = this.#settings('MemoryMax').map(() => `DLEDGER_MEMORY_LIMIT_BYTES=${MEMORY_LIMIT_BYTES}`)
     this.#isStopping = false
     this.#child = startLogged([PROGRAM, ...args], this.#logFile, [
       'env',
