@@ -5,9 +5,9 @@
  * So a copy either sees the fence, or precedes the deletion in the log.
  */
 import { createHash } from 'node:crypto'
-import { BrokerError } from '../../base/errors.ts'
 import type { BrokerContext } from '../context.ts'
 import { encodeCommand } from '../machine/codec/command-encode.ts'
+import { neededToFreeSpace } from '../machine/codec/command-traits.ts'
 import { SUBSCRIPTIONS_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
@@ -22,14 +22,9 @@ export async function fenceDeletion(
   topic = '',
 ): Promise<void> {
   if (view.level < SUBSCRIPTIONS_LEVEL || view.brokerGroups.groups.size < 2) return
-  try {
-    await log.propose(
-      encodeCommand({ type: 'setLeases', ttlMs: DELETION_FENCE_MS, names: [leaseOf(group, topic)] }),
-    )
-  } catch (error) {
-    // The deletion may be what frees the disk.
-    if (!(error instanceof BrokerError) || error.code !== 'DISK_FULL') throw error
-  }
+  const fence = encodeCommand({ type: 'setLeases', ttlMs: DELETION_FENCE_MS, names: [leaseOf(group, topic)] })
+  // A full disk accepts both the deletion and a copy, so it must accept the fence between them.
+  await log.propose(neededToFreeSpace(fence))
 }
 
 /**
@@ -42,7 +37,13 @@ export async function settleCopies(...fence: Parameters<typeof fenceDeletion>): 
   await fenceDeletion(...fence)
 }
 
-export function isFenced({ leases, timeWithLeader }: MachineView, group: string, topic: string): boolean {
+/** `timeWithLeader` is the leader's reading. The applied time stands still while a full disk keeps the log idle. */
+export function isFenced(
+  { leases }: MachineView,
+  timeWithLeader: number,
+  group: string,
+  topic: string,
+): boolean {
   return ['', topic].some((scope) => (leases.get(leaseOf(group, scope))?.expiresAt ?? 0) > timeWithLeader)
 }
 

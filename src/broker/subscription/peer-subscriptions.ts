@@ -40,6 +40,7 @@ export interface PeerSubscriptionsOptions
   readonly own: SharedSubscriptions
   readonly source: SubscriptionSource
   readonly groupPeers: () => ConsumerGroupPeers | undefined
+  readonly timeWithLeader: () => number
 }
 
 interface Answer {
@@ -204,7 +205,7 @@ export class PeerSubscriptions {
     const { view, log } = this.#options
     const { group, topic } = command
     const propose = async (one: Command): Promise<void> => {
-      if (isFenced(view, group, topic))
+      if (isFenced(view, this.#options.timeWithLeader(), group, topic))
         throw new BrokerError(
           'BUSY',
           'it still has a subscription that was just deleted here: repeat that "subscription delete" or "group delete", or the subscription returns',

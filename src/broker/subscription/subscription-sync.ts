@@ -29,6 +29,7 @@ export interface SubscriptionSyncOptions
   extends Pick<BrokerContext, 'view' | 'log' | 'reader' | 'clock' | 'now'> {
   readonly directory: Pick<DirectoryWatch, 'rejoinReason'>
   readonly groupPeers: () => ConsumerGroupPeers | undefined
+  readonly timeWithLeader: () => number
   readonly sources: () => SubscriptionSources | undefined
 }
 

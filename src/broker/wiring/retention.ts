@@ -47,6 +47,7 @@ export function wireRetention(parts: Foundation & Delivery): RetentionParts {
     ...context,
     directory: parts.brokerGroups,
     groupPeers: () => options.host.groupPeers(),
+    timeWithLeader: () => time.timeWithLeader(),
     sources: () => options.host.subscriptionsAt,
   })
   const retention = jobs.add(

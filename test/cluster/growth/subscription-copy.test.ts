@@ -7,6 +7,7 @@ import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
 import { localCopy } from '../../../src/broker/consume/cluster-start.ts'
 import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { encodeCommand, MESSAGE_TYPE_NORMAL } from '../../../src/broker/machine/index.ts'
+import { settleCopies } from '../../../src/broker/subscription/deletion-fence.ts'
 import { ConsumerGroupCopies } from '../../../src/routing/groups/consumer-group-copies.ts'
 import { numbered } from '../../broker/support/retention-world.ts'
 import { bodyText, groupRequest, message, requestKey } from '../../support/sim-broker.ts'
@@ -15,6 +16,7 @@ import { NEVER, World } from './world.ts'
 const retention = { hours: 20_000 / HOUR_MS, graceHours: 0, awayBytes: 0 }
 const ROUND_MS = 12_000
 const RETENTION_MS = 50_000
+const RESERVE_BYTES = 1024 * 1024
 
 /** The joined groups `a` and `b`. The holders have the keeping topic `t`. */
 async function start({ holders = 'ab', optionsOfA = {} } = {}) {
@@ -60,6 +62,8 @@ function groupOf(world: World, name: string) {
     },
     subscribers: () =>
       Array.from(view().subscriptions.ofTopic('t'), ({ groupId }) => view().groupById(groupId).name).sort(),
+    /** Leaves room only for the commands that free space. */
+    fillDisk: () => (sim().disk.capacityBytes = sim().disk.usedBytes + RESERVE_BYTES / 8 - 1),
     stored: () => sim().admin.describeTopic('t').summary.messageCount,
     problems: () => sim().broker.subscriptionSync.problems(),
   }
@@ -211,6 +215,45 @@ test.each([
   await a.declare('g')
   await pass(ROUND_MS)
   expect(b.subscribers()).toEqual(['g'])
+})
+
+test.each([
+  ['subscription', (admin) => admin.leaveTopic('g', 't')],
+  ['consumer group', (admin) => admin.deleteGroup('g')],
+])('a group with a full disk does not copy a deleted %s back, and copies a new one', async (_, remove) => {
+  const { world, a, b, pass } = await start({ optionsOfA: { diskReserveBytes: RESERVE_BYTES } })
+  await b.declare('g')
+  await pass(ROUND_MS)
+  a.fillDisk()
+  for (const group of [a, b]) {
+    await pass(ROUND_MS)
+    await world.finish(remove(group.sim().admin))
+  }
+  await pass(6 * ROUND_MS)
+  expect([a.subscribers(), b.subscribers()]).toEqual([[], []])
+  await b.declare('g')
+  await pass(ROUND_MS)
+  expect([a.subscribers(), a.sim().broker.groupSpace.isReserveExhausted]).toEqual([['g'], true])
+})
+
+test('a group with a full disk does not store a copy that was in flight during the deletion', async () => {
+  const { a, b, pass } = await start({ optionsOfA: { diskReserveBytes: RESERVE_BYTES } })
+  a.fillDisk()
+  await pass(ROUND_MS)
+  const { own } = b.sim().broker.subscriptionSync
+  const read = own.copies.bind(own)
+  const copies = vi.spyOn(own, 'copies').mockImplementationOnce(async (...request) => {
+    const reply = await read(...request)
+    await Promise.all([
+      settleCopies(a.view(), a.sim().broker.log, 'g', 't'),
+      b.sim().admin.leaveTopic('g', 't'),
+    ])
+    return reply
+  })
+  await b.declare('g')
+  await pass(8 * ROUND_MS)
+  expect(copies).toHaveBeenCalled()
+  expect([a.subscribers(), b.subscribers()]).toEqual([[], []])
 })
 
 test('a reply that was in flight does not undo a deletion', async () => {

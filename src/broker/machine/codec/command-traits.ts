@@ -30,7 +30,14 @@ export function isMessageTraffic(command: Chunked): boolean {
 
 /** Whether the command is accepted on a full disk. */
 export function freesSpace(command: Chunked): boolean {
-  return (declarationOf(command)?.diskSpace ?? 'uses') !== 'uses'
+  return (declarationOf(command)?.diskSpace ?? 'uses') !== 'uses' || 'isNeededToFreeSpace' in command
+}
+
+/** Lets a full disk accept one command of a kind that `uses` space. The mark does not enter the log. */
+export function neededToFreeSpace(
+  command: EncodedCommand,
+): EncodedCommand & { readonly isNeededToFreeSpace: true } {
+  return { ...command, isNeededToFreeSpace: true }
 }
 
 /** Whether the command copies old data to the end of the log. */
