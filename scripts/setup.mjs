@@ -198,7 +198,8 @@ function installedAsLocked() {
   return Object.entries(locked).every(
     ([path, { version, optional }]) =>
       path === '' ||
-      (optional === true && installed[path] === undefined) ||
+      // Some versions of npm 11 also record the optional packages that they have skipped.
+      (optional === true && (installed[path] === undefined || installed[path].ideallyInert === true)) ||
       (installed[path]?.version === version && existsSync(join(ROOT, path, 'package.json'))),
   )
 }

@@ -96,6 +96,16 @@ test('the packages are installed again only if one is missing or the lock file d
   expect(installed()).toEqual(['.package-lock.json', 'c'])
 })
 
+test('a package for another platform that npm has recorded causes no installation', async () => {
+  const { add, install, installed } = projectWithPackages()
+  const other = { version: '1.0.0', optional: true }
+  add('package-lock.json', JSON.stringify({ packages: { 'node_modules/other': other } }))
+  const recorded = { 'node_modules/other': { ...other, ideallyInert: true } }
+  add('node_modules/.package-lock.json', JSON.stringify({ packages: recorded }))
+  expect(await install()).toEqual([0, null])
+  expect(installed()).toEqual(['.package-lock.json', 'typescript'])
+})
+
 test('programs that are started at the same time after a change all find the whole build', async () => {
   const { root, program } = project()
   const start = (): Promise<number | null> => {
