@@ -378,6 +378,17 @@ describe.each(TRANSPORTS)('transport %s', (name) => {
     expect((await call(server, framed(hello))).code).toBe(status.OK)
   })
 
+  test('sending clients away does not tell a flow that the member is stopping', async () => {
+    const server = await start([endlessFlow(new Gate())])
+    const flow = open(sessionTo(server))
+    flow.stream.end(framed(hello))
+    await once(flow.stream, 'response')
+    server.startDraining()
+    const { code, fields } = await flow.result()
+    expect(code).toBe(status.UNAVAILABLE)
+    expect(decodeURIComponent(fields['grpc-message'])).toMatch(/^the member is closing this connection/)
+  })
+
   test('a long poll on a drained connection outlives pings', async () => {
     const entered = new Gate()
     const poll = unaryOf(() => {

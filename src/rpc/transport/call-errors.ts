@@ -24,7 +24,10 @@ export function evicted(): BrokerError {
 
 /** UNAVAILABLE: the connection is drained while a response is still streaming. */
 export function draining(): BrokerError {
-  return new BrokerError('CLOSED', 'the member is stopping; retry on another member')
+  return new BrokerError(
+    'CLOSED',
+    'the member is closing this connection, for example because it is stopping or has no working link to a leader; retry on another member',
+  )
 }
 
 /** Converts any value thrown during a call to a gRPC status. */
