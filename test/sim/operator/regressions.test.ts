@@ -153,6 +153,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     ['replace the disk of h', 'renumber a; in conf replace a with a2; deploy conf'],
   ],
   [
+    'a host gets a new address after most disks of its groups were replaced',
+    'two groups',
+    [
+      'reboot c without the disk',
+      'replace the disk of a,b',
+      'renumber a; in conf replace a with a2; deploy conf',
+    ],
+  ],
+  [
     'a host without a record gets a new address',
     'leftover journal of 0.3.0',
     ['renumber a; in conf replace a with a2; deploy conf', 'in copy replace b,c with g,h; deploy copy'],

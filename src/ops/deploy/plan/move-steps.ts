@@ -11,8 +11,7 @@ export async function tryReaddress(
   group: GroupVerdict,
   step: Readdress,
 ): Promise<string | undefined> {
-  if (group.leaderId === 0)
-    return withAdvice(`${group.group} has no leader: ${group.reasons.join('; ')}`, group)
+  if (group.leaderId === 0) return missingLeader(group)
   try {
     await cluster.readdress(group, step)
     return undefined
@@ -25,7 +24,7 @@ export async function tryReaddress(
 /** The groups find each other through the name servers, and each leader then corrects its own records. */
 export function outdatedRecord(group: GroupVerdict, all: readonly GroupVerdict[]): string | undefined {
   const records = group.members.find(({ id }) => id === group.leaderId)?.status?.brokerGroups
-  if (records === undefined) return `${group.group} has no leader`
+  if (records === undefined) return missingLeader(group)
   const outdated = records.find(({ name, members }) =>
     all
       .find((other) => other.group === name)
@@ -34,4 +33,8 @@ export function outdatedRecord(group: GroupVerdict, all: readonly GroupVerdict[]
       ),
   )
   return outdated && `${group.group} has the former addresses of ${outdated.name}`
+}
+
+function missingLeader(group: GroupVerdict): string {
+  return withAdvice(`${group.group} has no leader: ${group.reasons.join('; ')}`, group)
 }
