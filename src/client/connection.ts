@@ -18,6 +18,8 @@ import { isTransient, publicError } from './error-mapping.ts'
 
 const BACKOFF_MS_MIN = 50
 const BACKOFF_MS_MAX = 1_000
+/** The time that a retry must have before the timeout, or a tenth of the timeout if that is less. */
+const RETRY_MS_MIN = 100
 
 /** The services of one member. */
 export interface Channels {
@@ -90,6 +92,8 @@ export class Connection {
     const { waitMs = 0, clientId = this.options.clientId } = options
     const timeoutMs = (options.timeoutMs ?? this.options.timeoutMs) + waitMs
     const deadline = clock.mono() + timeoutMs
+    // An attempt with too little time for an answer would turn a refusal into an unknown outcome.
+    const lastRetryMono = deadline - Math.min(RETRY_MS_MIN, timeoutMs / 10)
     const failures = new Map<string, string>()
     const failedHandshakes = new Set<string>()
     const scope = this.scope(options.signal)
@@ -155,16 +159,14 @@ export class Connection {
           throw new DledgerError(error.code, failures.get(address) ?? '', { outcome, cause: error.cause })
         }
         this.avoid(address)
-        let nextMono = clock.mono()
         if (attempts % book.addresses.length === 0) {
           book.refresh()
           const jitteredMs = (backoffMs * (1 + Math.random())) / 2
-          nextMono += jitteredMs
           await this.pause(Math.max(0, Math.min(jitteredMs, deadline - clock.mono())), scope.signal)
           backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)
         }
-        // A timer can fire early, and an attempt without any time would turn a refusal into an unknown outcome.
-        if (Math.max(nextMono, clock.mono()) >= deadline) {
+        if (clock.mono() >= lastRetryMono) {
+          await this.pause(Math.max(0, deadline - clock.mono()), scope.signal)
           const reasons = [...failures].map(([member, reason]) => `${member}: ${reason}`).join('; ')
           const message = `no member completed the request within ${timeoutMs} ms (${reasons})`
           const { code, cause } = publicError(reported)

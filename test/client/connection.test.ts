@@ -1,6 +1,6 @@
 /** Failover of the public client: what is retried, where, and with which outcome it fails. */
 import { getEventListeners } from 'node:events'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { BrokerError } from '../../src/base/errors.ts'
 import { GroupConsumer } from '../../src/client/consumer.ts'
 import { LedgerHandle } from '../../src/client/ledger.ts'
@@ -148,4 +148,20 @@ test('a last pause that ends early starts no attempt, whose timeout would hide t
   clock.sleep = async (ms) => void (clock.now += ms >= 1 ? ms - 0.5 : ms)
   const message = expect.not.stringContaining('late')
   await expect(transmit(connection, send, {})).rejects.toMatchObject({ outcome: 'none', message })
+})
+
+test.each([0.25, 1, 20])('a pause that ends %d ms before the timeout starts no attempt', async (leftMs) => {
+  const { connection, clock, calls } = fakeGroup(() => ({ status: { code: 50_001, message: 'full' } }))
+  const random = vi.spyOn(Math, 'random').mockReturnValue(1)
+  onTestFinished(() => random.mockRestore())
+  // The first four pauses take 750 ms together.
+  const timeoutMs = 750 + leftMs
+  await expect(transmit(connection, send, { timeoutMs })).rejects.toMatchObject({ outcome: 'none' })
+  expect(calls).toHaveLength(4 * ADDRESSES.length)
+  expect(clock.now).toBeCloseTo(timeoutMs)
+})
+
+test('a send with a short timeout still tries every member', async () => {
+  const { connection } = fakeGroup(({ address }) => (address === C ? stored : fail(refused())))
+  expect(await transmit(connection, send, { timeoutMs: 10 })).toMatchObject([{ status: 'stored' }])
 })
