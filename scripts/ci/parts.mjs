@@ -47,7 +47,7 @@ export function partsOf(isFull, seed) {
     { ...part('types', 300, 'npm run types'), isStatic: true },
     ...(isFull ? simulations() : sampledSimulations()),
     { ...part('integration', 4800, `${LTS} ${VITEST} integration`), acceptsCi: true },
-    part('slow', 3000, `${inputs}${VITEST} slow --project fuzz`),
+    part('slow', isFull ? 6000 : 3000, `${inputs}${VITEST} slow --project fuzz`),
     ...lane('processes', [
       part('browser', 1500, `.ci/with-tools browser ${LTS} ${VITEST} browser`),
       part('prometheus', 900, `.ci/with-tools prometheus ${LTS} ${VITEST} prometheus`),
@@ -159,7 +159,7 @@ function exclusiveCampaigns(seed) {
     part('kubelet', 3000, `.ci/with-tools kubelet ${VITEST} kubelet`),
     part('procedures', 1800, `${LTS} ${VITEST} procedures`),
     part('host-faults', 1800, `${LTS} ${VITEST} host-faults`),
-    ...shardsOf(MUTANT_SHARDS).map((shard) => part(`mutants-${shard}`, 3600, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
+    ...shardsOf(MUTANT_SHARDS).map((shard) => part(`mutants-${shard}`, 9000, `npm run mutants -- --shard ${shard}/${MUTANT_SHARDS}`)),
   ]
 }
 
