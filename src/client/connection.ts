@@ -92,8 +92,6 @@ export class Connection {
     const { waitMs = 0, clientId = this.options.clientId } = options
     const timeoutMs = (options.timeoutMs ?? this.options.timeoutMs) + waitMs
     const deadline = clock.mono() + timeoutMs
-    // An attempt with too little time for an answer would turn a refusal into an unknown outcome.
-    const lastRetryMono = deadline - Math.min(RETRY_MS_MIN, timeoutMs / 10)
     const failures = new Map<string, string>()
     const failedHandshakes = new Set<string>()
     const scope = this.scope(options.signal)
@@ -165,8 +163,10 @@ export class Connection {
           await this.pause(Math.max(0, Math.min(jitteredMs, deadline - clock.mono())), scope.signal)
           backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)
         }
-        if (clock.mono() >= lastRetryMono) {
-          await this.pause(Math.max(0, deadline - clock.mono()), scope.signal)
+        const leftMs = deadline - clock.mono()
+        // An attempt with too little time for an answer would turn a refusal into an unknown outcome.
+        if (leftMs <= Math.min(RETRY_MS_MIN, timeoutMs / 10)) {
+          if (leftMs > 0) await this.pause(leftMs, scope.signal)
           const reasons = [...failures].map(([member, reason]) => `${member}: ${reason}`).join('; ')
           const message = `no member completed the request within ${timeoutMs} ms (${reasons})`
           const { code, cause } = publicError(reported)
