@@ -14,14 +14,22 @@ export function checkSafety(world: World): void {
       ({ clusterIds, hosts }) =>
         clusterIds.includes(data.clusterId) && followers.every(({ host }) => hosts.includes(host.name)),
     )
+  // A failover warns that the old site accepts writes while the sites cannot talk, whichever of them is cut off and when.
+  const isSplitAfterFailover = (one: Leader, other: Leader): boolean =>
+    one.host.isCutOff !== other.host.isCutOff &&
+    world.warnings.some(
+      ({ clusterIds, script }) =>
+        script === undefined &&
+        clusterIds.includes(one.data.clusterId) !== clusterIds.includes(other.data.clusterId),
+    )
   const writers = writersIn(world).filter((one) => !isWarnedOf(one))
   for (const one of writers) {
     const other = writers.find(
-      ({ data, host }) =>
-        data !== one.data &&
-        data.owner === one.data.owner &&
-        data.group === one.data.group &&
-        (world.sites === undefined || canMeet(world, one, { data, host })),
+      (rival) =>
+        rival.data !== one.data &&
+        rival.data.owner === one.data.owner &&
+        rival.data.group === one.data.group &&
+        (world.sites === undefined ? !isSplitAfterFailover(one, rival) : canMeet(world, one, rival)),
     )
     if (other !== undefined)
       throw new Violation(

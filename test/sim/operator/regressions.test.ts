@@ -273,6 +273,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'rare site events of two groups',
     ['switch west --to west; link cut before a: send the joint change of g0'],
   ],
+  [
+    'an old site that starts while the new one is cut off stops when they meet',
+    'two sites',
+    ['failover copy --to west', 'cut off d,e,f', 'power on a,b,c', 'reconnect d,e,f'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
