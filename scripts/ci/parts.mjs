@@ -145,7 +145,8 @@ function exclusiveCampaigns(seed) {
     part('jepsen-restores', 1800, `${JEPSEN} groups --seed 2 --rate 100 --once --nemesis restore-group,restore-all,add-group`),
     part('jepsen-switches', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 2 --workload ${PROTOCOLS} --once --nemesis ${'site-switch,'.repeat(6)}site-switch-crash,site-switch-crash`),
     part('jepsen-three-sites', 1800, `${JEPSEN} --seed 1 --rate 50 --sites 3 --workload ${PROTOCOLS} --once`),
-    part('interop', 3600, `${INTEROP} --seconds 20`),
+    // At the default rate, five clients at once can saturate two cores, and sends then time out with or without a failover.
+    part('interop', 3600, `${INTEROP} --seconds 20 --rate 30`),
     // Six members and five clients saturate two cores, so the latency between groups is judged in a part of its own.
     part('interop-groups', 3600, `${INTEROP} --groups 2 --topics both --tls off --ci --rate 15`),
     part('interop-latency', 1200, `${INTEROP} --groups 2 --topics both --tls off --case prompt`),
