@@ -278,6 +278,17 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites',
     ['failover copy --to west', 'cut off d,e,f', 'power on a,b,c', 'reconnect d,e,f'],
   ],
+  ...['power cut before e: install dledger-mount.conf', 'killed before d: write the record'].map(
+    (interruption) =>
+      [
+        `a restore that changes nothing leaves the old site in service: ${interruption}`,
+        'two sites of 0.3.0',
+        [
+          `restore copy --from /backups --without-site east; ${interruption}`,
+          'in copy replace b,c with g,h; deploy copy',
+        ],
+      ] as const,
+  ),
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

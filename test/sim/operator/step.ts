@@ -67,7 +67,10 @@ async function runAndRecord(
   if (command.verb === 'restore' && !output.includes('Continuing an unfinished restore'))
     world.abandoned.push(...new Set(present.map(rootOf).filter((id) => !world.abandoned.includes(id))))
   const clusterIds = [...new Set(present)]
-  for (const [, hosts = '', script] of output.matchAll(
+  // The warning is part of the plan. If the restore ends before it has recorded that plan, the old cluster is still the only one.
+  const isRecorded = points.some((one) => one.includes('write the record') && one !== interruption?.before)
+  const plan = isRecorded ? output : ''
+  for (const [, hosts = '', script] of plan.matchAll(
     /also had members on (.*?)\. If those hosts return.*?"(.*?)"/g,
   ))
     world.warnings.push({
