@@ -22,7 +22,7 @@ export interface PurgeCounts {
   readonly messages: number
   /** In flight or parked below the minimum of those queues. */
   readonly heldMessages: number
-  /** Those of `messages` and `heldMessages` that a reader has not finished, or that have no reader. */
+  /** Those of `messages` and `heldMessages` that a reader has not finished, or that wait for a first reader. */
   readonly unconsumedMessages: number
   readonly delayedMessages: number
   /** These stay, because their producers decide them. */

@@ -1,7 +1,7 @@
 /** Evaluates the recorded filters of a keeping topic's readers, to find which messages they have really consumed. */
 import { queueOffset } from '../../base/brand.ts'
 import { getOrAdd } from '../../base/collections.ts'
-import { presentRanges, type Interval } from '../../base/gaps.ts'
+import { presentRanges, rangesOutside, type Interval } from '../../base/gaps.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
 import type { BrokerContext } from '../context.ts'
 import type { MessageFilter } from '../filter/message-filter.ts'
@@ -36,7 +36,7 @@ export async function consumedUnowned(
   if (queue.unowned === undefined || view.bulkOperation !== undefined) return []
   const { start, end } = queue.unowned
   const passed = Math.min(end, finishedByAll(view, readers, queue))
-  const consumed = consumedRanges(view, readers, queue)
+  const consumed = consumedRanges(view, readers, queue, 'committed')
   // These ranges end without a read.
   const unfiltered = [
     ...consumed.filter(({ filter }) => filter === ALL_MESSAGES),
@@ -70,6 +70,25 @@ export async function consumedUnowned(
   return ends.filter((range) => range.start < range.end)
 }
 
+/**
+ * The unowned messages below `end` that no reader without a filter has received. It reads no message, so what a filter has
+ * matched is included until a release round has removed it.
+ */
+export function unreadUnowned(
+  view: MachineView,
+  readers: TopicReaders,
+  queue: QueueView,
+  end: number,
+): Interval[] {
+  if (queue.unowned === undefined) return []
+  const received = consumedRanges(view, readers, queue, 'cursor')
+    .filter((one) => one.filter === ALL_MESSAGES && one.start < one.end)
+    .sort((one, other) => one.start - other.start)
+  return queue.unowned.ranges.flatMap((range) =>
+    rangesOutside(received, range.start, Math.min(range.end, end)),
+  )
+}
+
 /** The last result of `countUnmatched` for each queue. A round continues it if the marks were held back. */
 const unmatchedCounts = new WeakMap<QueueView, Interval & { readonly count: number }>()
 
@@ -101,11 +120,15 @@ export async function countUnmatched(
   return count
 }
 
-/** It reads the state at one moment, because a position counts only together with its reading and its filter. */
+/**
+ * It reads the state at one moment, because a position counts only together with its reading and its filter. A range that
+ * ends at the `cursor` includes the messages in flight or parked.
+ */
 function consumedRanges(
   view: MachineView,
   { topic, groups, forwards }: TopicReaders,
   queue: QueueView,
+  position: 'committed' | 'cursor',
 ): Consumed[] {
   const ranges: Consumed[] = []
   for (const group of groups) {
@@ -113,7 +136,7 @@ function consumedRanges(
     const filter = reading && recordedFilter(group, topic)
     const end =
       reading?.end === undefined
-        ? view.consumer(group.id, queue.queue)?.committed
+        ? view.consumer(group.id, queue.queue)?.[position]
         : queueOffset(Math.min(reading.end, view.pullOffset(group.id, queue.queue)?.offset ?? 0))
     if (reading !== undefined && filter !== undefined && end !== undefined)
       ranges.push({ start: reading.start, end, filter })

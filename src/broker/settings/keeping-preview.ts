@@ -1,15 +1,16 @@
 /** Computes, on the leader, how a change of settings affects kept messages and their quota. It runs retention's own rules. */
 import { queueOffset, millis } from '../../base/brand.ts'
-import { countOutside, presentCount, withGap } from '../../base/gaps.ts'
+import { countOutside, isInGap, presentCount, withGap } from '../../base/gaps.ts'
 import { HOUR_MS } from '../../base/units.ts'
 import type { RetentionConfig } from '../../config/config.ts'
 import type { Broker } from '../broker.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
-import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
+import { topicReaders, unconsumedOf } from '../consume/unconsumed.ts'
+import { readersByTopic } from '../groups/backlog.ts'
 import type { TopicId } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import { releasedAmong } from '../machine/retention/unowned.ts'
-import type { GroupView, QueueView, TopicView } from '../machine/view.ts'
+import type { QueueView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Keepers } from '../retention/keepers.ts'
 import type { KeptMessages } from '../retention/kept-messages.ts'
@@ -84,33 +85,35 @@ async function countMessages(
   const before = retention.under({ expiryTime: () => now }).kept
   const after = retention.under({ expiryTime: () => now, view, config }).kept
   const [keepersBefore, keepersAfter] = [before.keepers(), after.keepers()]
-  const readers = readersByTopic(machine)
+  const groups = readersByTopic(machine)
   const counts = new Map<TopicId, MessageCounts>()
   for (const id of new Set([...keepersBefore.keys(), ...keepersAfter.keys()])) {
     const topic = machine.topicById(id)
     const old = { kept: before, keepers: keepersBefore.get(id) }
     const next = { kept: after, keepers: keepersAfter.get(id) }
     if (topic === undefined || isSame(old.keepers, next.keepers)) continue
+    const readers = topicReaders(machine, topic, [...(groups.get(id) ?? [])])
     const sum = { ...NO_MESSAGES }
     for (const number of Array.from(allQueuesOf(machine, topic))) {
       const queue = machine.queue(number)
       if (queue === undefined) continue
       const [start, end] = [await keptFrom(old, queue), await keptFrom(next, queue)]
-      const groups = readers.get(id) ?? []
-      const unread = Math.max(start, firstUnread(machine, queue, groups))
-      // Held messages lie before the first undelivered one. The count takes them for the latest that were delivered.
-      const heldFrom = unread - (next.keepers?.groups === undefined ? heldBy(machine, queue, groups) : 0)
-      const from = old.keepers?.groups === undefined ? start : Math.min(start, heldFrom)
       const unkept = old.keepers && (await before.unkeptAfter(old.keepers, queue, queueOffset(start)))
       const gone = [...releasedAmong(queue), ...(unkept === undefined ? [] : [unkept])].reduce(
         withGap,
         queue.gaps,
       )
-      const countFrom = (offset: number): number => countOutside(gone, offset, end)
-      sum.releasedMessages += countFrom(from)
-      const unownedEnd = Math.min(end, heldFrom, queue.unowned?.end ?? 0)
-      sum.unconsumedMessages +=
-        countOutside(gone, Math.max(from, queue.minOffset), unownedEnd) + countFrom(Math.max(from, heldFrom))
+      sum.releasedMessages += countOutside(gone, start, end)
+      const { ranges, held } = unconsumedOf(machine, readers, queue)
+      for (const range of ranges)
+        sum.unconsumedMessages += countOutside(gone, Math.max(start, range.start), Math.min(end, range.end))
+      // A group that keeps messages also keeps those that it holds, wherever they are.
+      for (const offset of next.keepers?.groups === undefined ? held : []) {
+        const isInRange = offset >= start && !isInGap(gone, offset)
+        if (offset >= end || (!isInRange && old.keepers?.groups === undefined)) continue
+        sum.unconsumedMessages++
+        if (!isInRange) sum.releasedMessages++
+      }
       const longerMs = next.keepers?.longerMs ?? 0
       if (longerMs <= (old.keepers?.longerMs ?? 0)) continue
       const covered = await offsetByTime(broker.reader, queue, millis(Math.max(0, now - longerMs)))
@@ -127,25 +130,6 @@ function isSame(one: Keepers | undefined, other: Keepers | undefined): boolean {
 
 async function keptFrom({ kept, keepers }: Rule, queue: QueueView): Promise<number> {
   return keepers === undefined ? queue.nextOffset : kept.keptFrom(keepers, queue)
-}
-
-/** The messages in flight or parked, by the group that holds the most. */
-function heldBy(view: MachineView, { queue }: QueueView, groups: readonly GroupView[]): number {
-  return groups.reduce((most, { id }) => Math.max(most, queueBacklog(view, id, queue)?.held ?? 0), 0)
-}
-
-/** The first offset that some group has yet to receive. Without a group, nothing has been received. */
-function firstUnread(view: MachineView, { queue }: QueueView, groups: readonly GroupView[]): number {
-  const offsets = groups.flatMap(({ id }) => queueBacklog(view, id, queue)?.next ?? [])
-  return offsets.length === 0 ? 0 : Math.min(...offsets)
-}
-
-function readersByTopic(view: MachineView): Map<TopicId, GroupView[]> {
-  const readers = new Map<TopicId, GroupView[]>()
-  for (const group of view.groups())
-    for (const { id } of topicsReadBy(view, group))
-      if (readers.get(id)?.push(group) === undefined) readers.set(id, [group])
-  return readers
 }
 
 /** The state as it would be after a change to one topic. */

@@ -103,7 +103,7 @@ export interface KeepingEffect {
   readonly overrunBytes: number
   /** The messages that are kept now, but not after the change. */
   readonly releasedMessages: number
-  /** The part of `released_messages` that some consumer group has not consumed, or that no group reads. */
+  /** The part of `released_messages` that a consumer group or a forward has not finished, or that wait for a first reader. */
   readonly unconsumedMessages: number
   /** The stored messages that a longer retention would cover by their age, but that were already released. */
   readonly uncoveredMessages: number

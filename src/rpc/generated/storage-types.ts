@@ -57,7 +57,7 @@ export interface PurgeTopicResponse {
    * This field and the next are absent if a broker group of an older version holds the topic.
    */
   readonly heldMessages?: number
-  /** Those of `messages` and `held_messages` that a consumer group or a forward has not finished, or that have no reader. */
+  /** Those of `messages` and `held_messages` that a consumer group or a forward has not finished, or that wait for a first reader. */
   readonly unconsumedMessages?: number
 }
 

@@ -1,12 +1,32 @@
 import { expect, test } from 'vitest'
 import { countReset } from '../../../src/admin/reset-counts.ts'
 import { queueOffset } from '../../../src/base/brand.ts'
+import { parseFilter } from '../../../src/broker/filter/parse-filter.ts'
 import { keptTopics } from '../../../src/broker/groups/kept-topics.ts'
+import { previewKeeping } from '../../../src/broker/settings/keeping-preview.ts'
 import { groupRequest, message, requestKey } from '../../support/sim-broker.ts'
 import { numbered, QUEUE, RetentionWorld } from '../support/retention-world.ts'
 
 async function unconsumed({ sim }: RetentionWorld): Promise<number> {
   return (await sim.finish(sim.broker.retention.purge.preview('t'))).unconsumedMessages
+}
+
+/** What a purge and `--no-keep-unconsumed` announce as unconsumed. */
+async function announced(world: RetentionWorld): Promise<(number | undefined)[]> {
+  const { sim } = world
+  const change = { name: 't', keepUnconsumed: false }
+  const [effect] = await sim.finish(previewKeeping(sim.broker, sim.broker.settings.retention, change))
+  expect(effect?.releasedMessages ?? 0).toBeGreaterThanOrEqual(effect?.unconsumedMessages ?? 0)
+  return [await unconsumed(world), effect?.unconsumedMessages ?? 0]
+}
+
+/** Topic `t` keeps six messages, and has had no reader. */
+async function waitingForFirstReader(): Promise<RetentionWorld> {
+  const world = await RetentionWorld.start()
+  await world.sim.finish(world.sim.admin.updateTopic({ name: 't', keepUnconsumed: true }))
+  await world.sim.send('t', numbered('early', 6))
+  await world.sim.run(1_000, 500)
+  return world
 }
 
 test('a message is unconsumed, once, until its slowest group and every forward have finished it', async () => {
@@ -55,6 +75,55 @@ test('messages in flight below the minimum count as unconsumed and as kept', asy
     (await sim.finish(countReset(sim.broker, { group: 'g', topic: 't', to, value: 0 }))).queues
   expect(await reset('earliest')).toMatchObject([{ skipped: 0, redelivered: 3 }])
   expect(await reset('latest')).toMatchObject([{ offset: 5, skipped: 4, redelivered: 0 }])
+})
+
+test('messages that the only group began after are unconsumed, and so are those that it holds', async () => {
+  const world = await waitingForFirstReader()
+  const { sim } = world
+  await sim.finish(sim.admin.createGroup(groupRequest('late', 'latest', 0, 9)))
+  expect(await world.consume({ group: 'late' })).toEqual([])
+  expect(await announced(world)).toEqual([6, 6])
+  await sim.run(1_000, 500)
+  await sim.send('t', numbered('m', 5))
+  const received = await sim.finish(sim.receive({ group: 'late', messagesMax: 4, invisibleMs: 600_000 }))
+  await world.ack(received.slice(2))
+  expect(await announced(world)).toEqual([9, 9])
+  await world.retain()
+  expect(await announced(world)).toEqual([9, 9])
+})
+
+test('messages that a first reader was reset past stay unconsumed', async () => {
+  const world = await waitingForFirstReader()
+  const { sim } = world
+  await world.ack(await sim.finish(sim.receive({ messagesMax: 2 })))
+  await world.retain()
+  const request = { group: 'g', topic: 't', to: 'latest', value: 0, queueId: undefined }
+  await sim.finish(sim.broker.offsetReset.reset({ ...request, requestKey: requestKey() }))
+  expect(await announced(world)).toEqual([4, 4])
+})
+
+test("messages that a first reader's filter passed over stay unconsumed", async () => {
+  const world = await waitingForFirstReader()
+  expect(await world.consume({ filter: parseFilter('tag', 'other') })).toEqual([])
+  expect(await announced(world)).toEqual([6, 6])
+})
+
+test('what a first reader has acknowledged is consumed before retention releases it', async () => {
+  const world = await waitingForFirstReader()
+  await world.ack((await world.sim.finish(world.sim.receive({ messagesMax: 4 }))).slice(1))
+  expect(await announced(world)).toEqual([3, 3])
+})
+
+test('the messages that two groups hold are all unconsumed', async () => {
+  const world = await waitingForFirstReader()
+  const { sim } = world
+  await sim.finish(sim.admin.createGroup(groupRequest('other', 'earliest', 0, 9)))
+  const invisibleMs = 600_000
+  const first = await sim.finish(sim.receive({ invisibleMs }))
+  const second = await sim.finish(sim.receive({ group: 'other', invisibleMs }))
+  await world.ack(first.slice(2))
+  await world.ack(second.slice(0, 4))
+  expect(await announced(world)).toEqual([4, 4])
 })
 
 test.each([
