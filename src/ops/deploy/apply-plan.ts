@@ -12,7 +12,10 @@ import type { Plan } from './plan/plan.ts'
 import type { FoundedState, HostStep } from './plan/steps.ts'
 
 /** The record for the start of a plan, with the cluster ids that the plan found. */
-export function recordOf(run: Run, { steps, sets, moves, founded, canary }: Prepared): DeploymentRecord {
+export function recordOf(
+  run: Run,
+  { steps, sets, moves, founded, formerVoters, canary }: Prepared,
+): DeploymentRecord {
   const record = currentRecord(run)
   const groups = sets
     .flatMap((set) => set.groups)
@@ -29,6 +32,7 @@ export function recordOf(run: Run, { steps, sets, moves, founded, canary }: Prep
       ...record.unfinished,
       restore: undefined,
       moves: unfinishedMoves(record, skippedHosts(run), moves),
+      formerVoters,
       ...(steps.length > 0 && { deploy: true }),
       ...(canary && { canary: canary.host }),
     },

@@ -35,7 +35,11 @@ export interface Run extends OpenedDeployment {
 
 export type Prepared = Plan &
   Pick<Desired, 'secrets'> &
-  Pick<Facts, 'founded'> & { readonly marks: readonly PlanMark[] }
+  Pick<Facts, 'founded'> & {
+    readonly marks: readonly PlanMark[]
+    /** As in the deployment's record. */
+    readonly formerVoters: DeploymentRecord['unfinished']['formerVoters']
+  }
 
 export function presentHosts({ deployment, absentHosts }: OpenedDeployment): string[] {
   return hostsOf(deployment).filter((host) => !absentHosts.includes(host))

@@ -1,5 +1,6 @@
 /** Gathers the facts and the secrets that a plan needs, and derives the plan. */
 import type { HostFile } from '../deployment/host-set.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 import { neededSecrets } from './certificates.ts'
 import { currentRecord, type Prepared, type Run } from './deploy-run.ts'
 import { observeGroups } from './deployed-cluster.ts'
@@ -10,7 +11,7 @@ import { levelRises } from './plan/plan-levels.ts'
 import { configMarks, updatesIn } from './plan/plan-marks.ts'
 import { planMoves } from './plan/plan-moves.ts'
 import { plan } from './plan/plan.ts'
-import type { Facts } from './plan/steps.ts'
+import type { Facts, Step } from './plan/steps.ts'
 
 export async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared> {
   const { directory, deployment, security, request, ports, release, cluster, absentHosts, moves = [] } = run
@@ -60,5 +61,21 @@ export async function prepare(run: Run, hosts: Facts['hosts']): Promise<Prepared
     ...levelRises(desired, facts, planned.steps),
   ]
   const issued = new Map([...secrets].filter(([host]) => host === (planned.canary?.host ?? host)))
-  return { ...planned, marks, secrets: issued, founded: facts.founded }
+  const formerVoters = formerVotersOf(facts, planned.steps, unfinished.formerVoters)
+  return { ...planned, marks, secrets: issued, founded: facts.founded, formerVoters }
+}
+
+/** The new file replaces the record's before the hosts are replaced, and a restore in between must still find them. */
+function formerVotersOf(
+  { groups }: Facts,
+  steps: readonly Step[],
+  recorded: Prepared['formerVoters'],
+): Prepared['formerVoters'] {
+  const found = steps.flatMap((step) => {
+    if (step.type !== 'retire') return []
+    const voters = groups.get(step.group)?.list?.members.filter(({ role }) => role !== 'learner') ?? []
+    const hosts = voters.map(({ clientEndpoint }) => hostOf(clientEndpoint))
+    return hosts.includes(step.host) ? [[step.group, hosts] as const] : []
+  })
+  return found.length === 0 ? recorded : { ...recorded, ...Object.fromEntries(found) }
 }

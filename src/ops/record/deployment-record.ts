@@ -18,6 +18,7 @@ export const RECORD_FILE = 'applied.json'
 const HISTORY_MAX = 100
 
 const ID = z.string().regex(/^[\w.@-]+$/)
+const HOST = z.string().regex(/^[\w:][\w.:-]*$/)
 const RECORD = z.object({
   version: z.literal(1),
   /** Identifies the deployment for its whole life. A restore changes the cluster ids, but not the lineage. */
@@ -42,7 +43,9 @@ const RECORD = z.object({
     /** The host to which `deploy --canary` has applied the file. */
     canary: z.string().optional(),
     /** By host, the former address that the logs may still have. */
-    moves: z.record(z.string(), z.string().regex(/^[\w:][\w.:-]*$/)).optional(),
+    moves: z.record(z.string(), HOST).optional(),
+    /** By group, the hosts of its voters when a deploy last found one that `file` does not list. */
+    formerVoters: z.record(z.string(), z.array(HOST)).optional(),
     restore: JOURNAL.optional(),
     /** The site that is to become active. */
     failover: z.string().optional(),

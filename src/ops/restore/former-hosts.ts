@@ -23,7 +23,15 @@ export function deployedHosts(directory: string): string[] {
   const path = join(directory, RECORD_FILE)
   if (!existsSync(path)) return configuredHosts(directory)
   const saved = parseRecord(readConfigText(path, 'record'), path)
-  return [...configuredHosts(directory), ...hostsIn(saved), ...Object.values(saved.unfinished.moves ?? {})]
+  return [
+    ...configuredHosts(directory),
+    ...recordedHosts(saved),
+    ...Object.values(saved.unfinished.moves ?? {}),
+  ]
+}
+
+function recordedHosts(record: DeploymentRecord): string[] {
+  return [...hostsIn(record), ...Object.values(record.unfinished.formerVoters ?? {}).flat()]
 }
 
 function configuredHosts(directory: string): string[] {
@@ -37,7 +45,7 @@ export function formerHosts(
   after: DeploymentRecord,
 ): string[] {
   const current = hostsIn(after)
-  return [...new Set([...configuredHosts(directory), ...(before ? hostsIn(before) : [])])].filter(
+  return [...new Set([...configuredHosts(directory), ...(before ? recordedHosts(before) : [])])].filter(
     (host) => !current.includes(host),
   )
 }

@@ -123,5 +123,5 @@ function voterLists(
   const configured = [...installed, ...deployedConfigs(directory)]
     .filter((config) => config.group === group.name)
     .map(({ members }) => members.map(({ client }) => hostOf(client)))
-  return [...live, ...recorded, ...configured]
+  return [...live, ...recorded, record?.unfinished.formerVoters?.[group.name] ?? [], ...configured]
 }

@@ -1,5 +1,5 @@
 /** What a restore does to the hosts around their data: it installs what a new host lacks. */
-import { NAMESRV_CONFIG_PATH, NAMESRV_UNIT } from '../deployment/host-set.ts'
+import { brokerUnitOf, NAMESRV_CONFIG_PATH, NAMESRV_UNIT, TARGET_UNIT } from '../deployment/host-set.ts'
 import type { OpenedDeployment } from '../deploy/open-deployment.ts'
 import { neededSecrets } from '../deploy/certificates.ts'
 import { configuredHost } from '../deploy/installed-members.ts'
@@ -8,6 +8,7 @@ import { checkMember } from '../deploy/plan/plan-group.ts'
 import { planHost } from '../deploy/plan/plan-host.ts'
 import type { Facts, Update } from '../deploy/plan/steps.ts'
 import type { Claim } from '../record/claim-hosts.ts'
+import type { Job } from './restore-members.ts'
 import type { Target } from './restore-plan.ts'
 
 export interface Installation {
@@ -75,4 +76,17 @@ export async function planInstallations(
     }
   }
   return installations
+}
+
+/** A host that a repeat leaves out of a group may have a member of the replaced cluster, which must not start at boot. */
+export function enablingSteps(installations: readonly Installation[], jobs: readonly Job[]): Update[] {
+  return installations.flatMap(({ after }) => {
+    const withheld = jobs
+      .filter(
+        ({ set, restoredHosts }) => set.hosts.includes(after.host) && !restoredHosts.includes(after.host),
+      )
+      .flatMap(({ set, group }) => [brokerUnitOf(set, group.name), TARGET_UNIT])
+    const enables = after.enables.filter((unit) => !withheld.includes(unit))
+    return enables.length === 0 ? [] : { ...after, enables }
+  })
 }

@@ -26,7 +26,7 @@ import { RejoinReport } from '../deploy/rejoin-report.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
 import { formerHosts, informFormerHosts } from './former-hosts.ts'
 import { checkOtherMembers } from './other-members.ts'
-import { type Installation, planInstallations } from './restore-hosts.ts'
+import { enablingSteps, type Installation, planInstallations } from './restore-hosts.ts'
 import { planJobs } from './restore-jobs.ts'
 import { type Journal, removeDirectoryJournal, unfinishedRestore } from './restore-journal.ts'
 import { restoreMarks } from './restore-marks.ts'
@@ -262,7 +262,7 @@ async function replace(
   await informFormerHosts(former, claim.keeper.record ?? claim.proposed, run.ports.agent)
   removeDirectoryJournal(directory)
   await restoreMembers(jobs, run)
-  for (const { after } of installations) if (after.enables.length > 0) await agent.run(after)
+  for (const step of enablingSteps(installations, jobs)) await agent.run(step)
   await rejoin(run, jobs)
   await onAll(run.involved, (host) =>
     deployment.backupHosts.includes(host) && !jobs.some(({ standbyHosts }) => standbyHosts.includes(host))

@@ -289,6 +289,23 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
         ],
       ] as const,
   ),
+  ...[[], ['power off g,h'], ['deploy conf; killed before j: prepare']].map(
+    (between) =>
+      [
+        `a restore finds the hosts that an interrupted deploy was replacing, after [${between.join()}]`,
+        'replaced hosts',
+        ['in conf replace g,h with i,j; deploy conf; killed before j: prepare', ...between, 'reinstall a'],
+      ] as const,
+  ),
+  [
+    'a repeated restore does not enable the former member of a host that it has left out',
+    'two sites',
+    [
+      'replace the disk of d,e,f',
+      'in conf replace b,c with g,h; deploy conf',
+      'restore conf --from /backups --without-host a --site east --broker-group g0',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
