@@ -100,3 +100,15 @@ test('a full disk takes a part of a write', async () => {
   })
   expect([...disk.bytesOf('a')]).toEqual([...Buffer.alloc(10, 1), 2, 2, 2, 2, 3])
 })
+
+test.each(['log/witness', 'log/witness.new'])(
+  'the use of the disk does not depend on the length of %s',
+  async (path) => {
+    const usedWith = async (length: number): Promise<number> => {
+      const disk = new SimDisk()
+      await (await disk.open(path, { create: true })).write([Buffer.alloc(length)], 0)
+      return disk.usedBytes
+    }
+    expect(await usedWith(240)).toBe(await usedWith(241))
+  },
+)

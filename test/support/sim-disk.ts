@@ -7,6 +7,13 @@ import type { DiskFile, FileSize, FolderDisk, OpenOptions } from '../../src/base
 import type { Prng } from '../../src/base/prng.ts'
 import { SimInode } from './sim-inode.ts'
 
+/**
+ * The witness file has decimal checksums of entries with random request keys, so its length varies between runs of one seed.
+ * It counts with at most this size, which every witness with a checksum exceeds.
+ */
+const WITNESS_BYTES_MAX = 100
+const WITNESS_PATH = 'log/witness'
+
 /** One call to the disk, as the hook sees it before it happens. */
 export interface DiskOperation {
   readonly kind: 'open' | 'read' | 'write' | 'sync' | 'truncate' | 'remove' | 'rename' | 'syncFolder' | 'list'
@@ -141,7 +148,8 @@ export class SimDisk implements FolderDisk {
   /** How many bytes all files hold. */
   get fileBytes(): number {
     let used = 0
-    for (const inode of this.#names.values()) used += inode.size - inode.holeBytes
+    for (const [path, { size, holeBytes }] of this.#names)
+      used += path.startsWith(WITNESS_PATH) ? Math.min(size, WITNESS_BYTES_MAX) : size - holeBytes
     return used
   }
 
