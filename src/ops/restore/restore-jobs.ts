@@ -37,7 +37,6 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     inputs.report(
       `This replaces the unfinished restore with ${unfinished.options}, whose data is set aside too.`,
     )
-  const hint = targets.length > 1 ? '\nTo restore one group at a time, add --broker-group.' : ''
   const surveys: (Survey & Pick<Job, 'restoredHosts'>)[] = []
   for (const target of targets) {
     const { name } = target.group
@@ -45,7 +44,9 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     const clusterId = earlier?.clusterId ?? newClusterId(name)
     const point = earlier
       ? POINT.parse(earlier)
-      : await source.find(name, request).catch((error: unknown) => refuse(messageOf(error) + hint))
+      : await source
+          .find(name, request)
+          .catch((error: unknown) => refuse(messageOf(error) + hintFor(name, targets, unfinished)))
     const { pending, restoredHosts } = hostsOf(target, clusterId, inputs.facts)
     const rooms = await onAll(
       pending,
@@ -57,6 +58,14 @@ export async function planJobs(targets: readonly Target[], inputs: JobInputs): P
     ...survey,
     plan: planRestore(survey, surveys, request.deletePresentData === true),
   }))
+}
+
+/** What to do if `group` has no usable backup. An unfinished restore of other groups waits for its leader. */
+function hintFor(group: string, targets: readonly Target[], unfinished: Journal | undefined): string {
+  if (targets.length === 1) return ''
+  if (unfinished === undefined || unfinished.groups.some((plan) => plan.group === group))
+    return '\nTo restore one group at a time, add --broker-group.'
+  return `\nThe unfinished restore needs a leader of ${group}. If that group has no backup and has lost its majority, stop a member that has its data, and run "dledger-cli member recover -c CONFIG" there. Then repeat the restore with ${unfinished.options}.`
 }
 
 /** A restored group that has lost the data of most members elects no leader. A host that is off may still have its data. */

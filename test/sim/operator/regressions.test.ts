@@ -306,6 +306,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'restore conf --from /backups --without-host a --site east --broker-group g0',
     ],
   ],
+  [
+    'a restore that waits for a group without a backup names the way to recover that group',
+    'one site',
+    [
+      'renumber a; in conf replace a with a2; deploy conf',
+      'in conf add g1; deploy conf; power cut before a2: prepare #2',
+      'replace the disk of b,c',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
