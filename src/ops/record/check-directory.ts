@@ -153,8 +153,9 @@ export function checkUnrecordedHosts(
       refuse(
         `${host} is configured as ${former}, but no host has a record that shows it to be that machine. Correct the hosts in ${fileIn(directory)}, or follow "Changing addresses" in the manual.`,
       )
+    const holders = members.filter((one) => one.group === group && one.clusterId === clusterId)
     refuse(
-      `${host} has a member of ${group} with the cluster id ${clusterId}, which ${directory.path} did not deploy. Correct the hosts in ${fileIn(directory)}. To manage that cluster, run "${pullCommand('NEW_DIRECTORY')} --host ${host}". If it is obsolete, stop that member and run "dledger-cli data set-aside --data ${dataDirectoryOf(set, group)}" on ${host}.`,
+      `${host} has a member of ${group} with the cluster id ${clusterId}, which ${directory.path} did not deploy. Correct the hosts in ${fileIn(directory)}. To manage that cluster, run "${pullCommand('NEW_DIRECTORY')} --host ${host}". If it is obsolete, stop its members and run "dledger-cli data set-aside --data ${dataDirectoryOf(set, group)}" on ${holders.map((one) => one.host).join(', ')}.`,
     )
   }
 }

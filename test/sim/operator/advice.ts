@@ -31,10 +31,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [/is unfinished: repeat it with (.+)/, ({ name }, options) => [`restore ${name} ${options}`]],
   [/Run "dledger (pull \w+)", and make your edits again/, (_, command) => [command]],
   [
-    /with the cluster id (\S+), which .* run "dledger pull NEW_DIRECTORY --host (\w+)".*--data ([^"]+)"/,
-    ({ world, line }, clusterId, host, path) => [
+    /with the cluster id (\S+), which .* run "dledger pull NEW_DIRECTORY --host (\w+)".*--data ([^"]+)" on ([\w, ]+)/,
+    ({ world, line }, clusterId, host, path, holders) => [
       world.abandoned.includes(rootOf(clusterId))
-        ? `on ${host} set aside ${path}; ${line}`
+        ? [...holders.split(', ').map((holder) => `on ${holder} set aside ${path}`), line].join('; ')
         : `pull fresh --host ${host}`,
     ],
   ],

@@ -315,6 +315,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'replace the disk of b,c',
     ],
   ],
+  [
+    'a deploy names all hosts that have a member of an obsolete cluster',
+    'two sites of 0.3.0',
+    [
+      'replace the disk of d,e,f',
+      'restore conf --from /backups --without-site east --broker-group g0',
+      'reboot f without the disk',
+      'return conf',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
