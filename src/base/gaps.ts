@@ -71,11 +71,6 @@ export function skipGap(gaps: Gaps, offset: number): QueueOffset {
   return offset as QueueOffset
 }
 
-/** Whether one of the ranges contains `offset`. */
-export function covers(ranges: readonly Interval[], offset: number): boolean {
-  return ranges.some(({ start, end }) => start <= offset && offset < end)
-}
-
 export function isInGap(gaps: Gaps, offset: number): boolean {
   return skipGap(gaps, offset) !== offset
 }

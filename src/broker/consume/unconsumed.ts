@@ -1,6 +1,6 @@
 /** Counts the distinct messages that their readers have not finished. Reads only memory. */
 import { queueOffset, type QueueOffset } from '../../base/brand.ts'
-import { type Interval, covers, presentCount, presentRanges } from '../../base/gaps.ts'
+import { type Interval, isInGap, presentCount, presentRanges } from '../../base/gaps.ts'
 import { allQueuesOf } from '../catalog/topic-queues.ts'
 import type { QueueNumber } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -25,7 +25,7 @@ export function unconsumedIn(view: MachineView, topic: TopicView, groups: readon
     const queue = view.queue(number)
     if (queue === undefined) continue
     const { ranges, held } = unconsumedOf(view, readers, queue)
-    const redriven = [...view.redriven(number)].filter((offset) => covers(ranges, offset))
+    const redriven = [...view.redriven(number)].filter((offset) => isInGap(ranges, offset))
     count += held.length - redriven.length
     for (const { start, end } of ranges) count += end - start
   }
@@ -57,7 +57,7 @@ export function unconsumedOf(view: MachineView, readers: TopicReaders, queue: Qu
   const ranges = [...unreadUnowned(view, readers, queue, first), { start: first, end: Infinity }].flatMap(
     ({ start, end }) => presentRanges(queue, start, end),
   )
-  return { ranges, held: heldBelow(view, number, first, groups).filter((offset) => !covers(ranges, offset)) }
+  return { ranges, held: heldBelow(view, number, first, groups).filter((offset) => !isInGap(ranges, offset)) }
 }
 
 /** The messages of a queue from `start` on, and the earlier ones that `groups` have in flight or parked. */
