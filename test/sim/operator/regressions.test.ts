@@ -325,6 +325,31 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'return conf',
     ],
   ],
+  [
+    'a deploy does not replace all hosts that have a member of a restored group',
+    'two groups',
+    [
+      'power off a',
+      'restore conf --from /backups --without-host a --broker-group g0',
+      'power on a; in conf replace b,c with h,i; deploy conf',
+    ],
+  ],
+  [
+    'a deploy returns to the old cluster after a restore that has only moved data aside',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east --broker-group g0; power cut before e: set aside g0',
+      'return copy',
+    ],
+  ],
+  [
+    'an interrupted change of addresses ends although one host is off and another is reinstalled',
+    'two groups',
+    [
+      'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf; power cut before a2: install member.yaml',
+      'reinstall b2',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -23,7 +23,7 @@ import {
 import { Memo } from '../../deployment/memo.ts'
 import { keepsMajority } from '../absent-hosts.ts'
 import { FOUNDED_FILE } from '../founded-record.ts'
-import type { HostFacts } from '../observe.ts'
+import type { HostFacts, MemberIdentity } from '../observe.ts'
 import { foundingSite, placements, siteFault, votingSites } from './plan-sites.ts'
 import type { Admission, Facts, Retirement, Step } from './steps.ts'
 
@@ -73,6 +73,7 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
   if (!hasRun(set, name, facts)) return planFounding(set, { ...group, clusterId }, facts)
   const empty = set.hosts.filter((_, at) => identities[at] === undefined)
   if (list === undefined && empty.length > 0) refuse(leaderlessFault(set, name, empty, facts))
+  if (list !== undefined) checkRemainingMember(set, list, present)
   const standbyHosts = list === undefined ? [] : hostsOutside(set, votingSites(set, list)[0])
   const nextId = Math.max(list?.nextId ?? 0, ...present.map(({ memberId }) => memberId + 1))
   const newcomers = votersFirst(empty, standbyHosts)
@@ -91,6 +92,17 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
         ? []
         : [...dismissalsOf(set, planned, admissions, list), ...placements(set, planned, admissions, list)],
   }
+}
+
+/** New members know no leader, so every run finds the group through a member that the file keeps. */
+function checkRemainingMember(set: HostSet, list: MemberList, present: readonly MemberIdentity[]): void {
+  if (list.members.some(({ id }) => present.some(({ memberId }) => memberId === id))) return
+  const unlisted = list.members
+    .map(({ clientEndpoint }) => hostOf(clientEndpoint))
+    .filter((host) => !set.hosts.includes(host))
+  refuse(
+    `no host in the file has a current member of ${list.group}. ${unlisted.length === 0 ? 'Mount the disks.' : `Deploy first without that edit, and replace ${unlisted.join(', ')} afterwards.`}`,
+  )
 }
 
 /** Only a leader can give ids to the members on `empty`. Stopped members that are a majority of their site can elect one. */
