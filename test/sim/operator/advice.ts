@@ -57,7 +57,11 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [
     /(\w+)2 has no member of .* if a host is lost, keep its former name/,
-    ({ name, line }, host) => [`in ${name} replace ${host}2 with ${host}; ${line} --without-host ${host}`],
+    ({ name, line, outcome }, host) => {
+      const others = outcome.command.flags['without-host']?.split(',') ?? []
+      const absent = [...others.filter((other) => other !== `${host}2`), host].join(',')
+      return [`in ${name} replace ${host}2 with ${host}; ${line.replace(/ --without-host \S+/, '')} --without-host ${absent}`]
+    },
   ],
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
@@ -158,12 +162,11 @@ export function powerUps(world: World): string[] {
 }
 
 /** A host whose address is gone gets its new one. */
-function replaceFormerAddresses({ world, name, line }: Reading): string[] {
+function replaceFormerAddresses({ world, name, line, outcome }: Reading): string[] {
   const gone = hostsIn(fileOf(directory(world, name))).filter((host) => hostNamed(world, host).isGone)
-  return andRepeat(
-    gone.map((host) => `in ${name} replace ${host} with ${host}2`),
-    line,
-  )
+  const edits = gone.map((host) => `in ${name} replace ${host} with ${host}2`)
+  const starts = edits.length > 0 && outcome.error.includes('Start these hosts') ? powerUps(world) : []
+  return andRepeat([...starts, ...edits], line)
 }
 
 function setAsideOutdated({ world, line }: Reading, path: string): string[] {

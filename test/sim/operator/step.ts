@@ -63,6 +63,7 @@ async function runAndRecord(
     .map(({ clusterId }) => clusterId)
   const outcome = await runCommand(world, workstation, command, interruption)
   const { output, points } = outcome
+  if (command.verb === 'deploy' && outcome.status === 'done') withdrawWarnings(world, output)
   if (points.length === 0) return outcome
   if (command.verb === 'restore' && !output.includes('Continuing an unfinished restore'))
     world.abandoned.push(...new Set(present.map(rootOf).filter((id) => !world.abandoned.includes(id))))
@@ -82,4 +83,12 @@ async function runAndRecord(
   if (output.includes('Keep clients away from the other site'))
     world.warnings.push({ clusterIds, hosts: cutOff, script: undefined })
   return outcome
+}
+
+/** A restore's warning is void once a deploy has put the old cluster back into service, which its plan shows. */
+function withdrawWarnings(world: World, output: string): void {
+  const [, deployed = ''] = /^Plan for cluster (.*)/m.exec(output) ?? []
+  world.warnings = world.warnings.filter(
+    ({ script, clusterIds }) => script === undefined || !clusterIds.some((id) => deployed.includes(id)),
+  )
 }
