@@ -60,12 +60,18 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     ({ name, line, outcome }, host) => {
       const others = outcome.command.flags['without-host']?.split(',') ?? []
       const absent = [...others.filter((other) => other !== `${host}2`), host].join(',')
-      return [`in ${name} replace ${host}2 with ${host}; ${line.replace(/ --without-host \S+/, '')} --without-host ${absent}`]
+      return [
+        `in ${name} replace ${host}2 with ${host}; ${line.replace(/ --without-host \S+/, '')} --without-host ${absent}`,
+      ]
     },
   ],
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
   [/still has a leader at site east.*stop the members there first/, stopFormerSite],
+  [
+    /still has a leader at site (\w+):\d+.*stop the members there first/,
+    ({ line }, host) => [`on ${host} run systemctl stop dledger-broker dledger-broker@g1; ${line}`],
+  ],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [
     /add (--without-host [\w,]+(?: --without-site \w+)?)/,

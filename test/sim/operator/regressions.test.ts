@@ -350,6 +350,42 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'reinstall b2',
     ],
   ],
+  [
+    'a deploy takes back a host that has missed both its new address and a restore',
+    'replaced hosts',
+    [
+      'renumber a,g,h; in conf replace a,g,h with a2,g2,h2; deploy conf; power cut before a2: prepare',
+      'restore conf --from /backups --without-host a2',
+    ],
+  ],
+  [
+    'a deploy does not start a replaced cluster while a host has its successor',
+    'two sites of 0.3.0',
+    [
+      'restore copy --from /backups --without-site east',
+      'restore copy --from /backups --without-site east; power cut before f: prepare',
+      'replace the disk of d,e',
+    ],
+  ],
+  [
+    'a deploy does not adopt a replaced cluster while it leaves out the site of its successor',
+    'two sites of 0.3.0',
+    ['restore copy --from /backups --without-site east', 'cut off d,e,f', 'power on a,b,c'],
+  ],
+  [
+    'a deploy does not advise leaving out a host that is new',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east; killed before f: stop g1',
+      'replace the disk of f',
+      'in conf replace c with g; deploy conf',
+    ],
+  ],
+  [
+    'an interrupted failover ends although the file lacks hosts of the former site',
+    'two sites of 0.3.0',
+    ['in conf replace b,c with g,h; deploy conf', 'failover conf --to west; power cut before d: fence g1'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

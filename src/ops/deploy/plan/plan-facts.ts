@@ -1,14 +1,16 @@
 /** Completes the observed facts for the planner: stand-ins for absent hosts, and hosts without their outdated data. Pure. */
 import { rootOf } from '../../../dledger/membership/cluster-lineage.ts'
 import {
+  atSite,
   brokerUnitOf,
   endpointOf,
   type Group,
   type HostSet,
   memberConfigPathOf,
 } from '../../deployment/host-set.ts'
+import { configuredHost } from '../installed-members.ts'
 import type { HostFacts, MemberIdentity } from '../observe.ts'
-import { installedConfig, refuse } from './plan-group.ts'
+import { installedConfig, refuse, refuseTwoClusters } from './plan-group.ts'
 import type { Desired, Facts, SetAside } from './steps.ts'
 
 /**
@@ -30,12 +32,31 @@ export function withoutOutdatedData(
         if (!isReplaced(heldId) || isReplaced(clusterId)) return []
         const identities = new Map([...found.identities].filter(([name]) => name !== group))
         const active = new Set([...found.active].filter((unit) => unit !== brokerUnitOf(set, group)))
-        hosts.set(host, { ...found, identities, active })
+        const files = new Map(found.files)
+        // The host has missed a change of its address too, and its new member needs none of the former one.
+        if (configuredHost(set, group, found) !== host) files.delete(memberConfigPathOf(set, group))
+        hosts.set(host, { ...found, identities, active, files })
         return [{ type: 'setAside', host, set, group, program: release.program, clusterId }]
       }),
     ),
   )
   return { steps, facts: { ...facts, hosts } }
+}
+
+/** Rule: a cluster that a restore has replaced returns to service only if no site can have its successor. */
+export function checkReplacedData(set: HostSet, { hosts, replacedClusterIds }: Facts): void {
+  const absent = set.sites?.find(({ name }) => atSite(set, name).hosts.length === 0)
+  for (const { name } of set.groups) {
+    const ids = set.hosts.flatMap((host) => hosts.get(host)?.identities.get(name)?.clusterId ?? [])
+    const replaced = ids.find((id) => replacedClusterIds.includes(rootOf(id)))
+    if (replaced === undefined) continue
+    const other = ids.find((id) => rootOf(id) !== rootOf(replaced))
+    if (other !== undefined) refuseTwoClusters(set, name, replaced, other)
+    if (absent !== undefined)
+      refuse(
+        `a restore has replaced ${replaced}, and the restored ${name} may run on the hosts at ${absent.name}. Bring them back, or take that site out of the file if it is lost.`,
+      )
+  }
 }
 
 /** An absent host is taken to have the members that its groups list for it. */

@@ -64,10 +64,7 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const [clusterId = group.clusterId, other] = new Set(
     [list, ...present].flatMap((one) => one?.clusterId ?? []),
   )
-  if (other !== undefined)
-    refuse(
-      `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Finish the restore or recovery, or stop each outdated member and run "${setAsideCommand(set, name)}" on its host.`,
-    )
+  if (other !== undefined) refuseTwoClusters(set, name, clusterId, other)
   for (const host of set.hosts) checkMember(set, group, host, factsOf(facts, host))
 
   if (!hasRun(set, name, facts)) return planFounding(set, { ...group, clusterId }, facts)
@@ -92,6 +89,12 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
         ? []
         : [...dismissalsOf(set, planned, admissions, list), ...placements(set, planned, admissions, list)],
   }
+}
+
+export function refuseTwoClusters(set: HostSet, group: string, one: string, other: string): never {
+  refuse(
+    `the hosts of ${group} hold data of two clusters, ${one} and ${other}. Finish the restore or recovery, or stop each outdated member and run "${setAsideCommand(set, group)}" on its host.`,
+  )
 }
 
 /** New members know no leader, so every run finds the group through a member that the file keeps. */
@@ -123,6 +126,10 @@ function leaderlessFault(set: HostSet, name: string, empty: readonly string[], f
     neighbors.includes(host) ? [] : (siteOf(set, host) ?? []),
   )[0]
   const skipped = empty.filter((host) => neighbors.includes(host))
+  const known = installedConfig(factsOf(facts, stopped).files.get(memberConfigPathOf(set, name)))?.members
+  const added = skipped.filter((host) => known?.every(({ client }) => hostOf(client) !== host))
+  if (added.length > 0)
+    return `${fault}: start its other members. Deploy first without that edit, and add ${added.join(', ')} afterwards.`
   const flags = [
     ...(skipped.length > 0 ? [`--without-host ${skipped.join(',')}`] : []),
     ...(otherSite === undefined ? [] : [`--without-site ${otherSite}`]),

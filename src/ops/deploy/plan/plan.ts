@@ -16,7 +16,7 @@ import { secretPath } from '../../deployment/host-files.ts'
 import { keepsMajority } from '../absent-hosts.ts'
 import { withUploadsFirst } from '../release/check-hosts.ts'
 import { BACKUP_TIMER_UNIT } from '../observe.ts'
-import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
+import { checkReplacedData, withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { checkLeaderForAddition, factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
@@ -50,6 +50,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
   )
   if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
   const plans = desired.deployment.sets.map((whole): SetPlan => {
+    checkReplacedData(whole, facts)
     const set = startableHosts(whole, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
