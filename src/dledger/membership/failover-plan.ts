@@ -182,7 +182,9 @@ function compareLogs(one: LogTerms, other: LogTerms): number {
 
 function newestOf(clusterIds: readonly string[]): string {
   const newest = clusterIds.find((id) => !clusterIds.some((other) => supersedes(other, id)))
-  return newest ?? refuse('no member of the site is present')
+  return (
+    newest ?? refuse('no member of the site is present. If its data is lost, fail over to the other site')
+  )
 }
 
 function idsOf(surveys: readonly MemberSurvey[]): NodeId[] {

@@ -1,6 +1,7 @@
 /** Keeps a restore from leaving a second cluster, on hosts that it does not touch. */
 import type { GroupVerdict } from '../../health/status/status-facts.ts'
 import { majorityOf, quorumOf } from '../../health/status/status-quorum.ts'
+import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type { HostAgent } from '../deploy/host-agent.ts'
 import type { HostFacts } from '../deploy/observe.ts'
 import { installedConfig, refuse } from '../deploy/plan/plan-group.ts'
@@ -52,9 +53,17 @@ export async function checkOtherMembers(
   ]
   if (others.length === 0) return undefined
   const verdicts = [...evidence.verdicts, ...(await evidence.checkAt(others))]
+  // During a change of addresses, a member on a touched host is still listed at its former address.
+  const isTouched = ({ clusterId, id }: MemberStatus): boolean =>
+    [...evidence.facts.values()].some(({ identities, active }) => {
+      const held = identities.get(group.name)
+      return (
+        held?.clusterId === clusterId && held.memberId === id && active.has(brokerUnitOf(set, group.name))
+      )
+    })
   const answering = verdicts
     .filter((verdict) => verdict.group === group.name)
-    .flatMap(({ members }) => members.filter(({ status }) => status !== undefined))
+    .flatMap(({ members }) => members.filter(({ status }) => status !== undefined && !isTouched(status)))
     .map(({ endpoint }) => hostOf(endpoint))
   const refusals: Refusal[] = refusalsIn(verdicts).filter(({ endpoint }) =>
     others.some((host) => endpoint === endpointOf(host, group.ports.client)),

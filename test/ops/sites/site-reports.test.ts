@@ -67,7 +67,7 @@ describe('a failover', () => {
     const sites = new TwoSites([9, 9, 9], [4, 6, 5])
     sites.fail('survey', [4, 5, 6])
     await expect(failOver(sites, CONSENT)).rejects.toThrow(
-      /^g: no member of the site is present\nsurvey failed on h4/,
+      /^g: no member of the site is present\..*\nsurvey failed on h4/,
     )
   })
 })

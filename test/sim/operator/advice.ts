@@ -67,6 +67,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
+  [/hosts of (\w+) hold data of two clusters.*without the outdated hosts/, withoutOutdated],
   [/still has a leader at site east.*stop the members there first/, stopFormerSite],
   [
     /still has a leader at site (\w+):\d+.*stop the members there first/,
@@ -111,6 +112,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [
     /--allow-degraded continues/,
     ({ line }) => (line.includes('--allow-degraded') ? [] : [`${line} --allow-degraded`]),
+  ],
+  [
+    /If its data is lost, fail over to the other site/,
+    ({ name, outcome }) => [`failover ${name} --to ${outcome.command.flags.to === 'east' ? 'west' : 'east'}`],
   ],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
@@ -183,6 +188,21 @@ function setAsideOutdated({ world, line }: Reading, path: string): string[] {
     outdated.map(({ name }) => `on ${name} set aside ${path}`),
     line,
   )
+}
+
+function withoutOutdated({ world, name, line }: Reading, group: string): string[] {
+  const file = fileOf(directory(world, name))
+  const outdated = hostsIn(file).filter((host) =>
+    Object.values(hostNamed(world, host).disk).some(
+      ({ data }) => data?.group === group && world.abandoned.includes(rootOf(data.clusterId)),
+    ),
+  )
+  const [site] =
+    Object.entries(file.hostSets[0].sites ?? {}).find(
+      ([, hosts]) => hosts.filter((host) => outdated.includes(host)).length > 1,
+    ) ?? []
+  const flag = site === undefined ? `--without-host ${outdated.join(',')}` : `--without-site ${site}`
+  return outdated.length === 0 ? [] : [`${withoutAbsences(line)} ${flag}`]
 }
 
 /** Only a failover that has changed data must be finished. */

@@ -386,6 +386,27 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'two sites of 0.3.0',
     ['in conf replace b,c with g,h; deploy conf', 'failover conf --to west; power cut before d: fence g1'],
   ],
+  [
+    'a failover to a site that has lost all its data names the other site',
+    'two sites',
+    ['failover copy --to west', 'power on a,b,c', 'power off c', 'replace the disk of d,e,f'],
+  ],
+  [
+    'a restore does not take the former addresses of its own hosts for a second cluster',
+    'two healthy sites',
+    [
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf; power cut before d2: install dledger-backup.service',
+      'restore conf --from /backups --site east',
+    ],
+  ],
+  [
+    'a change of addresses starts a stopped member that the majority needs',
+    'one site',
+    [
+      'in conf raise hours; deploy conf; killed before c: start dledger-broker',
+      'renumber a; in conf replace a with a2; deploy conf',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -111,7 +111,7 @@ function planMove(
 }
 
 /**
- * If neither the moved members of a group nor the others are a majority, no leader can record the new addresses.
+ * If neither the moved members of a group nor the others that run are a majority, no leader can record the new addresses.
  * The others then learn them from their configuration, at a restart.
  */
 function planNeededVoters(desired: Desired, set: HostSet, moves: readonly Move[], facts: Facts): HostPlan[] {
@@ -126,7 +126,8 @@ function planNeededVoters(desired: Desired, set: HostSet, moves: readonly Move[]
       const holders = neighbors.filter((one) => holds(one, name))
       const movedCount = holders.filter(isMoved).length
       const hasLeader = (facts.groups.get(name)?.list?.leaderId ?? 0) !== 0
-      const largestPart = Math.max(movedCount, holders.length - movedCount)
+      const running = holders.filter((one) => factsOf(facts, one).active.has(brokerUnitOf(set, name)))
+      const largestPart = Math.max(movedCount, running.filter((one) => !isMoved(one)).length)
       return !hasLeader && movedCount > 0 && largestPart < majorityOf(neighbors.length)
     })
     if (stalled.length === 0) return []
