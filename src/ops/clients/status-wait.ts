@@ -1,4 +1,5 @@
 /** `status --wait`: checks the cluster repeatedly until it reaches a verdict or the time is up. */
+import { adviceOf } from '../../health/findings/finding.ts'
 import { recordersOf } from '../../health/status/cluster-findings.ts'
 import {
   type GroupVerdict,
@@ -29,8 +30,10 @@ export function obstacleTo(goal: Goal, groups: readonly GroupVerdict[]): string 
   return goal === 'healthy' ? groups.flatMap((group) => pendingSetup(group) ?? [])[0] : undefined
 }
 
-/** Adds the most urgent remedy that `status` has for the group. */
-export function withAdvice(obstacle: string, { advice: [advice] }: GroupVerdict): string {
+/** Adds the most urgent remedy that `status` has for the group. An endpoint that is no member comes last. */
+export function withAdvice(obstacle: string, group: GroupVerdict): string {
+  const unrelated = adviceOf(group.findings.filter(({ code }) => code === 'endpoint-unreachable'))
+  const advice = group.advice.find((one) => !unrelated.includes(one)) ?? group.advice[0]
   return advice === undefined ? obstacle : `${obstacle}; ${advice}`
 }
 

@@ -17,7 +17,7 @@ import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
 import { cliCommand } from '../program-path.ts'
-import { clusterText } from '../record/check-directory.ts'
+import { clusterText, deploymentIn } from '../record/check-directory.ts'
 import { mountFault } from '../record/check-mounts.ts'
 import { type Claim, claimHosts } from '../record/claim-hosts.ts'
 import type { DeploymentRecord } from '../record/deployment-record.ts'
@@ -78,7 +78,10 @@ export async function failOverDeployment(
   if (!result.done) return result
   const rejoined = await rejoin(deployed, request, ports.operator)
   await deployed.keeper.setUnfinished({ failover: undefined })
-  if (request.brokerGroup === undefined) await checkOtherGroups(deployed, request)
+  if (request.brokerGroup === undefined) {
+    warnOfUndeployedGroups(deployed, request, ports.operator)
+    await checkOtherGroups(deployed, request)
+  }
   return { ...result, rejoin: rejoined }
 }
 
@@ -166,6 +169,20 @@ async function rejoin(
       `${obstacle}\nThe failover is unfinished. Fix the cause, and repeat the command.`,
     )
   return report.result
+}
+
+/** Only the directory's record has a group that a deploy has added with `--without-site`. */
+function warnOfUndeployedGroups(
+  { members, keeper: { record } }: Deployed,
+  { to }: DeployedFailoverRequest,
+  operator: Operator,
+): void {
+  const sets = record === undefined ? [] : deploymentIn(record).sets
+  for (const { name } of sets.flatMap(({ sites, groups }) => (sites === undefined ? [] : groups)))
+    if (!members.some(({ group }) => group === name))
+      operator.note(
+        `warning: ${name} has no member at ${to}, so it was not failed over. If the other site is lost, use "dledger restore" for it.`,
+      )
 }
 
 /** Throws INCOMPLETE if the cluster has a group without a leader on hosts that the deployment does not list. */

@@ -1,12 +1,12 @@
 /** What must hold after every step, and what a command promises by its success. Each check throws `Violation`. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Command } from './commands.ts'
+import type { Outcome } from './commands.ts'
 import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { checkMessages, writersIn } from './messages.ts'
 import { type Leader, membershipOf } from './replication.ts'
 import { canMeet, checkSites } from './sites/invariants.ts'
-import { answers, Violation, type World } from './world.ts'
+import { answers, hostNamed, Violation, type World } from './world.ts'
 
 export function checkSafety(world: World): void {
   const isWarnedOf = ({ followers, data }: Leader): boolean =>
@@ -43,17 +43,26 @@ export function checkSafety(world: World): void {
   if (world.sites !== undefined) checkSites(world, world.sites)
 }
 
-export function checkSuccess(world: World, { verb, directory: name, flags }: Command): void {
+export function checkSuccess(world: World, { command, output }: Outcome): void {
+  const { verb, directory: name, flags } = command
   if (verb === 'pull' || verb === 'recover') return
   const workspace = directory(world, name)
   const file = fileOf(workspace)
   // Every group that has served has a backup.
   const all = world.backups.filter(({ owner }) => owner === workspace.owner).map(({ group }) => group)
   const groups = verb === 'failover' || verb === 'return' ? all : groupsIn(file)
+  // A failover cannot start a group that its site has no data of, but must say so.
+  const isExcused = (group: string): boolean =>
+    verb === 'failover' &&
+    output.includes(`warning: ${group} has no member at`) &&
+    (file.hostSets[0].sites?.[flags.to ?? ''] ?? []).every((host) =>
+      Object.values(hostNamed(world, host).disk).every(({ data }) => data?.group !== group),
+    )
   for (const group of groups.filter((one) => one === (flags['broker-group'] ?? one))) {
     const leaders = writersIn(world).filter(
       ({ host, data }) => answers(host) && data.owner === workspace.owner && data.group === group,
     )
+    if (leaders.length === 0 && isExcused(group)) continue
     if (leaders.length === 0) throw new Violation(`${verb} succeeds, but ${group} does not serve`)
     if (verb !== 'deploy' || Object.keys(flags).some((flag) => !flag.startsWith('allow-'))) continue
     const matches = (leader: Leader): boolean =>

@@ -407,6 +407,24 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'renumber a; in conf replace a with a2; deploy conf',
     ],
   ],
+  [
+    'a deploy names the remedy of a degraded group before that of a silent endpoint',
+    'two sites of 0.3.0',
+    [
+      'restore copy --from /backups --without-site east',
+      'failover conf --to west; power cut before e: stop g1',
+    ],
+  ],
+  [
+    'a failover names a group that was added while its site was left out',
+    'two healthy sites',
+    [
+      'cut off d,e,f',
+      'in conf add g1; deploy conf --without-site west',
+      'replace the disk of a,b,c',
+      'return conf',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -40,7 +40,7 @@ export async function takeStep(
         runAndRecord(world, workstation, line, interruption),
       )
   }
-  if (outcome?.status === 'done' && !outcome.points.includes(before)) checkSuccess(world, outcome.command)
+  if (outcome?.status === 'done' && !outcome.points.includes(before)) checkSuccess(world, outcome)
   checkSafety(world)
   // A refusal leaves the world as it is, so that a search does not continue from it.
   if (hasEvents || outcome?.points.length !== 0) send(world)
