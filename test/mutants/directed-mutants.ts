@@ -35,7 +35,7 @@ export const DIRECTED_MUTANTS: readonly Mutant[] = [
   ]),
   ...mutantsOf('broker/machine/catalog/dangling.ts', 'directed', [
     [
-      'keeps the offset that a reset stored in a lite topic when its topic is deleted',
+      'keeps the offset that a reset stored in a lite topic when that topic expires',
       'if (!queues.has(queue)) forgetPullOffset(state, group, queue)',
       'if (queue < 0) forgetPullOffset(state, group, queue)',
     ],

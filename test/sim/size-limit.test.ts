@@ -207,6 +207,13 @@ test('senders wait while moving falls behind them, at most a second, and not onc
   expect([sim.broker.pacer.isPacing, logSegments(sim) <= 24]).toEqual([false, true])
 })
 
+test('a late floor slows senders long before the log nears its bound', async () => {
+  const sim = await startMoving(500)
+  while (!sim.broker.pacer.isPacing) await sendFor(sim, 1_000)
+  // The excess alone starts delays at three quarters of 9 segments.
+  expect(logSegments(sim)).toBeLessThan(24 + 6)
+})
+
 test('senders do not wait while moving keeps up', async () => {
   expect((await sendFor(await startMoving(0), 50_000)).waitMs).toBe(250)
 })
