@@ -5,7 +5,7 @@ import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { dataIn } from './messages.ts'
 import { configIn, configPathOf, isMemberUnit } from './units.ts'
-import { answers, type Host, hostNamed, type Warning, type World } from './world.ts'
+import { answers, type Data, type Host, hostNamed, type Warning, type World } from './world.ts'
 
 interface Reading {
   readonly world: World
@@ -73,6 +73,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /still has a leader at site (\w+):\d+.*stop the members there first/,
     ({ line }, host) => [`on ${host} run systemctl stop dledger-broker dledger-broker@g1; ${line}`],
   ],
+  [/belongs to members .*undo the edit/s, undoReplacements],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [
     /add (--without-host [\w,]+(?: --without-site \w+)?)/,
@@ -113,10 +114,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /--allow-degraded continues/,
     ({ line }) => (line.includes('--allow-degraded') ? [] : [`${line} --allow-degraded`]),
   ],
-  [
-    /If its data is lost, fail over to the other site/,
-    ({ name, outcome }) => [`failover ${name} --to ${outcome.command.flags.to === 'east' ? 'west' : 'east'}`],
-  ],
+  [/If its data is lost, fail over to the other site/, failOverToOtherSite],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
     /use "dledger restore"/,
@@ -203,6 +201,25 @@ function withoutOutdated({ world, name, line }: Reading, group: string): string[
     ) ?? []
   const flag = site === undefined ? `--without-host ${outdated.join(',')}` : `--without-site ${site}`
   return outdated.length === 0 ? [] : [`${withoutAbsences(line)} ${flag}`]
+}
+
+function failOverToOtherSite({ world, name, outcome }: Reading): string[] {
+  const site = outcome.command.flags.to === 'east' ? 'west' : 'east'
+  const hosts = fileOf(directory(world, name)).hostSets[0].sites?.[site] ?? []
+  const hasData = hosts.some((host) => Object.values(hostNamed(world, host).disk).some(({ data }) => data))
+  return hasData ? [`failover ${name} --to ${site}`] : []
+}
+
+/** Puts back the hosts whose members were to be replaced by ones that the group has not admitted. */
+function undoReplacements({ world, name, line }: Reading): string[] {
+  const hosts = hostsIn(fileOf(directory(world, name)))
+  const dataOn = ({ disk }: Host): Data[] => Object.values(disk).flatMap(({ data }) => data ?? [])
+  const isMember = (host: Host): boolean =>
+    dataOn(host).some(({ owner, members }) => owner === 'production' && members.length > 0)
+  const added = hosts.filter((host) => !isMember(hostNamed(world, host)))
+  const former = Object.values(world.hosts).filter((host) => isMember(host) && !hosts.includes(host.name))
+  if (added.length === 0 || added.length !== former.length) return []
+  return [`in ${name} replace ${added.join(',')} with ${former.map((host) => host.name).join(',')}; ${line}`]
 }
 
 /** Only a failover that has changed data must be finished. */

@@ -425,6 +425,35 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'return conf',
     ],
   ],
+  [
+    'a deploy does not advise leaving out a site while the cluster is one that a restore has replaced',
+    'two healthy sites',
+    [
+      'restore conf --from /backups --without-host f --site east; power cut before b: set aside g0',
+      'reinstall d',
+    ],
+  ],
+  [
+    'a change of addresses in the middle of a replacement ends when the replacement is undone',
+    'one site',
+    [
+      'in conf replace b,c with g,h; deploy conf; killed before h: start dledger-broker',
+      'renumber a,g,h; in conf replace a,g,h with a2,g2,h2; deploy conf',
+    ],
+  ],
+  [
+    'a deploy that reaches only members which wait to join names the other members',
+    'one site',
+    ['in conf replace b,c with g,h; deploy conf; killed before admit 4 in g0', 'power off a,b,c'],
+  ],
+  ...['reboot a,b,c,d,e,f without the disk', 'replace the disk of a,b,c,d,e,f'].map(
+    (event) =>
+      [
+        `a failover names a way on if neither site has data: ${event}`,
+        'two healthy sites',
+        [event, 'failover copy --to west'],
+      ] as const,
+  ),
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -91,6 +91,17 @@ function openData(world: World, host: Host, config: MemberConfig): string | unde
   if (data.memberId !== memberId)
     return `The data folder belongs to member ${data.memberId}, not to member ${memberId}.`
   if (data.fenced !== undefined) return `The data folder is fenced. ${data.fenced}.`
+  const [founders, listed] = [
+    data.members.join(),
+    config.members
+      .map(({ id }) => id)
+      .toSorted((a, b) => a - b)
+      .join(),
+  ]
+  const hasAddresses =
+    data.known !== undefined || data.log.slice(data.foundedAt).some(({ membership }) => membership)
+  if (founders !== '' && founders !== listed && !hasAddresses)
+    return `The data folder belongs to members ${founders}, not to members ${listed}.`
   data.startCount++
   return undefined
 }

@@ -6,6 +6,7 @@ import { majorityOf } from '../../../health/status/status-quorum.ts'
 import { broken } from '../../../base/assert.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { IDENTITY_PATH } from '../../../base/identity-path.ts'
+import { rootOf } from '../../../dledger/membership/cluster-lineage.ts'
 import type { MemberList } from '../../../rpc/generated/members-types.ts'
 import { hostOf } from '../../hosts/ssh-template.ts'
 import {
@@ -130,6 +131,10 @@ function leaderlessFault(set: HostSet, name: string, empty: readonly string[], f
   const added = skipped.filter((host) => known?.every(({ client }) => hostOf(client) !== host))
   if (added.length > 0)
     return `${fault}: start its other members. Deploy first without that edit, and add ${added.join(', ')} afterwards.`
+  const clusterId = factsOf(facts, stopped).identities.get(name)?.clusterId ?? ''
+  // `checkReplacedData` refuses to leave out a site.
+  if (otherSite !== undefined && facts.replacedClusterIds.includes(rootOf(clusterId)))
+    return `${fault}: start its other members, or use "dledger restore" to replace their data.`
   const flags = [
     ...(skipped.length > 0 ? [`--without-host ${skipped.join(',')}`] : []),
     ...(otherSite === undefined ? [] : [`--without-site ${otherSite}`]),
@@ -155,6 +160,19 @@ function planFounding(set: HostSet, group: Group, facts: Facts): GroupPlan {
   const admissions = standbyHosts.map((host) => admissionOn(set, planned, host, standbyHosts))
   const siteChanges = placements(set, planned, admissions, undefined)
   return { group: planned, isNew: true, standbyHosts, admissions, retirements: [], siteChanges }
+}
+
+/** Throws ILLEGAL_OPERATION if a group has no leader, and `hosts` run only members that wait to be admitted. */
+export function checkLeaderForJoiners(set: HostSet, hosts: readonly string[], facts: Facts): void {
+  for (const { name } of set.groups) {
+    const isJoining = (host: string): boolean => {
+      const { active, files } = factsOf(facts, host)
+      const config = installedConfig(files.get(memberConfigPathOf(set, name)))
+      return active.has(brokerUnitOf(set, name)) && config?.['join'] !== undefined
+    }
+    if (facts.groups.get(name)?.list === undefined && hosts.length > 0 && hosts.every(isJoining))
+      refuse(`${name} needs a leader to admit its members on ${hosts.join(', ')}: start its other members`)
+  }
 }
 
 /** Throws ILLEGAL_OPERATION unless some group has a leader. */

@@ -17,7 +17,14 @@ import { keepsMajority } from '../absent-hosts.ts'
 import { withUploadsFirst } from '../release/check-hosts.ts'
 import { BACKUP_TIMER_UNIT } from '../observe.ts'
 import { checkReplacedData, withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
-import { checkLeaderForAddition, factsOf, type GroupPlan, planGroup, refuse } from './plan-group.ts'
+import {
+  checkLeaderForAddition,
+  checkLeaderForJoiners,
+  factsOf,
+  type GroupPlan,
+  planGroup,
+  refuse,
+} from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
 import { startableHosts } from './plan-sites.ts'
@@ -54,6 +61,11 @@ export function plan(desired: Desired, observed: Facts): Plan {
     const set = startableHosts(whole, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
+    checkLeaderForJoiners(
+      set,
+      set.hosts.filter((host) => !desired.absentHosts.includes(host)),
+      facts,
+    )
     return {
       set: withGroups(
         set,

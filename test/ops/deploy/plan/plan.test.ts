@@ -110,9 +110,9 @@ test('a member is not stopped until the others have caught up', async () => {
 
 test('lost data never leads to a second founding', async () => {
   const model = await deployed()
-  await expect(model.plan(deploymentOf('x, y, z'))).resolves.not.toMatchObject({
-    steps: expect.arrayContaining([expect.objectContaining({ type: 'found' })]),
-  })
+  await expect(model.plan(deploymentOf('x, y, z'))).rejects.toThrow(
+    'no host in the file has a current member of g0. Deploy first without that edit, and replace a, b, c',
+  )
   const bare = model.copy()
   bare.hosts.clear()
   await expect(bare.plan(ONE)).rejects.toThrow('dledger restore')
