@@ -27,11 +27,13 @@ export function formerHostsOf(
 ): FormerHosts {
   const begun = known?.unfinished.moves ?? {}
   const recorded = known && [...hostsIn(known), ...Object.values(begun)]
+  // A restore records its cluster ids before it changes any data.
+  const formerIds = known?.unfinished.restore === undefined ? [] : known.replacedClusterIds
+  const isCurrent = (group: string, id: string): boolean =>
+    id === rootOf(known?.groups[group]?.clusterId ?? id) || formerIds.includes(id)
   const isOwn = (host: string, { identities }: HostFacts): boolean =>
     (records.get(host) === undefined ? identities.size > 0 : records.get(host)?.lineage === known?.lineage) &&
-    [...identities].every(
-      ([group, { clusterId }]) => rootOf(clusterId) === rootOf(known?.groups[group]?.clusterId ?? clusterId),
-    )
+    [...identities].every(([group, { clusterId }]) => isCurrent(group, rootOf(clusterId)))
   const formerOf = (set: HostSet, host: string): string | undefined => {
     const own = facts.get(host)
     if (own === undefined || !isOwn(host, own)) return undefined

@@ -56,7 +56,7 @@ const EVENTS: readonly (readonly [RegExp, Event])[] = [
     /^replace the disk of (\S+)$/,
     onHosts((world, host) => destroy(world, () => boot(world, Object.assign(host, { disk: {} }), true))),
   ],
-  [/^reinstall (\S+)$/, onHosts((world, { name }) => destroy(world, () => delete world.hosts[name]))],
+  [/^reinstall (\S+)$/, onHosts(reinstall)],
   [/^renumber (\S+)$/, onHosts(renumber)],
   [
     /^start the members on (\S+)$/,
@@ -114,6 +114,18 @@ function renumber(world: World, host: Host): void {
   world.hosts[name] = { ...host, name }
   world.hosts[host.name] = { ...hostNamed(emptyWorld(), host.name), isOn: false, isGone: true }
   boot(world, hostNamed(world, name))
+}
+
+/** A setting that no host has any more cannot be taken back. */
+function reinstall(world: World, { name }: Host): void {
+  destroy(world, () => delete world.hosts[name])
+  const texts = Object.values(world.hosts).flatMap(({ files, record = '' }) => [
+    record,
+    ...Object.values(files),
+  ])
+  for (const [setting, value] of Object.entries(world.settings))
+    if (!texts.some((text) => text.includes(`${setting.split(' ')[1]}: ${value}`)))
+      delete world.settings[setting]
 }
 
 /** Takes back the new hosts and groups that no deploy has recorded, but not the new addresses. */

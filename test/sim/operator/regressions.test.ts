@@ -454,6 +454,19 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
         [event, 'failover copy --to west'],
       ] as const,
   ),
+  [
+    'a host moves after a restore that has changed no data',
+    'one site',
+    [
+      'restore conf --from /backups; killed before a: set aside g0',
+      'renumber a; in conf replace a with a2; deploy conf',
+    ],
+  ],
+  [
+    'an older copy restores a cluster whose hosts have all lost the newer revision',
+    'replaced hosts',
+    ['in conf raise hours; deploy conf --canary', 'deploy copy', 'reinstall a', 'reinstall g', 'reinstall h'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

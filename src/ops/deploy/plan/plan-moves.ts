@@ -14,6 +14,7 @@ import {
 } from '../../deployment/host-set.ts'
 import { configOf, configuredHost, installedId, withInstalledIds } from '../installed-members.ts'
 import type { Plan } from './plan.ts'
+import { checkReplacedData } from './plan-facts.ts'
 import { checkMember, factsOf, refuse } from './plan-group.ts'
 import { afterUpdate, checkHost, planHost } from './plan-host.ts'
 import { refuseLowerLevel } from './plan-levels.ts'
@@ -32,7 +33,10 @@ export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]
   const { deployment, release } = desired
   const sets = deployment.sets.map((set) => withInstalledIds(set, facts.hosts))
   const moved = sets.filter((set) => moves.some(({ host }) => set.hosts.includes(host)))
-  for (const set of sets) checkData(set, facts)
+  for (const set of sets) {
+    checkData(set, facts)
+    checkReplacedData(set, facts)
+  }
   for (const set of moved) checkSet(desired, set, facts, moves)
 
   const hosts = moved.flatMap((set) => [
