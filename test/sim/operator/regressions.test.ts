@@ -473,3 +473,14 @@ test.each(CASES)('%s', async (_, start, steps) => {
   const failure = await search.replay(start, steps)
   expect(failure && failureText(failure)).toBeUndefined()
 })
+
+test('a deploy starts a restored site although a standby has missed the restore', async () => {
+  const sequence = await search.at('two healthy sites')
+  const failure = await sequence.attempt([
+    'power off f',
+    'restore conf --from /backups --without-host f --site east',
+    'power on f; on a,b,c run systemctl stop dledger-broker',
+    'deploy conf',
+  ])
+  expect([failure, sequence.outcome?.error]).toEqual([undefined, ''])
+})

@@ -43,14 +43,15 @@ export function withoutOutdatedData(
   return { steps, facts: { ...facts, hosts } }
 }
 
-/** Rule: a cluster that a restore has replaced returns to service only if no site can have its successor. */
-export function checkReplacedData(set: HostSet, { hosts, replacedClusterIds }: Facts): void {
+/** Rule: a cluster that a restore has replaced returns to service on `started` only if no site can have its successor. */
+export function checkReplacedData(set: HostSet, started: readonly string[], facts: Facts): void {
   const absent = set.sites?.find(({ name }) => atSite(set, name).hosts.length === 0)
   for (const { name } of set.groups) {
-    const ids = set.hosts.flatMap((host) => hosts.get(host)?.identities.get(name)?.clusterId ?? [])
-    const replaced = ids.find((id) => replacedClusterIds.includes(rootOf(id)))
+    const idsOn = (hosts: readonly string[]): string[] =>
+      hosts.flatMap((host) => facts.hosts.get(host)?.identities.get(name)?.clusterId ?? [])
+    const replaced = idsOn(started).find((id) => facts.replacedClusterIds.includes(rootOf(id)))
     if (replaced === undefined) continue
-    const other = ids.find((id) => rootOf(id) !== rootOf(replaced))
+    const other = idsOn(set.hosts).find((id) => rootOf(id) !== rootOf(replaced))
     if (other !== undefined) refuseTwoClusters(set, name, replaced, other)
     if (absent !== undefined)
       refuse(

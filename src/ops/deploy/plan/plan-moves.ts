@@ -35,7 +35,7 @@ export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]
   const moved = sets.filter((set) => moves.some(({ host }) => set.hosts.includes(host)))
   for (const set of sets) {
     checkData(set, facts)
-    checkReplacedData(set, facts)
+    checkReplacedData(set, set.hosts, facts)
   }
   for (const set of moved) checkSet(desired, set, facts, moves)
 

@@ -57,8 +57,8 @@ export function plan(desired: Desired, observed: Facts): Plan {
   )
   if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
   const plans = desired.deployment.sets.map((whole): SetPlan => {
-    checkReplacedData(whole, facts)
     const set = startableHosts(whole, facts)
+    checkReplacedData(whole, set.hosts, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
     checkLeaderForJoiners(
