@@ -132,7 +132,10 @@ function reinstall(world: World, { name }: Host): void {
 function undoAdditions(world: World, name: string): void {
   const workspace = directory(world, name)
   const record = workspace.files[RECORD_FILE]
-  const former = record === undefined ? [] : hostsInRecord(parseRecord(record, RECORD_FILE))
+  const installed = Object.keys(workspace.files).flatMap(
+    (path) => /^(\w+)\/member\.yaml$/.exec(path)?.[1] ?? [],
+  )
+  const former = record === undefined ? installed.toSorted() : hostsInRecord(parseRecord(record, RECORD_FILE))
   edit(workspace, (file) => {
     const hosts = hostsIn(file)
     const kept = hosts.map((host, at) =>

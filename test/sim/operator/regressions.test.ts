@@ -467,6 +467,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'replaced hosts',
     ['in conf raise hours; deploy conf --canary', 'deploy copy', 'reinstall a', 'reinstall g', 'reinstall h'],
   ],
+  [
+    'standbys that wait to join do not hide that most founders are lost',
+    'two healthy sites',
+    ['in conf add g1; deploy conf; power cut before b: write the record #3', 'replace the disk of a,c'],
+  ],
+  [
+    'an edit is undone in a directory without a record',
+    'replaced hosts of 0.3.0',
+    ['power off h', 'replace the disk of g', 'in copy replace c with i; deploy copy'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -63,7 +63,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
     const groups = set.groups.map((group) => planGroup(set, group, facts))
     checkLeaderForJoiners(
       set,
-      set.hosts.filter((host) => !desired.absentHosts.includes(host)),
+      whole.hosts.filter((host) => !desired.absentHosts.includes(host)),
       facts,
     )
     return {
