@@ -477,6 +477,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'replaced hosts of 0.3.0',
     ['power off h', 'replace the disk of g', 'in copy replace c with i; deploy copy'],
   ],
+  [
+    "a restore's warning stands after a deploy that can know nothing of the restore",
+    'two sites of 0.3.0',
+    [
+      'restore copy --from /backups --without-site east',
+      'cut off d,e,f',
+      'power on a,b,c',
+      'copy conf to copy',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

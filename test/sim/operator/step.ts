@@ -3,6 +3,7 @@
  * semicolons: `in conf add g1; deploy conf; killed before b: stop`.
  */
 import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
 import { type Outcome, parseCommand, runCommand } from './commands.ts'
 import { directory, happen } from './events.ts'
 import { checkSafety, checkSuccess } from './invariants.ts'
@@ -57,13 +58,18 @@ async function runAndRecord(
   const command = parseCommand(line)
   if (world.sites !== undefined)
     return runAtSite(world, world.sites, command, () => runCommand(world, workstation, command, interruption))
-  const { owner } = directory(world, command.directory)
+  const { owner, files } = directory(world, command.directory)
+  // Without the other site, only the directory's record can tell a deploy of a restore there.
+  const canKnowOfRestore =
+    command.flags['without-site'] === undefined ||
+    /"replacedClusterIds": \[\s*"/.test(files[RECORD_FILE] ?? '')
   const present = dataIn(world)
     .filter((data) => data.owner === owner && data.group === (command.flags['broker-group'] ?? data.group))
     .map(({ clusterId }) => clusterId)
   const outcome = await runCommand(world, workstation, command, interruption)
   const { output, points } = outcome
-  if (command.verb === 'deploy' && outcome.status === 'done') withdrawWarnings(world, output)
+  if (command.verb === 'deploy' && outcome.status === 'done' && canKnowOfRestore)
+    withdrawWarnings(world, output)
   if (points.length === 0) return outcome
   if (command.verb === 'restore' && !output.includes('Continuing an unfinished restore'))
     world.abandoned.push(...new Set(present.map(rootOf).filter((id) => !world.abandoned.includes(id))))
