@@ -134,12 +134,19 @@ async function finishRejoin(
   operator: Operator,
 ): Promise<ClusterChanges> {
   const report = new RejoinReport(operator, 'note:')
-  if (!(await cluster.check()).some(awaitsRejoin)) return report.result
+  const all = await cluster.check()
+  if (!all.some((group) => awaitsRejoin(group) || recordsFormerEpoch(group, all))) return report.result
   await report.add(cluster.rejoin(targets(await leaderSites()))).catch((cause: unknown) => {
     const message = `${messageOf(cause)}\nThe groups refuse sends until they have rejoined. Fix the cause, and repeat the command.`
     throw new BrokerError('INCOMPLETE', message, { cause })
   })
   return report.result
+}
+
+/** A group that was not failed over itself awaits no rejoin, but an interrupted one may have missed it. */
+function recordsFormerEpoch({ members }: GroupVerdict, all: readonly GroupVerdict[]): boolean {
+  const recorded = members.find(({ status }) => status?.role === 'leader')?.status?.brokerGroups ?? []
+  return recorded.some((record) => all.some(({ clusterId }) => supersedes(clusterId, record.clusterId)))
 }
 
 /** Waits for a leader in each group, and then records the new cluster ids in all groups. */

@@ -487,6 +487,19 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'copy conf to copy',
     ],
   ],
+  [
+    'a return finishes a rejoin that has reached only the group with the new epoch',
+    'rare site events of two groups',
+    [
+      'lose site east',
+      'failover west --to west',
+      'failover west --to west; killed before d: fence g1',
+      'lose site west',
+      'boot site west',
+      'boot site east',
+      'failover west --to west; killed before record the groups in g1',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
