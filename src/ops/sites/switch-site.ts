@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { NEVER_ABORTED } from '../../base/signal.ts'
 import type { FailoverClient } from '../../client/failover-client.ts'
+import { hasProblem } from '../../health/status/member-problems.ts'
 import type { AdminCalls, MemberStatus } from '../../rpc/generated/admin-types.ts'
 import type {
   MembersCalls,
@@ -43,12 +44,22 @@ export async function* switchSite(
 ): AsyncGenerator<SwitchedGroup> {
   const groups = await brokerGroups(addresses, ports)
   for (const group of groups) await ask(group, { site, checkOnly: true }, 'Nothing was changed.', ports)
+  if (groups.length > 1) for (const group of groups) await checkRejoined(group, ports)
   for (const [switchedCount, group] of groups.entries()) {
     const advice = `${switchedCount} of ${groups.length} broker groups are known to be active at ${site}: repeat the command.`
     await ask(group, { site, checkOnly: false }, advice, ports)
     // The former leader has stepped down, so the answer to this call shows that the site has a leader.
     yield { group: group.name, ...(await ask(group, { site, checkOnly: true }, advice, ports)) }
   }
+}
+
+/** A group that awaits its rejoin would refuse sends at the new site too, and the other groups may still await their failover. */
+async function checkRejoined({ name, addresses }: Group, ports: SwitchPorts): Promise<void> {
+  if (hasProblem(await leaderStatus(addresses, ports), 'rejoin-pending'))
+    throw new BrokerError(
+      'ILLEGAL_OPERATION',
+      `group ${name} refuses sends until it has rejoined its cluster: finish "site failover" first, or else the restore or recovery. "status" shows what is missing. Nothing was changed.`,
+    )
 }
 
 async function brokerGroups(addresses: readonly string[], ports: SwitchPorts): Promise<readonly Group[]> {

@@ -1,11 +1,13 @@
 import { expect, test } from 'vitest'
 import { BrokerError } from '../../../src/base/errors.ts'
+import { rejoinReasonOf } from '../../../src/broker/groups/directory-watch.ts'
 import { switchSite } from '../../../src/ops/sites/switch-site.ts'
 
 const [A, B] = ['a', 'b'].map((name) => ({ name, members: [{ id: 1, clientEndpoint: name }] }))
 /** By address. Only the leader knows the broker groups, because the others have yet to get the group's state. */
 const STATUSES = {
   a: { group: 'a', role: 'leader', members: A.members, brokerGroups: [A, B] },
+  b: { group: 'b', role: 'leader', members: B.members, brokerGroups: [A, B] },
   added: { group: 'a', role: 'follower', leaderId: 1, members: A.members, brokerGroups: [] },
   empty: { group: 'a', role: 'follower', leaderId: 0, members: [], brokerGroups: [] },
   stale: {
@@ -18,12 +20,16 @@ const STATUSES = {
 }
 
 /** The calls and results in order. `failures` has, for a call, the codes with which its first attempts fail. */
-async function eventsOf(failures: Record<string, string[]>, addresses = ['a']): Promise<string[]> {
+async function eventsOf(
+  failures: Record<string, string[]>,
+  addresses = ['a'],
+  statuses = STATUSES,
+): Promise<string[]> {
   const events: string[] = []
   const open = ([address]: readonly string[]): object => ({
     async call(name, { checkOnly }) {
       if (name === 'DescribeMember')
-        return STATUSES[address] ?? Promise.reject(new BrokerError('UNAVAILABLE', 'down'))
+        return statuses[address] ?? Promise.reject(new BrokerError('UNAVAILABLE', 'down'))
       const event = `${checkOnly ? 'check' : 'switch'} ${address}`
       const code = failures[event]?.shift()
       if (code !== undefined) throw new BrokerError(code, 'refused')
@@ -61,6 +67,15 @@ test.each([['added'], ['empty', 'a'], ['stale', 'added']])(
     expect(await eventsOf({}, addresses)).toContain('done b')
   },
 )
+
+test('nothing is switched while a group awaits its rejoin', async () => {
+  const b = { ...STATUSES.b, problems: [rejoinReasonOf('b')] }
+  expect(await eventsOf({}, ['a'], { ...STATUSES, b })).toEqual([
+    'check a',
+    'check b',
+    expect.stringMatching(/^group b refuses sends until it has rejoined.*Nothing was changed\.$/),
+  ])
+})
 
 test('without a leader nothing is switched', async () => {
   expect(await eventsOf({}, ['empty'])).toEqual([

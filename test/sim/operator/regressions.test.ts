@@ -500,6 +500,17 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'failover west --to west; killed before record the groups in g1',
     ],
   ],
+  [
+    'no switch succeeds in the middle of a failover',
+    'rare site events of two groups',
+    [
+      'lose site east',
+      'failover west --to west; killed before d: start g1',
+      'boot site east',
+      'return west',
+      'switch east --to east',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
