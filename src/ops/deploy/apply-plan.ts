@@ -55,6 +55,7 @@ export async function apply(run: Run, prepared: Prepared): Promise<void> {
     hasMoved: claim.formerHosts.size > 0,
     allowsDowntime: request.allowDowntime === true,
     allowsDegraded: request.allowDegraded === true,
+    unfinishedFailover: currentRecord(run).unfinished.failover,
     run: (step) => runOnHost(run, step),
     setAside: async (step) => {
       const path = await claim.agent.setAside(step)

@@ -48,6 +48,8 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
   readonly allowsDegraded: boolean
   /** The hosts whose members may be missing from a healthy result. */
   readonly absentHosts: readonly string[]
+  /** The target site of a failover that the hosts record as unfinished. */
+  readonly unfinishedFailover?: string | undefined
   run(step: HostStep): Promise<unknown>
   setAside(step: SetAside): Promise<unknown>
   record(group: string, state: FoundedState): Promise<void>
@@ -89,9 +91,16 @@ export async function execute({ steps, moves, sets, canary }: Plan, execution: E
       const obstacle =
         unhealthy(group, execution) ??
         silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
-      return obstacle && withAdvice(obstacle, group)
+      return obstacle && advised(obstacle, group, execution)
     },
   )
+}
+
+/** `status` cannot know that an interrupted failover has fenced the missing voters, and would advise a recovery. */
+function advised(obstacle: string, group: GroupVerdict, { unfinishedFailover }: Execution): string {
+  return unfinishedFailover !== undefined && group.verdict === 'no leader'
+    ? `${obstacle}; finish "site failover" first, which was begun with --to ${unfinishedFailover}`
+    : withAdvice(obstacle, group)
 }
 
 /** `outdated`: the running members that the plan has yet to restart. */

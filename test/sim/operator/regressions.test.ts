@@ -511,6 +511,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'switch east --to east',
     ],
   ],
+  [
+    'a deploy names the interrupted failover that has left a group without a leader',
+    'rare site events on six hosts',
+    [
+      'lose most of site west',
+      'replace the disk of c; deploy east',
+      'failover east --to east; killed before a: follow g0',
+      'lose most of site east',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
