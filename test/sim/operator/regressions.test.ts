@@ -521,6 +521,17 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'lose most of site east',
     ],
   ],
+  [
+    'a deploy does not overlook a stopped voter beside an empty host while the standbys run',
+    'two active sites on six hosts',
+    [
+      'heal the link',
+      'return west',
+      'replace the disk of f; deploy west; power cut before f: prepare',
+      'lose site east',
+      'failover west --to west; power cut before d: write the record',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -3,7 +3,8 @@ import { storedSuccessor } from '../../../base/text/legacy-text.ts'
 import { supersedes } from '../../../dledger/membership/cluster-lineage.ts'
 import type { MemberList } from '../../../rpc/generated/members-types.ts'
 import { hostOf } from '../../hosts/ssh-template.ts'
-import { atSite, type HostSet, type Group, siteOf } from '../../deployment/host-set.ts'
+import { atSite, brokerUnitOf, type HostSet, type Group, siteOf } from '../../deployment/host-set.ts'
+import { keepsMajority } from '../absent-hosts.ts'
 import type { Admission, Facts, Step } from './steps.ts'
 
 /** The sites that have voters, by their names in the file. */
@@ -71,7 +72,7 @@ export function placements(
 
 /**
  * Narrows a set to its only site with all data, while a group that has run has no leader. The other site's empty hosts
- * need ids, which only a leader can give.
+ * need ids, which only a leader can give. If that site runs already, the voters may be stopped members of the other one.
  */
 export function startableHosts(set: HostSet, facts: Facts): HostSet {
   const leaderless = set.groups.filter(({ name }) => facts.founded.has(name) && !facts.groups.get(name)?.list)
@@ -79,7 +80,14 @@ export function startableHosts(set: HostSet, facts: Facts): HostSet {
     leaderless.every(({ name }) => facts.hosts.get(host)?.identities.has(name))
   if (set.hosts.every(hasData)) return set
   const sites = siteNames(set).map((name) => atSite(set, name))
-  return sites.find(({ hosts }) => hosts.length > 0 && hosts.every(hasData)) ?? set
+  const whole = sites.find(({ hosts }) => hosts.length > 0 && hosts.every(hasData)) ?? set
+  const empty = set.hosts.filter((host) => !hasData(host))
+  const isStopped = (host: string): boolean =>
+    leaderless.some(({ name }) => facts.hosts.get(host)?.active.has(brokerUnitOf(set, name)) === false)
+  const startable = set.hosts.filter(
+    (host) => hasData(host) && isStopped(host) && keepsMajority(set, host, empty),
+  )
+  return startable.length > 0 && !whole.hosts.some(isStopped) ? set : whole
 }
 
 function siteNames({ sites = [] }: HostSet): string[] {
