@@ -50,10 +50,16 @@ export function checkSiteHealth(world: World, { chosen }: Sites): void {
  * no address to dial. `status` must then name the superseded one, and its advice must end that one.
  */
 export function canMeet(world: World, one: Place, other: Place): boolean {
-  const clusterOf = ({ data }: Place): Member[] =>
-    membersIn(world).filter(
+  const clusterOf = ({ data }: Place): Member[] => {
+    const members = membersIn(world).filter(
       (member) => member.data.clusterId === data.clusterId && member.host.isCutOff === one.host.isCutOff,
     )
+    // A member that was removed while it was off has the cluster's id, but the cluster never hears from it.
+    const leader = members.find(({ process }) => process.isLeader)
+    return members.filter(
+      (member) => leader === undefined || dialedBy(leader).some(({ id }) => id === member.data.memberId),
+    )
+  }
   const dials = (from: readonly Member[], to: readonly Member[]): boolean =>
     from.flatMap(dialedBy).some(({ peer }) => to.some(({ address }) => address.peer === peer))
   const [own, its] = [clusterOf(one), clusterOf(other)]
