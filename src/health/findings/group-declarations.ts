@@ -35,7 +35,7 @@ export const GROUP_DECLARATIONS = {
   }),
   'no-leader': declared({
     meaning:
-      'No leader has a majority, or the leader has committed nothing for `commitStallMs`. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice.',
+      'No leader has a majority, or the leader has committed nothing for `commitStallMs`. `leaderId` is the last one that a member reports, or 0. With `clear-doubt`, the election lacks the absent members, unless the doubt of the others is cleared. With `end-switch`, `switch-interrupted` has the advice. With `start-members`, `standbys` counts those of a second site, if there is one.',
     fields: {
       leaderId: NUMBER,
       following: NUMBER,
@@ -56,6 +56,7 @@ export const GROUP_DECLARATIONS = {
         'return-site',
         'restore-progress',
       ),
+      standbys: optional(NUMBER),
       commitStallMs: optional(NUMBER),
       absentIds: optional(NUMBERS),
       absentEndpoints: optional(TEXTS),
@@ -73,7 +74,7 @@ export const GROUP_DECLARATIONS = {
             : `member ${leaderId} leads, but only ${following} of the ${needed} members that it needs follow it`
       return `${cause}: writes are unavailable`
     },
-    advice: ({ remedy, voters, needed, running, ...members }, { cli }) => {
+    advice: ({ remedy, voters, needed, running, standbys, ...members }, { cli }) => {
       switch (remedy) {
         case 'use-successor':
           return successorAdvice(cli)
@@ -87,8 +88,13 @@ export const GROUP_DECLARATIONS = {
           return 'first get access to all members that are running: without their answers, this verdict may be wrong'
         case 'start-active-site':
           return `start the members of the active site, or restore the network to them. Only if that site is lost, see what a failover may lose: ${cli} site failover (${SITES_PAGE}#failing-over)`
-        case 'start-members':
-          return `start at least ${needed - running} more of the ${voters} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
+        case 'start-members': {
+          const lastResort =
+            standbys === undefined
+              ? `stop a survivor and run: ${cli} member recover -c FILE (${runbook('no-leader')})`
+              : `see what a failover to either site may lose: ${cli} site failover (${SITES_PAGE}#failing-over)`
+          return `start at least ${needed - running} more of the ${voters} members, or restore the network to them: an election needs ${needed}. Only if the data of a majority is permanently lost, ${lastResort}`
+        }
         case 'correct-tls':
           return TLS_LINK_ADVICE
         case 'restore-network':

@@ -78,7 +78,7 @@ export function warningsOf(facts: GroupFacts, quorum: Quorum): Finding[] {
 type NoLeader = FindingOf<'no-leader'>
 
 function electionFindings({ others }: GroupFacts, quorum: Quorum): Finding[] {
-  const { missing, voters } = quorum
+  const { missing, voters, standbys } = quorum
   if (missing === undefined) return []
   const voting = voters.filter(({ status }) => status !== undefined && status.role !== 'refused')
   const needed = majorityOf(voters.length)
@@ -87,6 +87,8 @@ function electionFindings({ others }: GroupFacts, quorum: Quorum): Finding[] {
   const interrupted =
     fencedAmong(quorum) === undefined ? interruptedSwitch(quorum.members, others) : undefined
   if (interrupted !== undefined) return [{ code: 'no-leader', ...counts, remedy: 'end-switch' }, interrupted]
+  if (remedy === 'start-members' && standbys.length > 0)
+    return [{ code: 'no-leader', ...counts, remedy, standbys: standbys.length }]
   if (remedy !== undefined) return [{ code: 'no-leader', ...counts, remedy }]
   const inDoubt = voting.filter(({ status }) => status?.logCondition?.inDoubt === true)
   const lacking = needed - (voting.length - inDoubt.length)

@@ -3,7 +3,8 @@ import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
-import { dataIn } from './messages.ts'
+import { dataIn, memberDataIn } from './messages.ts'
+import { membershipOf, membersIn, quorumsOf } from './replication.ts'
 import { configIn, configPathOf, isMemberUnit } from './units.ts'
 import { answers, type Data, type Host, hostNamed, type Warning, type World } from './world.ts'
 
@@ -115,6 +116,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     ({ line }) => (line.includes('--allow-degraded') ? [] : [`${line} --allow-degraded`]),
   ],
   [/If its data is lost, fail over to the other site/, failOverToOtherSite],
+  [/majority is permanently lost, see what a failover/, failOverAfterLostMajority],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
     /use "dledger restore"/,
@@ -208,6 +210,28 @@ function failOverToOtherSite({ world, name, outcome }: Reading): string[] {
   const hosts = fileOf(directory(world, name)).hostSets[0].sites?.[site] ?? []
   const hasData = hosts.some((host) => Object.values(hostNamed(world, host).disk).some(({ data }) => data))
   return hasData ? [`failover ${name} --to ${site}`] : []
+}
+
+/** Applies if, by the longest log of a group, the voters that have data are no majority. */
+function failOverAfterLostMajority({ world, name }: Reading): string[] {
+  const isLost = world.backups.some(({ group }) => {
+    const members = membersIn(world).filter(({ data }) => data.group === group)
+    const [newest] = members.toSorted((a, b) => b.data.log.length - a.data.log.length)
+    const ids = memberDataIn(world).flatMap((data) => (data.group === group ? data.memberId : []))
+    const quorums = newest === undefined ? [] : quorumsOf(membershipOf(newest))
+    return quorums.some((voters) => 2 * voters.filter((id) => ids.includes(id)).length <= voters.length)
+  })
+  // The reports of the two failovers show which site has the log of every group.
+  const copiesAt = (hosts: readonly string[]): number =>
+    Math.min(
+      ...memberDataIn(world).map(
+        ({ group }) =>
+          memberDataIn(world, hosts).filter((one) => one.group === group && one.log.length > 0).length,
+      ),
+    )
+  const sites = Object.entries(fileOf(directory(world, name)).hostSets[0].sites ?? {})
+  const [[site] = []] = sites.toSorted(([, a], [, b]) => copiesAt(b) - copiesAt(a))
+  return isLost && site !== undefined ? [`failover ${name} --to ${site}`] : []
 }
 
 /** Puts back the hosts whose members were to be replaced by ones that the group has not admitted. */

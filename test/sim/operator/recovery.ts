@@ -11,7 +11,8 @@ import { fingerprintOf, Violation, type World } from './world.ts'
 /** The commands that an operator may need to reach health. */
 const COMMANDS_MAX = 12
 /** Advice that the model cannot follow, which ends the recovery without a verdict. */
-const UNMODELLED = /member recover -c|add --allow-minority|no host has a record .* "Changing addresses"/
+const UNMODELLED =
+  /member recover -c|majority is permanently lost|add --allow-minority|no host has a record .* "Changing addresses"/
 
 /** `healed` has the states from which an earlier recovery has succeeded, and gets those of this one. Throws `Violation`. */
 export async function recover(sequence: Sequence, healed: Set<string>): Promise<void> {

@@ -532,6 +532,26 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'failover west --to west; power cut before d: write the record',
     ],
   ],
+  [
+    'a deploy leads to a failover when one of two voters has lost its disk',
+    'rare site events on six hosts',
+    [
+      'switch west --to west; power cut before a: send the new voters of g0',
+      'switch east --to east',
+      'replace the disk of c; deploy east',
+    ],
+  ],
+  [
+    'status ends one of two sites that have removed each other, also if removed members start',
+    'rare site events on six hosts',
+    [
+      'lose most of site west',
+      'cut the link',
+      'failover west --to west --allow-minority',
+      'remove the absent standbys at west',
+      'remove the absent standbys at east',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
