@@ -58,7 +58,8 @@ export interface Execution extends Pick<RestartPorts, 'clock' | 'report' | 'wait
 type Obstacle = string | undefined
 
 /** Resolves when all steps have run and all groups are healthy. Throws `BrokerError` INCOMPLETE or TIMEOUT. */
-export async function execute({ steps, moves, sets, canary }: Plan, execution: Execution): Promise<void> {
+export async function execute(plan: Plan, execution: Execution): Promise<void> {
+  const { steps, moves, sets, canary, leftStopped = [] } = plan
   for (const [at, step] of steps.entries()) {
     // `checkHostsOf` has carried out the uploads.
     if (step.type === 'upload') continue
@@ -83,23 +84,32 @@ export async function execute({ steps, moves, sets, canary }: Plan, execution: E
     steps.length === 0 && execution.hasMoved !== true
       ? Math.min(execution.waitMs, IDLE_WAIT_MS_MAX)
       : execution.waitMs
+  const matching = leftStopped.length > 0 ? 'one site matches the file' : 'the hosts match the file'
   await awaitGroups(
     { ...execution, waitMs },
     names,
-    `${canary ? 'the canary has the change' : 'the hosts match the file'}, but the cluster is not healthy`,
+    `${canary ? 'the canary has the change' : matching}, but the cluster is not healthy`,
     (group) => {
       const obstacle =
         unhealthy(group, execution) ??
         silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
-      return obstacle && advised(obstacle, group, execution)
+      return obstacle && advised(obstacle, group, leftStopped, execution)
     },
   )
 }
 
-/** `status` cannot know that an interrupted failover has fenced the missing voters, and would advise a recovery. */
-function advised(obstacle: string, group: GroupVerdict, { unfinishedFailover }: Execution): string {
-  return unfinishedFailover !== undefined && group.verdict === 'no leader'
-    ? `${obstacle}; finish "site failover" first, which was begun with --to ${unfinishedFailover}`
+/** `status` cannot know that the missing voters are fenced by an interrupted failover, or were left out of the plan. */
+function advised(
+  obstacle: string,
+  group: GroupVerdict,
+  leftStopped: readonly string[],
+  { unfinishedFailover }: Execution,
+): string {
+  if (group.verdict !== 'no leader') return withAdvice(obstacle, group)
+  if (unfinishedFailover !== undefined)
+    return `${obstacle}; finish "site failover" first, which was begun with --to ${unfinishedFailover}`
+  return leftStopped.length > 0
+    ? `${obstacle}; the members on ${leftStopped.join(', ')} are still stopped: repeat the command`
     : withAdvice(obstacle, group)
 }
 

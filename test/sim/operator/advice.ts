@@ -82,6 +82,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [/add --without-site with its name/, withoutLostSite],
   [/from before a failover.*run "site return"/, ({ name }) => [`return ${name}`]],
+  [/are still stopped: repeat the command/, ({ line }) => [line]],
   [/finish "site failover" first/, ({ name }) => [`failover ${name} --to west`]],
   [
     /([\w-]+) has refused the member on (\w+) for good.*--data ([^"]+)"/,

@@ -552,6 +552,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'remove the absent standbys at east',
     ],
   ],
+  [
+    'a deploy that has started only the standbys names the stopped voters',
+    'two active sites on six hosts',
+    [
+      'heal the link',
+      'replace the disk of f; deploy west',
+      'return east; power cut before a: start g0',
+      'failover west --to west; killed before d: write the record',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -72,13 +72,14 @@ export function placements(
 
 /**
  * Narrows a set to its only site with all data, while a group that has run has no leader. The other site's empty hosts
- * need ids, which only a leader can give. If that site runs already, the voters may be stopped members of the other one.
+ * need ids, which only a leader can give. The voters may be among the stopped members of that other site, which are
+ * `leftStopped`, so a site that runs already is not chosen.
  */
-export function startableHosts(set: HostSet, facts: Facts): HostSet {
+export function startableHosts(set: HostSet, facts: Facts): { set: HostSet; leftStopped: string[] } {
   const leaderless = set.groups.filter(({ name }) => facts.founded.has(name) && !facts.groups.get(name)?.list)
   const hasData = (host: string): boolean =>
     leaderless.every(({ name }) => facts.hosts.get(host)?.identities.has(name))
-  if (set.hosts.every(hasData)) return set
+  if (set.hosts.every(hasData)) return { set, leftStopped: [] }
   const sites = siteNames(set).map((name) => atSite(set, name))
   const whole = sites.find(({ hosts }) => hosts.length > 0 && hosts.every(hasData)) ?? set
   const empty = set.hosts.filter((host) => !hasData(host))
@@ -87,7 +88,8 @@ export function startableHosts(set: HostSet, facts: Facts): HostSet {
   const startable = set.hosts.filter(
     (host) => hasData(host) && isStopped(host) && keepsMajority(set, host, empty),
   )
-  return startable.length > 0 && !whole.hosts.some(isStopped) ? set : whole
+  const chosen = startable.length > 0 && !whole.hosts.some(isStopped) ? set : whole
+  return { set: chosen, leftStopped: startable.filter((host) => !chosen.hosts.includes(host)) }
 }
 
 function siteNames({ sites = [] }: HostSet): string[] {

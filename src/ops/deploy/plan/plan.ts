@@ -37,6 +37,8 @@ export interface Plan {
   readonly sets: readonly HostSet[]
   /** A group with sites has no leader, so a second plan must follow once these steps have started it. */
   readonly isPartial: boolean
+  /** The hosts with stopped members that a partial plan does not start. */
+  readonly leftStopped?: readonly string[]
   readonly canary?: Canary
   /** Set in the partial plan that only gives hosts their new addresses. */
   readonly moves?: readonly Move[]
@@ -45,6 +47,7 @@ export interface Plan {
 interface SetPlan {
   readonly set: HostSet
   readonly groups: readonly GroupPlan[]
+  readonly leftStopped: readonly string[]
 }
 
 /** Throws `BrokerError` ILLEGAL_OPERATION if no safe plan exists. */
@@ -57,7 +60,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
   )
   if (faults.length > 0) refuse(['these hosts cannot hold a floating address:', ...faults].join('\n'))
   const plans = desired.deployment.sets.map((whole): SetPlan => {
-    const set = startableHosts(whole, facts)
+    const { set, leftStopped } = startableHosts(whole, facts)
     checkReplacedData(whole, set.hosts, facts)
     for (const host of set.hosts) checkHost(desired, set, host, factsOf(facts, host))
     const groups = set.groups.map((group) => planGroup(set, group, facts))
@@ -72,6 +75,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
         groups.map(({ group }) => group),
       ),
       groups,
+      leftStopped,
     }
   })
   const sets = plans.map(({ set }) => set)
@@ -103,6 +107,7 @@ export function plan(desired: Desired, observed: Facts): Plan {
     steps: withUploadsFirst(steps).filter((step) => !needsHost(step, desired.absentHosts)),
     sets,
     isPartial,
+    leftStopped: plans.flatMap(({ leftStopped }) => leftStopped),
   }
 }
 
