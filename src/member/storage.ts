@@ -66,6 +66,7 @@ export interface StorageLink {
   open(identity: IdentityStore): void
   repair(): LogRepair
   historyOf(peer: NodeId): History | undefined
+  learnsOfChange(): Promise<boolean>
   snapshots(): Pick<SnapshotOptions, 'link' | 'source'>
 }
 
@@ -164,7 +165,7 @@ export async function openStorage(
     const { members: founders, known: addresses, foundedAt = 0 } = identity.identity
     const configurations = log.configurations.filter(({ index }) => index > foundedAt)
     // A restore records the addresses of founders whose ids come from the backup instead of the file.
-    if (configurations.length === 0 && addresses === undefined) checkFounders(founders, file)
+    if (configurations.length === 0 && addresses === undefined) await checkFounders(founders, file, link)
     if (create) link.open(identity)
     return { disk, lock, identity, meta, log, configurations, kv, machine, ledgers, rebuilds }
   } catch (error) {
@@ -174,11 +175,18 @@ export async function openStorage(
   }
 }
 
-/** Refuses a member list that differs from the founders: it belongs to another group, or tries to change this one. */
-function checkFounders(founders: readonly NodeId[], file: readonly NodeId[]): void {
-  if (founders.length === 0 || founders.join() === file.join()) return
+/**
+ * Refuses a member list that differs from the founders: it belongs to another group, or tries to change this one.
+ * The exception is a change that this member has missed, which only a peer can confirm.
+ */
+async function checkFounders(
+  founders: readonly NodeId[],
+  file: readonly NodeId[],
+  link: StorageLink,
+): Promise<void> {
+  if (founders.length === 0 || founders.join() === file.join() || (await link.learnsOfChange())) return
   const [were, are] = [founders.join(', '), file.join(', ')]
-  const message = `The data folder belongs to members ${were}, not to members ${are}; members change by "dledger-cli member add" and "dledger-cli member replace".`
+  const message = `The data folder belongs to members ${were}, not to members ${are}; members change by "dledger-cli member add" and "dledger-cli member replace". If they have changed, start the other members first.`
   throw new BrokerError('FOLDER_REFUSED', message)
 }
 

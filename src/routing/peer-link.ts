@@ -1,7 +1,7 @@
 /**
  * This member's connections to its peers. The link normally starts after recovery, or earlier if the log must be
- * repaired from the peers. Until the member is attached, Raft messages are dropped, so that it neither votes nor
- * acknowledges, and only log repair, clock and membership calls are served.
+ * repaired from the peers or the member list confirmed by them. Until the member is attached, Raft messages are
+ * dropped, so that it neither votes nor acknowledges, and only log repair, clock and membership calls are served.
  */
 import { randomInt, randomUUID } from 'node:crypto'
 import { assert, rethrowInvariant } from '../base/assert.ts'
@@ -65,6 +65,8 @@ interface OpenedLink {
 
 /** A joining member that does not answer the greeting within this time is considered unreachable. */
 const MEET_MS_MAX = 5_000
+/** Several times the longest redial backoff: a running peer reports its configuration when it has connected. */
+const LEARN_MS_MAX = 5_000
 
 type Network = Pick<PeerTransportOptions, 'seed' | 'sockets'>
 
@@ -248,6 +250,17 @@ export class PeerLink {
       this.#forgetCandidate()
       throw error
     }
+  }
+
+  /** Whether a peer reports a configuration, while the local log has none. Starts the link. */
+  async learnsOfChange(): Promise<boolean> {
+    await this.start()
+    const end = this.#clock.mono() + LEARN_MS_MAX
+    while (this.members.advertised.index === 0) {
+      if (this.#clock.mono() > end) return false
+      await this.#clock.sleep(50, this.#stop.signal)
+    }
+    return true
   }
 
   /** Why member `id` does not answer at the peer address `peer`; `undefined` if it does. */

@@ -49,6 +49,7 @@ async function opened(ids: readonly number[], group = 'broker-old'): Promise<Mem
   const source = { peers: [], fetch }
   const link = {
     open: () => undefined,
+    learnsOfChange: () => Promise.resolve(false),
     repair: () => ({ source, signal, recovering }),
     snapshots: () => ({ source, link: { call: fetch } }),
   }

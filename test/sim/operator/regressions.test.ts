@@ -562,6 +562,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'failover west --to west; killed before d: write the record',
     ],
   ],
+  [
+    'a founder that was stopped during the first replacement starts with the new list',
+    'one site',
+    [
+      'restore conf --from /backups --without-host c; power cut before b: stop g0',
+      'in copy replace c with g; deploy copy',
+      'in staging replace z with c; deploy staging',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -4,7 +4,16 @@ import { broken } from '../../../src/base/assert.ts'
 import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { BROKER_UNIT, TARGET_UNIT } from '../../../src/ops/deployment/host-set.ts'
 import { Memo } from '../../../src/ops/deployment/memo.ts'
-import { type Address, directoryAt, type Host, MOUNT, newData, visibleOn, type World } from './world.ts'
+import {
+  type Address,
+  type Data,
+  directoryAt,
+  type Host,
+  MOUNT,
+  newData,
+  visibleOn,
+  type World,
+} from './world.ts'
 
 const UNITS = '/etc/systemd/system'
 
@@ -100,8 +109,25 @@ function openData(world: World, host: Host, config: MemberConfig): string | unde
   ]
   const hasAddresses =
     data.known !== undefined || data.log.slice(data.foundedAt).some(({ membership }) => membership)
-  if (founders !== '' && founders !== listed && !hasAddresses)
-    return `The data folder belongs to members ${founders}, not to members ${listed}.`
+  if (founders !== '' && founders !== listed && !hasAddresses && !learnsOfChange(world, host, data))
+    return `The data folder belongs to members ${founders}, not to members ${listed}. If they have changed, start the other members first.`
   data.startCount++
   return undefined
+}
+
+/** Whether a running member of the cluster dials this one, and has a membership in its log to report. */
+function learnsOfChange({ hosts }: World, host: Host, { clusterId, memberId }: Data): boolean {
+  const reports = (other: Host, config: string): boolean => {
+    const data = config === '' ? undefined : visibleOn(other)[configIn(config).data]?.data
+    if (data?.clusterId !== clusterId || data.fenced !== undefined) return false
+    const { membership } = data.log.slice(data.foundedAt).findLast((entry) => entry.membership) ?? {}
+    return (
+      membership?.seats.some(({ id, peer }) => id === memberId && peer.startsWith(`${host.name}:`)) === true
+    )
+  }
+  return Object.values(hosts).some(
+    (other) =>
+      other.isCutOff === host.isCutOff &&
+      Object.values(other.running).some(({ config }) => reports(other, config)),
+  )
 }
