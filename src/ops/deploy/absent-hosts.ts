@@ -36,7 +36,10 @@ export function absenceHint(
   const hasAllSites = deployment.sets.every(({ hosts, sites = [] }) =>
     sites.every((site) => site.hosts.every((host) => hosts.includes(host))),
   )
-  return siteNamesOf(deployment).length > 1 && hasAllSites
+  const hasWorkingSite = deployment.sets.every((set) =>
+    set.hosts.some((host) => keepsMajority(set, host, all)),
+  )
+  return siteNamesOf(deployment).length > 1 && hasAllSites && hasWorkingSite
     ? 'If a site is unreachable, add --without-site with its name.'
     : 'Start these hosts, or replace the names of lost ones in the file.'
 }

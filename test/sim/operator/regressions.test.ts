@@ -571,6 +571,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in staging replace z with c; deploy staging',
     ],
   ],
+  [
+    'a deploy that reaches neither site does not advise to leave one out',
+    'two healthy sites',
+    [
+      'reboot d,e,f without the disk',
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
+      'lose fresh; pull fresh --host f2',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
