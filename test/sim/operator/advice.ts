@@ -3,6 +3,7 @@ import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
+import { isInformed } from './informed.ts'
 import { dataIn, memberDataIn } from './messages.ts'
 import { membershipOf, membersIn, quorumsOf } from './replication.ts'
 import { configIn, configPathOf, isMemberUnit } from './units.ts'
@@ -47,6 +48,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /no backup of (\w+).*add --broker-group/s,
     ({ line }, group) =>
       group === 'g0' || line.includes('--broker-group') ? [] : [`${line} --broker-group g0`],
+  ],
+  [
+    /second cluster. If \w+ is an older copy, run "dledger (pull \w+)"/,
+    ({ world, name }, command) => (isInformed(world, name) ? [] : [command]),
   ],
   [
     /has members on (.*?), which this restore.* or run "(.*?)" on them/,

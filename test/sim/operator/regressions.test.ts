@@ -580,6 +580,11 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'lose fresh; pull fresh --host f2',
     ],
   ],
+  [
+    'the pull that a restore names brings an older copy up to date',
+    'leftover journal of 0.3.0',
+    ['in conf raise hours; deploy conf --canary', 'reinstall a', 'in copy replace b,c with g,h; deploy copy'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
