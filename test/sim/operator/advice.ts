@@ -1,5 +1,6 @@
 /** An operator who does what the messages say, and otherwise knows only the state of the hardware and what was restored. */
 import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { SPARE_HOSTS } from './choices.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
@@ -28,6 +29,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
       `in staging replace ${hostsIn(fileOf(directory(world, 'staging'))).join(',')} with x,y,z; deploy staging`,
     ],
   ],
+  [/to another deployment.*Correct the hosts/, replaceStagingHosts],
   [/Mount the disk/, ({ world, line }) => andRepeat(mounts(world), line)],
   [/a restore is unfinished: repeat "dledger (restore [^"]+)"/, (_, command) => [command]],
   [/is unfinished: repeat it with (.+)/, ({ name }, options) => [`restore ${name} ${options}`]],
@@ -176,6 +178,16 @@ export function powerUps(world: World): string[] {
       ),
     ),
   ]
+}
+
+/** A host that the other deployment has taken over is replaced by one that has never been used. */
+function replaceStagingHosts({ world, name, line }: Reading): string[] {
+  const listed = hostsIn(fileOf(directory(world, name)))
+  const spare = SPARE_HOSTS.filter((host) => !listed.includes(host) && !world.hosts[host]?.program)
+  const edits = listed
+    .filter((host) => hostNamed(world, host).owner === 'staging')
+    .map((host, at) => `in ${name} replace ${host} with ${spare[at]}`)
+  return andRepeat(edits, line)
 }
 
 /** A host whose address is gone gets its new one. */

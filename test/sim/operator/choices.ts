@@ -36,7 +36,7 @@ export const STARTS: Readonly<Record<string, readonly string[]>> = {
 
 /** Each directory edits a setting of its own, so that a file that undoes another's edit lowers a value. */
 const SETTINGS = { conf: 'hours', copy: 'graceHours' }
-const SPARE_HOSTS = 'ghijklmnopqrstuvw'.split('')
+export const SPARE_HOSTS = 'ghijklmnopqrstuvw'.split('')
 
 export function choicesIn(world: World): string[] {
   const steps = [

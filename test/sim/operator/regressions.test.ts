@@ -585,6 +585,21 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'leftover journal of 0.3.0',
     ['in conf raise hours; deploy conf --canary', 'reinstall a', 'in copy replace b,c with g,h; deploy copy'],
   ],
+  [
+    'an older copy lists a host that another deployment has taken over',
+    'one site of 0.3.0',
+    [
+      'in copy replace b,c with g,h; deploy copy',
+      'replace the disk of a,b,c',
+      'copy conf to copy',
+      'in staging replace z with c; deploy staging',
+    ],
+  ],
+  [
+    'a directory that knows no founded group is not told to undo an edit',
+    'leftover journal of 0.3.0',
+    ['power off c', 'replace the disk of a,b', 'lose fresh; pull fresh --host b', 'replace the disk of a,b'],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

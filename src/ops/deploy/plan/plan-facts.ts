@@ -107,9 +107,10 @@ function listedIdentity(set: HostSet, { name, ports }: Group, host: string, fact
       : list.members.filter(({ clientEndpoint }) => clientEndpoint === endpoint).map(({ id }) => id)
   const clusterId =
     list?.clusterId ?? others.flatMap(({ identities }) => identities.get(name) ?? [])[0]?.clusterId
+  const isAddition = facts.founded.size > 0 && !facts.founded.has(name)
   if (ids.length === 0 || clusterId === undefined)
     refuse(
-      `${name} has no member on ${host} yet, so --without-host cannot leave that host out${facts.founded.has(name) ? '' : '. Deploy first without that edit.'}`,
+      `${name} has no member on ${host} yet, so --without-host cannot leave that host out${isAddition ? '. Deploy first without that edit.' : ''}`,
     )
   return { clusterId, group: name, memberId: Math.max(...ids), startCount: 2, members: [] }
 }
