@@ -226,12 +226,17 @@ function deploymentToUse(
   return own
 }
 
-/** The directory's copy stands in if every host is new, and adds the revisions that an interrupted command did not spread. */
+/**
+ * The directory's copy stands in if every host is new. It adds the revisions that an interrupted command did not spread, and
+ * the clusters that a restore has replaced on hosts that are now left out.
+ */
 function knownRecord(
   { saved }: Directory,
-  applied: DeploymentRecord | undefined,
+  found: DeploymentRecord | undefined,
 ): DeploymentRecord | undefined {
-  if (saved === undefined || applied === undefined) return applied ?? saved
+  if (saved === undefined || found === undefined) return found ?? saved
+  const replaced = saved.serial > found.serial ? saved.replacedClusterIds : []
+  const applied = { ...found, replacedClusterIds: [...new Set([...found.replacedClusterIds, ...replaced])] }
   if (saved.revision <= applied.revision || !buildsOn(saved, applied)) return applied
   return {
     ...applied,
