@@ -13,7 +13,7 @@ import type { HostAgent, HostMember } from '../deploy/host-agent.ts'
 import { openDeployment } from '../deploy/open-deployment.ts'
 import { RejoinReport } from '../deploy/rejoin-report.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
-import { endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
+import { brokerUnitOf, endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
 import { cliCommand } from '../program-path.ts'
@@ -324,7 +324,7 @@ function deployedOf(
       ...placeOf(member),
       isEmpty: isEmpty(member, claim),
       stop: async () => agentFor(member).stop(member),
-      start: async () => agentFor(member).start(member),
+      start: async () => (isUnused(member, claim) ? undefined : agentFor(member).start(member)),
       run: async (words, streams) => agentFor(member).runCli(member, words, streams),
     })),
     async leaderSites() {
@@ -391,4 +391,15 @@ function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, str
       one.code === 'member-superseded' ? [[one.endpoint, one.clusterId]] : [],
     ),
   ]
+}
+
+/** An interrupted deploy can leave the files of a new group. Its standbys must not start before it is founded. */
+function isUnused({ set, group, host }: HostMember, { facts }: Claim): boolean {
+  const [found, unit] = [facts.get(host), brokerUnitOf(set, group.name)]
+  return (
+    found !== undefined &&
+    !found.identities.has(group.name) &&
+    !found.enabled.has(unit) &&
+    !found.active.has(unit)
+  )
 }

@@ -100,8 +100,14 @@ export async function failOver(cluster: SiteMembers, request: FailoverRequest): 
       ...answers.flatMap(({ clusterId }) => clusterId ?? []),
     ]
     const epoch = nextEpoch(known, cluster.clock.wall(), randomBytes(4).toString('hex'))
+    const hasOthers = surveyed.length > 1
     const jobs = surveyed.map((one) =>
-      planGroup(one, epoch, { renews: renews(one.group), hasLeader: leaders.has(one.group) }, request),
+      planGroup(
+        one,
+        epoch,
+        { renews: renews(one.group), hasLeader: leaders.has(one.group), hasOthers },
+        request,
+      ),
     )
     for (const job of jobs) report(planText(job))
     const mayLose = jobs.some(({ plan }) => plan.failover !== undefined)
@@ -136,13 +142,17 @@ async function surveyGroup(group: string, members: readonly SiteMember[]): Promi
 function planGroup(
   { group, memberCount, surveys, absent }: SurveyedGroup,
   epoch: Epoch,
-  { renews, hasLeader }: { readonly renews: boolean; readonly hasLeader: boolean },
+  { renews, hasLeader, hasOthers }: Readonly<Record<'renews' | 'hasLeader' | 'hasOthers', boolean>>,
   request: FailoverRequest,
 ): Job {
   const refusal = (reason: string): BrokerError =>
     new BrokerError(
       'ILLEGAL_OPERATION',
-      [`${group}: ${reason}`, ...absent.map((one) => one.reason)].join('\n'),
+      [
+        `${group}: ${reason}`,
+        ...absent.map((one) => one.reason),
+        ...(hasOthers ? ['--broker-group selects a single group.'] : []),
+      ].join('\n'),
     )
   const planned = (always: boolean): FailoverPlan => {
     try {

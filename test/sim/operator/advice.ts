@@ -1,5 +1,5 @@
 /** An operator who does what the messages say, and otherwise knows only the state of the hardware and what was restored. */
-import { rootOf } from '../../../src/dledger/membership/cluster-lineage.ts'
+import { rootOf, supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { SPARE_HOSTS } from './choices.ts'
 import type { Outcome } from './commands.ts'
 import { fileOf, hostsIn } from './edits.ts'
@@ -76,6 +76,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
   [/hosts of (\w+) hold data of two clusters.*without the outdated hosts/, withoutOutdated],
+  [
+    /two different groups named (\w+).*stop those of the outdated one/,
+    ({ world, line }, group) => andRepeat(stopsOfOutdated(world, group), line),
+  ],
   [/still has a leader at site east.*stop the members there first/, stopFormerSite],
   [
     /still has a leader at site (\w+):\d+.*stop the members there first/,
@@ -125,6 +129,10 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [/If its data is lost, fail over to the other site/, failOverToOtherSite],
   [/majority is permanently lost, see what a failover/, failOverAfterLostMajority],
+  [
+    /^(\w+)(?: still has a leader|: no member of the site can continue).*--broker-group selects/s,
+    failOverOtherGroup,
+  ],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
   [
     /use "dledger restore"/,
@@ -210,17 +218,40 @@ function setAsideOutdated({ world, line }: Reading, path: string): string[] {
 
 function withoutOutdated({ world, name, line }: Reading, group: string): string[] {
   const file = fileOf(directory(world, name))
+  const isOutdated = ({ clusterId }: Data): boolean =>
+    world.abandoned.includes(rootOf(clusterId)) ||
+    dataIn(world).some((one) => supersedes(one.clusterId, clusterId))
   const outdated = hostsIn(file).filter((host) =>
-    Object.values(hostNamed(world, host).disk).some(
-      ({ data }) => data?.group === group && world.abandoned.includes(rootOf(data.clusterId)),
-    ),
+    Object.values(hostNamed(world, host).disk).some(({ data }) => data?.group === group && isOutdated(data)),
   )
   const [site] =
     Object.entries(file.hostSets[0].sites ?? {}).find(
       ([, hosts]) => hosts.filter((host) => outdated.includes(host)).length > 1,
     ) ?? []
   const flag = site === undefined ? `--without-host ${outdated.join(',')}` : `--without-site ${site}`
-  return outdated.length === 0 ? [] : [`${withoutAbsences(line)} ${flag}`]
+  const missedFailover = memberDataIn(world, outdated).some(
+    ({ clusterId }) => !world.abandoned.includes(rootOf(clusterId)),
+  )
+  return outdated.length === 0
+    ? []
+    : [`${withoutAbsences(line)} ${flag}${missedFailover ? `; return ${name}` : ''}`]
+}
+
+/** The operator knows which cluster a restore has replaced first. */
+function stopsOfOutdated(world: World, group: string): string[] {
+  const members = membersIn(world).filter(({ data }) => data.group === group)
+  const outdated = world.abandoned.find((id) => members.some(({ data }) => rootOf(data.clusterId) === id))
+  const names = members.flatMap(({ data, host }) => (rootOf(data.clusterId) === outdated ? host.name : []))
+  const unit = group === 'g0' ? 'dledger-broker' : `dledger-broker@${group}`
+  return names.length === 0 ? [] : [`on ${names.join(',')} run systemctl stop ${unit}`]
+}
+
+function failOverOtherGroup({ world, name, line, outcome }: Reading, refused: string): string[] {
+  const { to = '', 'broker-group': selected } = outcome.command.flags
+  const hosts = fileOf(directory(world, name)).hostSets[0].sites?.[to] ?? []
+  const other = memberDataIn(world, hosts).find(({ group }) => group !== refused)
+  const isUp = hosts.some((host) => answers(hostNamed(world, host)))
+  return other && isUp && selected === undefined ? [`${line} --broker-group ${other.group}`] : []
 }
 
 function failOverToOtherSite({ world, name, outcome }: Reading): string[] {

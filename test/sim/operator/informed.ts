@@ -11,6 +11,8 @@ import { answers, hostNamed, type World } from './world.ts'
  */
 export function isInformed(world: World, name: string): boolean {
   const workspace = directory(world, name)
+  // A pull that has failed leaves an empty directory.
+  if (fileOf(workspace) === null) return false
   const listed = hostsIn(fileOf(workspace)).map((host) => hostNamed(world, host))
   const [newest] = Object.values(world.hosts)
     .flatMap(({ owner, record }) => (owner === 'staging' ? [] : (recordIn(record) ?? [])))

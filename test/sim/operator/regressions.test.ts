@@ -600,6 +600,81 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'leftover journal of 0.3.0',
     ['power off c', 'replace the disk of a,b', 'lose fresh; pull fresh --host b', 'replace the disk of a,b'],
   ],
+  [
+    'a host with data from before a failover gets a new address',
+    'two healthy sites',
+    [
+      'reboot c without the disk',
+      'renumber a; in conf replace a with a2; deploy conf',
+      'failover copy --to west',
+    ],
+  ],
+  [
+    'a host that is left out is not named as stopped',
+    'two healthy sites',
+    ['power off a', 'power off f', 'reinstall b'],
+  ],
+  [
+    'two hosts are replaced while the only kept member of one group is stopped',
+    'replaced hosts',
+    [
+      'in conf add g1; deploy conf',
+      'restore conf --from /backups; killed before g: stop g0',
+      'in conf replace g,h with i,j; deploy conf; power cut before i: install dledger-mount.conf',
+    ],
+  ],
+  [
+    'a site returns after a restore that it missed, and the start of another',
+    'two healthy sites',
+    [
+      'power off d,e,f',
+      'restore copy --from /backups --without-site west',
+      'restore conf --from /backups --without-site west --broker-group g0; killed before b: write the record',
+      'power on d,e,f',
+      'in copy add g1; deploy copy',
+    ],
+  ],
+  [
+    "a restored group without sites does not block the rest of the other group's failover",
+    'two sites of 0.3.0',
+    ['failover conf --to west; killed before e: fence g0', 'restore copy --from /backups --site west'],
+  ],
+  [
+    'an address change ends although a failover has interrupted it',
+    'two sites',
+    [
+      'replace the disk of a,b,c',
+      'renumber a,b,c,d,e,f; in conf replace a,b,c,d,e,f with a2,b2,c2,d2,e2,f2; deploy conf',
+    ],
+  ],
+  [
+    'one group fails over while the other has a leader',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east --broker-group g0; power cut before d: set aside g0',
+      'in conf replace b,c with g,h; deploy conf',
+    ],
+  ],
+  [
+    'a failover does not start the standbys of a group that is not founded yet',
+    'two healthy sites',
+    [
+      'in conf add g1; deploy conf; killed before f: start dledger-broker',
+      'reboot a,b,c without the disk',
+      'failover conf --to west',
+      'reboot f without the disk',
+    ],
+  ],
+  [
+    'a directory remembers a restore at the site that a deploy leaves out',
+    'two sites',
+    [
+      'restore conf --from /backups --without-site east --broker-group g0',
+      'cut off d,e,f',
+      'upgrade the workstation; deploy conf --without-site east',
+      'power on a,b,c',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

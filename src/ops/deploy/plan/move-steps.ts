@@ -1,5 +1,6 @@
 /** The attempts with which the steps of a move are repeated. Each returns the obstacle that is left, if any. */
 import { BrokerError } from '../../../base/errors.ts'
+import { awaitsRejoin } from '../../../health/status/cluster-findings.ts'
 import type { GroupVerdict } from '../../../health/status/status-facts.ts'
 import { withAdvice } from '../../clients/status-wait.ts'
 import type { DeployedCluster } from '../deployed-cluster.ts'
@@ -21,10 +22,11 @@ export async function tryReaddress(
   }
 }
 
-/** The groups find each other through the name servers, and each leader then corrects its own records. */
+/** The groups find each other through the name servers, and each leader then corrects its own records, unless it awaits a rejoin. */
 export function outdatedRecord(group: GroupVerdict, all: readonly GroupVerdict[]): string | undefined {
   const records = group.members.find(({ id }) => id === group.leaderId)?.status?.brokerGroups
   if (records === undefined) return missingLeader(group)
+  if (awaitsRejoin(group)) return undefined
   const outdated = records.find(({ name, members }) =>
     all
       .find((other) => other.group === name)

@@ -79,6 +79,7 @@ export function planGroup(set: HostSet, group: Group, facts: Facts): GroupPlan {
   if (new Set(memberIds).size < memberIds.length) refuse(`two hosts of ${name} hold the same member`)
   const planned = { ...group, clusterId, memberIds }
   const admissions = list === undefined ? [] : admissionsOf(set, planned, standbyHosts, list)
+  if (list !== undefined && admissions.length > 0) checkRunningMember(set, list, facts)
   return {
     group: planned,
     isNew: false,
@@ -107,6 +108,17 @@ function checkRemainingMember(set: HostSet, list: MemberList, present: readonly 
   refuse(
     `no host in the file has a current member of ${list.group}. ${unlisted.length === 0 ? 'Mount the disks.' : `Deploy first without that edit, and replace ${unlisted.join(', ')} afterwards.`}`,
   )
+}
+
+/** Once new members answer, another group's records no longer lead to the leader. */
+function checkRunningMember(set: HostSet, { group, members }: MemberList, facts: Facts): void {
+  const current = set.hosts.filter((host) =>
+    members.some(({ id }) => id === factsOf(facts, host).identities.get(group)?.memberId),
+  )
+  if (!current.some((host) => factsOf(facts, host).active.has(brokerUnitOf(set, group))))
+    refuse(
+      `${group} can admit members only while a host in the file runs a current one: start its members on ${current.join(', ')}`,
+    )
 }
 
 /** Only a leader can give ids to the members on `empty`. Stopped members that are a majority of their site can elect one. */

@@ -154,7 +154,7 @@ function checkData(set: HostSet, facts: Facts): void {
     )
     if (other !== undefined)
       refuse(
-        `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Change the addresses without the outdated hosts, with --without-host or --without-site.`,
+        `the hosts of ${name} hold data of two clusters, ${clusterId} and ${other}. Change the addresses without the outdated hosts, with --without-host or --without-site. If they missed a failover, run "site return" afterwards.`,
       )
     if (clusterId === undefined && facts.founded.has(name))
       refuse(

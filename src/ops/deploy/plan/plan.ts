@@ -107,7 +107,9 @@ export function plan(desired: Desired, observed: Facts): Plan {
     steps: withUploadsFirst(steps).filter((step) => !needsHost(step, desired.absentHosts)),
     sets,
     isPartial,
-    leftStopped: plans.flatMap(({ leftStopped }) => leftStopped),
+    leftStopped: plans
+      .flatMap(({ leftStopped }) => leftStopped)
+      .filter((host) => !desired.absentHosts.includes(host)),
   }
 }
 
