@@ -35,6 +35,8 @@ const identitySchema = z.object({
   members: z.array(z.int()),
   foundedAt: z.int().optional(),
   fenced: z.string().optional(),
+  /** By id, the peers that the member has met. It accepts no other data directory under such an id. */
+  peers: z.record(z.string(), z.unknown()).optional(),
 })
 export type MemberIdentity = z.output<typeof identitySchema>
 

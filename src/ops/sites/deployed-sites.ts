@@ -13,7 +13,8 @@ import type { HostAgent, HostMember } from '../deploy/host-agent.ts'
 import { openDeployment } from '../deploy/open-deployment.ts'
 import { RejoinReport } from '../deploy/rejoin-report.ts'
 import { type Deployment, hostsOf } from '../deployment/deployment.ts'
-import { brokerUnitOf, endpointOf, type HostSet, siteOf } from '../deployment/host-set.ts'
+import { installedConfig } from '../deploy/plan/plan-group.ts'
+import { brokerUnitOf, endpointOf, type HostSet, memberConfigPathOf, siteOf } from '../deployment/host-set.ts'
 import { UsageError } from '../exit-codes.ts'
 import type { Operator } from '../operator.ts'
 import { cliCommand } from '../program-path.ts'
@@ -396,10 +397,7 @@ function clusterIdsByEndpoint({ members, findings }: GroupVerdict): [string, str
 /** An interrupted deploy can leave the files of a new group. Its standbys must not start before it is founded. */
 function isUnused({ set, group, host }: HostMember, { facts }: Claim): boolean {
   const [found, unit] = [facts.get(host), brokerUnitOf(set, group.name)]
-  return (
-    found !== undefined &&
-    !found.identities.has(group.name) &&
-    !found.enabled.has(unit) &&
-    !found.active.has(unit)
-  )
+  const config = installedConfig(found?.files.get(memberConfigPathOf(set, group.name)))
+  if (found === undefined || config?.['join'] === undefined) return false
+  return !found.identities.has(group.name) && !found.enabled.has(unit) && !found.active.has(unit)
 }

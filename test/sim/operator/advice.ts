@@ -86,6 +86,16 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     ({ line }, host) => [`on ${host} run systemctl stop dledger-broker dledger-broker@g1; ${line}`],
   ],
   [/belongs to members .*undo the edit/s, undoReplacements],
+  [
+    /Deploy first without that edit, and add (\w+) afterwards/,
+    ({ world, name, line }, added) => {
+      const hosts = hostsIn(fileOf(directory(world, name)))
+      const former = membersIn(world).find(
+        ({ data, host }) => data.owner === 'production' && !hosts.includes(host.name),
+      )
+      return former === undefined ? [] : [`in ${name} replace ${added} with ${former.host.name}; ${line}`]
+    },
+  ],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [
     /add (--without-host [\w,]+(?: --without-site \w+)?)/,
@@ -224,17 +234,17 @@ function withoutOutdated({ world, name, line }: Reading, group: string): string[
   const outdated = hostsIn(file).filter((host) =>
     Object.values(hostNamed(world, host).disk).some(({ data }) => data?.group === group && isOutdated(data)),
   )
-  const [site] =
-    Object.entries(file.hostSets[0].sites ?? {}).find(
-      ([, hosts]) => hosts.filter((host) => outdated.includes(host)).length > 1,
-    ) ?? []
-  const flag = site === undefined ? `--without-host ${outdated.join(',')}` : `--without-site ${site}`
   const missedFailover = memberDataIn(world, outdated).some(
     ({ clusterId }) => !world.abandoned.includes(rootOf(clusterId)),
   )
-  return outdated.length === 0
-    ? []
-    : [`${withoutAbsences(line)} ${flag}${missedFailover ? `; return ${name}` : ''}`]
+  const [site] =
+    Object.entries(file.hostSets[0].sites ?? {}).find(
+      ([, hosts]) => hosts.filter((host) => outdated.includes(host)).length > (missedFailover ? 0 : 1),
+    ) ?? []
+  const flag = site === undefined ? `--without-host ${outdated.join(',')}` : `--without-site ${site}`
+  const command = `${withoutAbsences(line)} ${flag}`
+  if (outdated.length === 0) return []
+  return [missedFailover ? [...powerUps(world), command, `return ${name}`].join('; ') : command]
 }
 
 /** The operator knows which cluster a restore has replaced first. */

@@ -119,8 +119,17 @@ function factsOf(host: Host, set: HostSet): HostFacts {
   const identities = set.groups.flatMap(({ name }) => {
     const data = visibleOn(host)[dataDirectoryOf(set, name)]?.data
     if (data === undefined) return []
-    const { clusterId, group, memberId, startCount, members, foundedAt, fenced } = data
-    const identity = { clusterId, group, memberId, startCount, members: [...members], foundedAt, fenced }
+    const { clusterId, group, memberId, startCount, members, foundedAt, fenced, peers } = data
+    const identity = {
+      clusterId,
+      group,
+      memberId,
+      startCount,
+      members: [...members],
+      foundedAt,
+      fenced,
+      peers: { ...peers },
+    }
     return [[name, identity] as const]
   })
   return {

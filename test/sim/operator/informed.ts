@@ -21,7 +21,9 @@ export function isInformed(world: World, name: string): boolean {
     const current = hostsIn(fileOf(directory(world, 'conf')))
     return (
       name === 'conf' ||
-      listed.some((host) => answers(host) && current.includes(host.name) && host.program !== '')
+      listed.some(
+        (host) => answers(host) && current.includes(host.name) && Object.keys(host.enabled).length > 0,
+      )
     )
   }
   if ((recordIn(workspace.files[RECORD_FILE])?.revision ?? 0) >= newest.revision) return true

@@ -607,6 +607,7 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'reboot c without the disk',
       'renumber a; in conf replace a with a2; deploy conf',
       'failover copy --to west',
+      'power off f',
     ],
   ],
   [
@@ -673,6 +674,26 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'cut off d,e,f',
       'upgrade the workstation; deploy conf --without-site east',
       'power on a,b,c',
+    ],
+  ],
+  [
+    'a new member does not get the id of an abandoned one that another has met',
+    'replaced hosts',
+    [
+      'in conf replace g,h with i,j; deploy conf; power cut before j: unmark dledger-broker',
+      'power off a',
+      'in conf replace j with k; deploy conf',
+    ],
+  ],
+  [
+    'a replacement is undone until the stopped voters run',
+    'two sites',
+    [
+      'in copy add g1; deploy copy --without-site east',
+      'in copy replace c with g; deploy copy',
+      'restore conf --from /backups --without-site east --broker-group g0; power cut before d: set aside g0',
+      'restore copy --from /backups --site east',
+      'reboot f without the disk',
     ],
   ],
 ]
