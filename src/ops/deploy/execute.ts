@@ -93,7 +93,7 @@ export async function execute(plan: Plan, execution: Execution): Promise<void> {
       const obstacle =
         unhealthy(group, execution) ??
         silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
-      return obstacle && advised(obstacle, group, leftStopped, execution)
+      return obstacle && advised(obstacle, group, plan, execution)
     },
   )
 }
@@ -102,12 +102,14 @@ export async function execute(plan: Plan, execution: Execution): Promise<void> {
 function advised(
   obstacle: string,
   group: GroupVerdict,
-  leftStopped: readonly string[],
+  { leftStopped = [], canary }: Plan,
   { unfinishedFailover }: Execution,
 ): string {
   if (group.verdict !== 'no leader') return withAdvice(obstacle, group)
   if (unfinishedFailover !== undefined)
     return `${obstacle}; finish "site failover" first, which was begun with --to ${unfinishedFailover}`
+  if (canary !== undefined)
+    return `${obstacle}; a canary starts only one host: repeat the command without --canary`
   return leftStopped.length > 0
     ? `${obstacle}; the members on ${leftStopped.join(', ')} are still stopped: repeat the command`
     : withAdvice(obstacle, group)
@@ -206,7 +208,11 @@ async function restart(step: Update, outdated: readonly Member[], execution: Exe
     execution,
     healthy,
     `a group did not recover from the restart of ${step.host}`,
-    (group) => unhealthy(group, execution) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group)),
+    (group) => {
+      const obstacle =
+        unhealthy(group, execution) ?? silentMember(group, [step.set], ({ id }) => id === idIn(group))
+      return obstacle && withAdvice(obstacle, group)
+    },
   )
 }
 

@@ -30,6 +30,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     ],
   ],
   [/to another deployment.*Correct the hosts/, replaceStagingHosts],
+  [/repeat the command without --canary/, ({ line }) => [line.replace(' --canary', '')]],
   [/Mount the disk/, ({ world, line }) => andRepeat(mounts(world), line)],
   [/a restore is unfinished: repeat "dledger (restore [^"]+)"/, (_, command) => [command]],
   [/is unfinished: repeat it with (.+)/, ({ name }, options) => [`restore ${name} ${options}`]],
@@ -96,6 +97,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
       return former === undefined ? [] : [`in ${name} replace ${added} with ${former.host.name}; ${line}`]
     },
   ],
+  [/(\w+) needs a leader to replace .*start its other members\. Deploy first/, startMembersWithData],
   [/Deploy first without that edit/, ({ name, line }) => [`in ${name} undo the additions; ${line}`]],
   [
     /add (--without-host [\w,]+(?: --without-site \w+)?)/,
@@ -125,11 +127,20 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     /Fix the cause|[Ss]tart (?:these hosts|its other members|its members)|Bring them back|No route to host|connection was lost|does not answer|unfinished on|cannot leave that host out|start the members of|start at least/,
     ({ world, line }) => andRepeat(powerUps(world), withoutAbsences(line)),
   ],
+  [/start its members, also on/, ({ world, line }) => andRepeat(mounts(world), line)],
   [
     /start its (?:other )?members/,
-    ({ world, name, line }) => [
-      `start the members on ${hostsIn(fileOf(directory(world, name))).join(',')}; ${line}`,
-    ],
+    ({ world, name, line }) => {
+      const listed = hostsIn(fileOf(directory(world, name)))
+      const isStopped = (host: Host): boolean =>
+        listed.includes(host.name) &&
+        memberDataIn(world, [host.name]).length > 0 &&
+        Object.keys(host.enabled).some((unit) => isMemberUnit(unit) && !(unit in host.running))
+      return andRepeat(
+        eventOn(world, isStopped, (names) => `start the members on ${names}`),
+        line,
+      )
+    },
   ],
   [/run "dledger-cli cluster join -e"/, ({ line }) => [`join the groups; ${line}`]],
   [/repeat the command without --broker-group/, ({ line }) => [line.replace(/ --broker-group \S+/, '')]],
@@ -252,8 +263,24 @@ function stopsOfOutdated(world: World, group: string): string[] {
   const members = membersIn(world).filter(({ data }) => data.group === group)
   const outdated = world.abandoned.find((id) => members.some(({ data }) => rootOf(data.clusterId) === id))
   const names = members.flatMap(({ data, host }) => (rootOf(data.clusterId) === outdated ? host.name : []))
-  const unit = group === 'g0' ? 'dledger-broker' : `dledger-broker@${group}`
-  return names.length === 0 ? [] : [`on ${names.join(',')} run systemctl stop ${unit}`]
+  return names.length === 0 ? [] : [`on ${names.join(',')} run systemctl stop ${unitOf(group)}`]
+}
+
+/** Also starts the units that are not enabled. */
+function startMembersWithData({ world, name, line }: Reading, group: string): string[] {
+  const listed = hostsIn(fileOf(directory(world, name)))
+  const isStopped = (host: Host): boolean =>
+    listed.includes(host.name) &&
+    !(unitOf(group) in host.running) &&
+    memberDataIn(world, [host.name]).some((data) => data.group === group)
+  return andRepeat(
+    eventOn(world, isStopped, (names) => `on ${names} run systemctl start ${unitOf(group)}`),
+    line,
+  )
+}
+
+function unitOf(group: string): string {
+  return group === 'g0' ? 'dledger-broker' : `dledger-broker@${group}`
 }
 
 function failOverOtherGroup({ world, name, line, outcome }: Reading, refused: string): string[] {

@@ -1,4 +1,5 @@
 /** The situations from which sequences start, and the steps that can follow a given state. */
+import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
 import { fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
@@ -187,7 +188,13 @@ function mistakesOfStaging(world: World): string[] {
   // A host with neither a record nor data shows no owner.
   const isOwned = ({ record, disk, isMounted }: Host): boolean =>
     record !== undefined || (isMounted && Object.values(disk).some(({ data }) => data !== undefined))
-  if (!other.every((host) => isOwned(hostNamed(world, host)))) return []
+  // Like a new host, a retired one of 0.3.0 has no sign of its data disk.
+  const showsDisk = ({ isMounted, files, enabled }: Host): boolean =>
+    isMounted ||
+    Object.keys(enabled).length > 0 ||
+    Object.keys(files).some((path) => path.endsWith(MOUNT_DROP_IN))
+  if (!other.map((host) => hostNamed(world, host)).every((host) => isOwned(host) && showsDisk(host)))
+    return []
   const all = `in staging replace x,y,z with ${other.slice(0, 3).join(',')}`
   return [
     `in staging raise hours; ${all}; deploy staging`,

@@ -64,7 +64,7 @@ const EVENTS: readonly (readonly [RegExp, Event])[] = [
   ],
   [
     /^on (\S+) run (systemctl .*)$/,
-    (world, names, script) => onHosts((_, host) => systemctl(host, script))(world, names),
+    (world, names, script) => onHosts((_, host) => systemctl(world, host, script))(world, names),
   ],
   [/^on (\w+) set aside (\S+)$/, setAsideByHand],
   [/^remove member (\d+) of (\w+)$/, removeMember],
@@ -184,11 +184,12 @@ function forgetRecords(world: World): void {
   world.settings = {}
 }
 
-/** `script` is calls of `stop` and `disable`, joined by `&&`. */
-function systemctl(host: Host, script: string): void {
+/** `script` is calls of `start`, `stop` and `disable`, joined by `&&`. */
+function systemctl(world: World, host: Host, script: string): void {
   for (const [, verb, ...words] of script.split(' && ').map((call) => call.split(' ')))
     for (const unit of words) {
-      if (verb === 'stop') delete host.running[unit]
+      if (verb === 'start') startUnit(world, host, unit)
+      else if (verb === 'stop') delete host.running[unit]
       else if (words.includes('--now')) disableUnit(host, unit)
       else delete host.enabled[unit]
     }

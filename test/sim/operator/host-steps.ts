@@ -11,7 +11,7 @@ import {
   TARGET_UNIT,
 } from '../../../src/ops/deployment/host-set.ts'
 import { fail, type Session } from './session.ts'
-import { configIn, disableUnit, isInstalled, isMemberUnit, startUnit } from './units.ts'
+import { configIn, configPathOf, disableUnit, isInstalled, isMemberUnit, startUnit } from './units.ts'
 import { directoryAt, type Host, newData, Violation, visibleOn } from './world.ts'
 
 export function runStep(session: Session, host: Host, step: HostStep): void {
@@ -46,15 +46,20 @@ export function install({ world, owner }: Session, host: Host, path: string, tex
     const highest = world.settings[`${owner} ${key}`] ?? value
     if (value < highest)
       throw new Violation(`retention.${key} goes back from ${highest} to ${value} on ${host.name}`)
-    world.settings[`${owner} ${key}`] = value
+    // A restore prepares new hosts before it records anything, and their files take effect only with their units.
+    if (host.record !== undefined || Object.keys(host.enabled).length > 0)
+      world.settings[`${owner} ${key}`] = value
   }
   host.files[path] = text
 }
 
-export function enable({ owner }: Session, host: Host, unit: string): void {
+export function enable(session: Session, host: Host, unit: string): void {
   if (!isInstalled(host, unit)) fail(host, `Unit file ${unit} does not exist.`)
   host.enabled[unit] = true
-  if (isMemberUnit(unit)) host.owner = owner
+  if (!isMemberUnit(unit)) return
+  host.owner = session.owner
+  const config = host.files[configPathOf(unit)]
+  if (config !== undefined) install(session, host, configPathOf(unit), config)
 }
 
 function update(session: Session, host: Host, { set, files, program, restarts, enables }: Update): void {

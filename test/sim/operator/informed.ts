@@ -18,6 +18,9 @@ export function isInformed(world: World, name: string): boolean {
     .flatMap(({ owner, record }) => (owner === 'staging' ? [] : (recordIn(record) ?? [])))
     .toSorted((a, b) => b.revision - a.revision)
   if (newest === undefined) {
+    const revisionOf = (one: string): number =>
+      recordIn(world.directories[one]?.files[RECORD_FILE])?.revision ?? 0
+    if (revisionOf('copy') > revisionOf('conf')) return revisionOf(name) >= revisionOf('copy')
     const current = hostsIn(fileOf(directory(world, 'conf')))
     return (
       name === 'conf' ||

@@ -696,6 +696,32 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'reboot f without the disk',
     ],
   ],
+  [
+    'a deploy names the replaced host whose member the election needs',
+    'leftover journal of 0.3.0',
+    [
+      'reinstall a',
+      'in copy replace c with g; deploy copy; power cut before g: start dledger-broker',
+      'reboot c without the disk',
+    ],
+  ],
+  [
+    'a restart that leaves a group degraded names the remedy',
+    'two sites of 0.3.0',
+    [
+      'restore conf --from /backups --without-site east',
+      'power on a,b,c',
+      'restore conf --from /backups --site east --broker-group g0',
+    ],
+  ],
+  [
+    'a canary that cannot start a majority says so',
+    'two sites of 0.3.0',
+    [
+      'restore conf --from /backups --without-site east --broker-group g0; killed before f: set aside g0',
+      'in conf raise hours; deploy conf --without-site east --canary',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -401,6 +401,8 @@ function retirementsOf(set: HostSet, { name, clusterId, memberIds = [] }: Group,
     ([id, host]) => !facts.hosts.has(host) && !memberIds.includes(id) && !isLearner(id),
   )
   if (list === undefined && former.length > 0)
-    refuse(`${name} needs a leader to change its hosts: start its members`)
+    refuse(
+      `${name} needs a leader to change its hosts: start its members, also on ${former.map(([, host]) => host).join(', ')}`,
+    )
   return former.map(([id, host]) => ({ type: 'retire', host, set, group: name, id, clusterId }))
 }
