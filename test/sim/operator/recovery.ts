@@ -39,9 +39,9 @@ function nextStep({ world, outcome, directory, steps }: Sequence): string | unde
   // A refusal ends with its step, as if the operator had corrected the access.
   if (status === 'killed' || (status === 'failed' && steps.at(-1)?.includes(' while '))) return command.line
   if (status === 'done') return afterSuccess(world, outcome, deploy)
-  // The note of an unfinished restore explains why a site command finds the wrong data.
-  if (['failover', 'return'].includes(command.verb) && outcome.output.includes('note: the restore with'))
-    return deploy
+  // The note of an unfinished restore explains why a failover finds the wrong data.
+  const [, options] = /note: the restore with (.*) was begun/.exec(outcome.output) ?? []
+  if (command.verb === 'failover' && options !== undefined) return `restore ${command.directory} ${options}`
   // An operator whom a message gives no way on abandons the command, and sees what a plain deploy says.
   const advised = adviceAfter(world, outcome)
   if (advised === undefined && UNMODELLED.test(outcome.error)) return undefined

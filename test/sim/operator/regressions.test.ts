@@ -722,6 +722,15 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in conf raise hours; deploy conf --without-site east --canary',
     ],
   ],
+  [
+    'a site that lacks the data of one group is not taken for an edit',
+    'two sites of 0.3.0',
+    [
+      'restore conf --from /backups --without-site east',
+      'restore conf --from /backups --without-site east --broker-group g0; power cut before d: restore g0',
+      'back up',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

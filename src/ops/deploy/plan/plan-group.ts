@@ -106,6 +106,11 @@ function checkRemainingMember(set: HostSet, list: MemberList, present: readonly 
   const unlisted = list.members
     .map(({ clientEndpoint }) => hostOf(clientEndpoint))
     .filter((host) => !set.hosts.includes(host))
+  const site = set.sites?.find(({ hosts }) => unlisted.some((host) => hosts.includes(host)))
+  if (site !== undefined)
+    refuse(
+      `${list.group} has its members at ${site.name}, which is left out by --without-site, or because it lacks the data of a group without a leader. Include that site, mount its disks, or use "dledger restore".`,
+    )
   refuse(
     `no host in the file has a current member of ${list.group}. ${unlisted.length === 0 ? 'Mount the disks.' : `Deploy first without that edit, and replace ${unlisted.join(', ')} afterwards.`}`,
   )
