@@ -74,6 +74,13 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
       ]
     },
   ],
+  [
+    /(\w+) has no member of .* if a host is lost, keep its former name/,
+    ({ world, line }, host) =>
+      world.hosts[host]?.program === '' && !line.includes('--without-host') && !SPARE_HOSTS.includes(host)
+        ? [`${line} --without-host ${host}`]
+        : [],
+  ],
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
   [/hosts of (\w+) hold data of two clusters.*without the outdated hosts/, withoutOutdated],

@@ -731,6 +731,14 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'back up',
     ],
   ],
+  [
+    'addresses change without a host that was reinstalled meanwhile',
+    'one site',
+    [
+      'renumber a; in conf replace a with a2; deploy conf; power cut before a2: write the record',
+      'reinstall b',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {
