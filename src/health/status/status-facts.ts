@@ -14,8 +14,10 @@ export type Denial = 'credentials' | 'tls'
 export interface MemberFacts {
   /** 0 if the member's id is unknown. */
   readonly id: number
-  /** The `host:port` at which the member was asked. */
+  /** The `host:port` under which the member is listed. */
   readonly endpoint: string
+  /** Set if the member answered at another address than `endpoint`, such as a new one that its group has not recorded. */
+  readonly answeredAt?: string
   /** `undefined` if the member did not answer. */
   readonly status: MemberStatus | undefined
   /** Why the member did not answer; empty if it did. */

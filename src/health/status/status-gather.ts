@@ -206,13 +206,20 @@ function isOf(status: MemberStatus | undefined, { group, clusterId }: Listing): 
 
 function memberOf({ id, endpoint }: Place, listing: Listing, answer: Answer | undefined): MemberFacts {
   const status = answer?.status
-  if (status === undefined) {
+  if (answer === undefined || status === undefined) {
     const error =
       answer?.error ?? (answer === undefined ? 'it was not contacted' : 'a name server has its address')
-    return { id, endpoint, status, error, denied: answer?.denied, hasRefused: answer?.hasRefused }
+    return { id, endpoint, status: undefined, error, denied: answer?.denied, hasRefused: answer?.hasRefused }
   }
   const isForeign = !isOf(status, listing)
-  if (!isForeign && status.id === id) return { id, endpoint, status, error: '' }
+  if (!isForeign && status.id === id)
+    return {
+      id,
+      endpoint,
+      status,
+      error: '',
+      ...(answer.address !== endpoint && { answeredAt: answer.address }),
+    }
   const origin = isForeign ? ` of group ${status.group} in cluster "${status.clusterId}"` : ''
   const error = `member ${status.id}${origin} has its address`
   return {

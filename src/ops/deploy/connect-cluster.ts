@@ -12,7 +12,7 @@ import type { Deployment } from '../deployment/deployment.ts'
 import { endpointOf, endpointsOf } from '../deployment/host-set.ts'
 import { joinCluster } from '../growth/join-cluster.ts'
 import { cliCommand } from '../program-path.ts'
-import type { DeployedCluster } from './deployed-cluster.ts'
+import { type DeployedCluster, leaderAddresses } from './deployed-cluster.ts'
 import type { Move } from './plan/steps.ts'
 
 const CALL = { timeoutMs: 20_000 }
@@ -38,11 +38,8 @@ export function connectCluster(
       .filter(({ host, hasBoth }) => hasBoth && hosts.includes(host))
       .flatMap(({ former }) => groups.map(({ ports }) => endpointOf(former, ports.client))),
   )
-  const leaderOf = ({ members, leaderId }: GroupVerdict) =>
-    openFailoverClient<MembersCalls>(
-      members.filter(({ id }) => id === leaderId).map(({ endpoint }) => endpoint),
-      'dledger.v1.Members',
-    )
+  const leaderOf = (group: GroupVerdict) =>
+    openFailoverClient<MembersCalls>(leaderAddresses(group), 'dledger.v1.Members')
   return {
     async check() {
       const groups = await gather([...targets.flatMap(({ addresses }) => addresses), ...formerAddresses], ask)

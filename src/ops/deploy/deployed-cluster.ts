@@ -29,6 +29,11 @@ export interface DeployedCluster {
   rejoin(groups: readonly (readonly string[])[], otherSecurity?: ClientSecurity): Promise<ClusterChanges>
 }
 
+/** The address at which the leader has answered, if there is one. During a move, the address in its log is gone. */
+export function leaderAddresses({ members, leaderId }: GroupVerdict): string[] {
+  return members.filter(({ id }) => id === leaderId).map(({ endpoint, answeredAt = endpoint }) => answeredAt)
+}
+
 /** Hides the members of a replaced cluster, such as one on a host that missed a restore, while their successor answers. */
 export function withoutReplaced(
   cluster: DeployedCluster,

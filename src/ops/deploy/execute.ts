@@ -14,9 +14,11 @@ import type { MemberList } from '../../rpc/generated/members-types.ts'
 import { type RestartPorts, transfer } from '../restart/rolling-restart.ts'
 import { brokerUnitOf, type HostSet, siteOf } from '../deployment/host-set.ts'
 import { obstacleTo, pollUntil, withAdvice } from '../clients/status-wait.ts'
+import { hostOf } from '../hosts/ssh-template.ts'
 import { isOnHosts, obstacleWithout } from './absent-hosts.ts'
 import { outdatedRecord, tryReaddress } from './plan/move-steps.ts'
 import type { Plan } from './plan/plan.ts'
+import { refusedForGood } from './plan/plan-group.ts'
 import { votingSites } from './plan/plan-sites.ts'
 import { stepText } from './plan/plan-text.ts'
 import { canSpare, impairedVoters, servingWithout } from './plan/spare-member.ts'
@@ -91,11 +93,23 @@ export async function execute(plan: Plan, execution: Execution): Promise<void> {
     `${canary ? 'the canary has the change' : matching}, but the cluster is not healthy`,
     (group) => {
       const obstacle =
-        unhealthy(group, execution) ??
+        obstacleWithout([...execution.absentHosts, ...postponedHosts(group, plan, execution)], group) ??
         silentMember(group, sets, ({ endpoint }) => !isOnHosts(execution.absentHosts, endpoint))
       return obstacle && advised(obstacle, group, plan, execution)
     },
   )
+}
+
+/** The hosts of the site that a partial plan leaves to the second plan, which may have to repair their members. */
+function postponedHosts(
+  { members }: GroupVerdict,
+  { isPartial, canary, sets }: Plan,
+  { hasMoved }: Execution,
+): string[] {
+  if (!isPartial || canary !== undefined || hasMoved === true) return []
+  return members
+    .map(({ endpoint }) => hostOf(endpoint))
+    .filter((host) => !sets.some(({ hosts }) => hosts.includes(host)))
 }
 
 /** `status` cannot know that the missing voters are fenced by an interrupted failover, or were left out of the plan. */
@@ -253,6 +267,8 @@ function admit(step: Admission, execution: Execution): Promise<unknown> {
   return changeMembers(execution, step, failure, async (group, list) => {
     if (site !== undefined && votingSites(step.set, list).includes(site) !== isVoter) throw switched()
     if (!isVoter && !list.supportsSites) return SITES_UNSUPPORTED
+    if (group.members.some(({ id, status }) => id === step.id && status?.role === 'refused'))
+      throw new BrokerError('ILLEGAL_OPERATION', refusedForGood(step.set, step.group, step.host))
     neededIndex ??= list.lastIndex
     const member = list.members.find(({ id }) => id === step.id)
     const isCaughtUp = (member?.matchIndex ?? -1) >= neededIndex

@@ -62,7 +62,8 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   ],
   [
     /Run "dledger pull NEW_DIRECTORY (--host \w+)"/,
-    ({ name }, host) => (name === 'staging' ? [] : [`pull fresh ${host}`]),
+    ({ name }, host) =>
+      name === 'staging' ? [] : [`${name === 'fresh' ? 'lose fresh; ' : ''}pull fresh ${host}`],
   ],
   [
     /(\w+)2 has no member of .* if a host is lost, keep its former name/,
@@ -77,9 +78,14 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
   [
     /(\w+) has no member of .* if a host is lost, keep its former name/,
     ({ world, line }, host) =>
-      world.hosts[host]?.program === '' && !line.includes('--without-host') && !SPARE_HOSTS.includes(host)
+      isReinstalled(world, host) && !line.includes('--without-host')
         ? [`${line} --without-host ${host}`]
         : [],
+  ],
+  [
+    /if the data of (.*) is lost, use "dledger restore"/,
+    (reading, hosts) =>
+      hosts.split(', ').every((host) => isReinstalled(reading.world, host)) ? restore(reading) : [],
   ],
   [/replace (?:its name|the names of lost ones) in the file/, replaceFormerAddresses],
   [/hold data of two clusters.*--data ([^"]+)"/, setAsideOutdated],
@@ -162,12 +168,7 @@ const RULES: readonly (readonly [RegExp, Rule])[] = [
     failOverOtherGroup,
   ],
   [/Only if that site is lost.*site failover/, ({ name }) => [`failover ${name} --to west`]],
-  [
-    /use "dledger restore"/,
-    ({ world, name }) => [
-      `restore ${name} --from /backups${fileOf(directory(world, name)).hostSets[0].sites ? ' --site east' : ''}`,
-    ],
-  ],
+  [/use "dledger restore"/, restore],
 ]
 
 /** The next step after a failed command; `undefined` if its message gives no advice that applies. */
@@ -214,6 +215,23 @@ export function powerUps(world: World): string[] {
       ),
     ),
   ]
+}
+
+function restore({ world, name }: Reading): string[] {
+  const site = fileOf(directory(world, name)).hostSets[0].sites ? ' --site east' : ''
+  return [`restore ${name} --from /backups${site}`]
+}
+
+/** The host is empty, and some member's log lists it under its present or its former address. */
+function isReinstalled(world: World, host: string): boolean {
+  const listed = memberDataIn(world)
+    .flatMap(({ log }) => log.findLast(({ membership }) => membership)?.membership?.seats ?? [])
+    .map(({ client }) => client.split(':')[0])
+  const name = host.replace(/2$/, '')
+  return (
+    world.hosts[host]?.program === '' &&
+    (!SPARE_HOSTS.includes(name) || listed.includes(name) || listed.includes(host))
+  )
 }
 
 /** A host that the other deployment has taken over is replaced by one that has never been used. */
@@ -341,8 +359,13 @@ function undoReplacements({ world, name, line }: Reading): string[] {
 
 /** Only a failover that has changed data must be finished. */
 function stopFormerSite({ world, name, line }: Reading): string[] {
-  const east = fileOf(directory(world, name)).hostSets[0].sites?.['east'] ?? []
-  const stop = `on ${east.join(',')} run systemctl stop dledger-broker dledger-broker@g1`
+  // `status` shows the members of a site also if the file has an edit that was not deployed.
+  const running = membersIn(world).filter((member) =>
+    membershipOf(member).seats.some(({ id, site }) => id === member.data.memberId && site === 'east'),
+  )
+  const listed = fileOf(directory(world, name)).hostSets[0].sites?.['east'] ?? []
+  const east = new Set([...listed, ...running.map(({ host }) => host.name)])
+  const stop = `on ${[...east].join(',')} run systemctl stop dledger-broker dledger-broker@g1`
   return andRepeat(dataIn(world).some(({ failovers }) => failovers.length > 0) ? [stop] : [], line)
 }
 

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../src/base/errors.ts'
 import { judgeCluster } from '../../../src/health/status/cluster-verdict.ts'
 import type { GroupVerdict } from '../../../src/health/status/status-facts.ts'
 import { gather } from '../../../src/health/status/status-gather.ts'
-import type { DeployedCluster } from '../../../src/ops/deploy/deployed-cluster.ts'
+import { type DeployedCluster, leaderAddresses } from '../../../src/ops/deploy/deployed-cluster.ts'
 import type { Admission } from '../../../src/ops/deploy/plan/steps.ts'
 import type { Deployment } from '../../../src/ops/deployment/deployment.ts'
 import { endpointsOf } from '../../../src/ops/deployment/host-set.ts'
@@ -33,8 +33,8 @@ export function simulatedCluster(session: Session, { sets }: Deployment): Deploy
   const targets = sets.flatMap((set) =>
     set.groups.map((group) => ({ ...group, addresses: endpointsOf(set, group) })),
   )
-  const leaderOf = ({ members, leaderId }: GroupVerdict): Leader | undefined =>
-    settle(world).find((one) => members.some(({ id, endpoint }) => id === leaderId && isAt(one, endpoint)))
+  const leaderOf = (group: GroupVerdict): Leader | undefined =>
+    settle(world).find((one) => leaderAddresses(group).some((address) => isAt(one, address)))
   const change = (group: GroupVerdict, work: string): Leader => {
     session.point(`${work} in ${group.group}`)
     return leaderOf(group) ?? refuse(`${group.group} has no leader`)

@@ -739,6 +739,111 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'reinstall b',
     ],
   ],
+  [
+    'a move that has lost most of its members points to a restore',
+    'two groups',
+    [
+      'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf; killed before a2: start dledger-broker',
+      'reinstall a2',
+      'reinstall b2',
+    ],
+  ],
+  [
+    'stopped members start before a host with a running one restarts',
+    'two sites of 0.3.0',
+    ['restore conf --from /backups --without-site east; killed before f: set aside g0', 'power off d'],
+  ],
+  [
+    'the members to stop before a failover are those that run, whatever the file lists',
+    'two sites',
+    [
+      'failover copy --to west; power cut before e: fence g1',
+      'reinstall d',
+      'in conf replace b,c with g,h; deploy conf',
+    ],
+  ],
+  [
+    'members that were never admitted keep their join keys when the voters lose their data',
+    'two healthy sites',
+    [
+      'restore copy --from /backups --site east',
+      'deploy conf; power cut before f: unmark dledger-broker',
+      'replace the disk of a,b,c',
+    ],
+  ],
+  [
+    'a site of members that were never admitted points to a restore',
+    'two healthy sites',
+    [
+      'restore copy --from /backups --site west',
+      'in conf replace c with g; deploy conf; killed before place 2 in g0',
+      'replace the disk of d,e,f',
+    ],
+  ],
+  [
+    'a move leaves out a replacement host that was reinstalled',
+    'replaced hosts',
+    ['renumber a; in conf replace a with a2; deploy conf; power cut before a2: prepare', 'reinstall g'],
+  ],
+  [
+    'a new member that a voter outside the file has refused is replaced',
+    'replaced hosts',
+    [
+      'in conf replace g,h with i,j; deploy conf; killed before admit 7 in g0',
+      'pull copy',
+      'in copy replace i,j with k,l; deploy copy',
+    ],
+  ],
+  [
+    'a group without a leader restarts its members before it records their addresses',
+    'two groups',
+    [
+      'reinstall a',
+      'restore conf --from /backups --broker-group g0',
+      'renumber a,b,c; in conf replace a,b,c with a2,b2,c2; deploy conf; killed before b2: write the record',
+      'power off c2',
+    ],
+  ],
+  [
+    'a leader hands over its role at an address that its group has not recorded',
+    'replaced hosts of 0.3.0',
+    [
+      'in conf add g1; deploy conf',
+      'renumber a,g,h; in conf replace a,g,h with a2,g2,h2; deploy conf; killed before h2: unmark dledger-broker',
+      'upgrade the workstation; deploy conf; killed before readdress 3 in g1',
+    ],
+  ],
+  [
+    'the start of one site does not wait for a repair at the other',
+    'two sites of 0.3.0',
+    [
+      'power on a,b,c',
+      'restore copy --from /backups --site west',
+      'power off d,e,f',
+      'replace the disk of c',
+      'restore copy --from /backups --without-site west; killed before c: set aside g0',
+      'power off a',
+    ],
+  ],
+  [
+    'a running group that an older copy lacks is not taken for an addition',
+    'two sites of 0.3.0',
+    [
+      'in copy replace b,c with g,h; deploy copy',
+      'restore copy --from /backups --without-host a --site east',
+      'in copy raise graceHours; deploy copy --without-host a',
+    ],
+  ],
+  [
+    'a pull into a new directory does not reuse one that an earlier pull has filled',
+    'replaced hosts of 0.3.0',
+    [
+      'replace the disk of a,g,h',
+      'lose fresh; pull fresh --host h',
+      'in conf replace a,g,h with i,j,k; restore conf --from /backups',
+      'in copy replace c with l; deploy copy',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -188,8 +188,15 @@ export function checkLeaderForJoiners(set: HostSet, hosts: readonly string[], fa
       const config = installedConfig(files.get(memberConfigPathOf(set, name)))
       return active.has(brokerUnitOf(set, name)) && config?.['join'] !== undefined
     }
-    if (facts.groups.get(name)?.list === undefined && hosts.length > 0 && hosts.every(isJoining))
-      refuse(`${name} needs a leader to admit its members on ${hosts.join(', ')}: start its other members`)
+    const { list, members = [] } = facts.groups.get(name) ?? {}
+    const holders = hosts.filter((host) => factsOf(facts, host).identities.has(name) || isJoining(host))
+    if (list !== undefined || holders.length === 0 || !holders.every(isJoining)) continue
+    const fault = `${name} needs a leader to admit its members on ${holders.join(', ')}`
+    const empty = hosts.filter((host) => !holders.includes(host))
+    if (empty.length === 0) refuse(`${fault}: start its other members`)
+    // Members that have a log can take over in a failover.
+    if (members.every(({ status }) => (status?.lastIndex ?? 0) === 0))
+      refuse(`${fault}, and has no data on ${empty.join(', ')}. Mount the disks, or use "dledger restore".`)
   }
 }
 
@@ -263,10 +270,7 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
     )
   if (identity !== undefined && identity.group !== name)
     refuse(`${data} on ${host} belongs to group ${identity.group}, not to ${name}`)
-  if (identity?.fenced !== undefined)
-    refuse(
-      `${name} has refused the member on ${host} for good. To replace it, stop ${unit} there and run "${setAsideCommand(set, name)}".`,
-    )
+  if (identity?.fenced !== undefined) refuse(refusedForGood(set, name, host))
   const config = installedConfig(facts.files.get(memberConfigPathOf(set, name)))
   if (config === undefined) return
   const own = config.members.find(({ id }) => id === config.id)
@@ -288,6 +292,10 @@ export function checkMember(set: HostSet, { name, ports }: Group, host: string, 
         `the ${what} in ${memberConfigPathOf(set, name)} on ${host} is ${is}, and deploy cannot change it to ${wanted}${what === 'client address' && hostOf(is ?? '') !== host ? notMoved : ''}`,
       )
   }
+}
+
+export function refusedForGood(set: HostSet, group: string, host: string): string {
+  return `${group} has refused the member on ${host} for good. To replace it, stop ${brokerUnitOf(set, group)} there and run "${setAsideCommand(set, group)}".`
 }
 
 function setAsideCommand(set: HostSet, group: string): string {

@@ -12,6 +12,7 @@ import {
   memberConfigPathOf,
   neighborsOf,
 } from '../../deployment/host-set.ts'
+import { keepsMajority } from '../absent-hosts.ts'
 import { configOf, configuredHost, installedId, withInstalledIds } from '../installed-members.ts'
 import type { Plan } from './plan.ts'
 import { checkReplacedData } from './plan-facts.ts'
@@ -47,6 +48,7 @@ export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]
   ])
   const down = hosts.filter(({ update }) => update.interrupts.length === 0)
   const serving = hosts.filter((one) => !down.includes(one))
+  const late = lateAddresses(down, serving, facts)
   const groups = moved.flatMap((set) => runningGroups(set, facts).map(({ name }) => name))
   const steps: Step[] = [
     ...hosts
@@ -56,11 +58,31 @@ export function planMoves(desired: Desired, facts: Facts, moves: readonly Move[]
     ...hosts.flatMap(({ secrets }) => secrets ?? []),
     // A group may need all of these members for the majority that records their addresses.
     ...down.map(({ update }) => update),
-    ...down.flatMap(({ addresses }) => addresses),
-    ...serving.flatMap(({ update, addresses }) => [update, ...addresses]),
+    ...down.flatMap(({ addresses }) => addresses.filter((one) => !late.includes(one))),
+    ...serving.flatMap(({ update, addresses }) => [
+      update,
+      ...addresses.filter((one) => !late.includes(one)),
+    ]),
+    ...late,
     ...(groups.length > 1 ? [{ type: 'relink', groups } as const] : []),
   ]
   return { steps: steps.filter((step) => !isEmpty(step)), sets, isPartial: true, moves }
+}
+
+/** The addresses in the groups that can elect a leader only after a restart on a host that serves another group. */
+function lateAddresses(down: readonly HostPlan[], serving: readonly HostPlan[], facts: Facts): Readdress[] {
+  const isLate = ({ group }: Readdress, { set, host }: Update): boolean => {
+    const restartsMember = ({ update }: HostPlan): boolean =>
+      update.restarts.includes(brokerUnitOf(set, group))
+    return (
+      !hasLeader(group, facts) &&
+      serving.some(restartsMember) &&
+      down.filter(restartsMember).length < majorityOf(neighborsOf(set, host).length)
+    )
+  }
+  return [...down, ...serving].flatMap(({ update, addresses }) =>
+    addresses.filter((one) => isLate(one, update)),
+  )
 }
 
 function planMove(
@@ -111,7 +133,11 @@ function planMove(
       clientEndpoint: endpointOf(host, ports.client),
     }),
   )
-  return { secrets: issued, update: { ...whole, interrupts, isMove: true }, addresses }
+  const restarts = restartsOf(
+    whole,
+    groups.map(({ name }) => name).filter((name) => !hasLeader(name, facts)),
+  )
+  return { secrets: issued, update: { ...whole, restarts, interrupts, isMove: true }, addresses }
 }
 
 /**
@@ -129,21 +155,27 @@ function planNeededVoters(desired: Desired, set: HostSet, moves: readonly Move[]
     const stalled = held.filter((name) => {
       const holders = neighbors.filter((one) => holds(one, name))
       const movedCount = holders.filter(isMoved).length
-      const hasLeader = (facts.groups.get(name)?.list?.leaderId ?? 0) !== 0
       const running = holders.filter((one) => factsOf(facts, one).active.has(brokerUnitOf(set, name)))
       const largestPart = Math.max(movedCount, running.filter((one) => !isMoved(one)).length)
-      return !hasLeader && movedCount > 0 && largestPart < majorityOf(neighbors.length)
+      return !hasLeader(name, facts) && movedCount > 0 && largestPart < majorityOf(neighbors.length)
     })
     if (stalled.length === 0) return []
     checkHost(desired, set, host, factsOf(facts, host))
     const whole = planHost(set, host, factsOf(facts, host), desired.release.program, held)
-    const outdated = stalled.filter((name) =>
-      whole.files.some(({ path }) => path === memberConfigPathOf(set, name)),
-    )
-    const restarts = [...new Set([...whole.restarts, ...outdated.map((name) => brokerUnitOf(set, name))])]
     const interrupts = whole.interrupts.filter((member) => isServing(member, facts))
+    const restarts = restartsOf(whole, stalled)
     return [{ update: { ...whole, restarts, interrupts, isMove: true }, addresses: [] }]
   })
+}
+
+/** A member of a `stalled` group learns the addresses of its peers only from its configuration, which it reads at a start. */
+function restartsOf({ set, files, restarts }: Update, stalled: readonly string[]): string[] {
+  const outdated = stalled.filter((name) => files.some(({ path }) => path === memberConfigPathOf(set, name)))
+  return [...new Set([...restarts, ...outdated.map((name) => brokerUnitOf(set, name))])]
+}
+
+function hasLeader(group: string, { groups }: Facts): boolean {
+  return (groups.get(group)?.list?.leaderId ?? 0) !== 0
 }
 
 /** The plan records each group's cluster id, so the hosts must agree on one. */
@@ -179,11 +211,16 @@ function checkSet(desired: Desired, set: HostSet, facts: Facts, moves: readonly 
     }
   }
   for (const { name, memberIds = [] } of runningGroups(set, facts)) {
-    const added = set.hosts.find((host) => installedId(set, name, host, facts.hosts) === undefined)
-    if (added !== undefined)
+    const added = set.hosts.filter((host) => installedId(set, name, host, facts.hosts) === undefined)
+    if (added[0] !== undefined) {
+      const empty = added.filter((host) => facts.hosts.has(host))
+      const remedy = empty.every((host) => keepsMajority(set, host, empty))
+        ? 'if a host is lost, keep its former name and add --without-host'
+        : `if the data of ${empty.join(', ')} is lost, use "dledger restore"`
       refuse(
-        `${added} has no member of ${name}, and hosts are added or replaced only after the others have their new addresses. Deploy first without that edit; if a host is lost, keep its former name and add --without-host.`,
+        `${added[0]} has no member of ${name}, and hosts are added or replaced only after the others have their new addresses. Deploy first without that edit; ${remedy}.`,
       )
+    }
     // A host that a restore has emptied is still configured for its former id.
     const held = memberIds.filter(
       (_, at) => facts.hosts.get(set.hosts[at] ?? '')?.identities.has(name) === true,

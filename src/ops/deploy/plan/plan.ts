@@ -183,7 +183,10 @@ class PlanBuilder {
       return state.list?.leaderId === id ? 4 : 3
     }
     const rank = (host: string): number => Math.min(4, ...existing.map(({ group }) => rankOf(group, host)))
-    for (const host of set.hosts.toSorted((a, b) => rank(a) - rank(b)))
+    // A restart waits for the stopped members of its groups, so the hosts that only start members precede it.
+    const interrupts = (host: string): number =>
+      Number(this.#updateOf(set, host, existing).interrupts.length > 0)
+    for (const host of set.hosts.toSorted((a, b) => rank(a) - rank(b) || interrupts(a) - interrupts(b)))
       this.#add(this.#updateOf(set, host, existing))
   }
 
