@@ -844,6 +844,16 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in copy replace c with l; deploy copy',
     ],
   ],
+  [
+    'a stopped group that an older copy lacks is not taken for an addition',
+    'two sites of 0.3.0',
+    [
+      'failover copy --to west; killed before d: follow g1',
+      'in copy replace b,c with g,h; deploy copy',
+      'restore copy --from /backups --without-host a --site east',
+      'in copy raise graceHours; deploy copy --without-host a',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -107,7 +107,7 @@ function listedIdentity(set: HostSet, { name, ports }: Group, host: string, fact
       : list.members.filter(({ clientEndpoint }) => clientEndpoint === endpoint).map(({ id }) => id)
   const clusterId =
     list?.clusterId ?? others.flatMap(({ identities }) => identities.get(name) ?? [])[0]?.clusterId
-  const isAddition = facts.founded.size > 0 && !facts.founded.has(name) && !facts.groups.has(name)
+  const isAddition = facts.founded.size > 0 && !facts.founded.has(name) && clusterId === undefined
   if (ids.length === 0 || clusterId === undefined)
     refuse(
       `${name} has no member on ${host} yet, so --without-host cannot leave that host out${isAddition ? '. Deploy first without that edit.' : ''}`,
