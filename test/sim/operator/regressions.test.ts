@@ -854,6 +854,19 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
       'in copy raise graceHours; deploy copy --without-host a',
     ],
   ],
+  [
+    'a member whose join key names an earlier epoch starts after a second failover',
+    'rare site events on six hosts',
+    [
+      'lose most of site west',
+      'lose site east',
+      'failover west --to west --allow-minority',
+      'boot site west',
+      'return west',
+      'replace the disk of f; deploy west --without-site east; killed before promote 5 in g0',
+      'failover west --to west',
+    ],
+  ],
 ]
 
 test.each(CASES)('%s', async (_, start, steps) => {

@@ -1,6 +1,7 @@
 /** The systemd of a simulated host, and the checks with which a member starts. */
 import { parse } from 'yaml'
 import { broken } from '../../../src/base/assert.ts'
+import { supersedes } from '../../../src/dledger/membership/cluster-lineage.ts'
 import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { BROKER_UNIT, TARGET_UNIT } from '../../../src/ops/deployment/host-set.ts'
 import { Memo } from '../../../src/ops/deployment/memo.ts'
@@ -95,7 +96,7 @@ function openData(world: World, host: Host, config: MemberConfig): string | unde
     directoryAt(host, config.data).data = newData(world, identity)
     return undefined
   }
-  if (join !== undefined && !data.clusterId.startsWith(join))
+  if (join !== undefined && data.clusterId !== join && !supersedes(data.clusterId, join))
     return `The data folder belongs to cluster ${data.clusterId}, not to cluster ${join}.`
   if (data.memberId !== memberId)
     return `The data folder belongs to member ${data.memberId}, not to member ${memberId}.`
