@@ -763,7 +763,7 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     ],
   ],
   [
-    'members that were never admitted keep their join keys when the voters lose their data',
+    'a group recovers when its voters lose their data before any standby is admitted',
     'two healthy sites',
     [
       'restore copy --from /backups --site east',
