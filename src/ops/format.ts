@@ -1,7 +1,7 @@
 /** Numbers and times as people read them. Pure. */
-import { binaryText, bytesText } from '../base/text/byte-text.ts'
+import { bytesText } from '../base/text/byte-text.ts'
 
-export { binaryText, bytesText }
+export { bytesText }
 
 /** `3_725_000` is `1h2m`, `61_000` is `1m1s`: the two largest units. */
 export function durationText(ms: number): string {
@@ -37,7 +37,7 @@ export function listText(items: readonly string[]): string {
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1) ?? ''}`
 }
 
-/** `12.0 MB of 48.0 MB (25%)`, or `12.0 MB` when the total is unknown. */
+/** `12.0 MiB of 48.0 MiB (25%)`, or `12.0 MiB` when the total is unknown. */
 export function bytesProgressText(doneBytes: number, totalBytes?: number): string {
   if (totalBytes === undefined || totalBytes <= 0) return bytesText(doneBytes)
   const percent = Math.min(100, Math.floor((100 * doneBytes) / totalBytes))

@@ -15,7 +15,7 @@ export interface Operator {
 
 /** A progress display. Its opener ends it, directly or with `using`. */
 export interface Progress extends Disposable {
-  /** Sets the current state, such as `Saving: 12 MB`. It is displayed at a limited rate, so call it freely. */
+  /** Sets the current state, such as `Saving: 12 MiB`. It is displayed at a limited rate, so call it freely. */
   update(text: string): void
   /** Removes the display. */
   end(): void

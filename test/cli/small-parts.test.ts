@@ -39,9 +39,9 @@ describe('entry points', () => {
 test.each([
   [0, '0 B'],
   [999, '999 B'],
-  [1_536, '1.5 KB'],
-  [50_000_000_000, '46.6 GB'],
-  [500 * 1_048_576, '500 MB'],
+  [1_536, '1.5 KiB'],
+  [50_000_000_000, '46.6 GiB'],
+  [500 * 1_048_576, '500 MiB'],
 ])('%i bytes are %s', (bytes, text) => {
   expect(bytesText(bytes)).toBe(text)
 })

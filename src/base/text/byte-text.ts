@@ -1,15 +1,11 @@
-/** Sizes as people read them. Pure. */
+/** Sizes as the CLI, the console and messages show them, in the binary units that options and the configuration take. Pure. */
 
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 
-/** `1536` is `1.5 KB`. */
+/** `1536` is `1.5 KiB`. A value that would round up to 1024 takes the next unit. */
 export function bytesText(bytes: number): string {
-  const unit = Math.min(UNITS.length - 1, Math.max(0, Math.floor(Math.log(bytes) / Math.log(1024))))
-  const value = bytes <= 0 ? 0 : bytes / 1024 ** unit
-  return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${UNITS[unit] ?? 'B'}`
-}
-
-/** As `bytesText`, in the units that options and the configuration take for the same size: `1536` is `1.5 KiB`. */
-export function binaryText(bytes: number): string {
-  return bytesText(bytes).replace(/([KMGTP])B$/, '$1iB')
+  let value = Math.max(0, bytes)
+  let unit = 0
+  for (; value >= 1023.5 && unit < UNITS.length - 1; unit++) value /= 1024
+  return `${value >= 99.95 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${UNITS[unit] ?? 'B'}`
 }

@@ -1,5 +1,5 @@
 /** The sentences for a preview of how a setting affects kept messages. Pure. */
-import { binaryText } from './byte-text.ts'
+import { bytesText } from './byte-text.ts'
 
 /** As `KeepingEffect` in settings.proto. */
 interface Effect {
@@ -23,7 +23,7 @@ export function keepingWarnings(effects: readonly Effect[]): string[] {
     const owner = OWNERS[effect.owner] ?? `topic ${effect.topic}`
     return [
       overrunBytes > 0 &&
-        `${owner} would keep ${binaryText(keptBytes)}, which does not fit the quota for kept data: new messages would be refused there until it does`,
+        `${owner} would keep ${bytesText(keptBytes)}, which does not fit the quota for kept data: new messages would be refused there until it does`,
       releasedMessages > 0 &&
         `${owner} would stop keeping ${messagesText(releasedMessages)} (${unconsumedMessages} unconsumed), which retention may then delete`,
       uncoveredMessages > 0 &&

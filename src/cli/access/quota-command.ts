@@ -8,7 +8,7 @@ import { scopedCallerOf } from '../clients/service-calls.ts'
 import { changeSettings } from '../clients/settings-client.ts'
 import { asUsage, UsageError } from '../../ops/exit-codes.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
-import { binaryText, listText } from '../../ops/format.ts'
+import { bytesText, listText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { tableText } from '../output/text-table.ts'
 import { cliCommand } from '../../ops/program-path.ts'
@@ -125,7 +125,7 @@ function quotaTable(quotas: readonly QuotaUse[]): string {
 }
 
 function usedText({ key, used }: QuotaUse): string {
-  return SETTINGS.get(key)?.kind === 'size' ? binaryText(used) : String(Math.round(used))
+  return SETTINGS.get(key)?.kind === 'size' ? bytesText(used) : String(Math.round(used))
 }
 
 /** The key of a newer version has no label. */

@@ -5,7 +5,7 @@ import { allowedNames, GROUP_NAME, isName, type NameRule, TOPIC_NAME } from '../
 import { MIB } from '../../base/units.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import type { CommonOptions } from '../options/cli-options.ts'
-import { binaryText } from '../../ops/format.ts'
+import { bytesText } from '../../ops/format.ts'
 import { type BenchMode, type BenchPlan, storedBytesOf } from '../../ops/bench/bench-plan.ts'
 
 const NAMESPACE = /^[|\w-]{1,64}$/
@@ -79,13 +79,13 @@ export function planOf(mode: BenchMode, options: BenchOptions): BenchPlan {
 function inflightOf(size: number, batch: number, given: number | undefined): number {
   const { callBytes, inflightBytes, inflightMessages } = BENCH_LIMITS
   if (size * batch > callBytes) {
-    throw new UsageError(`one send is limited to ${binaryText(callBytes)}: lower --size or --batch`)
+    throw new UsageError(`one send is limited to ${bytesText(callBytes)}: lower --size or --batch`)
   }
   const limit = Math.floor(Math.min(inflightBytes / (size * batch), inflightMessages / batch))
   if (given === undefined) return Math.min(256, Math.ceil((32 * MIB) / (size * batch)))
   if (given <= limit) return given
   throw new UsageError(
-    `at most ${binaryText(inflightBytes)} and ${inflightMessages} messages can be in flight: lower --inflight to ${limit}`,
+    `at most ${bytesText(inflightBytes)} and ${inflightMessages} messages can be in flight: lower --inflight to ${limit}`,
   )
 }
 
@@ -95,7 +95,7 @@ function callsMaxOf(mode: BenchMode, size: number, batch: number, options: Bench
   const wanted = Math.ceil((count ?? 100_000) / batch)
   if (allowed < (count === undefined ? 1 : wanted)) {
     const what = count === undefined ? 'one send' : `${count} messages`
-    throw new UsageError(`${what} would exceed --max-bytes, which is ${binaryText(maxBytes)}: raise it`)
+    throw new UsageError(`${what} would exceed --max-bytes, which is ${bytesText(maxBytes)}: raise it`)
   }
   return mode === 'consume' ? Math.min(allowed, wanted) : allowed
 }

@@ -1,6 +1,6 @@
 /** The result of a `bench` run as text. */
 import type { Latencies } from '../../load/histogram.ts'
-import { binaryText } from '../../ops/format.ts'
+import { bytesText } from '../../ops/format.ts'
 import { tableText } from '../output/text-table.ts'
 import type { BenchReport, Throughput } from '../../ops/bench/bench-report.ts'
 
@@ -16,7 +16,7 @@ export function reportText(report: BenchReport): string {
   const lines = [
     ...(produce === null
       ? []
-      : [`Sent       ${throughput(produce)}, ${binaryText(produce.bytesPerSecond)}/s`]),
+      : [`Sent       ${throughput(produce)}, ${bytesText(produce.bytesPerSecond)}/s`]),
     ...(consume === null ? [] : [`Consumed   ${throughput(consume)}`]),
     ...(produce === null ? [] : [`Pause      ${produce.longestGapMs} ms at most between two accepted sends`]),
     `Errors     ${withLast(report.errors, report.lastError)}`,

@@ -16,7 +16,7 @@ import { callSettings, changeSettings, listSettings } from '../clients/settings-
 import { asUsage, UsageError } from '../../ops/exit-codes.ts'
 import { confirmOnTerminal, isConfirmed } from '../input/confirmation.ts'
 import { type CommonOptions, type ConfirmedOptions, withCommonOptions } from '../options/cli-options.ts'
-import { binaryText, countText } from '../../ops/format.ts'
+import { bytesText, countText } from '../../ops/format.ts'
 import { note, say, terminalWidth } from '../output/terminal.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 
@@ -138,7 +138,7 @@ function previewText(preview: SettingsPreview): string {
   if (deletedBytes > 0 || deletedMessages > 0) {
     const rest = unread.length === 0 ? 'All were delivered.' : 'These were never delivered:'
     lines.push(
-      `The change deletes ${binaryText(deletedBytes)} of the log with ${countText(deletedMessages, 'message')}. ${rest}`,
+      `The change deletes ${bytesText(deletedBytes)} of the log with ${countText(deletedMessages, 'message')}. ${rest}`,
     )
   }
   const columns: Column<UnreadMessages>[] = [

@@ -10,7 +10,7 @@ import {
 import { MESSAGE_TYPE_LITE, MESSAGE_TYPE_PRIORITY, messageTypeName } from '../../broker/api/catalog.ts'
 import type { QueueStatus, TopicDescription, TopicUsage } from '../../rpc/generated/admin-types.ts'
 import { attributeSentences } from '../options/attribute-options.ts'
-import { binaryText, countText, durationText, listText, rateText } from '../../ops/format.ts'
+import { bytesText, countText, durationText, listText, rateText } from '../../ops/format.ts'
 import { terminalWidth } from './terminal.ts'
 import { tableText } from './text-table.ts'
 import { brokerGroupColumn } from '../clients/cluster-scope.ts'
@@ -80,12 +80,12 @@ function unreadLines({ awaitingFirstReader = 0, unmatchedMessages = 0 }: TopicDe
 
 function usageLine(usage: TopicUsage | undefined): string {
   if (usage === undefined) return ''
-  const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${binaryText(usage.bytesPerSecond)}/s`
+  const rates = `${rateText(usage.messagesPerSecond)} messages/s, ${bytesText(usage.bytesPerSecond)}/s`
   const kept =
     usage.keptBytes > 0
-      ? `\nKept, with dead letters: ${binaryText(usage.keptBytes)}. While that stays, retention rewrites about ${binaryText(usage.rewrittenBytesPerDay)} a day.`
+      ? `\nKept, with dead letters: ${bytesText(usage.keptBytes)}. While that stays, retention rewrites about ${bytesText(usage.rewrittenBytesPerDay)} a day.`
       : ''
-  return `\nStored: ${binaryText(usage.storedBytes)}. Sent in the last minute: ${rates}.${kept}`
+  return `\nStored: ${bytesText(usage.storedBytes)}. Sent in the last minute: ${rates}.${kept}`
 }
 
 function queueTable(queues: TopicDescription['queues'], byPriority: boolean): string {

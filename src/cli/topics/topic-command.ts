@@ -19,7 +19,7 @@ import {
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
-import { binaryText, rateText } from '../../ops/format.ts'
+import { bytesText, rateText } from '../../ops/format.ts'
 import { addExtendCommand } from '../cluster/extend-command.ts'
 import { addTopicTail } from '../consumers/topic-tail.ts'
 import { addForwardCommands } from './forward-command.ts'
@@ -134,7 +134,7 @@ function topicTable(topics: readonly TopicSummary[]): string {
         head: 'STORED',
         worth: 8,
         right: true,
-        cell: ({ usage }) => (usage ? binaryText(usage.storedBytes) : '-'),
+        cell: ({ usage }) => (usage ? bytesText(usage.storedBytes) : '-'),
       },
       {
         head: 'MSG/S',
@@ -146,7 +146,7 @@ function topicTable(topics: readonly TopicSummary[]): string {
         head: 'BYTES/S',
         worth: 4,
         right: true,
-        cell: ({ usage }) => (usage ? binaryText(usage.bytesPerSecond) : '-'),
+        cell: ({ usage }) => (usage ? bytesText(usage.bytesPerSecond) : '-'),
       },
       { head: 'MADE', worth: 1, cell: (topic) => new Date(topic.createdMs).toISOString() },
     ],

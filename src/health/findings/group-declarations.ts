@@ -1,7 +1,7 @@
 /** The findings about a broker group as a whole, its links and its name servers. Pure. */
 import { isJmsGroup } from '../../base/amqp/names.ts'
 import { unreachable } from '../../base/assert.ts'
-import { binaryText } from '../../base/text/byte-text.ts'
+import { bytesText } from '../../base/text/byte-text.ts'
 import {
   declared,
   FLAG,
@@ -165,7 +165,7 @@ export const GROUP_DECLARATIONS = {
       'Heartbeats pass from a member to its peer, but data waits. `bytesPerSecond` is what gets through.',
     fields: { memberId: NUMBER, peerId: NUMBER, bytesPerSecond: NUMBER },
     text: ({ memberId, peerId, bytesPerSecond }) =>
-      `the link from member ${memberId} to member ${peerId} is impaired: heartbeats pass, but data waits, and only ${binaryText(bytesPerSecond)}/s get through`,
+      `the link from member ${memberId} to member ${peerId} is impaired: heartbeats pass, but data waits, and only ${bytesText(bytesPerSecond)}/s get through`,
     advice: (_link, { cli }) =>
       `check the MTU, packet loss and bandwidth of the host that the impaired links share; "${cli} doctor" probes with large frames (${runbook('impaired-link')})`,
   }),
@@ -207,7 +207,7 @@ export const GROUP_DECLARATIONS = {
       }[owner]
       const excess = overrunBytes > 0 ? 'which does not fit' : 'its whole share of'
       const cause = slowestGroup === undefined ? '' : `; consumer group "${slowestGroup}" is furthest behind`
-      return `${refused} ${binaryText(keptBytes)}, ${excess} the quota of ${binaryText(quotaBytes)} for kept data${cause}`
+      return `${refused} ${bytesText(keptBytes)}, ${excess} the quota of ${bytesText(quotaBytes)} for kept data${cause}`
     },
     advice: ({ owner, topic = 'TOPIC', slowestGroup }, { cli }) => {
       const consume =

@@ -3,7 +3,7 @@ import { BrokerError } from '../../base/errors.ts'
 import { unless } from '../../base/tasks/unless.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import { UsageError } from '../exit-codes.ts'
-import { binaryText } from '../format.ts'
+import { bytesText } from '../format.ts'
 import { type BenchPlan, storedBytesOf } from './bench-plan.ts'
 
 /** The most that the run adds to the log. */
@@ -25,7 +25,7 @@ export async function checkDiskSpace(admin: AdminClient, plan: BenchPlan): Promi
   const member = await unless(['FORBIDDEN'], admin.call('DescribeMember', {}))
   if (member !== undefined && member.diskTotalBytes > 0 && bytesMaxOf(plan) > member.diskFreeBytes / 2) {
     throw new UsageError(
-      `the run could write ${binaryText(bytesMaxOf(plan))}, more than half of the ${binaryText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
+      `the run could write ${bytesText(bytesMaxOf(plan))}, more than half of the ${bytesText(member.diskFreeBytes)} that member ${member.id} has free: lower --max-bytes`,
     )
   }
 }

@@ -6,7 +6,7 @@ import { bytesMaxOf, createResources, deleteResources } from './bench-resources.
 import { runTraffic } from './bench-traffic.ts'
 import type { AdminClient } from '../clients/admin-client.ts'
 import { memberSecurity } from '../clients/connections.ts'
-import { binaryText } from '../format.ts'
+import { bytesText } from '../format.ts'
 import type { Operator } from '../operator.ts'
 import { cliCommand } from '../program-path.ts'
 
@@ -51,7 +51,7 @@ async function measure(
   plan: BenchPlan,
   { addresses, operator, interrupted }: BenchContext,
 ): Promise<BenchReport> {
-  const writes = plan.callsMax === 0 ? '' : `, writing up to ${binaryText(bytesMaxOf(plan))}`
+  const writes = plan.callsMax === 0 ? '' : `, writing up to ${bytesText(bytesMaxOf(plan))}`
   operator.note(
     `Using ${plan.isTemporary ? 'the temporary ' : ''}topic ${plan.topic}${writes}. Ctrl-C ends the run.`,
   )

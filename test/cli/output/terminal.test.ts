@@ -70,8 +70,8 @@ test.each([
 
 test('progress in bytes has a percentage when the total is known', () => {
   expect([bytesProgressText(1_024), bytesProgressText(1_024, 4_096)]).toEqual([
-    '1.0 KB',
-    '1.0 KB of 4.0 KB (25%)',
+    '1.0 KiB',
+    '1.0 KiB of 4.0 KiB (25%)',
   ])
 })
 

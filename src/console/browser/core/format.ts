@@ -1,4 +1,5 @@
 /** Numbers, sizes, durations and times in the current language. An absent or non-finite value is "unknown", never 0. */
+import { bytesText } from '../../../base/text/byte-text.ts'
 import { locale } from './preferences.ts'
 import { strings } from './strings.ts'
 
@@ -29,7 +30,6 @@ const t = strings({
   },
 })
 
-const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 const numberFormats = new Map<string, Intl.NumberFormat>()
 
 /** `1,234,567`, with at most `fractionDigitsMax` decimals. */
@@ -50,11 +50,7 @@ export function formatRate(perSecond: Maybe): string {
 
 /** `1.5 MiB`. */
 export function formatBytes(bytes: Maybe): string {
-  if (!isKnown(bytes)) return t.unknown
-  let value = bytes
-  let unit = 0
-  for (; Math.abs(value) >= 1023.95 && unit < BYTE_UNITS.length - 1; unit++) value /= 1024
-  return `${formatNumber(value, unit === 0 ? 0 : 1)} ${BYTE_UNITS[unit]}`
+  return isKnown(bytes) ? bytesText(bytes) : t.unknown
 }
 
 /** `250 ms`, `1.5 s`, `3 min 20 s`, `2 d 4 h`. */

@@ -7,7 +7,7 @@ import {
   memberConfigPathOf,
   NAMESRV_CONFIG_PATH,
 } from '../../deployment/host-set.ts'
-import { binaryText, listText } from '../../format.ts'
+import { bytesText, listText } from '../../format.ts'
 import type { Operator } from '../../operator.ts'
 import { type ConfigRisk, memberRisks, nameServerRisks, type RiskValue } from './config-risks.ts'
 import { confirmPlan } from '../confirm-plan.ts'
@@ -116,5 +116,5 @@ function serversText({ group, hosts }: Servers): string {
 
 function valueText(key: string, value: RiskValue): string {
   if (typeof value === 'object') return value?.join(', ') || 'none'
-  return typeof value === 'number' && key.endsWith('.bytes') ? binaryText(value) : String(value)
+  return typeof value === 'number' && key.endsWith('.bytes') ? bytesText(value) : String(value)
 }

@@ -33,9 +33,9 @@ test('an absent value is unknown, never 0', () => {
 test('a value that rounds up to the next unit takes that unit', () => {
   expect([0, 1023, 1536, 1024 ** 2 - 1].map((bytes) => formatBytes(bytes))).toEqual([
     '0 B',
-    '1,023 B',
+    '1023 B',
     '1.5 KiB',
-    '1 MiB',
+    '1.0 MiB',
   ])
   expect([0.25, 999.9, 59_999, 200_000, 3_599_999, 187_200_000].map((ms) => formatDuration(ms))).toEqual([
     '0.25 ms',
