@@ -1,5 +1,6 @@
 /** The part of a test broker that runs in the test's thread: it checks arguments, and passes each call to the worker. */
 import { z } from 'zod'
+import { storedName } from '../base/text/display-names.ts'
 import { CALL_OPTIONS, parseArgument } from '../client/api/arguments.ts'
 import type { BrokerOptions, ListedMessage, Member, TestBroker } from './api.ts'
 import type { MessageData } from './list-messages.ts'
@@ -10,6 +11,7 @@ const TEXT = z
   .max(4_096)
   .refine((text) => !text.includes('\0'), 'expected no NUL character')
 const NAME = TEXT.min(1)
+const STORED_NAME = NAME.transform(storedName)
 const OPTIONS = CALL_OPTIONS.extend({
   topics: z.array(NAME).max(1_000).optional(),
   nodes: z.literal([1, 3]).default(1),
@@ -25,7 +27,7 @@ const OPTIONS = CALL_OPTIONS.extend({
   credentials: z.strictObject({ accessKey: NAME, secretKey: NAME }).optional(),
 })
 const CAUGHT_UP_OPTIONS = z.strictObject({
-  topic: NAME.optional(),
+  topic: STORED_NAME.optional(),
   timeoutMs: z.int().min(0).max(3_600_000).default(30_000),
 })
 
@@ -66,13 +68,17 @@ export async function startBroker(options: BrokerOptions = {}): Promise<TestBrok
     mqtt: ready.mqtt ?? '',
     amqp: ready.amqp ?? '',
     console: ready.console,
-    messages: async (topic) =>
-      Array.from(await worker.call('messages', parseArgument('topic', NAME, topic)), listedMessage),
+    messages: async (topic) => {
+      const stored = parseArgument('topic', STORED_NAME, topic)
+      return Array.from(await worker.call('messages', stored), (message) =>
+        listedMessage(message.topic === stored ? { ...message, topic } : message),
+      )
+    },
     caughtUp: async (group, waitOptions = {}) => {
       const { topic, timeoutMs } = parseArgument('options', CAUGHT_UP_OPTIONS, waitOptions)
-      await worker.call('caughtUp', parseArgument('group', NAME, group), topic, timeoutMs)
+      await worker.call('caughtUp', parseArgument('group', STORED_NAME, group), topic, timeoutMs)
     },
-    makeDue: async (topic) => worker.call('makeDue', parseArgument('topic', NAME.optional(), topic)),
+    makeDue: async (topic) => worker.call('makeDue', parseArgument('topic', STORED_NAME.optional(), topic)),
     reset: () => worker.call('reset'),
     leader: () => worker.call('leader'),
     kill: async (member) => worker.call('fault', 'kill', checked(member)),

@@ -7,6 +7,8 @@ import { TOPIC_NAME } from './request-rules.ts'
 
 /** Other characters stay escaped, so that a shown name is one visible word in a table, a list, a policy and a shell. */
 const DISPLAYABLE = /^(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{M}\p{N}%_.:/@=+-])+$/u
+/** The names that `storedName` takes, in words. */
+export const ALLOWED_DISPLAY_NAMES = `1 to ${TOPIC_NAME.lengthMax} letters, digits or _ - % . : / @ = +`
 const OF_QUEUE_GROUP = new RegExp(`^(%DLQ%|%RETRY%|)${QUEUE_GROUP_PREFIX}(.+)$`)
 /** `%RETRY%group+topic` is stored with its `+`, so its two parts are converted separately. */
 const REDRIVE_TOPIC = /^(%RETRY%[^+]+)\+(.*)$/

@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 import { TOPIC_TYPES } from '../../base/attributes/topic.ts'
 import { messageOf } from '../../base/errors.ts'
+import { storedName } from '../../base/text/display-names.ts'
 import { checkNewTopic } from '../../base/text/request-rules.ts'
 import { nearest } from '../../base/text/suggest.ts'
 import { configKeys } from '../../config/config-keys.ts'
@@ -48,7 +49,8 @@ export function addSetting(text: string, earlier: DevSettings = {}): DevSettings
 }
 
 export function addTopic(text: string, earlier: readonly DevTopic[] = []): DevTopic[] {
-  const [, name = '', type = 'NORMAL'] = /^([^:]*)(?::(.*))?$/s.exec(text) ?? []
+  const [, typed = '', type = 'NORMAL'] = /^([^:]*)(?::(.*))?$/s.exec(text) ?? []
+  const name = storedName(typed)
   try {
     checkNewTopic(name)
   } catch (error) {

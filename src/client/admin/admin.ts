@@ -2,6 +2,7 @@
 import { z } from 'zod'
 import { broken } from '../../base/assert.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { storedName } from '../../base/text/display-names.ts'
 import type { Draft } from '../../rpc/draft.ts'
 import type { AdminCalls, Coverage } from '../../rpc/generated/admin-types.ts'
 import { MessageType } from '../../rpc/generated/apache-enums.ts'
@@ -133,7 +134,9 @@ export class ClusterAdmin implements Admin {
     for (const [field, name] of entries) parseArgument(field, NAME, name)
     return this.#connection.run({ signal, key: 'admin' }, async (channels, request) => {
       const naming = await this.#names.at(channels, request)
-      const stored: object = Object.fromEntries(entries.map(([field, name]) => [field, naming.stored(name)]))
+      const stored: object = Object.fromEntries(
+        entries.map(([field, name]) => [field, naming.stored(storedName(name))]),
+      )
       const response = await channels.admin.call(method, { ...stored, ...fields }, request).catch(rethrow)
       const answer: object = response
       if (method.startsWith('Describe')) requireAllGroups(answer)

@@ -6,6 +6,7 @@ import {
   POLLING_MS_MAX,
   RECEIVE_MESSAGES_MAX,
 } from '../../base/limits.ts'
+import { storedName } from '../../base/text/display-names.ts'
 import type { FilterExpression } from '../../rpc/generated/apache-definition.ts'
 import { FilterType } from '../../rpc/generated/apache-enums.ts'
 import { CALL_OPTIONS, callback, parseArgument, TIME_LIMIT_MS } from '../api/arguments.ts'
@@ -50,8 +51,9 @@ export class GroupConsumer implements Consumer {
     const { namespace } = connection.options
     this.#connection = connection
     this.#receiver = new ListedReceiver(connection, {
-      topic: resource(topic, namespace),
-      group: resource(group, namespace),
+      topic: resource(storedName(topic), namespace),
+      writtenTopic: topic,
+      group: resource(storedName(group), namespace),
       filter: expressionOf(filter),
       invisibleMs,
     })

@@ -1,18 +1,20 @@
 /** Decodes the fields that a message's producer has set, for deliveries and for transaction checks. */
 import { gunzipSync } from 'node:zlib'
 import { durationMs } from '../../rpc/durations.ts'
-import type { Message as WireMessage } from '../../rpc/generated/apache-definition.ts'
+import type { Message as WireMessage, Resource } from '../../rpc/generated/apache-definition.ts'
 import { Encoding } from '../../rpc/generated/apache-enums.ts'
 import type { CheckedMessage } from '../api/transaction-api.ts'
 
 const INFLATED_BYTES_MAX = 64 * 1024 * 1024
 
-export function contentOf(message: WireMessage, topic: string): CheckedMessage {
+/** A message of `topic` carries `writtenTopic`, the name under which the application knows that topic. */
+export function contentOf(message: WireMessage, topic: Resource, writtenTopic: string): CheckedMessage {
+  const name = message.topic?.name ?? topic.name
   const system = message.systemProperties
   const body = bodyOf(message)
   return {
     messageId: system?.messageId ?? '',
-    topic: message.topic?.name ?? topic,
+    topic: name === topic.name ? writtenTopic : name,
     body,
     tag: system?.tag,
     keys: system?.keys ?? [],

@@ -16,6 +16,8 @@ import { Receipt, type ReceiptCalls, receiptCalls } from './receipt.ts'
 
 export interface Source {
   readonly topic: Resource
+  /** The topic's name as the application wrote it. */
+  readonly writtenTopic: string
   readonly group: Resource
   readonly filter: FilterExpression
   readonly invisibleMs: number
@@ -75,7 +77,7 @@ export class Receiver {
   #claimOf(wire: WireMessage, askedMono: number): Claim {
     const system = wire.systemProperties
     // A spread with further fields would give each message its own hidden class.
-    const message = Object.assign(contentOf(wire, this.source.topic.name), {
+    const message = Object.assign(contentOf(wire, this.source.topic, this.source.writtenTopic), {
       messageGroup: system?.messageGroup,
       queueId: system?.queueId ?? 0,
       offset: system?.queueOffset ?? 0,

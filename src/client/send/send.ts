@@ -8,7 +8,8 @@ import {
   MESSAGE_PROPERTIES_COUNT_MAX,
   RAISED_BODY_BYTES_MAX,
 } from '../../base/limits.ts'
-import { allowedNames, isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
+import { ALLOWED_DISPLAY_NAMES, storedName } from '../../base/text/display-names.ts'
+import { isName, TOPIC_NAME } from '../../base/text/request-rules.ts'
 import { BYTES, parseArgument } from '../api/arguments.ts'
 import { DledgerError } from '../api/dledger-error.ts'
 
@@ -17,6 +18,7 @@ export interface Send {
   readonly clientId: string
   /** Spooled with the send, so that a later client with another namespace cannot redirect it. */
   readonly namespace?: string | undefined
+  /** The stored name. */
   readonly topic: string
   readonly messages: readonly PreparedMessage[]
 }
@@ -35,7 +37,7 @@ export interface PreparedMessage {
 
 export const TOPIC = z
   .string()
-  .refine((name) => isName(TOPIC_NAME, name), `expected ${allowedNames(TOPIC_NAME)}`)
+  .refine((name) => isName(TOPIC_NAME, storedName(name)), `expected ${ALLOWED_DISPLAY_NAMES}`)
 
 const MESSAGE = z
   .strictObject({
@@ -99,7 +101,7 @@ export function prepareSend(
   if (bytes > BATCH_BYTES_MAX) {
     throw new DledgerError('BAD_REQUEST', `the batch has ${bytes} bytes; the limit is ${BATCH_BYTES_MAX}`)
   }
-  return { clientId, namespace, topic: parseArgument('topic', TOPIC, topic), messages }
+  return { clientId, namespace, topic: storedName(parseArgument('topic', TOPIC, topic)), messages }
 }
 
 export function propertyBytes({

@@ -1,6 +1,7 @@
 /** Transactional sends of the public client: half messages, their resolution, and the answers to the broker's checks. */
 import { z } from 'zod'
 import { broken } from '../../base/assert.ts'
+import { storedName } from '../../base/text/display-names.ts'
 import type { Resource } from '../../rpc/generated/apache-definition.ts'
 import { Code, TransactionResolution, TransactionSource } from '../../rpc/generated/apache-enums.ts'
 import type { RecoverOrphanedTransactionCommand } from '../../rpc/generated/apache-service.ts'
@@ -48,6 +49,7 @@ export class TopicTransactions implements TransactionalProducer {
   readonly #connection: Connection
   readonly #newId: () => string
   readonly #topic: Resource
+  readonly #writtenTopic: string
   readonly #checker: TransactionChecker
   readonly #checkerTimeoutMs: number | undefined
   readonly #open: Scope
@@ -59,7 +61,8 @@ export class TopicTransactions implements TransactionalProducer {
     const { topic, checker, checkerTimeoutMs } = parseArgument('options', OPTIONS, options)
     this.#connection = connection
     this.#newId = newId
-    this.#topic = resource(topic, connection.options.namespace)
+    this.#topic = resource(storedName(topic), connection.options.namespace)
+    this.#writtenTopic = topic
     this.#checker = checker
     this.#checkerTimeoutMs = checkerTimeoutMs
     this.#open = connection.scope(undefined)
@@ -123,7 +126,7 @@ export class TopicTransactions implements TransactionalProducer {
     const answers = this.#answers
     while (answers.size >= CHECKERS_MAX) await Promise.race(answers.values())
     if (message == null || answers.has(transactionId) || this.#open.signal.aborted) return
-    const answer = this.#answer(contentOf(message, this.#topic.name), transactionId)
+    const answer = this.#answer(contentOf(message, this.#topic, this.#writtenTopic), transactionId)
     answers.set(
       transactionId,
       answer.finally(() => answers.delete(transactionId)),

@@ -1,5 +1,6 @@
 /** What the URL and the headers of a request decide, before its body is read. */
 import { HTTP_CLIENT_ID } from '../../base/access/client-id.ts'
+import { storedName } from '../../base/text/display-names.ts'
 import { statusOf } from '../../messaging/status.ts'
 import type { HttpRequest } from '../../rpc/service.ts'
 import { errorOfStatus, HttpError } from './errors.ts'
@@ -24,7 +25,7 @@ export function screen(request: HttpRequest, service: ServiceCalls): HttpError |
   }
 }
 
-/** The route with decoded names, or `undefined` for the OpenAPI file. Throws `HttpError`. */
+/** The route with stored names, or `undefined` for the OpenAPI file. Throws `HttpError`. */
 export function checkedRoute(request: HttpRequest): Route | undefined {
   const { method, target } = request
   refuseWebPage(request)
@@ -37,7 +38,7 @@ export function checkedRoute(request: HttpRequest): Route | undefined {
   }
   if (route === undefined) return undefined
   const { action, topic, group, query } = route
-  return { action, topic: percentDecoded(topic), group: percentDecoded(group), query }
+  return { action, topic: storedName(percentDecoded(topic)), group: storedName(percentDecoded(group)), query }
 }
 
 /** Without access control, any web page could otherwise post to a port that its visitor can reach. */

@@ -39,7 +39,7 @@ test.each([
   ['messages', 'other', 'FORBIDDEN', 'SendMessage', 'denied'],
   ['groups/g/ack', 'n', 'FORBIDDEN', 'AckMessage', 'denied'],
   ['messages', 'a%b', 'BAD_REQUEST', 'SendMessage', 'malformed'],
-  ['/v1/topics/a.b/batch', 'n', 'ILLEGAL_TOPIC', 'SendMessage', 'malformed'],
+  ['/v1/topics/a%20b/batch', 'n', 'ILLEGAL_TOPIC', 'SendMessage', 'malformed'],
   [`groups/${'g'.repeat(256)}/receive`, 'n', 'ILLEGAL_CONSUMER_GROUP', 'ReceiveMessage', 'malformed'],
 ])('request %# is refused and audited before its body is read', (target, namespace, code, method, result) => {
   const { users, screen } = setUp('Pub Topic:n%t')
