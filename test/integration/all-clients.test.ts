@@ -34,7 +34,7 @@ test('the general commands show all clients, and take and show JMS names', async
   expect(clients).toMatch(
     /^car-3 +consumer +- +cars\/3\/# .*\nshop +consumer +JMS_QUEUE_orders\.in +orders\.in /m,
   )
-  expect(summary).toMatch(/^Backlog +2$/m)
+  expect(summary).toMatch(/^Waiting +2$/m)
   expect(group).toMatch(/^[^|]*orders\.in[^|]*$/)
   expect(JSON.parse(json).clients).toMatchObject([{ group: 'JMS_QUEUE_orders|2Ein' }])
   expect(messages).toMatch(/reports\.out\[.* a\|2Eb$/m)

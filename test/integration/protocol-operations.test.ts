@@ -80,7 +80,7 @@ test('an operator inspects, disconnects and deletes AMQP state through any broke
     cli('queue', 'list', '--by-backlog'),
     cli('subscription', 'list', '--contains', 'shop'),
   ])
-  expect(summary).toMatch(/^Broker group +broker-a\n[^]*^ +1 on broker-b\/1\n[^]*^Backlog +5\nIn flight +1$/m)
+  expect(summary).toMatch(/^Broker group +broker-a\n[^]*^ +1 on broker-b\/1\n[^]*^Waiting +5\nIn flight +1$/m)
   expect(JSON.parse(connections)).toMatchObject({
     connections: [{ containerId: 'billing', linkCount: 1, temporaryCount: 1, inFlight: 1 }],
     total: 1,
@@ -150,7 +150,7 @@ test('an operator inspects, disconnects and deletes MQTT state through any broke
     cli('retained', 'list', 'home/+'),
     cli('retained', 'show', 'home/b', '--raw'),
   ])
-  expect(summary).toMatch(/^Broker group +broker-a\n[^]*^Connections +1 on broker-b\/1\n[^]*^Backlog +2$/m)
+  expect(summary).toMatch(/^Broker group +broker-a\n[^]*^Connections +1 on broker-b\/1\n[^]*^Waiting +2$/m)
   expect(JSON.parse(sessions)).toMatchObject({ sessions: [{ clientId: 'away', backlog: 2 }], total: 2 })
   expect(filters).toMatch(/^home\/# +1 +0 +2$/m)
   expect(retained).toMatch(/^home\/a .* never .*\nhome\/b /m)

@@ -15,7 +15,7 @@ import type { Column } from './text-table.ts'
 
 const BACKLOG_COLUMNS: readonly Column<AmqpQueue | AmqpSubscription>[] = [
   count('CONSUMERS', 7, (one) => one.consumers),
-  count('BACKLOG', 9, (one) => one.backlog),
+  count('WAITING', 9, (one) => one.backlog),
   count('IN FLIGHT', 6, (one) => one.inFlight),
 ]
 
@@ -28,7 +28,7 @@ export function summaryText(summary: AmqpSummary): string {
     ['Queues', summary.queues],
     ['Subscriptions', summary.subscriptions],
     ['Temporary destinations', summary.temporaries],
-    ['Backlog', summary.backlog],
+    ['Waiting', summary.backlog],
     ['In flight', summary.inFlight],
   ])
 }

@@ -23,7 +23,7 @@ export function summaryText(summary: MqttSummary): string {
     ['Subscriptions', subscriptions],
     ['Filters', filters],
     ['Shares', shares],
-    ['Backlog', summary.backlog],
+    ['Waiting', summary.backlog],
     ['In flight', summary.inFlight],
     ['Retained', `${retained} (${bytesText(summary.retainedBytes)})`],
     ['Lost', lost === 0 ? 0 : `${lost}, most recently at ${timeText(summary.lostAtMs)}`],
@@ -52,7 +52,7 @@ export function sessionsText({ sessions }: MqttSessionList, nowMs: number): stri
     },
     { head: 'WILL', worth: 2, cell: (one) => (one.will === null ? 'no' : 'yes') },
     count('SUBSCRIPTIONS', 5, (one) => one.subscriptionCount),
-    count('BACKLOG', 10, (one) => one.backlog),
+    count('WAITING', 10, (one) => one.backlog),
     count('IN FLIGHT', 8, (one) => one.inFlight),
     count('LOST', 9, (one) => one.lost),
   ])
@@ -70,7 +70,7 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
     ['Version', session.version],
     ['Expiry', `${durationText(expiryMs)}${connected ? '' : `, at ${timeText(expiresAtMs)}`}`],
     ['Will', will === null ? 'none' : willText(will)],
-    ['Backlog', session.backlog],
+    ['Waiting', session.backlog],
     ['In flight', session.inFlight],
     ['Lost', session.lost],
     ...subscriptions.map(
@@ -81,7 +81,7 @@ export function sessionText({ session, subscriptions }: MqttSessionDetail): stri
   const rows = table(subscriptions, [
     { head: 'FILTER', worth: 9, cell: (one) => one.filter },
     count('QOS', 7, (one) => one.qos),
-    count('BACKLOG', 8, (one) => one.backlog),
+    count('WAITING', 8, (one) => one.backlog),
     count('IN FLIGHT', 6, (one) => one.inFlight),
     { head: 'OPTIONS', worth: 1, cell: optionsText },
   ])
@@ -94,7 +94,7 @@ export function filtersText({ filters }: MqttFilterList): string {
     { head: 'FILTER', worth: 9, cell: (one) => one.filter },
     count('SUBSCRIPTIONS', 7, (one) => one.subscriptions),
     count('CONNECTED', 6, (one) => one.connected),
-    count('BACKLOG', 8, (one) => one.backlog),
+    count('WAITING', 8, (one) => one.backlog),
   ])
 }
 

@@ -18,7 +18,7 @@ export function subscriptionTable(subscriptions: readonly SubscriptionSummary[])
     [
       { head: 'GROUP', worth: 9, cell: (one) => one.group },
       { head: 'TOPIC', worth: 9, cell: (one) => (one.dormant ? `${one.topic} (missing)` : one.topic) },
-      { head: 'BACKLOG', worth: 8, right: true, cell: (one) => String(one.backlog) },
+      { head: 'LAG', worth: 8, right: true, cell: (one) => String(one.backlog) },
       { head: 'KEPT', worth: 6, cell: keptCell },
       { head: 'LAST USED', worth: 7, cell: useText },
       { head: 'START', worth: 3, cell: (one) => one.start },
@@ -52,7 +52,7 @@ export function descriptionText({ subscription }: SubscriptionDescription): stri
   const language = filterType === 'opaque' ? '' : ` (${filterType})`
   return [
     `Subscription of consumer group ${group} to topic ${topic}`,
-    `  Backlog:   ${countText(backlog, 'message')}, ${inFlight} of them in flight`,
+    `  Lag:       ${countText(backlog, 'message')}, ${inFlight} of them in flight`,
     `  Start:     ${start}${start === 'time' || start === 'latest' ? ` (${new Date(startTimeMs).toISOString()})` : ''}`,
     `  Filter:    ${filterType === '' ? 'none' : filterText(subscription) + language}`,
     `  Created:   ${new Date(createdMs).toISOString()}`,
