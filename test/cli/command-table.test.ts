@@ -30,3 +30,15 @@ test.each(['--help status', 'help topic', 'completion bash', 'stauts', '--profil
   '"%s" loads all commands',
   async (line) => expect(namesOf(await cliProgram(line.split(' ')))).toEqual(namesOf(await cliProgram())),
 )
+
+test('create takes every setting that update takes', async () => {
+  const flagsOf = (noun: Command, verb: string): (string | undefined)[] | undefined =>
+    noun.commands.find((one) => one.name() === verb)?.options.map(({ long }) => long)
+  const nouns = (await cliProgram()).commands.filter((noun) =>
+    ['topic', 'group', 'subscription'].includes(noun.name()),
+  )
+  for (const noun of nouns) {
+    const settings = flagsOf(noun, 'update')?.filter((flag) => flag !== '--yes' && flag !== '--dry-run')
+    expect(flagsOf(noun, 'create'), noun.name()).toEqual(expect.arrayContaining(settings ?? ['update']))
+  }
+})

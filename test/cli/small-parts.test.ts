@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { resolveEndpoints } from '../../src/cli/options/endpoints.ts'
 import { parseAddresses } from '../../src/ops/clients/endpoints.ts'
 import { bytesText, countText, durationText, listText } from '../../src/ops/format.ts'
-import { parseStart } from '../../src/cli/consumers/group-command.ts'
+import { parseStart } from '../../src/cli/options/time-option.ts'
 import { messageOf } from '../../src/cli/messages/produce-command.ts'
 
 describe('entry points', () => {

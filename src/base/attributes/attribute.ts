@@ -17,7 +17,7 @@ interface Description {
   readonly tag?: number
   /** Without a flag, neither the CLI nor the console offers it. */
   readonly flag?: string
-  /** The flag's help in each CLI command that has it. A topic's forms in the console offer the same attributes. */
+  /** The flag's help for each call that sets it, as a topic's forms in the console offer it. The CLI's `create` has both kinds. */
   readonly help: { readonly create?: string; readonly update?: string }
   /** What `describe` prints for a value other than the default. */
   readonly sentence?: (value: string) => string

@@ -1,4 +1,4 @@
-/** What topic and group commands share: a client for dledger.v1.Admin and better words for unknown names. */
+/** What topic and group commands share: a client for dledger.v1.Admin and better words for refusals. */
 import { BrokerError } from '../../base/errors.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { nearest } from '../../base/text/suggest.ts'
@@ -31,13 +31,14 @@ export async function withTopicHint<T>(
   client: AdminClient,
   topic: string,
   use: () => Promise<T>,
+  createFlags = '',
 ): Promise<T> {
   try {
     return await use()
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error
     if (error.code !== 'TOPIC_NOT_FOUND') throw error
-    const make = `to create it: ${cliCommand()} topic create ${shellWord(topic)}`
+    const make = `to create it: ${cliCommand()} topic create ${shellWord(topic)}${createFlags && ` ${createFlags}`}`
     throw unknownName('topic', topic, await namesOrNone(client.topicNames()), make, error)
   }
 }
@@ -54,6 +55,27 @@ export async function withGroupHint<T>(
     if (!(error instanceof BrokerError) || error.code !== 'GROUP_NOT_FOUND') throw error
     const make = `to create it: ${cliCommand()} group create ${shellWord(group)}`
     throw unknownName('consumer group', group, await namesOrNone(client.groupNames()), make, error)
+  }
+}
+
+/**
+ * Adds the flag or command that would help to a refusal. `remedyOf` reads the error's code, never its sentence, and may ask
+ * the broker. If that call is refused too, the first error stays as it is.
+ */
+export async function withRemedy<T>(
+  use: () => Promise<T>,
+  remedyOf: (refusal: BrokerError) => Promise<string | undefined> | string | undefined,
+): Promise<T> {
+  try {
+    return await use()
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.outcome !== 'none') throw error
+    const remedy = await Promise.resolve(remedyOf(error)).catch((failure: unknown) => {
+      if (!(failure instanceof BrokerError)) throw failure
+      return undefined
+    })
+    if (remedy === undefined) throw error
+    throw new BrokerError(error.code, `${error.message}; ${remedy}`, { cause: error })
   }
 }
 

@@ -9,7 +9,7 @@ import {
   groupSettingsIn,
 } from '../../base/attributes/group.ts'
 import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
-import { withAdmin, withGroupHint } from '../clients/admin-calls.ts'
+import { withAdmin, withGroupHint, withRemedy } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
 import { DEFAULT_DELAYS, parseBackoff } from '../options/backoff-option.ts'
 import { announceAndConfirm } from '../input/announcement.ts'
@@ -17,7 +17,9 @@ import type { ConfirmOptions } from '../input/confirmation.ts'
 import { previewGroupDeletion } from '../topics/deletion-previews.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
 import { noteStoredName } from '../options/name-arguments.ts'
-import { TIME_FORMS, timeMs } from '../options/time-option.ts'
+import { type GroupStart, parseStart } from '../options/time-option.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
+import { cliCommand } from '../../ops/program-path.ts'
 import { addGroupSkip } from './group-skip.ts'
 import { addGroupWhy } from './group-why.ts'
 import { addGroupReset } from './group-reset.ts'
@@ -41,12 +43,6 @@ const EXAMPLES = `Examples:
   npm run cli -- group reset billing --topic orders --to-time 2026-11-01T12:00:00Z
   npm run cli -- group delete billing
 `
-
-/** Where a group starts in queues that it has never read. */
-export interface GroupStart {
-  readonly start: 'default' | 'earliest' | 'latest' | 'time'
-  readonly startTimeMs: number
-}
 
 interface CreateOptions extends CommonOptions {
   readonly from: GroupStart
@@ -94,16 +90,15 @@ function backoffOption(): Option {
   return new Option('--backoff <DELAYS>', help).argParser(parseBackoff)
 }
 
-/** Reads the value of `--from`. Throws commander's `InvalidArgumentError`. */
-export function parseStart(text: string): GroupStart {
-  const start = text.toLowerCase()
-  if (start === 'default' || start === 'earliest' || start === 'latest') return { start, startTimeMs: 0 }
-  return { start: 'time', startTimeMs: timeMs(text, `earliest, latest or ${TIME_FORMS}`) }
-}
-
 async function create(name: string, options: CreateOptions): Promise<void> {
   const request = { name, ...options.from, ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
-  await withAdmin(options, (client) => client.call('CreateGroup', request))
+  await withRemedy(
+    () => withAdmin(options, (client) => client.call('CreateGroup', request)),
+    ({ code }) =>
+      code === 'GROUP_EXISTS'
+        ? `"${cliCommand()} group update ${shellWord(name)}" changes its settings, and "group reset" its position; --fifo needs a new group`
+        : undefined,
+  )
   say(options.json === true ? JSON.stringify({ created: name }) : `Consumer group ${name} is ready.`)
   if (options.json !== true && !name.startsWith(QUEUE_GROUP_PREFIX)) noteStoredName(name)
 }

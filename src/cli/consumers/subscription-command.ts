@@ -6,7 +6,14 @@ import { UsageError } from '../../ops/exit-codes.ts'
 import { countText } from '../../ops/format.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import type { SubscriptionDescription } from '../../rpc/generated/admin-types.ts'
-import { adviseUpgrade, openQuietAdmin, withAdmin, withTopicHint } from '../clients/admin-calls.ts'
+import {
+  adviseUpgrade,
+  namesOrNone,
+  openQuietAdmin,
+  withAdmin,
+  withTopicHint,
+  withRemedy,
+} from '../clients/admin-calls.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
 import { confirmChange, confirmDeletion } from '../input/confirmation.ts'
 import { type CommonOptions, withCommonOptions } from '../options/cli-options.ts'
@@ -21,7 +28,8 @@ import {
 } from '../output/subscription-text.ts'
 import { note } from '../output/terminal.ts'
 import { type PageOptions, pageOf, print, withPageOptions } from '../protocols/home-commands.ts'
-import { type GroupStart, parseStart } from './group-command.ts'
+import { type GroupStart, parsePastStart } from '../options/time-option.ts'
+import { shellWord } from '../../base/text/shell-word.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- subscription create billing orders               owe messages to a group before it starts
@@ -32,7 +40,11 @@ const EXAMPLES = `Examples:
   npm run cli -- subscription delete audit orders --dry-run       show what a deletion would release
 `
 
+const KEEP_HELP = 'keep the backlog if the topic keeps unconsumed messages'
+const NO_KEEP_HELP = 'let retention delete the backlog'
+
 interface CreateOptions extends CommonOptions {
+  readonly keepUnconsumed?: boolean
   readonly from?: GroupStart
 }
 
@@ -61,10 +73,11 @@ export function addSubscriptionCommand(program: Command): void {
     .option(
       '--from <PLACE>',
       "start position: earliest, latest (now) or a past time (default: that of the group's first receive)",
-      // This host's clock may be ahead of the leader's, which refuses a future time.
-      (text) => parseStart(text.trim().toLowerCase() === 'now' ? 'latest' : text),
+      parsePastStart,
     )
-    .action(create)
+    .option('--keep-unconsumed', KEEP_HELP)
+    .option('--no-keep-unconsumed', NO_KEEP_HELP)
+    .action(withSwapHint('create', create))
   withPageOptions(subscription.command('list'))
     .description('list subscriptions with their backlogs')
     .option('--topic <TOPIC>', 'only the subscriptions to this topic')
@@ -72,25 +85,60 @@ export function addSubscriptionCommand(program: Command): void {
     .action(list)
   withCommonOptions(subscription.command('describe <GROUP> <TOPIC>'))
     .description('show the start, filter, backlog and last use of a subscription')
-    .action(describe)
+    .action(withSwapHint('describe', describe))
   withCommonOptions(subscription.command('update <GROUP> <TOPIC>'))
     .description('set whether the topic keeps its messages for a subscription, in all broker groups')
-    .option('--keep-unconsumed', 'keep the backlog if the topic keeps unconsumed messages')
-    .option('--no-keep-unconsumed', 'let retention delete the backlog')
+    .option('--keep-unconsumed', KEEP_HELP)
+    .option('--no-keep-unconsumed', NO_KEEP_HELP)
     .option('--dry-run', 'only show what the change would release')
     .option('--yes', 'skip the confirmation')
-    .action(update)
+    .action(withSwapHint('update', update))
   withCommonOptions(subscription.command('delete <GROUP> <TOPIC>'))
     .description("delete a subscription and the group's positions in the topic")
     .option('--dry-run', 'only show what the deletion would release')
     .option('--yes', 'skip the confirmation')
-    .action(remove)
+    .action(withSwapHint('delete', remove))
+}
+
+type Action<Options> = (group: string, topic: string, options: Options) => Promise<void>
+
+/** Reports swapped arguments if an action finds nothing, GROUP is the name of a topic, and TOPIC is not. */
+function withSwapHint<Options extends CommonOptions>(verb: string, action: Action<Options>): Action<Options> {
+  return (group, topic, options) =>
+    action(group, topic, options).catch(async (cause: unknown) => {
+      if (!(cause instanceof BrokerError) || !cause.code.endsWith('_NOT_FOUND')) throw cause
+      using client = openQuietAdmin(options)
+      const topics = await namesOrNone(client.topicNames())
+      if (!topics.includes(group) || topics.includes(topic)) throw cause
+      const swapped = `${cliCommand()} subscription ${verb} ${shellWord(topic)} ${shellWord(group)}`
+      const text = `topic "${topic}" does not exist, but "${group}" is a topic. The group comes first: ${swapped}`
+      throw new BrokerError(cause.code, text, { cause })
+    })
 }
 
 async function create(group: string, topic: string, options: CreateOptions): Promise<void> {
-  const result = await withAdmin(options, (client) =>
+  let result = await withAdmin(options, (client) =>
     withTopicHint(client, topic, () => client.call('CreateSubscription', { group, topic, ...options.from })),
   )
+  const { keepUnconsumed } = options
+  const isChanged =
+    keepUnconsumed !== undefined && keepUnconsumed === (result.subscription?.keepsNothing === true)
+  if (isChanged) {
+    const command = `${cliCommand()} subscription update ${shellWord(group)} ${shellWord(topic)} --${keepUnconsumed ? '' : 'no-'}keep-unconsumed`
+    if (!result.created)
+      throw new BrokerError(
+        'ILLEGAL_OPERATION',
+        `the subscription already exists with another setting; to change it: ${command}`,
+      )
+    const { subscription } = await withRemedy(
+      () =>
+        withAdmin(options, (client) =>
+          client.call('UpdateSubscription', { group, topic, keepUnconsumed }).catch(adviseUpgrade),
+        ),
+      () => `the subscription was created, and keeps its backlog until: ${command}`,
+    )
+    result = { ...result, subscription }
+  }
   print(options, result, creationText)
   if (options.json !== true && result.createdGroup) noteStoredName(group)
 }

@@ -10,7 +10,7 @@ import { scopeOf } from '../clients/cluster-scope.ts'
 import { openFailoverClient } from '../../ops/clients/connections.ts'
 import { bodyLine, messageJson, placeText, timeText } from '../clients/query-client.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
-import { timeOption } from '../options/time-option.ts'
+import { firstTimeMs, type GroupStart, parseStart } from '../options/time-option.ts'
 import { whole } from '../options/whole-option.ts'
 import { countText } from '../../ops/format.ts'
 import { dim, escapeCell, note, writeText } from '../output/terminal.ts'
@@ -22,7 +22,7 @@ const TRANSIENT: readonly ErrorCode[] = ['CLOSED', 'NOT_LEADER', 'NO_LEADER', 'T
 const NOTHING: Poll = { messages: [], deleted: 0, missing: [], hasMore: false }
 
 interface TailOptions extends CommonOptions {
-  readonly from?: number
+  readonly from?: GroupStart
   readonly number?: number
   readonly tags: string
   readonly sql: string
@@ -32,7 +32,11 @@ interface TailOptions extends CommonOptions {
 export function addTopicTail(topic: Command): void {
   withCommonOptions(topic.command('tail <NAME>'))
     .description('print new messages, without a consumer group or acknowledgements')
-    .option('--from <TIME>', 'start at this enqueue time (ISO 8601, epoch or now)', timeOption)
+    .option(
+      '--from <PLACE>',
+      'start position: earliest, latest (default) or a time (ISO 8601, epoch or now)',
+      parseStart,
+    )
     .option('-n, --number <N>', 'exit after N messages', whole(1, Number.MAX_SAFE_INTEGER))
     .option('--tags <TAGS>', 'tag filter, such as "a || b"', '')
     .option('--sql <SQL>', 'SQL92 filter', '')
@@ -71,7 +75,7 @@ export async function* pollTopic(
     describe: () => admin.call('DescribeTopic', { ...scope, name: topic }, CALL),
     browse: (request) => query.call('BrowseMessages', { ...scope, ...request, topic }, CALL),
     filter,
-    fromMs: options.from,
+    fromMs: options.from && firstTimeMs(options.from),
     nowMs: Date.now(),
   })
   const first = await withAdmin(options, (client) => withTopicHint(client, topic, () => follower.poll()))

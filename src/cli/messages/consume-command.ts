@@ -6,7 +6,7 @@ import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../ba
 import { NAME_PROPERTY } from '../../broker/api/mqtt.ts'
 import { type Delivery, MessagingClient } from '../../client/tools/messaging.ts'
 import type { StoredMessage } from '../../rpc/generated/query-types.ts'
-import { withGroupHint, withTopicHint, openAdmin } from '../clients/admin-calls.ts'
+import { withGroupHint, withTopicHint, openQuietAdmin, withRemedy } from '../clients/admin-calls.ts'
 import { pollTopic } from '../consumers/topic-tail.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { escapeLineBreaks, indentFurtherLines } from '../output/control-characters.ts'
@@ -14,17 +14,23 @@ import { durationText } from '../../ops/format.ts'
 import { whole } from '../options/whole-option.ts'
 import { bold, note, say } from '../output/terminal.ts'
 import { openMessaging, openPolling } from '../../ops/clients/connections.ts'
+import { type GroupStart, parsePastStart, parseStart } from '../options/time-option.ts'
+import { prepareConsumer, receiveRemedy } from './consumer-setup.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- consume hello -g me            print messages until Ctrl-C
   npm run cli -- consume hello -g me -n 10      exit after 10 messages
   npm run cli -- consume hello -g me --no-ack   do not acknowledge them
   npm run cli -- consume hello                  only look, from the oldest message on
+  npm run cli -- consume hello --from latest    only look at new messages
+
+--from never moves a group that already reads the topic: "group reset" does that.
 `
 const BODY_TEXT_MAX = 2_000
 
 interface ConsumeOptions extends CommonOptions {
   readonly group?: string
+  readonly from?: GroupStart
   readonly number?: number
   readonly ack: boolean
 }
@@ -37,6 +43,11 @@ export function addConsumeCommand(program: Command): void {
   withCommonOptions(program.command('consume <TOPIC>'))
     .description('receive and print messages, for testing')
     .option('-g, --group <GROUP>', 'consumer group, created automatically by default; without it, only look')
+    .option(
+      '--from <PLACE>',
+      'start position: earliest, latest or a time (ISO 8601, epoch or now); with -g, only if the group is new to the topic',
+      parsePastStart,
+    )
     .option('-n, --number <N>', 'exit after N messages', whole(1, Number.MAX_SAFE_INTEGER))
     .option('--no-ack', 'do not acknowledge, so that the messages are redelivered to the group')
     .addHelpText('before', EXAMPLES)
@@ -53,7 +64,12 @@ async function consume(topic: string, options: ConsumeOptions): Promise<void> {
 }
 
 async function look(topic: string, options: ConsumeOptions, signal: AbortSignal): Promise<void> {
-  const polls = pollTopic(topic, { ...options, from: 0, tags: '', sql: '' })
+  const polls = pollTopic(topic, {
+    ...options,
+    from: options.from ?? parseStart('earliest'),
+    tags: '',
+    sql: '',
+  })
   const next = async (messagesMax: number): Promise<Shown[]> => {
     const poll = await polls.next()
     return poll.done === true ? [] : poll.value.slice(0, messagesMax).map(shownOf)
@@ -90,16 +106,22 @@ async function receive(
   const { addresses } = endpointsOf(options)
   // A stalled long poll fails early only if the client has another member to move to.
   const client = new MessagingClient(addresses, addresses.length > 1 ? openPolling : openMessaging)
-  const admin = openAdmin(addresses)
+  const admin = openQuietAdmin(options)
   const source: Source = {
     next: (messagesMax) =>
       receiveSome(client, topic, group, Math.min(messagesMax, RECEIVE_MESSAGES_MAX), signal),
     ...(options.ack && { acknowledge: (deliveries) => client.acknowledge(topic, group, deliveries) }),
   }
-  try {
-    await withTopicHint(admin, topic, () =>
-      withGroupHint(admin, group, () => showAll(topic, options, source, signal)),
+  const consumer = { admin, topic, group }
+  const run = async (): Promise<void> => {
+    await prepareConsumer(consumer, options.from)
+    await withRemedy(
+      () => showAll(topic, options, source, signal),
+      (refusal) => receiveRemedy(consumer, refusal),
     )
+  }
+  try {
+    await withTopicHint(admin, topic, () => withGroupHint(admin, group, run))
   } finally {
     await client.close(group)
     admin.close()

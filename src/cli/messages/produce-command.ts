@@ -11,7 +11,7 @@ import {
   RAISED_BODY_BYTES_MAX,
 } from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/tools/messaging.ts'
-import { withTopicHint, openAdmin } from '../clients/admin-calls.ts'
+import { withTopicHint, openAdmin, withRemedy } from '../clients/admin-calls.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { argumentBytes } from '../input/argument-bytes.ts'
@@ -25,6 +25,7 @@ import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 import { openMessaging } from '../../ops/clients/connections.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
+import { sendRemedy, topicTypeFlag } from './send-remedies.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
@@ -202,13 +203,16 @@ async function produce(
     const fitsMember = await fitsReportedLimit(client, size)
     if (fitsMember && options.create === true && !(await admin.topicNames()).includes(topic))
       await admin.call('CreateTopic', { name: topic })
-    const result = await withTopicHint(admin, topic, () =>
+    const send = (): Promise<Result> =>
       options.lines === true
         ? sendLines(client, topic, options)
         : sendAll(client, topic, body, options).catch((error: unknown) => {
             if (size <= MESSAGE_BODY_BYTES_MAX || !refusesSize(error, fitsMember)) throw error
             throw new UsageError(`--size exceeds the broker's messages.bodyBytesMax: ${reasonOf(error)}`)
-          }),
+          })
+    const result = await withRemedy(
+      () => withTopicHint(admin, topic, send, topicTypeFlag(options)),
+      (refusal) => sendRemedy(admin, topic, options, refusal),
     )
     report(topic, result, options, performance.now() - started)
   } finally {

@@ -6,6 +6,7 @@ import {
   choiceName,
   collect,
   entriesOf,
+  type Given,
   type Settings,
   settingsIn,
   type Value,
@@ -14,17 +15,15 @@ import { durationText } from '../../ops/format.ts'
 import { durationMs } from './duration-option.ts'
 import { whole } from './whole-option.ts'
 
-/** Adds the flags of the attributes that a `create` or `update` command sets. */
+/** Adds the flags of the attributes that a `create` or `update` command sets. `create` has all flags of `update`. */
 export function withAttributes(command: Command, verb: 'create' | 'update', table: Attributes): Command {
   for (const attribute of Object.values(table)) {
-    const {
-      flag,
-      kind,
-      help: { [verb]: help },
-    } = attribute
-    if (flag === undefined || help === undefined) continue
-    command.addOption(optionOf(new Option(flag, help), attribute, verb === 'create'))
-    if (kind === 'boolean' && verb === 'update') command.option(flag.replace('--', '--no-'), `undo ${flag}`)
+    const { flag, kind, help } = attribute
+    const text = help[verb] ?? help.update
+    if (flag === undefined || text === undefined) continue
+    command.addOption(optionOf(new Option(flag, text), attribute, verb === 'create' && 'create' in help))
+    if (kind === 'boolean' && 'update' in help)
+      command.addOption(new Option(flag.replace('--', '--no-'), `undo ${flag}`).hideHelp(verb === 'create'))
   }
   return command
 }
@@ -38,6 +37,31 @@ export function attributesIn<T extends Attributes>(table: T, options: object): P
     if (typeof value !== 'string') return value
     return attribute.kind === 'choice' ? attribute.choices[value] : undefined
   })
+}
+
+/** The flags that set these values, as they are typed. */
+export function attributeFlags<T extends Attributes>(table: T, given: Given<T>): string {
+  return entriesOf(table)
+    .flatMap(([key, attribute]) => {
+      const [flag] = attribute.flag?.split(' ') ?? []
+      const value = given[key] ?? undefined
+      if (flag === undefined || value === undefined) return []
+      if (attribute.kind === 'boolean') return value === true ? flag : flag.replace('--', '--no-')
+      return `${flag} ${attribute.kind === 'duration' ? exactDuration(Number(value), attribute.zero.word) : valueText(attribute, value)}`
+    })
+    .join(' ')
+}
+
+/** `durationText` rounds, so a command cannot repeat it. */
+function exactDuration(ms: number, zero: string): string {
+  const units = [
+    ['d', 86_400_000],
+    ['h', 3_600_000],
+    ['m', 60_000],
+    ['s', 1_000],
+  ] as const
+  const [unit, unitMs] = units.find(([, one]) => ms % one === 0) ?? ['ms', 1]
+  return ms === 0 ? zero : `${ms / unitMs}${unit}`
 }
 
 /** The sentences about the attributes that are not at their defaults. */

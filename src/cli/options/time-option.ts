@@ -28,6 +28,29 @@ export function timeOption(text: string): number {
   return timeMs(text)
 }
 
+/** Where a group starts in queues that it has never read. */
+export interface GroupStart {
+  readonly start: 'default' | 'earliest' | 'latest' | 'time'
+  readonly startTimeMs: number
+}
+
+/** Reads the value of `--from`. Throws commander's `InvalidArgumentError`. */
+export function parseStart(text: string): GroupStart {
+  const start = text.toLowerCase()
+  if (start === 'default' || start === 'earliest' || start === 'latest') return { start, startTimeMs: 0 }
+  return { start: 'time', startTimeMs: timeMs(text, `earliest, latest or ${TIME_FORMS}`) }
+}
+
+/** As `parseStart`, for a start that cannot be in the future. This host's clock may be ahead of the leader's. */
+export function parsePastStart(text: string): GroupStart {
+  return parseStart(text.trim().toLowerCase() === 'now' ? 'latest' : text)
+}
+
+/** The time from which to read without a consumer group; `undefined` for the end of each queue. */
+export function firstTimeMs({ start, startTimeMs }: GroupStart): number | undefined {
+  return start === 'latest' ? undefined : startTimeMs
+}
+
 type CalendarDate = readonly [year: number, month: number, day: number]
 
 /** The date as it is written. `Date.parse` would turn February 30 into March 2, and "item 1" into 2001. */

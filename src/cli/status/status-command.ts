@@ -13,6 +13,7 @@ import { statusJson, statusText } from './status-render.ts'
 import { CLEAR_SCREEN, dim, note, paintVerdict, say, terminalWidth } from '../output/terminal.ts'
 
 export const WAIT_MS_DEFAULT = 60_000
+const BRIEF_COLUMNS_MAX = 100
 const EXIT_CODES: Readonly<Record<Verdict, number>> = {
   healthy: 0,
   degraded: 1,
@@ -24,18 +25,21 @@ const EXIT_CODES: Readonly<Record<Verdict, number>> = {
 const EXAMPLES = `Examples:
   dledger-cli status                             check the development cluster
   dledger-cli status --endpoints 10.0.0.1:8081   contact any member or name server
+  dledger-cli status --details                   add disks, versions, backups and security
   dledger-cli status --watch                     refresh every second
   dledger-cli status --wait healthy              wait up to --timeout (default: 60s)
   dledger-cli status --json                      print JSON for scripts
 
 Exit codes: 0 healthy, 1 degraded, 2 no leader or refusing sends,
 3 unreachable, 64 usage error.
+With --watch: 0 after Ctrl-C.
 With --wait: 0 when the verdict is reached, otherwise the code of the last verdict.
 Sends that the quota for kept data refuses do not prolong the wait.
 `
 
 interface StatusOptions extends CommonOptions {
   readonly brokerGroup?: string
+  readonly details?: true
   readonly watch?: number | true
   readonly wait?: 'healthy' | 'degraded' | 'joined'
 }
@@ -44,7 +48,8 @@ interface StatusOptions extends CommonOptions {
 export function addStatusCommand(program: Command): void {
   withCommonOptions(program.command('status'))
     .description('show cluster health, with the cause and remedy of each problem')
-    .option('-w, --watch [SECONDS]', 'refresh at this interval (default: 1)', watchSeconds)
+    .option('--details', 'show all columns and details on a terminal, as a pipe gets them')
+    .option('-w, --watch [SECONDS]', 'refresh at this interval until Ctrl-C (default: 1)', watchSeconds)
     .addOption(
       new Option(
         '--wait <VERDICT>',
@@ -62,7 +67,6 @@ export function addStatusCommand(program: Command): void {
 async function status(options: StatusOptions): Promise<number> {
   const { addresses, given } = endpointsOf(options)
   const commands = { cli: cliCommand(), ...(given ? {} : { dev: devCommand() }) }
-  const seconds = options.watch === true ? 1 : (options.watch ?? 0)
   using ask = openStatusClient()
   const check = async (): Promise<GroupVerdict[]> => {
     const found = await gather(addresses, ask)
@@ -82,12 +86,18 @@ async function status(options: StatusOptions): Promise<number> {
     note(`error: the cluster did not become ${options.wait} within ${timeoutMs / 1_000} s: ${obstacle}`)
     return Math.max(codeOf(groups), EXIT.failed)
   }
-  for (;;) {
-    const groups = await check()
-    show(groups, options)
-    if (options.watch === undefined) return codeOf(groups)
-    await new Promise((resolve) => setTimeout(resolve, 1_000 * seconds))
+  if (options.watch !== undefined) {
+    const { watchStatus } = await import('./status-watch.ts')
+    await watchStatus(
+      check,
+      (groups) => show(groups, options),
+      1_000 * (options.watch === true ? 1 : options.watch),
+    )
+    return EXIT.ok
   }
+  const groups = await check()
+  show(groups, options)
+  return codeOf(groups)
 }
 
 /** If nobody answers, the one nameless group stands for the named one. Throws `UsageError`. */
@@ -105,7 +115,9 @@ function show(groups: readonly GroupVerdict[], options: StatusOptions): void {
     say(JSON.stringify(statusJson(groups), undefined, watched ? undefined : 2))
     return
   }
-  const text = locatePages(statusText(groups, paintVerdict, terminalWidth()))
+  const isBrief = process.stdout.isTTY && options.details !== true
+  const width = isBrief ? Math.min(terminalWidth() || BRIEF_COLUMNS_MAX, BRIEF_COLUMNS_MAX) : undefined
+  const text = locatePages(statusText(groups, paintVerdict, width))
   const time = watched ? dim(`${new Date().toLocaleTimeString()}, press Ctrl-C to exit\n\n`) : ''
   say(`${watched && process.stdout.isTTY ? CLEAR_SCREEN : ''}${time}${text}${watched ? '\n' : ''}`)
 }

@@ -13,6 +13,7 @@ import {
 } from '../../health/status/status-facts.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { setAsideLines } from './set-aside-text.ts'
+import { type Subject, troubledSubjects } from './status-subjects.ts'
 import { type Column, tableText } from '../output/text-table.ts'
 import { secondsText } from '../../health/findings/standby-declarations.ts'
 import { quorumOf } from '../../health/status/status-quorum.ts'
@@ -23,7 +24,10 @@ const CELLS_BEFORE_ERROR = 3
 /** Colours a text for the terminal, or does not. */
 export type Paint = (verdict: Verdict, text: string) => string
 
-/** The whole answer as text, without a line break at its end. */
+/**
+ * The answer as text, without a line break at its end. With a `width` it is the brief form, whose tables fit that width and
+ * which has only the details of problems.
+ */
 export function statusText(groups: readonly GroupVerdict[], paint: Paint, width?: number): string {
   return [...clusterLines(groups, paint), ...groups.map((group) => groupText(group, paint, width))].join(
     '\n\n',
@@ -83,6 +87,9 @@ function verdictLines(group: GroupVerdict, paint: Paint): string[] {
 }
 
 function groupText(group: GroupVerdict, paint: Paint, width: number | undefined): string {
+  const isBrief = width !== undefined
+  const troubled = troubledSubjects(group)
+  const details = detailLines(group, troubled, isBrief)
   return [
     ...[
       ...verdictLines(group, paint),
@@ -94,30 +101,32 @@ function groupText(group: GroupVerdict, paint: Paint, width: number | undefined)
       ...standbyLines(group, paint),
     ].map(escapeLineBreaks),
     '',
-    tableText(columnsOf(group.members), group.members, width, (member) =>
+    tableText(columnsOf(group.members, troubled, isBrief), group.members, width, (member) =>
       member.status === undefined ? { from: CELLS_BEFORE_ERROR, text: member.error } : undefined,
     ),
-    ...notesOf(group),
-    ...directoryLines(group.members),
-    ...forecastLines(group.members),
-    ...setAsideLines(group.members),
-    ...securityLines(group.members),
-    ...remotingLines(group.members),
+    ...(details.length === 0 ? [] : ['', ...details]),
   ].join('\n')
 }
 
-/** Notes on the deduplication window and on retention, from the leader or else the first member that answers. */
-function notesOf({ members, leaderId }: GroupVerdict): string[] {
+/** The lines below the table. Those about the whole group are from the leader, or else from the first member that answers. */
+function detailLines(
+  { members, leaderId }: GroupVerdict,
+  troubled: ReadonlySet<Subject>,
+  isBrief: boolean,
+): string[] {
   const states = members.flatMap(({ status }) => status ?? [])
   const state = states.find(({ id }) => id === leaderId) ?? states[0]
   if (state === undefined) return []
-  const { dedupeIds, dedupeWindowMs } = state
-  const held = countText(dedupeIds, 'message')
+  const shows = (subject: Subject): boolean => !isBrief || troubled.has(subject)
+  const held = countText(state.dedupeIds, 'message')
   return [
-    '',
-    `Deduplication window: ${durationText(dedupeWindowMs)} (${held}).`,
+    ...(isBrief ? [] : [`Deduplication window: ${durationText(state.dedupeWindowMs)} (${held}).`]),
     ...retentionLines(state.retention),
-    ...backupLines(state),
+    ...(shows('backup') ? backupLines(state) : []),
+    ...(shows('disk') ? [...directoryLines(members), ...forecastLines(members)] : []),
+    ...setAsideLines(members),
+    ...(shows('security') ? securityLines(members) : []),
+    ...(isBrief ? [] : remotingLines(members)),
   ]
 }
 
@@ -200,7 +209,11 @@ function labelled(label: string, sentences: readonly string[]): string[] {
   return sentences.map((sentence, at) => `  ${(at === 0 ? label : '').padEnd(4)} ${sentence}`)
 }
 
-function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts>[] {
+function columnsOf(
+  members: readonly MemberFacts[],
+  troubled: ReadonlySet<Subject>,
+  isBrief: boolean,
+): readonly Column<MemberFacts>[] {
   const committed = committedBy(members)
   const number = (head: string, worth: number, value: (member: MemberFacts) => number | undefined) => ({
     head,
@@ -208,13 +221,15 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     right: true,
     cell: (member: MemberFacts) => String(value(member) ?? '-'),
   })
-  const statuses = members.flatMap(({ status }) => status ?? [])
   const { listed, standbys } = quorumOf(members)
   const siteOf = (member: MemberFacts): string => listed.find(({ id }) => id === member.id)?.site ?? '-'
   const roleOf = (member: MemberFacts): string | undefined =>
     member.status?.role === 'follower' && standbys.includes(member) ? 'standby' : member.status?.role
-  const isMixed = (field: 'version' | 'formatLevelKnown'): boolean =>
-    new Set(statuses.map((status) => status[field])).size > 1
+  /** The column of a problem is the last to be left out. */
+  const detail = (subject: Subject | undefined, column: Column<MemberFacts>): Column<MemberFacts>[] => {
+    if (subject !== undefined && troubled.has(subject)) return [{ ...column, worth: 9 }]
+    return isBrief ? [] : [column]
+  }
   return [
     { head: 'MEMBER', worth: 9, cell: (member) => (member.id === 0 ? '?' : String(member.id)) },
     { head: 'ENDPOINT', worth: 9, cell: (member) => member.endpoint },
@@ -229,17 +244,16 @@ function columnsOf(members: readonly MemberFacts[]): readonly Column<MemberFacts
     number('COMMITTED', 7, (member) => member.status?.commitIndex),
     number('APPLIED', 7, (member) => member.status?.appliedIndex),
     number('LAG', 8, (member) => lagOf(member, committed)),
-    { head: 'DIGEST', worth: 6, cell: (member) => lastDigest(member)?.digest.slice(0, DIGEST_DIGITS) ?? '-' },
-    { head: 'UPTIME', worth: 4, right: true, cell: (member) => uptime(member) },
-    { head: 'DISK', worth: 3, right: true, cell: (member) => disk(member) },
-    { head: 'SCRUB', worth: 1, right: true, cell: (member) => scrub(member) },
-    { head: 'VERSION', worth: isMixed('version') ? 8 : 2, cell: (member) => member.status?.version ?? '-' },
     {
-      head: 'FORMATS',
-      worth: isMixed('formatLevelKnown') ? 8 : 1,
-      right: true,
-      cell: (member) => formats(member),
+      head: 'DIGEST',
+      worth: troubled.has('digest') ? 9 : 6,
+      cell: (member) => lastDigest(member)?.digest.slice(0, DIGEST_DIGITS) ?? '-',
     },
+    ...detail(undefined, { head: 'UPTIME', worth: 4, right: true, cell: uptime }),
+    ...detail('disk', { head: 'DISK', worth: 3, right: true, cell: disk }),
+    ...detail('scrub', { head: 'SCRUB', worth: 1, right: true, cell: scrub }),
+    ...detail('version', { head: 'VERSION', worth: 2, cell: (member) => member.status?.version ?? '-' }),
+    ...detail('version', { head: 'FORMATS', worth: 1, right: true, cell: formats }),
   ]
 }
 

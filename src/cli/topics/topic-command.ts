@@ -1,5 +1,6 @@
 /** `topic create|update|list|describe|delete`, and the verbs that other files add. */
 import type { Command } from 'commander'
+import { choiceName, entriesOf, settingsIn } from '../../base/attributes/attribute.ts'
 import { defaultQueueCount, TOPIC_ATTRIBUTES } from '../../base/attributes/topic.ts'
 import { QUEUES_PER_TOPIC_DEFAULT } from '../../base/limits.ts'
 import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.ts'
@@ -29,12 +30,14 @@ import { readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { addTopicRestore } from '../topic-restore/restore-command.ts'
 import { addPurgeCommand } from './storage-commands.ts'
+import { createTopic } from './topic-creation.ts'
 import { unjoinedWarning } from './unjoined-groups.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- topic create orders                              create a topic with ${QUEUES_PER_TOPIC_DEFAULT} queues
   npm run cli -- topic create orders --queues 16
+  npm run cli -- topic create orders --retention 12h --keep-unconsumed
   npm run cli -- topic create payments --type FIFO                keep the order within each message group
   npm run cli -- topic create alerts --type PRIORITY --queues 4   use four priority levels
   npm run cli -- topic create sessions --type LITE                create a parent for lite topics
@@ -79,8 +82,9 @@ async function create(name: string, options: CommonOptions): Promise<void> {
   const given = attributesIn(TOPIC_ATTRIBUTES, options)
   const { messageType = MESSAGE_TYPE_NORMAL, queueCount: queues = defaultQueueCount(messageType) } = given
   const type = messageTypeName(messageType)
-  const request = { name, ...given, queueCount: queues }
-  const made = await withAdmin(options, (client) => client.call('CreateTopic', request))
+  const made = await withAdmin(options, (client) =>
+    createTopic(client, name, { ...given, messageType, queueCount: queues }),
+  )
   const warning =
     made.coverage === undefined ? await unjoinedWarning(name, endpointsOf(options).addresses) : undefined
   if (warning !== undefined) note(`warning: ${warning}`)
@@ -112,7 +116,7 @@ async function update(name: string, options: CommonOptions & ConfirmOptions): Pr
 
 async function list(options: CommonOptions): Promise<void> {
   const { topics } = await withAdmin(options, (client) => client.call('ListTopics', { withUsage: true }))
-  if (options.json === true) say(JSON.stringify({ topics }))
+  if (options.json === true) say(JSON.stringify({ topics: topics.map(withChoiceNames) }))
   else if (topics.length === 0)
     say(emptyText(`There is no topic yet. To create one: ${cliCommand()} topic create NAME`))
   else say(topicTable([...topics].sort((a, b) => (a.name < b.name ? -1 : 1))))
@@ -159,12 +163,24 @@ async function describe(name: string, options: CommonOptions): Promise<void> {
   const topic = await withAdmin(options, (client) =>
     withTopicHint(client, name, () => client.call('DescribeTopic', { name, withUsage: true })),
   )
-  if (options.json === true) return say(JSON.stringify(topic))
+  if (options.json === true)
+    return say(JSON.stringify({ ...topic, summary: topic.summary && withChoiceNames(topic.summary) }))
   // A forward is a reader, so a topic that has one does not keep its messages for a first consumer group.
   const forwards = topic.summary?.keepUnconsumed === true ? await forwardsOf(name, options) : []
   const targets = forwards.flatMap(({ from, to }) => (from === name ? [to] : []))
   say(topicText(name, topic, targets))
   if (topic.groups.length > 0) await showSubscriptions(name, options)
+}
+
+/** Adds the name of each numeric choice beside it, such as `messageTypeName` beside `messageType`. */
+function withChoiceNames(summary: TopicSummary): object {
+  const settings = settingsIn(TOPIC_ATTRIBUTES, summary)
+  const names = entriesOf(TOPIC_ATTRIBUTES).flatMap(([key, attribute]) =>
+    attribute.kind === 'choice' && key in summary
+      ? [[`${key}Name`, choiceName(attribute, settings[key])] as const]
+      : [],
+  )
+  return { ...summary, ...Object.fromEntries(names) }
 }
 
 /** Shows nothing to a user who may not list them, and before their format level. */

@@ -30,15 +30,13 @@ import {
 import { type Evidence, type Field, type Situation, type ValueOf, type Verb, VERBS } from './situation.ts'
 
 export interface Row {
-  /** Appears in the output of `--json`: add, but never rename. */
+  /** Appears in the output of `--json`: add, but never rename. Its line for the runbook is in `test/health/advice/meanings.ts`. */
   readonly code: string
   /** The row has the evidence of all these fields. The first one prevails. */
   readonly when: { readonly [Name in Field]?: ValueOf<Name> }
   readonly refuses: readonly Verb[]
   /** Default: ILLEGAL_OPERATION. */
   readonly error?: ErrorCode
-  /** One line for the runbook. */
-  readonly meaning: string
   next(evidence: Evidence, asked: Asked): readonly (Option | undefined)[]
 }
 
@@ -59,7 +57,6 @@ export const TABLE: readonly Row[] = [
     code: 'no-deployment',
     when: { directory: 'hostless' },
     refuses: ['pull'],
-    meaning: 'No host that answers has a deployment.',
     next: ({ hosts }) => [
       option(repair('power', hosts), REPEAT),
       provided('another host has it', repeatWith({ host: 'HOST' })),
@@ -70,7 +67,6 @@ export const TABLE: readonly Row[] = [
     code: 'sites-unknown',
     when: { directory: 'siteless' },
     refuses: ['pull'],
-    meaning: 'The hosts have no record, and their configurations show only one of two sites.',
     next: ({ hosts }) => [
       option(edit('sites', [], hosts), REPEAT),
       provided('a copy of the directory is left', server('deploy', 'COPY', {})),
@@ -80,14 +76,12 @@ export const TABLE: readonly Row[] = [
     code: 'foreign-host',
     when: { directory: 'foreign' },
     refuses: VERBS,
-    meaning: 'A host belongs to another deployment.',
     next: (found) => [...correctHosts(found), adopt(found)],
   },
   {
     code: 'unrecorded-member',
     when: { directory: 'unrecorded' },
     refuses: VERBS,
-    meaning: 'A host without a record has a member that the directory did not deploy.',
     next: (found) => [
       ...correctHosts(found),
       provided('that cluster is obsolete', ...setAside(found), REPEAT),
@@ -98,7 +92,6 @@ export const TABLE: readonly Row[] = [
     code: 'outdated-directory',
     when: { directory: 'outdated' },
     refuses: APPLYING,
-    meaning: 'The hosts have a revision that the directory has not seen.',
     next: ({ flags, hosts: [host] = [] }, { directory }) => [
       option(server('pull', directory, {})),
       provided('this file is to replace that revision', repeatWith(flags)),
@@ -109,7 +102,6 @@ export const TABLE: readonly Row[] = [
     code: 'access-refused',
     when: { access: 'refused' },
     refuses: VERBS,
-    meaning: 'A host or a member is not silent, but [refuses](recovery.md#silence-and-refusal) the command.',
     next: ({ hosts, droppedHosts, flags }) => [
       option(repair('access', hosts), REPEAT),
       lossy(provided('they are to serve no more', repair('shutdown', droppedHosts), REPEAT)),
@@ -120,7 +112,6 @@ export const TABLE: readonly Row[] = [
     code: 'host-silent',
     when: { access: 'silent' },
     refuses: APPLYING,
-    meaning: 'A host does not answer.',
     next: ({ hosts, flags }) => [
       option(repair('power', hosts), REPEAT),
       provided('they are lost or have new addresses', edit('hosts', hosts), REPEAT),
@@ -131,7 +122,6 @@ export const TABLE: readonly Row[] = [
     code: 'disk-unmounted',
     when: { access: 'unmounted' },
     refuses: APPLYING,
-    meaning: 'A data directory has left its file system.',
     next: ({ hosts }) => [
       option(repair('mount', hosts), REPEAT),
       provided('the data is to stay on that file system', repeatWith({ 'allow-new-mount': true })),
@@ -141,21 +131,18 @@ export const TABLE: readonly Row[] = [
     code: 'restore-unfinished',
     when: { journal: 'restore' },
     refuses: DEPLOY,
-    meaning: 'A restore has replaced the data of some members.',
     next: ({ restore }, { directory }) => [option(server('restore', directory, restore))],
   },
   {
     code: 'other-restore-unfinished',
     when: { journal: 'other-restore' },
     refuses: ['restore'],
-    meaning: 'A restore is unfinished in a group that this one leaves out.',
     next: ({ restore }, { directory }) => [option(server('restore', directory, restore))],
   },
   {
     code: 'group-unlisted',
     when: { directory: 'incomplete' },
     refuses: APPLYING,
-    meaning: 'A host runs a group that the file lacks, as an older copy does.',
     next: (found) => [
       option(edit('groups', [], found.addedGroups), REPEAT),
       provided('an edit has changed its name or layout', UNDO, REPEAT),
@@ -166,7 +153,6 @@ export const TABLE: readonly Row[] = [
     code: 'host-copied',
     when: { host: 'copied' },
     refuses: DEPLOY,
-    meaning: 'A host is a copy of one that still runs.',
     next: (found) => [
       option(putBack(found), REPEAT),
       provided('the member is to move', repair('shutdown', found.droppedHosts), FIX, REPEAT),
@@ -176,7 +162,6 @@ export const TABLE: readonly Row[] = [
     code: 'address-unknown',
     when: { host: 'misaddressed' },
     refuses: VERBS,
-    meaning: 'A host is configured for another address, and no record shows that it has moved.',
     next: (found) => [
       option(repair('mount', found.empty), REPEAT),
       provided('it is that machine', repair('address', found.hosts), REPEAT),
@@ -187,29 +172,24 @@ export const TABLE: readonly Row[] = [
     code: 'host-unfit',
     when: { host: 'unfit' },
     refuses: APPLYING,
-    meaning: 'A host lacks a disk, a tool or a setting that the command needs, or has a masked unit.',
     next: () => [option(FIX, REPEAT), provided('the edit is the cause', UNDO, REPEAT)],
   },
   {
     code: 'setting-fixed',
     when: { host: 'fixed' },
     refuses: APPLYING,
-    meaning: 'The file changes what `deploy` cannot change, such as the name or the ports of a group.',
     next: () => [option(UNDO, REPEAT)],
   },
   {
     code: 'host-newer',
     when: { host: 'newer' },
     refuses: DEPLOY,
-    meaning:
-      'A host has a newer version. No flag goes below the active [format level](upgrade.md#format-levels-and-rollback).',
     next: ({ flags }) => [option(FIX, REPEAT), provided('this is a rollback', repeatWith(flags))],
   },
   {
     code: 'replaced-cluster',
     when: { lineage: 'replaced' },
     refuses: DEPLOY,
-    meaning: 'A restore may have replaced this cluster, at the site that the command leaves out.',
     next: ({ absent, site, hosts, member }, asked) => [
       option(repair('power', absent), repeatWhole(asked)),
       provided('no restore has replaced it', systemctl('enable', hosts, member && [member.unit]), REPEAT),
@@ -220,7 +200,6 @@ export const TABLE: readonly Row[] = [
     code: 'two-clusters',
     when: { lineage: 'rivals' },
     refuses: ['deploy', 'return'],
-    meaning: 'The hosts of a group have the data of two clusters.',
     next: (found) => [
       option(repeatWith(found.flags)),
       lossy(provided('their data is the outdated one', ...setAside(found), REPEAT)),
@@ -236,21 +215,18 @@ export const TABLE: readonly Row[] = [
     code: 'epoch-unstarted',
     when: { lineage: 'unstarted' },
     refuses: ['deploy', 'return'],
-    meaning: 'The cluster of the latest failover has no leader.',
     next: (found, asked) => finishFailover(found, asked),
   },
   {
     code: 'failover-unfinished',
     when: { need: 'leader', journal: 'failover' },
     refuses: ['deploy', 'return'],
-    meaning: 'A failover was begun, and its group has no leader.',
     next: (found, asked) => finishFailover(found, asked),
   },
   {
     code: 'switch-interrupted',
     when: { quorum: 'switching' },
     refuses: [],
-    meaning: 'A site switch has left the group without a leader.',
     next: ({ site, failovers: [flags] = [] }, { directory }) => {
       const failover = provided(
         `that takes too long, and the members at ${site} are stopped`,
@@ -263,7 +239,6 @@ export const TABLE: readonly Row[] = [
     code: 'members-stopped',
     when: { need: 'leader', quorum: 'stopped' },
     refuses: ['deploy', 'return', 'restore'],
-    meaning: 'The group needs a leader, and members with data are stopped.',
     next: (found, asked) => [
       option(systemctl('start', found.hosts, found.member && [found.member.unit]), REPEAT),
       provided('they start only with the new files', repeatWith(found.flags)),
@@ -274,14 +249,12 @@ export const TABLE: readonly Row[] = [
     code: 'members-absent',
     when: { need: 'leader', quorum: 'absent' },
     refuses: ['deploy', 'return', 'restore'],
-    meaning: 'The group needs a leader, and voters are out of reach or not in the file.',
     next: (found, asked) => regainLeader(found, asked),
   },
   {
     code: 'majority-lost',
     when: { need: 'leader', quorum: 'lost' },
     refuses: ['deploy', 'return', 'restore'],
-    meaning: 'The group needs a leader, and most of its voters have no data.',
     next: (found, asked) => [
       provided('its former hosts still exist', putBack(found), REPEAT),
       ...continueWithoutMajority(found, asked),
@@ -291,7 +264,6 @@ export const TABLE: readonly Row[] = [
     code: 'site-superseded',
     when: { lineage: 'superseded' },
     refuses: DEPLOY,
-    meaning: 'Members have data from before a failover, and may hold messages that no other member has.',
     next: ({ flags, isUnrecorded }, { directory }) => [
       option(cli('site return', [directory], isUnrecorded === true ? { 'trust-directory': true } : {})),
       provided('that site is to stay as it is for now', repeatWith(flags)),
@@ -302,14 +274,12 @@ export const TABLE: readonly Row[] = [
     when: { members: 'damaged' },
     refuses: DEPLOY,
     error: 'DATA_DAMAGED',
-    meaning: 'The identity file of a member is unreadable.',
     next: (found) => [option(...setAside(found), REPEAT)],
   },
   {
     code: 'member-unusable',
     when: { members: 'unusable' },
     refuses: DEPLOY,
-    meaning: 'The group has removed a member, or refuses it for good.',
     next: (found) => [
       provided(
         'the file lists a former host',
@@ -323,7 +293,6 @@ export const TABLE: readonly Row[] = [
     code: 'hosts-left-out',
     when: { members: 'left-out' },
     refuses: DEPLOY,
-    meaning: 'The command leaves out hosts that it needs.',
     next: (found, asked) => [
       option(repair('power', found.absent), repeatWhole(asked)),
       ...undoAdditions(found),
@@ -334,15 +303,12 @@ export const TABLE: readonly Row[] = [
     code: 'member-misplaced',
     when: { members: 'misplaced' },
     refuses: DEPLOY,
-    meaning:
-      'The file lists a former member, one member twice, or other founders than a founding began with.',
     next: (found) => [option(putBack(found) ?? UNDO, REPEAT)],
   },
   {
     code: 'added-during-move',
     when: { members: 'added-in-move' },
     refuses: DEPLOY,
-    meaning: 'The file adds or replaces hosts while others have new addresses.',
     next: (found, { directory }) => [
       putBack(found) ? option(putBack(found), repeatWith(found.flags)) : option(repeatWith(found.flags)),
       provided('those hosts still run', putBack(found), REPEAT),
@@ -353,21 +319,18 @@ export const TABLE: readonly Row[] = [
     code: 'sites-differ',
     when: { members: 'sites-differ' },
     refuses: DEPLOY,
-    meaning: 'The file lacks the active site, or divides its voters.',
     next: ({ site }) => [option(cli('site switch', [], flagOf('to', site)), REPEAT), option(UNDO, REPEAT)],
   },
   {
     code: 'no-member-kept',
     when: { members: 'none-kept' },
     refuses: DEPLOY,
-    meaning: 'No host in the file has a current member. Replace the hosts of a group in two deploys.',
     next: (found) => [option(putBack(found), REPEAT), option(repair('mount', found.empty), REPEAT)],
   },
   {
     code: 'kept-members-stopped',
     when: { members: 'kept-stopped' },
     refuses: DEPLOY,
-    meaning: 'The group has members to admit, and no host in the file runs a current one.',
     next: (found) => [
       option(systemctl('start', found.hosts, found.member && [found.member.unit]), REPEAT),
       option(putBack(found), REPEAT),
@@ -377,7 +340,6 @@ export const TABLE: readonly Row[] = [
     code: 'member-unlisted',
     when: { members: 'unlisted' },
     refuses: DEPLOY,
-    meaning: 'The group has a member that no host in the file has or replaces.',
     next: ({ id, group, hosts }) => [
       option(cli('member remove', [String(id ?? 'ID')], flagOf('broker-group', group)), REPEAT),
       provided('the member is to stay', edit('hosts', [], hosts), REPEAT),
@@ -387,7 +349,6 @@ export const TABLE: readonly Row[] = [
     code: 'second-cluster',
     when: { lineage: 'second-cluster' },
     refuses: ['restore'],
-    meaning: 'A restore would leave enough members on other hosts for a second cluster.',
     next: (found, { directory }) => [
       found.droppedHosts?.length === 0
         ? undefined
@@ -399,7 +360,6 @@ export const TABLE: readonly Row[] = [
     code: 'no-backup',
     when: { plan: 'no-backup' },
     refuses: ['restore'],
-    meaning: 'A group has no usable backup.',
     next: (found, { directory, group }) => {
       const resume = group === undefined ? REPEAT : server('deploy', directory, {})
       return [
@@ -414,14 +374,12 @@ export const TABLE: readonly Row[] = [
     code: 'no-room',
     when: { plan: 'no-room' },
     refuses: ['restore'],
-    meaning: 'A disk has no room for the backup, or not beside the present data.',
     next: ({ hosts, flags }) => [option(repair('space', hosts), REPEAT), lossy(option(repeatWith(flags)))],
   },
   {
     code: 'leader-elsewhere',
     when: { quorum: 'elsewhere' },
     refuses: ['failover'],
-    meaning: 'A group still has a leader at the other site.',
     next: ({ site, flags, hosts, units }) => [
       provided('only that group has lost its leader', repeatWith(flags)),
       flags ? undefined : option(cli('site switch', [], flagOf('to', site))),
@@ -432,7 +390,6 @@ export const TABLE: readonly Row[] = [
     code: 'other-group-leaderless',
     when: { cluster: 'leaderless' },
     refuses: ['failover'],
-    meaning: 'One group cannot fail over alone, because it must rejoin a group without a leader.',
     next: () => [
       option(RELINK, REPEAT),
       lossy(provided('all members at the other site are stopped', repeatWithout('broker-group'))),
@@ -442,7 +399,6 @@ export const TABLE: readonly Row[] = [
     code: 'site-minority',
     when: { quorum: 'minority' },
     refuses: ['failover'],
-    meaning: 'Too few members of the site are present to know that they have its whole log.',
     next: ({ absent }) => [
       option(repair('power', absent), repair('mount', absent), REPEAT),
       lossy(option(repeatWith({ 'allow-minority': true }))),
@@ -452,7 +408,6 @@ export const TABLE: readonly Row[] = [
     code: 'site-without-log',
     when: { quorum: 'lost' },
     refuses: ['failover'],
-    meaning: 'No member of the site can continue the group.',
     next: (found, asked) => [
       option(repair('power', found.absent), repair('mount', found.absent), REPEAT),
       ...continueWithoutMajority(found, asked),
@@ -462,7 +417,6 @@ export const TABLE: readonly Row[] = [
     code: 'fork-unknown',
     when: { lineage: 'fork-unknown' },
     refuses: ['return'],
-    meaning: 'Only an absent member may know where the logs forked.',
     next: ({ absent, flags }, { directory }) => [
       option(repair('power', absent), repair('mount', absent), REPEAT),
       provided('it is lost', edit('hosts', absent), server('deploy', directory, flags)),
@@ -472,14 +426,12 @@ export const TABLE: readonly Row[] = [
     code: 'messages-unsaved',
     when: { plan: 'unsaved' },
     refuses: ['return'],
-    meaning: 'The messages of an old member cannot be saved.',
     next: () => [option(FIX, REPEAT), lossy(option(repeatWith({ 'accept-data-loss': true })))],
   },
   {
     code: 'return-unfinished',
     when: { progress: 'unreturned' },
     refuses: ['return'],
-    meaning: 'A return has left members out.',
     next: ({ absent }, { directory }) => [
       option(repair('power', absent), repair('mount', absent), REPEAT),
       provided('they are lost or have new addresses', server('deploy', directory, {})),
@@ -489,7 +441,6 @@ export const TABLE: readonly Row[] = [
     code: 'rejoin-pending',
     when: { cluster: 'unjoined' },
     refuses: ['deploy', 'switch'],
-    meaning: 'A restored, recovered or failed-over group has not rejoined the others.',
     next: (_, { verb }) => [
       option(cli('cluster join', [], { endpoints: 'MEMBER_OF_EACH_GROUP' }), ...(verb ? [REPEAT] : [])),
     ],
@@ -498,21 +449,18 @@ export const TABLE: readonly Row[] = [
     code: 'active-sites-differ',
     when: { cluster: 'sites-differ' },
     refuses: [],
-    meaning: 'The groups are active at different sites, so the cluster depends on both.',
     next: ({ site }) => [option(cli('site switch', [], flagOf('to', site)))],
   },
   {
     code: 'beyond-canary',
     when: { plan: 'beyond-canary' },
     refuses: DEPLOY,
-    meaning: 'The plan cannot be undone, or needs more than one host.',
     next: () => [option(repeatWithout('canary'))],
   },
   {
     code: 'needs-downtime',
     when: { plan: 'stops-group' },
     refuses: DEPLOY,
-    meaning: 'A group has too few members to spare the one that must restart.',
     next: ({ absent }, asked) => [
       option(repair('power', absent), repeatWhole(asked)),
       provided('the group may stop for a moment', repeatWith({ 'allow-downtime': true })),
@@ -522,7 +470,6 @@ export const TABLE: readonly Row[] = [
     code: 'group-degraded',
     when: { plan: 'cannot-spare' },
     refuses: DEPLOY,
-    meaning: 'A group has not become healthy enough to spare the member that must restart.',
     next: () => [
       option(FIX, REPEAT),
       provided('the group may stop for a moment', repeatWith({ 'allow-downtime': true })),
@@ -533,7 +480,6 @@ export const TABLE: readonly Row[] = [
     code: 'change-degrades',
     when: { plan: 'spreads-fault' },
     refuses: DEPLOY,
-    meaning: 'A member that has the change reports a problem.',
     next: () => [
       option(FIX, REPEAT),
       provided('the change is not the cause', repeatWith({ 'allow-degraded': true })),
@@ -544,7 +490,6 @@ export const TABLE: readonly Row[] = [
     code: 'step-failed',
     when: { progress: 'failed' },
     refuses: VERBS,
-    meaning: 'A step has failed, or a wait for health has timed out. A repeat continues the command.',
     next: (_, asked) => [
       option(FIX, REPEAT),
       'without-host' in asked.absences

@@ -1,4 +1,6 @@
 /** What `status` prints. */
+import { readFileSync } from 'node:fs'
+import type { ReportedFinding } from '../../../src/health/findings/finding.ts'
 import { expect, test } from 'vitest'
 import { judgeGroup } from '../../../src/health/status/status-verdict.ts'
 import { statusJson, statusText } from '../../../src/cli/status/status-render.ts'
@@ -144,4 +146,31 @@ test('the parts of each data directory are shown beside the size limit', () => {
     'Data of member 1: 966 B of 999 B (log 900 B, tables 10 B, index 50 B, checkpoint 5 B, other 1 B).',
   )
   expect(statusJson([group])).toMatchObject({ groups: [{ members: [{ directorySize: parts }] }] })
+})
+
+const brief = (changes: Parameters<typeof up>[1], width = 100): string =>
+  statusText([judgeGroup({ group: 'broker-0', members: [up(1, changes), up(2), up(3)] })], plain, width)
+
+test("the brief form of a healthy group is the verdict and the README's columns", () => {
+  const [verdict, blank, head = '', ...rows] = brief({}).split('\n')
+  expect([verdict, blank, rows.length]).toEqual([expect.stringContaining('HEALTHY'), '', 3])
+  expect(readFileSync('README.md', 'utf8').split('\n')).toContain(head)
+})
+
+test('the brief form has the columns and details of each problem, also on a narrow terminal', () => {
+  const group = judgeGroup({ group: 'broker-0', members: [up(1), up(2), up(3)] })
+  const textWith = (problem: string): string => {
+    const finding = {
+      code: 'member-warning',
+      problem,
+      severity: 'warning',
+      text: '',
+    } as unknown as ReportedFinding
+    return statusText([{ ...group, findings: [finding] }], plain, 70)
+  }
+  expect(textWith('disk-low')).toContain('DISK')
+  expect(textWith('disk-low')).not.toMatch(/SCRUB|Security/)
+  expect(textWith('log-damaged')).toContain('SCRUB')
+  expect(textWith('tls-failed')).toContain('Security of members')
+  expect(brief({ version: '0.2.0' }, 70)).toContain('VERSION')
 })

@@ -1,6 +1,7 @@
 /** The runbook lists the rows of the table that refuses commands. */
 import { expect, test } from 'vitest'
 import { TABLE } from '../../../src/health/advice/table.ts'
+import { MEANINGS } from './meanings.ts'
 import { textOf } from '../../support/tree.ts'
 import { REFERENCE_PATH, withCurrentTables } from './reference.ts'
 
@@ -19,4 +20,8 @@ test('the placeholders bring out an option of every row', () => {
 
 test('no option quotes evidence that is missing', () => {
   expect(withCurrentTables(page)).not.toContain('undefined')
+})
+
+test('every row has a meaning, and every meaning a row', () => {
+  expect(Object.keys(MEANINGS)).toEqual(TABLE.map(({ code }) => code))
 })

@@ -3,6 +3,7 @@ import { type Option, optionTexts } from '../../../src/health/advice/next-step.t
 import { type Evidence, type Verb, VERBS } from '../../../src/health/advice/situation.ts'
 import { type Row, TABLE } from '../../../src/health/advice/table.ts'
 import { table, withGenerated } from '../../support/generated-tables.ts'
+import { MEANINGS } from './meanings.ts'
 
 export const REFERENCE_PATH = 'docs/operating/runbook.md'
 
@@ -56,7 +57,7 @@ export function withCurrentTables(page: string): string {
   const rows = entries.map((entry) => [
     `\`${entry.row.code}\``,
     commandsText(entry.row),
-    entry.row.meaning,
+    MEANINGS[entry.row.code] ?? '',
     compactOptions(entry, entries).join('<br>'),
   ])
   return withGenerated(page, { refusals: table(['Code', 'Refuses', 'Meaning', 'Options'], rows) })
