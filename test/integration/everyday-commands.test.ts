@@ -55,6 +55,13 @@ test('settings that cannot hold leave no topic behind', async () => {
   expect(await refusal('topic describe none')).toContain('does not exist')
 })
 
+test('a refused update names the flags that would work', async () => {
+  await run('topic create wide')
+  expect(await refusal('topic update wide --queues 2')).toContain('use --write-queues 2')
+  expect(await refusal('topic update wide --read-queues 2')).toContain('needs --write-queues 2')
+  expect(await refusal('topic update wide --lite-expiration 1h')).toContain('omit --lite-expiration')
+})
+
 test.each([
   ['FIFO', '', 'add --message-group NAME'],
   ['DELAY', ' --priority 1', 'replace --priority with --delay SECONDS'],
@@ -81,8 +88,7 @@ test('missing, closed and lite topics and paused groups name their remedies', as
 })
 
 test('consume --from sets the start of a new reader, and never moves a position', async () => {
-  await run('topic create ordered --type FIFO')
-  await run('produce ordered old --message-group a')
+  await run('produce ordered old --message-group a --create')
   const between = new Date().toISOString()
   await run('produce ordered new --message-group a')
   expect(await run('consume ordered -n 1 --from earliest')).toContain('\nold\n')

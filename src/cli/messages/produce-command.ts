@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { isatty } from 'node:tty'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { TOPIC_TYPES } from '../../base/attributes/topic-types.ts'
 import { BrokerError, messageOf as reasonOf } from '../../base/errors.ts'
 import {
   DELAY_MS_MAX,
@@ -25,7 +26,7 @@ import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 import { openMessaging } from '../../ops/clients/connections.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
-import { sendRemedy, topicTypeFlag } from './send-remedies.ts'
+import { sendRemedy, topicTypeFor } from './send-remedies.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
@@ -112,12 +113,7 @@ export function addProduceCommand(program: Command): void {
         .conflicts('delay'),
     )
     .option('--size <BYTES>', 'pad each body to this size', sizeBytes(RAISED_BODY_BYTES_MAX, '15.5MiB'))
-    .addOption(
-      new Option(
-        '--create',
-        'first create the topic if it does not exist, with the type NORMAL or the one in the file of --resend',
-      ).conflicts(['delay', 'messageGroup', 'priority']),
-    )
+    .option('--create', 'first create the topic if it does not exist, with the type of the messages')
     .addOption(
       new Option(
         '--resend <FILE>',
@@ -200,9 +196,10 @@ async function produce(
   const started = performance.now()
   try {
     const size = options.size ?? 0
+    const type = topicTypeFor(options)
     const fitsMember = await fitsReportedLimit(client, size)
     if (fitsMember && options.create === true && !(await admin.topicNames()).includes(topic))
-      await admin.call('CreateTopic', { name: topic })
+      await admin.call('CreateTopic', { name: topic, messageType: TOPIC_TYPES[type] })
     const send = (): Promise<Result> =>
       options.lines === true
         ? sendLines(client, topic, options)
@@ -211,7 +208,7 @@ async function produce(
             throw new UsageError(`--size exceeds the broker's messages.bodyBytesMax: ${reasonOf(error)}`)
           })
     const result = await withRemedy(
-      () => withTopicHint(admin, topic, send, topicTypeFlag(options)),
+      () => withTopicHint(admin, topic, send, type === 'NORMAL' ? '' : `--type ${type}`),
       (refusal) => sendRemedy(admin, topic, options, refusal),
     )
     report(topic, result, options, performance.now() - started)

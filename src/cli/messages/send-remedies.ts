@@ -16,10 +16,9 @@ const TYPE_FLAGS = [
 type TypeFlag = (typeof TYPE_FLAGS)[number]
 type TypeOptions = { readonly [Key in TypeFlag['key']]?: unknown }
 
-/** The flag of `topic create` for a topic that takes these messages; empty for NORMAL ones. */
-export function topicTypeFlag(options: TypeOptions): string {
-  const given = givenFlag(options)
-  return given === undefined ? '' : `--type ${given.type}`
+/** The type of a topic that takes these messages. */
+export function topicTypeFor(options: TypeOptions): keyof typeof TOPIC_TYPES {
+  return givenFlag(options)?.type ?? 'NORMAL'
 }
 
 export async function sendRemedy(

@@ -7,7 +7,7 @@ import { MESSAGE_TYPE_NORMAL, messageTypeName } from '../../broker/api/catalog.t
 import type { TopicSummary } from '../../rpc/generated/admin-types.ts'
 import { shellWord } from '../../base/text/shell-word.ts'
 import { subscriptionTable } from '../output/subscription-text.ts'
-import { openQuietAdmin, withAdmin, withTopicHint } from '../clients/admin-calls.ts'
+import { openQuietAdmin, withAdmin, withRemedy, withTopicHint } from '../clients/admin-calls.ts'
 import { announceAndConfirm } from '../input/announcement.ts'
 import { type ConfirmOptions, confirmOnTerminal } from '../input/confirmation.ts'
 import {
@@ -30,6 +30,7 @@ import { readyText, topicText } from '../output/topic-text.ts'
 import { cliCommand } from '../../ops/program-path.ts'
 import { addTopicRestore } from '../topic-restore/restore-command.ts'
 import { addPurgeCommand } from './storage-commands.ts'
+import { updateRemedy } from './setting-conflicts.ts'
 import { createTopic } from './topic-creation.ts'
 import { unjoinedWarning } from './unjoined-groups.ts'
 import { emptyText } from '../clients/cluster-scope.ts'
@@ -109,7 +110,13 @@ async function update(name: string, options: CommonOptions & ConfirmOptions): Pr
   const question = `${warnings.length > 0 ? 'Change' : 'Shorten'} the retention of topic ${name}?`
   if (!(await confirmOnTerminal(options, question, preview))) return
   const made = await withAdmin(options, (client) =>
-    withTopicHint(client, name, () => client.call('UpdateTopic', request)),
+    withRemedy(
+      () => withTopicHint(client, name, () => client.call('UpdateTopic', request)),
+      async ({ code }) =>
+        code === 'BAD_REQUEST'
+          ? updateRemedy((await client.call('DescribeTopic', { name })).summary, request)
+          : undefined,
+    ),
   )
   say(options.json === true ? JSON.stringify({ updated: name, ...made }) : `Updated topic ${name}.`)
 }

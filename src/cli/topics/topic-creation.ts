@@ -4,8 +4,6 @@
  */
 import { changes, collect, faultOf, settingsIn } from '../../base/attributes/attribute.ts'
 import {
-  DESTINATION_KINDS,
-  queueCountsOf,
   TOPIC_ATTRIBUTES,
   TOPIC_RULES,
   TOPIC_TYPES,
@@ -20,6 +18,7 @@ import { cliCommand } from '../../ops/program-path.ts'
 import type { CreateTopicResponse } from '../../rpc/generated/admin-types.ts'
 import { withRemedy } from '../clients/admin-calls.ts'
 import { attributeFlags } from '../options/attribute-options.ts'
+import { conflictOf } from './setting-conflicts.ts'
 
 type Wanted = Partial<TopicSettings> & Pick<TopicSettings, 'messageType' | 'queueCount'>
 
@@ -41,13 +40,14 @@ export async function createTopic(
         if (code !== 'TOPIC_EXISTS') return undefined
         const { summary } = await client.call('DescribeTopic', { name })
         const current = settingsIn(TOPIC_ATTRIBUTES, summary)
-        return `to change it: ${update(changes(TOPIC_ATTRIBUTES, current, { ...current, ...wanted }))}`
+        return `run: ${update(changes(TOPIC_ATTRIBUTES, current, { ...current, ...wanted }))}`
       },
     )
   const rules = collect(TOPIC_RULES, ({ help }, key) => ('create' in help ? undefined : wanted[key]))
   if (Object.keys(rules).length === 0) return create()
 
-  checkSettings(wanted)
+  const fault = faultOf(TOPIC_ATTRIBUTES, wanted, true) ?? conflictOf(wanted)
+  if (fault !== undefined) throw new UsageError(fault)
   const existing = await unless(['TOPIC_NOT_FOUND'], client.call('DescribeTopic', { name }))
   if (existing !== undefined) {
     const current = settingsIn(TOPIC_RULES, existing.summary)
@@ -66,21 +66,4 @@ export async function createTopic(
     throw new BrokerError(cause.code, text, { outcome: cause.outcome, cause })
   })
   return created
-}
-
-/** The rules that the broker applies only to a topic that exists. Throws `UsageError`. */
-function checkSettings(wanted: Wanted): void {
-  const { messageType, queueCount, destination, jmsPriority } = wanted
-  const fault = faultOf(TOPIC_ATTRIBUTES, wanted, true)
-  if (fault !== undefined) throw new UsageError(fault)
-  const { writeQueueNums, readQueueNums } = queueCountsOf(wanted)
-  if (Math.max(writeQueueNums, readQueueNums) > queueCount)
-    throw new UsageError(`--write-queues and --read-queues cannot exceed --queues, which is ${queueCount}`)
-  if (writeQueueNums > readQueueNums)
-    throw new UsageError(`--read-queues ${readQueueNums} needs --write-queues ${readQueueNums} or fewer`)
-  const isQueue = destination === DESTINATION_KINDS.queue || destination === DESTINATION_KINDS.undecided
-  if (jmsPriority === true && (!isQueue || queueCount > 1 || messageType === TOPIC_TYPES.PRIORITY))
-    throw new UsageError(
-      '--jms-priority needs --destination queue, --queues 1 and a --type other than PRIORITY',
-    )
 }
