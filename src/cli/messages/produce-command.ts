@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { isatty } from 'node:tty'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { TOPIC_TYPES } from '../../base/attributes/topic-types.ts'
 import { BrokerError, messageOf as reasonOf } from '../../base/errors.ts'
 import {
   DELAY_MS_MAX,
@@ -11,7 +12,7 @@ import {
   RAISED_BODY_BYTES_MAX,
 } from '../../base/limits.ts'
 import { MessagingClient, type OutgoingMessage, type Sent } from '../../client/tools/messaging.ts'
-import { withTopicHint, openAdmin } from '../clients/admin-calls.ts'
+import { withTopicHint, openAdmin, withRemedy } from '../clients/admin-calls.ts'
 import { type CommonOptions, endpointsOf, withCommonOptions } from '../options/cli-options.ts'
 import { UsageError } from '../../ops/exit-codes.ts'
 import { argumentBytes } from '../input/argument-bytes.ts'
@@ -25,6 +26,7 @@ import { note, say } from '../output/terminal.ts'
 import { whole } from '../options/whole-option.ts'
 import { openMessaging } from '../../ops/clients/connections.ts'
 import { Code } from '../../rpc/generated/apache-enums.ts'
+import { sendRemedy, topicTypeFor } from './send-remedies.ts'
 
 const EXAMPLES = `Examples:
   npm run cli -- produce hello "first message"
@@ -111,12 +113,7 @@ export function addProduceCommand(program: Command): void {
         .conflicts('delay'),
     )
     .option('--size <BYTES>', 'pad each body to this size', sizeBytes(RAISED_BODY_BYTES_MAX, '15.5MiB'))
-    .addOption(
-      new Option(
-        '--create',
-        'first create the topic if it does not exist, with the type NORMAL or the one in the file of --resend',
-      ).conflicts(['delay', 'messageGroup', 'priority']),
-    )
+    .option('--create', 'first create the topic if it does not exist, with the type of the messages')
     .addOption(
       new Option(
         '--resend <FILE>',
@@ -199,16 +196,20 @@ async function produce(
   const started = performance.now()
   try {
     const size = options.size ?? 0
+    const type = topicTypeFor(options)
     const fitsMember = await fitsReportedLimit(client, size)
     if (fitsMember && options.create === true && !(await admin.topicNames()).includes(topic))
-      await admin.call('CreateTopic', { name: topic })
-    const result = await withTopicHint(admin, topic, () =>
+      await admin.call('CreateTopic', { name: topic, messageType: TOPIC_TYPES[type] })
+    const send = (): Promise<Result> =>
       options.lines === true
         ? sendLines(client, topic, options)
         : sendAll(client, topic, body, options).catch((error: unknown) => {
             if (size <= MESSAGE_BODY_BYTES_MAX || !refusesSize(error, fitsMember)) throw error
             throw new UsageError(`--size exceeds the broker's messages.bodyBytesMax: ${reasonOf(error)}`)
-          }),
+          })
+    const result = await withRemedy(
+      () => withTopicHint(admin, topic, send, type === 'NORMAL' ? '' : `--type ${type}`),
+      (refusal) => sendRemedy(admin, topic, options, refusal),
     )
     report(topic, result, options, performance.now() - started)
   } finally {
