@@ -3,8 +3,8 @@ import { Command } from 'commander'
 import { PROGRAM_VERSION } from '../observe/version.ts'
 import { MQADMIN_COMMANDS } from './classic/mqadmin-names.ts'
 import { addCommands, type CommandTable } from './command-table.ts'
-import { cliCommand, MANUAL_PATH } from '../ops/program-path.ts'
-import { addSharedOptions, programOptions } from './run-cli.ts'
+import { cliCommand } from '../ops/program-path.ts'
+import { addSharedOptions } from './run-cli.ts'
 
 const COMMANDS: CommandTable = [
   [['status'], async () => (await import('./status/status-command.ts')).addStatusCommand],
@@ -48,27 +48,13 @@ const COMMANDS: CommandTable = [
   [MQADMIN_COMMANDS, async () => (await import('./classic/mqadmin-commands.ts')).addMqadminCommands],
 ]
 
-const EXAMPLES = `Examples:
-  dledger-cli status                          show cluster health
-  dledger-cli topic create orders             create a topic
-  dledger-cli produce orders "first"          send a message
-  dledger-cli consume orders -g billing       receive messages
-  dledger-cli group describe billing          show the progress of a consumer group
-  dledger-cli dlq redrive billing             redeliver its dead letters
-  dledger-cli message query orders --key k1   find messages by key
-  dledger-cli trace ID                        show the history of a message
-  dledger-cli ledger append events "first"    append to a replicated log
-`
-
 /** The program with the commands that `args` need; by default, with all. */
 export async function cliProgram(args: readonly string[] = []): Promise<Command> {
   const program = new Command(cliCommand())
     .description('Administers a dledger cluster.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
-    .addHelpText('before', EXAMPLES)
-    .addHelpText('after', `\nThe manual is in ${MANUAL_PATH}.`)
 
-  await addCommands(program, COMMANDS, args, programOptions())
+  await addCommands(program, COMMANDS, args)
   addSharedOptions(program)
   return program
 }

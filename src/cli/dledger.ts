@@ -9,4 +9,4 @@ const isDevMember = process.argv[2] === MEMBER_ENTRY && process.connected
 const program = isDevMember
   ? import('./dev/member-program.ts').then(({ memberProgram }) => memberProgram())
   : serverProgram(process.argv.slice(2))
-void failIfUnsettled(program.then(runProgram))
+void failIfUnsettled(program.then((loaded) => runProgram(loaded, serverProgram)))

@@ -51,15 +51,10 @@ interface Options extends LocateOptions {
   readonly dryRun?: true
 }
 
-/** New instances of the options that may precede a command. */
-export function programOptions(): Option[] {
-  return [timeoutOption(), ...securityOptions()]
-}
-
 /** Adds the options that `runCli` acts on. Call it after all commands have been added. */
 export function addSharedOptions(program: Command): void {
   addScopeOptions(program)
-  for (const option of programOptions()) program.addOption(option)
+  for (const option of [timeoutOption(), ...securityOptions()]) program.addOption(option)
   for (const command of allCommands(program)) {
     const flags = command.options.map((option) => option.long)
     if (command.commands.length === 0 && !flags.includes('--timeout')) command.addOption(timeoutOption())
@@ -71,7 +66,7 @@ export function addSharedOptions(program: Command): void {
 }
 
 /** Runs the command line and ends the process when all output is written. */
-export async function runCli(program: Command): Promise<never> {
+export async function runCli(program: Command, loadAll: () => Promise<Command>): Promise<never> {
   let timer: NodeJS.Timeout | undefined
   let mayHaveChanged = false
   let remedy: Remedy | undefined
@@ -101,7 +96,7 @@ export async function runCli(program: Command): Promise<never> {
     const isReadOnly = READ_ONLY_VERBS.has(command.name()) || MQADMIN_COMMANDS.includes(command.name())
     mayHaveChanged = !isReadOnly && options.dryRun !== true
   })
-  const error = await runProgram(program)
+  const error = await runProgram(program, loadAll)
   clearTimeout(timer)
   if ((process.exitCode ?? EXIT.ok) !== EXIT.ok) remedy?.(error)
   if (mayHaveChanged && isOutcomeUnknown(error)) note(OUTCOME_UNKNOWN)

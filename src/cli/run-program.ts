@@ -5,14 +5,18 @@ import { exposedFileWarnings } from './input/exposed-files.ts'
 import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from '../ops/exit-codes.ts'
 import { acceptChoicesInAnyCase } from './options/choice-option.ts'
+import { splitCommandLine } from './options/leading-options.ts'
 import { note, writeText } from './output/terminal.ts'
 import { devCommand, localizeExamples } from '../ops/program-path.ts'
 
 /** Node's exit code for a top-level `await` that never settles. */
 const UNSETTLED_CODE = 13
 
-/** Parses the arguments of this process and runs what they name; sets the exit code. Returns the error it reported, if any. */
-export async function runProgram(program: Command): Promise<unknown> {
+/**
+ * Parses the arguments of this process and runs what they name; sets the exit code. Returns the error it reported, if any.
+ * `loadAll` returns the program with all of its commands, for the hint after an unknown one.
+ */
+export async function runProgram(program: Command, loadAll: () => Promise<Command>): Promise<unknown> {
   process.stdout.on('error', exitOnOutputError)
   program.exitOverride()
   program.hook('preAction', (_program, command) => {
@@ -30,7 +34,13 @@ export async function runProgram(program: Command): Promise<unknown> {
       .helpOption('-h, --help', 'show this help')
   }
   try {
-    await program.parseAsync(process.argv)
+    const args = process.argv.slice(2)
+    const { command, path, options, rest } = splitCommandLine(program, args)
+    const needsGuidance = command.commands.length > 0 || rest.includes('--help') || rest.includes('-h')
+    const line = needsGuidance
+      ? await (await import('./help/guidance.ts')).guide(program, args, loadAll)
+      : [...path, ...options, ...rest]
+    await program.parseAsync(line, { from: 'user' })
     return undefined
   } catch (error) {
     process.exitCode = codeOf(error)

@@ -15,18 +15,11 @@ const COMMANDS: CommandTable = [
   [['namesrv'], async () => (await import('./server/namesrv-command.ts')).addNamesrvCommand],
 ]
 
-const EXAMPLES = `Examples:
-  dledger dev                  run a development cluster on this machine
-  dledger broker -c n1.yaml    run one member of a broker group
-  dledger namesrv -c ns.yaml   run a name server
-`
-
 /** The program with the commands that `args` need; by default, with all. */
 export async function serverProgram(args: readonly string[] = []): Promise<Command> {
   const program = new Command(serverCommand())
     .description('Runs message brokers and name servers.')
     .version(PROGRAM_VERSION, '-V, --version', 'show the version')
-    .addHelpText('before', EXAMPLES)
 
   await addCommands(program, COMMANDS, args)
   return program

@@ -29,6 +29,19 @@ describe('wrong usage ends with 64 and says what to give', () => {
     ],
     ['a time that is none', ['status', '--watch', 'abc'], /give seconds from 0\.1 to 3600/],
     ['an unknown command', ['stats'], /unknown command/],
+    ['swapped words', ['create', 'topic', 'a b'], /^ {2}dledger-cli topic create 'a b'$/m],
+    [
+      'a bad address before the command',
+      ['-e', 'nonsense', 'status'],
+      /^error: "nonsense" is not a valid address/,
+    ],
+    [
+      'options that conflict across the command',
+      ['-n', 'a:1', 'topic', 'list', '-e', 'a:2'],
+      /cannot be used with/,
+    ],
+    ['an option that the command lacks', ['--json', 'completion', 'bash'], /unknown option '--json'/],
+    ['the help of an unknown command', ['help', 'stats'], /^ {2}dledger-cli status$/m],
     ['a choice that was not made', ['group', 'reset', 'g', '--topic', 't'], /give one of --latest/],
   ])('%s', (_, args, words) => {
     const { status, stderr } = run(join(BIN, 'dledger-cli.cjs'), ...args)

@@ -55,3 +55,21 @@ test('a cited page is in the package, and is shown with a path that opens from a
   expect(existsSync(path)).toBe(true)
   expect(locatePages(path)).toBe(path)
 })
+
+test("the programs of a project's dependency are run with npx", () => {
+  const entry = '/srv/app/node_modules/.bin/dledger'
+  expect(commands(entry)).toEqual([
+    'npx dledger-cli',
+    'npx dledger',
+    'npx dledger dev',
+    'npx dledger dev --reset',
+  ])
+  expect(localizeExamples('  dledger dev\n  dledger-cli status\n', entry)).toBe(
+    '  npx dledger dev\n  npx dledger-cli status\n',
+  )
+})
+
+test('a package that only the cache of npx holds is run by its path', () => {
+  const directory = '/home/ann/.npm/_npx/1f/node_modules/.bin'
+  expect(cliCommand(`${directory}/dledger`)).toBe(`${directory}/dledger-cli`)
+})

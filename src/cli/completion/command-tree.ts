@@ -1,5 +1,6 @@
 /** What a shell can complete, read from the command definitions. */
 import { type Argument, type Command, Help, type Option } from 'commander'
+import { programOptionsShown } from '../help/help-layout.ts'
 
 /** Placeholders that stand for a path, such as the one in `--profile <FILE>`. */
 const PATH_PLACEHOLDER = /\b(?:FILE|DIR|PATH)\b/
@@ -37,7 +38,9 @@ export function commandTree(command: Command, path: readonly string[] = []): Com
     path,
     name: path.at(-1) ?? '',
     description: oneLine(command.description()),
-    options: help.visibleOptions(command).map(optionNode),
+    options: (path.length === 0 ? programOptionsShown(command) : help.visibleOptions(command)).map(
+      optionNode,
+    ),
     operand: operandOf(command.registeredArguments),
     children: visible.flatMap((child) =>
       [child.name(), ...child.aliases()].map((name) => commandTree(child, [...path, name])),

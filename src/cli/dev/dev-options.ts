@@ -16,9 +16,10 @@ const RESERVED_KEYS: readonly (readonly [keys: RegExp, advice: string])[] = [
   [/^data$/, 'use --data'],
   [/^(?:listen\..*|\w+\.listen|nameServers)$/, 'use --host and the port options'],
   [/^auth\.(?:mode|firstUserFile)$/, 'use --auth'],
+  [/^(?:(?:remoting|mqtt|amqp)\.enabled|tls\.mode)$/, 'it serves every protocol, with and without TLS'],
   [
-    /^(?:(?:remoting|mqtt|amqp|console)\.enabled|tls\.mode)$/,
-    'it serves every protocol, with and without TLS',
+    /^console\.enabled$/,
+    'it always serves the console and prints its address; only a member that "broker" starts can run without it',
   ],
 ]
 

@@ -29,7 +29,14 @@ const NETWORK_FAILURES: readonly (readonly [NetworkFailure, RegExp, description:
 export function describeError(error: BrokerError, waitedMs: number): string {
   if (error.code === 'TIMEOUT') return `no answer within ${waitedMs / 1_000} s`
   if (isAboutOtherGroup(error)) return error.message
-  return rowOf(error)?.[2] ?? describeTlsFailure(error) ?? error.message
+  return rowOf(error)?.[2] ?? describeTlsFailure(error) ?? transportText(error.message)
+}
+
+/** grpc-js ends its text with a note, even an empty one. A protocol error is an answer that is not HTTP/2. */
+function transportText(message: string): string {
+  if (/Last error: (?:Error: )?Protocol error/.test(message))
+    return 'the port answers, but not with gRPC; it may be that of the console or of another protocol'
+  return message.replace(/\.? Resolution note: *$/, '')
 }
 
 /** Of the errors of two members, the one that says more about the cause; the later one if they say as much. */

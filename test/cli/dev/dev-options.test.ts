@@ -16,6 +16,7 @@ test.each<[string, (text: string) => unknown, string]>([
   ['retention.hour=1', addSetting, 'did you mean retention.hours?'],
   ['data=/srv', addSetting, 'use --data'],
   ['listen.peer=0.0.0.0:1', addSetting, 'use --host'],
+  ['console.enabled=false', addSetting, 'always serves the console'],
   ['a b', addTopic, 'invalid topic name'],
   ['orders:FAST', addTopic, 'one of NORMAL, FIFO'],
   ['orders:FIFO', (text) => addTopic(text, addTopic('orders')), 'another type'],

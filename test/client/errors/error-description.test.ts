@@ -13,6 +13,12 @@ test.each<[ErrorCode, string, string]>([
   ],
   ['CLOSED', 'a:1: Name resolution failed for target dns:a:1', 'the host name is unknown'],
   ['CLOSED', 'a:1: read ECONNRESET', 'the connection was reset'],
+  [
+    'CLOSED',
+    'a:1: No connection established. Last error: Protocol error (2027-01-05T11:00:00.000Z). Resolution note: ',
+    'the port answers, but not with gRPC; it may be that of the console or of another protocol',
+  ],
+  ['CLOSED', 'a:1: Last error: Failed to connect. Resolution note: ', 'a:1: Last error: Failed to connect'],
   ['BUSY', 'too many requests wait', 'too many requests wait'],
 ])('%s: %s', (code, message, words) => {
   expect(describeError(new BrokerError(code, message), 1_500)).toBe(words)
