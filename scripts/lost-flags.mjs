@@ -49,21 +49,22 @@ function loggedArguments(script, args) {
   const line = [script, ...args].join(' ').trimEnd()
   for (const log of recentLogs(directory)) {
     const [, title, argv] = /^\d+ verbose title (.*)\n\d+ verbose argv (.*)$/m.exec(log) ?? []
-    if (title === undefined || !isTitleOf(title, line) || /^\d+ verbose exit /m.test(log)) continue
+    // The title is npm's command line without npm's flags.
+    const command = title?.trimEnd().replace(/^npm (?:run(?:-script)? )?/, '')
+    if (command === undefined || !isLoggedAs(command, line) || /^\d+ verbose exit /m.test(log)) continue
     const words = (argv.match(/"(?:[^"\\]|\\.)*"/g) ?? []).map((word) => JSON.parse(word))
-    return words.slice(words.indexOf(script) + 1)
+    const hidden = args.filter((arg) => !words.includes(arg))
+    const restored = (word) =>
+      (word.includes('***') && isLoggedAs(word, hidden[0] ?? '') && hidden.shift()) || word
+    return words.slice(words.indexOf(script) + 1).map(restored)
   }
   return undefined
 }
 
-/** The title is npm's command line without npm's flags, and with `***` for whatever looks like a secret, such as a UUID. */
-function isTitleOf(title, line) {
-  const parts = title
-    .trimEnd()
-    .replace(/^npm (?:run(?:-script)? )?/, '')
-    .split('***')
-  const literals = parts.map((part) => part.replaceAll(/[^\w ]/g, '\\$&'))
-  return new RegExp(`^${literals.join('.*')}$`).test(line)
+/** The log has `***` for whatever looks like a secret, such as a UUID. */
+function isLoggedAs(logged, text) {
+  const literals = logged.split('***').map((part) => part.replaceAll(/[^\w ]/g, '\\$&'))
+  return new RegExp(`^${literals.join('.*')}$`).test(text)
 }
 
 /** The texts, newest first. The name of a log begins with its time. */

@@ -28,7 +28,10 @@ test.each([
   ['run -s cli topic create x --type=FIFO', 'npm run cli -- topic create x --type FIFO'],
   ['run cli consume x -g billing -n 1 -e h:8081 -s', 'npm run cli -- consume x -g billing -n 1 -e h:8081'],
   ['run -s cli topic purge x --dry-run -- --json', 'npm run cli -- topic purge x --dry-run --json'],
-  ['run -s cli trace 123e4567-e89b-12d3-a456-426614174000 -e h:8081', "npm run cli -- trace '***' -e h:8081"],
+  [
+    'run -s cli trace 123e4567-e89b-12d3-a456-426614174000 -e h:8081',
+    'npm run cli -- trace 123e4567-e89b-12d3-a456-426614174000 -e h:8081',
+  ],
   ['start -s --nodes 1', 'npm start -- --nodes 1'],
   ['run -s --logs-max=0 cli topic create y --type=FIFO', 'npm run cli -- topic create y --type FIFO'],
 ])('npm %s is refused', (line, meant) => {

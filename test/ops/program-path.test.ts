@@ -70,6 +70,6 @@ test("the programs of a project's dependency are run with npx", () => {
 })
 
 test('a package that only the cache of npx holds is run by its path', () => {
-  const directory = '/home/ann/.npm/_npx/1f/node_modules/.bin'
+  const directory = '/srv/cache/_npx/1f/node_modules/.bin'
   expect(cliCommand(`${directory}/dledger`)).toBe(`${directory}/dledger-cli`)
 })

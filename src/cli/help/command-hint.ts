@@ -47,7 +47,9 @@ export function commandHint(program: Command, line: CommandLine): string[] {
   const isOwn = root === own || meaning.path[0] === '--version'
   const args = isOwn ? completed(program, meaning) : [...meaning.path, ...meaning.rest]
   const end = args.includes('--') ? args.indexOf('--') : args.length
-  const text = commandText(isOwn ? isCli(program) : root === cli, args.toSpliced(end, 0, ...line.options))
+  const isForCli = isOwn ? isCli(program) : root === cli
+  const options = line.options.filter((option) => isForCli || option === '--json')
+  const text = commandText(isForCli, args.toSpliced(end, 0, ...options))
   const other =
     root === cli ? 'dledger-cli, which works with a running cluster' : 'dledger, which runs the servers'
   return [isOwn ? 'Did you mean:' : `That is a task of ${other}:`, `  ${text}`]
@@ -74,14 +76,20 @@ function completed(program: Command, { path, rest }: Meaning): string[] {
   const { command, ...line } = splitCommandLine(program, [...path, ...rest])
   if (command === program) return [...path]
   if (command.commands.length > 0) return [...line.path, '--help']
-  const args = [...line.options, ...line.rest]
-  if (args.includes('--help') || args.includes('-h')) return [...line.path, ...args]
-  const missing = command.registeredArguments
-    .slice(operandCount(command, args))
+  const typed = [...line.options, ...line.rest]
+  if (typed.includes('--help') || typed.includes('-h')) return [...line.path, ...typed]
+  const operands = operandIndexes(command, typed)
+  const { registeredArguments } = command
+  // The other tool takes other arguments, as `nats consumer info STREAM CONSUMER` does.
+  const isExcess =
+    operands.length > registeredArguments.length && registeredArguments.at(-1)?.variadic !== true
+  const args = typed.filter((_, at) => !isExcess || !operands.includes(at))
+  const missing = registeredArguments
+    .slice(isExcess ? 0 : operands.length)
     .filter(({ required }) => required)
     .map((argument) => argument.name())
   const hasList = command.parent?.commands.some((sibling) => sibling.name() === 'list') === true
-  if (missing.length > 0 && hasList && command.name() === 'describe')
+  if (operands.length === 0 && hasList && command.name() === 'describe')
     return [...line.path.with(-1, 'list'), ...args]
   const options = command.options
     .filter((option) => option.mandatory && !args.some((arg) => names(arg.split('=')[0], option)))
@@ -89,10 +97,14 @@ function completed(program: Command, { path, rest }: Meaning): string[] {
   return [...line.path, ...args, ...missing, ...options]
 }
 
-function operandCount(command: Command, args: readonly string[]): number {
-  const isValue = (at: number): boolean =>
-    command.options.some((option) => option.required && names(args[at - 1], option))
-  return args.filter((arg, at) => !arg.startsWith('-') && !isValue(at)).length
+/** An unknown flag is assumed to take a value. */
+function operandIndexes(command: Command, args: readonly string[]): number[] {
+  const end = args.includes('--') ? args.indexOf('--') : args.length
+  const takesValue = (flag: string = ''): boolean =>
+    /^-[\w-]+$/.test(flag) && (command.options.find((option) => names(flag, option))?.required ?? true)
+  return args.flatMap((arg, at) =>
+    at > end || (!arg.startsWith('-') && !takesValue(args[at - 1])) ? at : [],
+  )
 }
 
 function names(arg: string | undefined, { short, long }: Option): boolean {

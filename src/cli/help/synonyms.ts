@@ -16,7 +16,6 @@ export const WORD_SYNONYMS: ReadonlyMap<string, readonly string[]> = listsOf({
   add: 'create new',
   describe: 'info show get inspect status state view lag',
   show: 'info describe get inspect view list ls',
-  status: 'info describe show',
   get: 'info describe show view list ls',
   update: 'edit alter alter-config modify set change',
   set: 'create add edit update grant',
@@ -38,7 +37,7 @@ export const CLI_PHRASES: ReadonlyMap<string, readonly string[]> = listsOf(
     consume:
       'sub, subscribe, receive, recv, read, poll, receive message, message receive, topic consume, topic read, topic subscribe, consumer next',
     status:
-      'health, info, ping, top, cluster health, cluster info, cluster status, cluster describe, cluster metadata, broker status, server info, server check, server ping, server report',
+      'health, ping, top, show status, get status, describe cluster, cluster health, cluster info, cluster status, cluster describe, cluster metadata, broker status, server info, server check, server ping, server report',
     'topic list': 'topics',
     'group list': 'groups',
     'topic tail': 'tail, topic watch, topic follow',
@@ -48,6 +47,7 @@ export const CLI_PHRASES: ReadonlyMap<string, readonly string[]> = listsOf(
     'group describe': 'lag, backlog, group backlog, group progress',
     'group why': 'why',
     'group reset': 'offset reset, reset offset, reset offsets, seek',
+    'ledger status': 'ledger info, ledger describe, ledger show',
     'offset show': 'group offsets',
     'member list': 'brokers, broker list, list brokers, server list, server ls',
     'member transfer': 'transfer-leader, leader transfer',

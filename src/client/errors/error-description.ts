@@ -36,6 +36,8 @@ export function describeError(error: BrokerError, waitedMs: number): string {
 function transportText(message: string): string {
   if (/Last error: (?:Error: )?Protocol error/.test(message))
     return 'the port answers, but not with gRPC; it may be that of the console or of another protocol'
+  if (message.includes('Last error: Failed to connect'))
+    return 'the connection was closed without an answer; the port may be that of another protocol'
   return message.replace(/\.? Resolution note: *$/, '')
 }
 

@@ -18,7 +18,12 @@ test.each<[ErrorCode, string, string]>([
     'a:1: No connection established. Last error: Protocol error (2027-01-05T11:00:00.000Z). Resolution note: ',
     'the port answers, but not with gRPC; it may be that of the console or of another protocol',
   ],
-  ['CLOSED', 'a:1: Last error: Failed to connect. Resolution note: ', 'a:1: Last error: Failed to connect'],
+  [
+    'CLOSED',
+    'a:1: Last error: Failed to connect. Resolution note: ',
+    'the connection was closed without an answer; the port may be that of another protocol',
+  ],
+  ['CLOSED', 'a:1: Last error: write EIO. Resolution note: ', 'a:1: Last error: write EIO'],
   ['BUSY', 'too many requests wait', 'too many requests wait'],
 ])('%s: %s', (code, message, words) => {
   expect(describeError(new BrokerError(code, message), 1_500)).toBe(words)
