@@ -22,7 +22,6 @@ import {
 } from './options/cli-options.ts'
 import { securityOptions } from './options/security-options.ts'
 import type { SecurityFlags } from '../ops/clients/security.ts'
-import { accessRemedy } from './output/access-remedy.ts'
 import { note } from './output/terminal.ts'
 import { allCommands, runProgram } from './run-program.ts'
 import { addScopeOptions } from './clients/cluster-scope.ts'
@@ -98,14 +97,14 @@ export async function runCli(program: Command, loadAll: () => Promise<Command>):
   })
   const error = await runProgram(program, loadAll)
   clearTimeout(timer)
-  if ((process.exitCode ?? EXIT.ok) !== EXIT.ok) remedy?.(error)
+  if ((process.exitCode ?? EXIT.ok) !== EXIT.ok) await remedy?.(error)
   if (mayHaveChanged && isOutcomeUnknown(error)) note(OUTCOME_UNKNOWN)
   await flushOutput()
   return process.exit()
 }
 
 /** Prints the remedy if the command has failed, with this error or with a report of its own, for lack of access. */
-type Remedy = (error: unknown) => void
+type Remedy = (error: unknown) => Promise<void>
 
 /** `isWaiting`: the command outlasts failures, so it prints their remedy as they occur. */
 async function secureConnections(
@@ -121,12 +120,15 @@ async function secureConnections(
   }
   if (settings.endpoints !== undefined) process.env['DLEDGER_ENDPOINTS'] = settings.endpoints
   const printed = new Set<AccessFailure>()
+  let printing = Promise.resolve()
   const print = (failure: AccessFailure | undefined): void => {
     if (failure === undefined || printed.has(failure)) return
     // Without credentials, no policy has been consulted: the refusal has another reason.
     if (failure === 'denied' && settings.credentials === undefined) return
     printed.add(failure)
-    note(accessRemedy(failure, settings))
+    printing = import('./output/access-remedy.ts').then(({ accessRemedy }) =>
+      note(accessRemedy(failure, settings)),
+    )
   }
   let last: AccessFailure | undefined
   configureConnections(settings, (failure) => {
@@ -137,6 +139,7 @@ async function secureConnections(
   return (error) => {
     const isUnexplained = error === undefined || (error instanceof BrokerError && error.code === 'CLOSED')
     print(accessFailureOf(error) ?? (isUnexplained ? last : undefined))
+    return printing
   }
 }
 

@@ -90,7 +90,7 @@ function completed(program: Command, { path, rest }: Meaning): string[] {
     .map((argument) => argument.name())
   const hasList = command.parent?.commands.some((sibling) => sibling.name() === 'list') === true
   if (operands.length === 0 && hasList && command.name() === 'describe')
-    return [...line.path.with(-1, 'list'), ...args]
+    return [...line.path.slice(0, -1), 'list', ...args]
   const options = command.options
     .filter((option) => option.mandatory && !args.some((arg) => names(arg.split('=')[0], option)))
     .flatMap(({ long = '', flags }) => [long, /<(\w+)/.exec(flags)?.[1] ?? 'VALUE'])
