@@ -10,6 +10,7 @@ import { BrokerError, type ErrorCode } from '../base/errors.ts'
 import type { NameSelector } from '../base/text/name-selector.ts'
 import { checkValues } from '../base/text/request-rules.ts'
 import type { Signal } from '../base/signal.ts'
+import { HOUR_MS } from '../base/units.ts'
 import {
   type CatalogAdmin,
   ForwardAdmin,
@@ -34,6 +35,7 @@ import type {
   UpdateGroupRequest,
   UpdateTopicRequest,
 } from '../rpc/generated/admin-types.ts'
+import type { LogRetention } from '../rpc/generated/admin-types.ts'
 import type { Call } from '../routing/calls/call.ts'
 import type { Calls } from '../routing/calls/calls.ts'
 import {
@@ -126,13 +128,19 @@ export class BrokerAdmin {
     })
   }
 
-  /** Adds the stored bytes and rates to a summary that was just read. */
-  withTopicUsage(summary: TopicSummary): TopicSummary & { readonly usage?: TopicUsage } {
-    const { machine, usage, retention } = this.#options.broker
+  /** Adds the stored bytes, the rates and the retention of the log to a summary that was just read. */
+  withTopicUsage(
+    summary: TopicSummary,
+  ): TopicSummary & { readonly usage?: TopicUsage; readonly logRetention?: LogRetention } {
+    const { machine, usage, retention, settings } = this.#options.broker
     const topic = machine.topic(summary.name)
-    return topic === undefined
-      ? summary
-      : { ...summary, usage: { ...usage.ofTopic(topic), ...retention.keptBytes.ofTopic(topic.id) } }
+    if (topic === undefined) return summary
+    const { hours, bytes } = settings.retention
+    return {
+      ...summary,
+      usage: { ...usage.ofTopic(topic), ...retention.keptBytes.ofTopic(topic.id) },
+      logRetention: { timeMs: hours * HOUR_MS, ...(bytes !== undefined && { bytes }), differs: false },
+    }
   }
 
   /** Adds the rate and the dead letters to a summary that was just read. */

@@ -179,17 +179,28 @@ function mergeDescriptions(answers: Answers<TopicDescription>): TopicDescription
 }
 
 function mergeSummaries(copies: Copies<TopicSummary>): TopicSummary {
-  const { usage: _, ...first } = copies[0].value
+  const { usage: _, logRetention: _logRetention, ...first } = copies[0].value
   const heldMessages = sumOf(copies, (value) => value.heldMessages ?? 0)
   return {
     ...first,
     ...totalUsage(copies),
+    ...lowestLogRetention(copies),
     ...(heldMessages > 0 && { heldMessages }),
     queueCount: maxOf(copies, (value) => value.queueCount),
     messageCount: sumOf(copies, (value) => value.messageCount),
     createdMs: minOf(copies, (value) => value.createdMs),
     heldBy: { brokerGroups: copies.map(({ group }) => group) },
   }
+}
+
+/** The retention is unknown if one copy lacks it. */
+function lowestLogRetention(copies: Copies<TopicSummary>): Pick<TopicSummary, 'logRetention'> {
+  const all = copies.flatMap(({ value }) => value.logRetention ?? [])
+  if (all.length < copies.length) return {}
+  const timeMs = Math.min(...all.map((one) => one.timeMs))
+  const bytes = Math.min(...all.map((one) => one.bytes ?? Infinity))
+  const differs = all.some((one) => one.timeMs !== timeMs || (one.bytes ?? Infinity) !== bytes)
+  return { logRetention: { timeMs, ...(bytes < Infinity && { bytes }), differs } }
 }
 
 function topicDifferences(copies: Copies<TopicSummary>): string[] {

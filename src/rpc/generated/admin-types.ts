@@ -571,6 +571,18 @@ export interface TopicSummary {
    * Absent without any. A broker group of an older version adds none.
    */
   readonly heldMessages?: number
+  /** Needs `with_usage`. Absent if a broker group of an older version holds the topic. */
+  readonly logRetention?: LogRetention
+}
+
+/** The retention of the log that holds a topic. With several broker groups, each limit is the lowest of theirs. */
+export interface LogRetention {
+  /** `retention.hours`. */
+  readonly timeMs: number
+  /** `retention.bytes`, which all topics of a broker group share. Absent without a limit. */
+  readonly bytes?: number
+  /** The broker groups have different limits. */
+  readonly differs: boolean
 }
 
 export interface TopicUsage {

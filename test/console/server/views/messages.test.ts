@@ -215,3 +215,45 @@ test('an export has every whole body, in pages that compressed bodies do not inf
   expect(shown).toEqual([['m0 orders true', 'm1 orders true'], ['m2 orders true']])
   expect(second.next).toBe('')
 })
+
+test.for([8, 100])(
+  'the tail starts with the newest messages of %i unevenly used queues',
+  async (queueCount) => {
+    const queueIds = [
+      ...Array.from({ length: 2 * queueCount }, (_, n) => n % queueCount),
+      ...Array.from({ length: 60 }, (_, n) => (n % 6 === 0 ? 3 : 0)),
+    ]
+    const queues = Array.from({ length: queueCount }, (_, queueId) => ({
+      queueId,
+      minOffset: 0,
+      nextOffset: 0,
+    }))
+    const stored = queueIds.map((queueId, storedMs) => {
+      const queue = queues[queueId] ?? { nextOffset: 0 }
+      return { queueId, queueOffset: queue.nextOffset++, storedMs, keys: [], body: Buffer.of(), bodyBytes: 0 }
+    })
+    type Place = { readonly queueId: number; readonly offset: number }
+    const scripted = {
+      call: async (
+        _: string,
+        request: Place & { next?: Place[]; messagesMax?: number },
+      ): Promise<unknown> => ({
+        queues,
+        liteTopics: [],
+        messages: stored
+          .filter((one) =>
+            (request.next ?? [request]).some(
+              ({ queueId, offset }) => one.queueId === queueId && one.queueOffset >= offset,
+            ),
+          )
+          .slice(0, request.messagesMax),
+      }),
+    } as unknown as Rpc
+    const page = await run(messageTailView, { topic: 't' }, scripted)
+    expect(page.rows.map(({ storedMs }) => storedMs)).toEqual(queueIds.map((_, n) => n).slice(-64))
+    expect(await run(messageTailView, { topic: 't', cursor: page.cursor }, scripted)).toMatchObject({
+      rows: [],
+      skipped: 0,
+    })
+  },
+)

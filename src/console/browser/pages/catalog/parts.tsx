@@ -9,6 +9,7 @@ import {
   formatDuration,
   formatNumber,
   formatRate,
+  formatTime,
   href,
   Notice,
   type Option,
@@ -145,6 +146,14 @@ export function rateColumn<Row extends { readonly usage?: { readonly messagesPer
     </span>
   )
   return { key: 'rate', title, align: 'right', sort: true, render }
+}
+
+/** The day of creation, sorted by the server. The tooltip has the time. */
+export function createdColumn<Row extends { readonly createdMs: number }>(): Column<Row> {
+  const render = ({ createdMs }: Row): JSX.Element => (
+    <span title={formatTime(createdMs)}>{formatTime(createdMs).split(' ')[0]}</span>
+  )
+  return { key: 'created', title: shared.created, sort: true, align: 'right', render }
 }
 
 /** The column of broker groups, if the rows come from a joined cluster. */

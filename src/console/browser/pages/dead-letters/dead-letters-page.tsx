@@ -102,7 +102,7 @@ function GroupLetters({ group }: { readonly group: string }): JSX.Element {
     setKeys([...selected.filter((one) => one !== row), ...(isOn ? [row] : [])].map(rowKey))
   const queues = query.data?.queues ?? []
   const all = planRedrive(queues)
-  const { id, place, stored, labels, body } = messageColumns()
+  const { id, queue, offset, stored, labels, body } = messageColumns()
   const columns: Column<MessageRow>[] = [
     {
       key: 'select',
@@ -123,7 +123,8 @@ function GroupLetters({ group }: { readonly group: string }): JSX.Element {
       render: (row) => (row.originalTopic ? <TopicLink topic={row.originalTopic} /> : <Unknown />),
     },
     stored,
-    place,
+    queue,
+    offset,
     labels,
     body,
     {

@@ -21,6 +21,7 @@ import {
   Notice,
   Page,
   param,
+  type Query,
   selectedTab,
   Stat,
   Stats,
@@ -40,6 +41,7 @@ import {
   NameLink,
 } from '../catalog/parts.tsx'
 import { attributeFacts } from '../catalog/attributes.tsx'
+import { RateAndLag } from '../catalog/rate-and-lag.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
@@ -90,7 +92,7 @@ export function GroupPage({ name }: { readonly name: string }): JSX.Element {
       badges={group && <GroupBadges group={group.summary} />}
       actions={actions}
     >
-      <Loaded query={query}>{(loaded) => <Details group={loaded} />}</Loaded>
+      <Loaded query={query}>{(loaded) => <Details group={loaded} query={query} />}</Loaded>
       {group && dialog === 'edit' && (
         <GroupDialog group={group.summary} hasRead={group.topics.total > 0} onClose={close} />
       )}
@@ -117,7 +119,7 @@ export function GroupBadges({ group }: { readonly group: GroupSummary }): JSX.El
   )
 }
 
-function Details({ group }: { readonly group: Group }): JSX.Element {
+function Details({ group, query }: { readonly group: Group; readonly query: Query<Group> }): JSX.Element {
   const { summary, total, dead, losses, unlisted } = group
   return (
     <>
@@ -146,6 +148,17 @@ function Details({ group }: { readonly group: Group }): JSX.Element {
         <Stat label={t.deadLetters} value={formatNumber(dead)} tone={dead ? 'bad' : undefined} />
       </Stats>
       {summary.protocol === 'remoting' && <p class="muted">{t.classicHint}</p>}
+      <RateAndLag
+        subject={`group ${summary.name}`}
+        query={query}
+        figuresOf={(one) => ({
+          perSecond: one.consumedPerSecond ?? undefined,
+          lag: one.summary.lag,
+          createdMs: one.summary.createdMs,
+        })}
+        rateTitle={t.consumeRate}
+        lagLabel={t.lagOfTopics}
+      />
       <Tabs
         label={t.sections}
         tabs={[

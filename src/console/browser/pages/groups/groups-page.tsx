@@ -2,7 +2,6 @@
 import { Plus, Users } from 'lucide-preact'
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { GROUP_DELIVERY } from '../../../../base/attributes/group.ts'
 import type { GroupRow, groupsView } from '../../../server/views/catalog/lists.ts'
 import {
   Badge,
@@ -20,11 +19,17 @@ import {
   SearchBox,
   Table,
   tableState,
-  Time,
   Toolbar,
 } from '../../kit/index.ts'
-import { barColumn, countColumn, Filter, GapNotices, NameLink, rateColumn } from '../catalog/parts.tsx'
-import { labelOf } from '../catalog/attributes.tsx'
+import {
+  barColumn,
+  countColumn,
+  createdColumn,
+  Filter,
+  GapNotices,
+  NameLink,
+  rateColumn,
+} from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { GroupDialog } from './group-dialogs.tsx'
@@ -111,7 +116,7 @@ function columns(rows: readonly GroupRow[]): Column<GroupRow>[] {
     countColumn('consumers', t.consumerCount, (group) => group.consumers, true),
     rateColumn(t.consumeRate),
     barColumn('lag', shared.lag, rows, (group) => group.lag, true),
-    countColumn('inFlight', t.unacknowledged, (group) => group.inFlight, true),
+    countColumn('inFlight', shared.inFlight, (group) => group.inFlight, true),
     {
       key: 'dead',
       title: t.deadLetters,
@@ -124,13 +129,7 @@ function columns(rows: readonly GroupRow[]): Column<GroupRow>[] {
           <span class="muted">{formatNumber(usage?.deadLetters)}</span>
         ),
     },
-    countColumn('attempts', labelOf(GROUP_DELIVERY.attemptsMax), (group) => group.attemptsMax),
-    {
-      key: 'created',
-      title: shared.created,
-      sort: true,
-      align: 'right',
-      render: (group) => <Time ms={group.createdMs} />,
-    },
+    countColumn('attempts', t.attempts, (group) => group.attemptsMax),
+    createdColumn(),
   ]
 }

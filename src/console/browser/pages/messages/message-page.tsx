@@ -23,7 +23,7 @@ import {
   view,
 } from '../../kit/index.ts'
 import { BodyViewer } from './body-viewer.tsx'
-import { DEAD_LETTER_PREFIX, placeText, Properties, TopicLink } from './parts.tsx'
+import { DEAD_LETTER_PREFIX, Properties, queueText, TopicLink } from './parts.tsx'
 import { integerParam } from './search-params.ts'
 import { t } from './strings.ts'
 import { Trace } from './trace.tsx'
@@ -132,7 +132,8 @@ function Attributes({ message, pending }: Found): JSX.Element {
       items={[
         [t.topic, <TopicLink key="topic" topic={topic} />],
         originalTopic !== undefined && [t.originalTopic, <TopicLink key="original" topic={originalTopic} />],
-        pending === undefined && [t.place, <Text key="place" value={placeText(message)} mono />],
+        pending === undefined && [t.queue, queueText(message)],
+        pending === undefined && [t.offset, String(message.queueOffset)],
         [t.type, TYPE_NAMES[message.messageType]],
         [t.tag, tag ? <Text value={tag} /> : none],
         [t.keys, keys.length > 0 ? keyLinks : none],

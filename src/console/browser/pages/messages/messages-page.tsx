@@ -78,7 +78,7 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
   return (
     <Loaded query={query}>
       {({ rows, next, isPending, truncated, searched, coverage }) => {
-        const { id, topic, place, stored, labels, body, size } = messageColumns(isPending)
+        const { id, topic, queue, offset, stored, labels, body, size } = messageColumns(isPending)
         const empty = (
           <Empty icon={SearchX} title={next === '' ? t.noMessages : t.noneSoFar}>
             {next === '' ? t.noMessagesHint : t.noneSoFarHint}
@@ -92,7 +92,7 @@ function Results({ mode }: { readonly mode: Exclude<Mode, 'tail'> }): JSX.Elemen
             <Card>
               <Table
                 label={t.title}
-                columns={[id, ...(mode === 'id' ? [topic] : []), stored, place, labels, body, size]}
+                columns={[id, ...(mode === 'id' ? [topic] : []), stored, queue, offset, labels, body, size]}
                 rows={rows}
                 rowKey={rowKey}
                 empty={empty}

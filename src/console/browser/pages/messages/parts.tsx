@@ -41,15 +41,20 @@ export function messageHref(
   return href(['messages', topic, messageId], isPending ? {} : { brokerGroup, queue, offset })
 }
 
-/** `broker-a/3 @ 17` in a cluster, and otherwise `3 @ 17`. */
-export function placeText({ brokerGroup, queueId, queueOffset }: Place): string {
-  return `${brokerGroup ? `${brokerGroup}/` : ''}${queueId} @ ${queueOffset}`
+/** `broker-a/3` in a cluster, and otherwise `3`. */
+export function queueText({ brokerGroup, queueId }: Place): string {
+  return `${brokerGroup ? `${brokerGroup}/` : ''}${queueId}`
+}
+
+/** `queue 3, offset 17`. */
+export function placeText(place: Place): string {
+  return t.place(queueText(place), place.queueOffset)
 }
 
 /** The columns from which each list selects. */
 export function messageColumns(
   isPending = false,
-): Record<'id' | 'topic' | 'place' | 'stored' | 'labels' | 'body' | 'size', Column<MessageRow>> {
+): Record<'id' | 'topic' | 'queue' | 'offset' | 'stored' | 'labels' | 'body' | 'size', Column<MessageRow>> {
   return {
     id: {
       key: 'id',
@@ -61,16 +66,13 @@ export function messageColumns(
       ),
     },
     topic: { key: 'topic', title: t.topic, render: (row) => <TopicLink topic={row.topic} /> },
-    place: {
-      key: 'place',
-      title: t.place,
+    queue: {
+      key: 'queue',
+      title: t.queue,
       render: (row) =>
-        isPending ? (
-          <Badge tone="warn">{t.pending}</Badge>
-        ) : (
-          <span class="mono nowrap">{placeText(row)}</span>
-        ),
+        isPending ? <Badge tone="warn">{t.pending}</Badge> : <span class="nowrap">{queueText(row)}</span>,
     },
+    offset: { key: 'offset', title: t.offset, render: (row) => (isPending ? '' : row.queueOffset) },
     stored: {
       key: 'stored',
       title: t.stored,
@@ -93,12 +95,12 @@ export function messageColumns(
 
 /** A key that is unique among the messages in queues. */
 export function rowKey(row: MessageRow): string {
-  return `${row.topic} ${placeText(row)}`
+  return `${row.topic} ${queueText(row)} ${row.queueOffset}`
 }
 
 /** The start of a body on one line. */
 export function PreviewText({ preview }: { readonly preview: Preview }): JSX.Element {
-  if (preview.type === 'omitted') return <span class="muted">{t.previewOmitted}</span>
+  if (preview.type === 'omitted') return <div class="message-preview">{t.previewOmitted}</div>
   const text = preview.type === 'text' ? preview.text.replace(/\r?\n[ \t]*/g, ' ') : preview.text
   return (
     <div class="message-preview mono">
@@ -113,7 +115,7 @@ export function TopicLink({ topic }: { readonly topic: string }): JSX.Element {
   const isDeadLetters = topic.startsWith(DEAD_LETTER_PREFIX)
   const path = isDeadLetters ? ['dead-letters', topic.slice(DEAD_LETTER_PREFIX.length)] : ['topics', topic]
   return (
-    <a class="nowrap" href={href(path)}>
+    <a class="message-topic" href={href(path)} title={visible(topic)}>
       <Text value={topic} />
     </a>
   )

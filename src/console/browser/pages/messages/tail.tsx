@@ -17,6 +17,7 @@ import {
   useQuery,
   view,
 } from '../../kit/index.ts'
+import { BodyDialog } from './body-dialog.tsx'
 import { CoverageNotice, messageColumns } from './parts.tsx'
 import { t } from './strings.ts'
 
@@ -33,6 +34,7 @@ interface Shown {
 export function Tail({ topic }: { readonly topic: string }): JSX.Element {
   const [isPaused, setPaused] = useState(false)
   const [shown, setShown] = useState<Shown>({ rows: [], skipped: 0 })
+  const [opened, setOpened] = useState<MessageRow | undefined>(undefined)
   const cursor = useRef<TailPage['cursor'] | undefined>(undefined)
   const poll = async (signal: AbortSignal): Promise<TailPage> => {
     const page = await view<typeof messageTailView>('message-tail', { topic, cursor: cursor.current }, signal)
@@ -46,7 +48,12 @@ export function Tail({ topic }: { readonly topic: string }): JSX.Element {
     return <ErrorNotice error={error} onRetry={refresh} />
   if (cursor.current === undefined) return <Loading />
 
-  const { id, place, stored, labels, body, size } = messageColumns()
+  const { id, queue, offset, stored, labels, body, size } = messageColumns()
+  const bodyButton = (row: MessageRow): JSX.Element => (
+    <button type="button" class="message-open" title={t.showBody} onClick={() => setOpened(row)}>
+      {body.render(row)}
+    </button>
+  )
   const status = (
     <Badge hasDot tone={isPaused ? 'neutral' : error ? 'warn' : 'good'}>
       {isPaused ? t.paused : error ? t.interrupted : t.live}
@@ -75,12 +82,14 @@ export function Tail({ topic }: { readonly topic: string }): JSX.Element {
       <Card title={t.latest} description={t.latestHint(ROWS_MAX)} actions={actions}>
         <Table
           label={t.title}
-          columns={[id, stored, place, labels, body, size]}
+          prefix="tail-"
+          columns={[id, stored, queue, offset, labels, { ...body, render: bodyButton }, size]}
           rows={shown.rows}
           rowKey={({ sequence }) => sequence}
           empty={<Empty icon={Radio} title={isPaused ? t.paused : t.waiting} />}
         />
       </Card>
+      {opened && <BodyDialog row={opened} onClose={() => setOpened(undefined)} />}
     </>
   )
 }

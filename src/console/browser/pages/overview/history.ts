@@ -1,5 +1,6 @@
 /** Keeps the page's copy of the history current from responses that hold only the newest points. Pure. */
-import type { ClusterHistory, HistoryPoint } from '../../../../rpc/generated/monitor-types.ts'
+import type { ClusterHistory } from '../../../../rpc/generated/monitor-types.ts'
+import type { Sample } from '../../charts/series.ts'
 
 /** What a member keeps. */
 export const HISTORY_MS = 3_600_000
@@ -29,7 +30,7 @@ export function hasNewSource(known: ClusterHistory, update: ClusterHistory): boo
 
 /** The time axis for the last `rangeMs`. It is shorter while the history is, so that a new cluster's lines are legible. */
 export function windowOf(
-  points: readonly HistoryPoint[],
+  points: readonly Sample[],
   rangeMs: number,
 ): { readonly firstMs: number; readonly lastMs: number } {
   const lastMs = points.at(-1)?.timeMs ?? 0
@@ -37,7 +38,10 @@ export function windowOf(
   return { firstMs: lastMs - Math.min(rangeMs, Math.max(WINDOW_MS_MIN, knownMs)), lastMs }
 }
 
-function mergePoints(known: readonly HistoryPoint[], update: readonly HistoryPoint[]): HistoryPoint[] {
+export function mergePoints<Point extends Sample>(
+  known: readonly Point[],
+  update: readonly Point[],
+): Point[] {
   const startMs = update[0]?.timeMs ?? Infinity
   const points = [...known.filter(({ timeMs }) => timeMs < startMs), ...update]
   const oldestMs = (points.at(-1)?.timeMs ?? 0) - HISTORY_MS

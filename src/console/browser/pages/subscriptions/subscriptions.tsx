@@ -95,7 +95,9 @@ function columns(named: keyof Names): Column<SubscriptionSummary>[] {
       key: 'filter',
       title: t.filter,
       render: ({ filter, filterType }) => (
-        <Text value={filterType === 'opaque' ? `${filter}…` : filter} mono />
+        <span class="catalog-filter">
+          <Text value={filterType === 'opaque' ? `${filter}…` : filter} mono />
+        </span>
       ),
     },
     {
@@ -201,7 +203,7 @@ function Release({ preview }: { readonly preview: SubscriptionDescription | unde
       <Gaps coverage={preview.coverage} />
       <Facts
         items={[
-          [t.unconsumed, formatNumber(preview.subscription?.backlog)],
+          [shared.lag, formatNumber(preview.subscription?.backlog)],
           [t.released, formatNumber(preview.released)],
           [t.keptForOthers, formatNumber(preview.keptForOthers)],
           [t.keptForNext, formatNumber(preview.keptForNext)],

@@ -1,8 +1,8 @@
-/** One topic: its queues, consumer groups, producers, forwards and settings. */
+/** One topic: its messages, charts, queues, consumer groups, producers, forwards and settings. */
 import { Pencil, Search, Send, Trash2 } from 'lucide-preact'
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../../base/attributes/topic.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { DESTINATION_KINDS, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../../base/attributes/topic.ts'
 import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import type { ViewResponse } from '../../../server/api.ts'
 import type { topicGroupsView, topicView } from '../../../server/views/catalog/details.ts'
@@ -18,8 +18,11 @@ import {
   Loaded,
   Notice,
   Page,
+  param,
+  type Query,
   SearchBox,
   selectedTab,
+  setParams,
   Stat,
   Stats,
   Table,
@@ -38,11 +41,14 @@ import {
   NameLink,
 } from '../catalog/parts.tsx'
 import { attributeFacts, labelOf, valueText } from '../catalog/attributes.tsx'
+import { RateAndLag } from '../catalog/rate-and-lag.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
+import { Tail } from '../messages/tail.tsx'
 import { Subscriptions } from '../subscriptions/subscriptions.tsx'
 import { Forwards } from './forwards.tsx'
+import { retentionText } from './retention.ts'
 import { SendDialog } from './send-dialog.tsx'
 import { t } from './strings.ts'
 import { deleteTopic, EditTopicDialog } from './topic-dialogs.tsx'
@@ -57,7 +63,20 @@ const GROUPS_PER_PAGE = 20
 /** `#/topics/NAME`. */
 export function TopicPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'send' | undefined>(undefined)
-  const tab = selectedTab(['queues', 'groups', 'subscriptions', 'producers', 'forwards', 'settings'])
+  const tab = selectedTab([
+    'messages',
+    'queues',
+    'groups',
+    'subscriptions',
+    'producers',
+    'forwards',
+    'settings',
+  ])
+  // A link from a release that opened on the queues can select their page, or search lite topics, without naming the tab.
+  const isQueuesLink = param('tab') === '' && (param('page') !== '' || param('q') !== '')
+  useEffect(() => {
+    if (isQueuesLink) setParams({ tab: 'queues' })
+  }, [isQueuesLink])
   const query = useView<typeof topicView>('topic', { ...(tab === 'queues' && tableState()), name })
   const summary = query.data?.summary
   const close = (): void => setDialog(undefined)
@@ -84,15 +103,17 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
       badges={summary && <TopicBadges topic={summary} />}
       actions={actions}
     >
-      <Loaded query={query}>{(topic) => <Details topic={topic} />}</Loaded>
+      <Loaded query={query}>{(topic) => <Details topic={topic} query={query} />}</Loaded>
       {summary && dialog === 'edit' && <EditTopicDialog topic={summary} onClose={close} />}
       {summary && dialog === 'send' && <SendDialog topic={summary} onClose={close} />}
     </Page>
   )
 }
 
-function Details({ topic }: { readonly topic: Topic }): JSX.Element {
-  const { name, messageCount, heldMessages = 0, retentionMs } = topic.summary
+function Details({ topic, query }: { readonly topic: Topic; readonly query: Query<Topic> }): JSX.Element {
+  const { name, messageCount, heldMessages = 0, keepUnconsumed, destination } = topic.summary
+  const retention = retentionText(topic.summary)
+  const keepsHint = destination === DESTINATION_KINDS.undecided ? t.undecidedHint : t.keepsHint
   const isLite = typeOf(topic.summary) === 'LITE'
   const queuesLabel = isLite ? t.liteTopics : shared.queues
   return (
@@ -102,9 +123,11 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
         <Stat label={t.messages} value={formatNumber(messageCount + heldMessages)} />
         <Stat label={queuesLabel} value={formatNumber(isLite ? topic.liteTopicCount : topic.queues.total)} />
         <Stat label={t.groups} value={formatNumber(topic.groupCount)} />
+        <Stat label={labelOf(TOPIC_RULES.retentionMs)} value={retention.time} hint={retention.limit} />
         <Stat
-          label={labelOf(TOPIC_RULES.retentionMs)}
-          value={valueText(TOPIC_RULES.retentionMs, retentionMs)}
+          label={labelOf(TOPIC_RULES.keepUnconsumed)}
+          value={valueText(TOPIC_RULES.keepUnconsumed, keepUnconsumed)}
+          hint={keepUnconsumed ? keepsHint : undefined}
         />
         {topic.awaitingFirstReader > 0 && (
           <Stat label={t.awaitingFirstReader} value={formatNumber(topic.awaitingFirstReader)} />
@@ -113,9 +136,21 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
           <Stat label={t.unmatched} value={formatNumber(topic.unmatchedMessages)} />
         )}
       </Stats>
+      <RateAndLag
+        subject={`topic ${name}`}
+        query={query}
+        figuresOf={({ summary, lag }) => ({
+          perSecond: summary.usage?.messagesPerSecond,
+          lag: lag ?? undefined,
+          createdMs: summary.createdMs,
+        })}
+        rateTitle={t.sendRate}
+        lagLabel={t.allGroups}
+      />
       <Tabs
         label={t.sections}
         tabs={[
+          { id: 'messages', label: t.latestMessages, render: () => <Tail topic={name} /> },
           {
             id: 'queues',
             label: queuesLabel,
@@ -238,12 +273,15 @@ function Consumers({ name }: { readonly name: string }): JSX.Element {
 function Settings({ topic: { summary, placement } }: { readonly topic: Topic }): JSX.Element {
   const { heldBy } = summary
   const type = typeOf(summary)
+  const { retentionMs, ...rules } = TOPIC_RULES
+  const { time, limit } = retentionText(summary)
   return (
     <Card>
       <Facts
         items={[
           [labelOf(TOPIC_ATTRIBUTES.messageType), type && `${type} · ${t[type]}`],
-          ...attributeFacts(TOPIC_RULES, summary, type === 'LITE'),
+          [labelOf(retentionMs), limit === undefined ? time : `${time} · ${limit}`],
+          ...attributeFacts(rules, summary, type === 'LITE'),
           heldBy !== undefined && [shared.brokerGroups, heldBy.brokerGroups.join(', ')],
           placement !== undefined && [t.placement, placement.brokerGroups.join(', ')],
           placement !== undefined &&

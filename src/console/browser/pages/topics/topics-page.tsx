@@ -23,13 +23,21 @@ import {
   setParams,
   Table,
   tableState,
-  Time,
   Toolbar,
 } from '../../kit/index.ts'
-import { barColumn, countColumn, Filter, GapNotices, NameLink, rateColumn } from '../catalog/parts.tsx'
-import { labelOf, valueText } from '../catalog/attributes.tsx'
+import {
+  barColumn,
+  countColumn,
+  createdColumn,
+  Filter,
+  GapNotices,
+  NameLink,
+  rateColumn,
+} from '../catalog/parts.tsx'
+import { labelOf } from '../catalog/attributes.tsx'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
+import { retentionText } from './retention.ts'
 import { t } from './strings.ts'
 import { CreateTopicDialog } from './topic-dialogs.tsx'
 import { TopicBadges, TYPES } from './topic-kinds.tsx'
@@ -138,16 +146,18 @@ function columns(rows: readonly TopicSummary[]): Column<TopicSummary>[] {
     {
       key: 'retention',
       title: labelOf(RETENTION),
-      render: ({ retentionMs: ms }) => (
-        <span class={ms ? '' : 'muted nowrap'}>{valueText(RETENTION, ms)}</span>
-      ),
+      render: (topic) => <Retention topic={topic} />,
     },
-    {
-      key: 'created',
-      title: shared.created,
-      sort: true,
-      align: 'right',
-      render: (topic) => <Time ms={topic.createdMs} />,
-    },
+    createdColumn(),
   ]
+}
+
+function Retention({ topic }: { readonly topic: TopicSummary }): JSX.Element {
+  const { time, limit } = retentionText(topic)
+  return (
+    <>
+      <span class="nowrap">{time}</span> {topic.keepUnconsumed && <Badge tone="good">{t.keeps}</Badge>}
+      <div class="catalog-note">{limit}</div>
+    </>
+  )
 }

@@ -2,10 +2,17 @@
 import { z } from 'zod'
 import { BrokerError } from '../../../../base/errors.ts'
 import { extentOf, presentCount } from '../../../../base/gaps.ts'
-import type { GroupDescription, GroupQueueStatus } from '../../../../rpc/generated/admin-types.ts'
+import type {
+  GroupDescription,
+  GroupQueueStatus,
+  TopicDescription,
+} from '../../../../rpc/generated/admin-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { type Lag, lagOf, totalLag } from './lag.ts'
 import { choice, gapsOf, NAME, PAGING, pageOf, type SortKey } from './paging.ts'
+
+/** The lag of a topic costs one call for each consumer group, so it is unknown beyond this many. */
+const LAG_GROUPS_MAX = 50
 
 const TOPIC = z.object({ ...PAGING, name: NAME })
 
@@ -14,7 +21,11 @@ export const topicView = {
   name: 'topic' as const,
   request: TOPIC,
   async run(rpc, request, signal) {
-    const topic = await rpc.call('dledger.v1.Admin/DescribeTopic', { name: request.name }, signal)
+    const topic = await rpc.call(
+      'dledger.v1.Admin/DescribeTopic',
+      { name: request.name, withUsage: true },
+      signal,
+    )
     const { summary, placement, liteTopicCount } = topic
     if (summary === null) throw new BrokerError('TOPIC_NOT_FOUND', `topic "${request.name}" does not exist`)
     const search = request.search.toLowerCase()
@@ -23,6 +34,7 @@ export const topicView = {
       summary,
       placement,
       groupCount: topic.groups.length,
+      lag: await topicLag(rpc, request.name, topic, signal),
       awaitingFirstReader: topic.awaitingFirstReader ?? 0,
       unmatchedMessages: topic.unmatchedMessages ?? 0,
       queues: pageOf(
@@ -66,9 +78,7 @@ export const topicGroupsView = {
         signal,
       )
       const group = await described.catch(nullIf('FORBIDDEN', 'GROUP_NOT_FOUND'))
-      const isOfTopic = (one: GroupQueueStatus): boolean =>
-        one.topic === request.name || one.topic === `%RETRY%${name}+${request.name}`
-      rows.push({ name, lag: group && totalLag(group.queues.filter(isOfTopic)) })
+      rows.push({ name, lag: group && totalLag(queuesIn(request.name, name, group)) })
       coverages.push(group?.coverage)
     }
     return { ...page, rows, gaps: gapsOf(coverages) }
@@ -133,6 +143,7 @@ export const groupView = {
       losses,
       total,
       unlisted,
+      consumedPerSecond: await consumeRate(rpc, name, group, signal),
       dead: await deadLetterCount(rpc, name, group, signal),
       topics: pageOf(topics, request, key, LAG_KEYS.topic),
       queues: pageOf(queues, request, key, LAG_KEYS.topic),
@@ -140,6 +151,51 @@ export const groupView = {
     }
   },
 } satisfies View<z.output<typeof GROUP>>
+
+/** The queues of a consumer group in a topic and in its retry topic. */
+function queuesIn(topic: string, group: string, { queues }: GroupDescription): GroupQueueStatus[] {
+  return queues.filter((one) => one.topic === topic || one.topic === `%RETRY%${group}+${topic}`)
+}
+
+/** The total lag in a topic of the consumer groups that the user may list. `null` if any part of it is unknown. */
+async function topicLag(
+  rpc: Rpc,
+  topic: string,
+  { groups, coverage, liteTopicCount }: TopicDescription,
+  signal: AbortSignal,
+): Promise<number | null> {
+  if (groups.length > LAG_GROUPS_MAX || coverage?.missing.length) return null
+  let lag = 0
+  for (const name of groups) {
+    const request = { name, brokerGroups: coverage?.brokerGroups }
+    const group = await rpc.call('dledger.v1.Admin/DescribeGroup', request, signal).catch(nullIfRefused)
+    if (group === null || group.coverage?.missing.length) return null
+    // A description lists a limited number of lite topics, and the others can belong to this topic.
+    if (liteTopicCount > 0 && group.summary?.lag !== totalLag(group.queues).lag) return null
+    lag += totalLag(queuesIn(topic, name, group)).lag
+  }
+  return lag
+}
+
+/** Messages per second over the last minute, which only the list of groups reports. `null` if any part is unknown. */
+async function consumeRate(
+  rpc: Rpc,
+  name: string,
+  { coverage }: GroupDescription,
+  signal: AbortSignal,
+): Promise<number | null> {
+  if (coverage?.missing.length) return null
+  const request = { names: { contains: name }, withUsage: true, brokerGroups: coverage?.brokerGroups }
+  const list = await rpc.call('dledger.v1.Admin/ListGroups', request, signal).catch(nullIfRefused)
+  if (list === null || list.coverage?.missing.length) return null
+  return list.groups.find((one) => one.name === name)?.usage?.messagesPerSecond ?? null
+}
+
+/** A figure of a chart that cannot be read is a gap, and must not fail the page. */
+function nullIfRefused(error: unknown): null {
+  if (error instanceof BrokerError) return null
+  throw error
+}
 
 /** `null` if the user may not describe the dead letter topic. */
 async function deadLetterCount(

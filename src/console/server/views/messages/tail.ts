@@ -9,11 +9,12 @@ import type { Coverage, QueueStatus } from '../../../../rpc/generated/admin-type
 import type { QueuePlace } from '../../../../rpc/generated/query-types.ts'
 import type { Rpc, View } from '../../api.ts'
 import { type MessageRow, rowOf } from './body.ts'
+import { newestOffsets, queueKey } from './newest.ts'
 import { decodeCursor, encodeCursor } from '../../../../admin/browse-cursor.ts'
 
 const tailRequest = z.object({
   topic: z.string(),
-  /** From the previous response. Without it, the tail starts with the last few messages of each queue. */
+  /** From the previous response. Without it, the tail starts with the newest messages of the topic. */
   cursor: z.object({ places: z.string(), topicCreatedMs: z.number() }).optional(),
 })
 type TailRequest = z.output<typeof tailRequest>
@@ -48,6 +49,7 @@ export const messageTailView = {
       cursor && missing.size > 0 ? cursor.topicCreatedMs : (description.summary?.createdMs ?? 0)
     const isRecreated = cursor !== undefined && topicCreatedMs > cursor.topicCreatedMs
     const followers = followersOf([...description.queues, ...description.liteTopics], known, isRecreated)
+    if (cursor === undefined) await startAtNewest(rpc, topic, [...followers.values()])
     keepNewest([...followers.values()], QUERY_MESSAGES_MAX)
     const behind = [...followers.values()].filter((one) => backlogOf(one) > 0)
     let skipped = 0
@@ -56,7 +58,7 @@ export const messageTailView = {
     const request = { topic, next: behind.map(placeOf), messagesMax: QUERY_MESSAGES_MAX, withBody: true }
     const found = behind.length === 0 ? undefined : await rpc.call('dledger.v1.Query/BrowseMessages', request)
     for (const message of found?.messages ?? []) {
-      const follower = followers.get(keyOf(message))
+      const follower = followers.get(queueKey(message))
       if (follower === undefined) continue
       skipped += message.queueOffset - follower.offset
       follower.offset = message.queueOffset + 1
@@ -77,17 +79,27 @@ function followersOf(
   known: readonly QueuePlace[],
   isRecreated: boolean,
 ): Map<string, Follower> {
-  const offsets = new Map(known.map((place) => [keyOf(place), place.offset]))
+  const offsets = new Map(known.map((place) => [queueKey(place), place.offset]))
   const groups = new Set(known.map(({ brokerGroup }) => brokerGroup))
   return new Map(
     queues.map((queue) => {
       // A queue that was added to a known broker group is new from its first message.
       const previous =
-        offsets.get(keyOf(queue)) ?? (groups.has(queue.brokerGroup) ? queue.minOffset : undefined)
+        offsets.get(queueKey(queue)) ?? (groups.has(queue.brokerGroup) ? queue.minOffset : undefined)
       const seen = isRecreated ? queue.minOffset : previous
-      return [keyOf(queue), { queue, seen, offset: Math.max(seen ?? 0, queue.minOffset) }]
+      return [queueKey(queue), { queue, seen, offset: Math.max(seen ?? 0, queue.minOffset) }]
     }),
   )
+}
+
+async function startAtNewest(rpc: Rpc, topic: string, followers: readonly Follower[]): Promise<void> {
+  if (followers.reduce((sum, one) => sum + backlogOf(one), 0) <= QUERY_MESSAGES_MAX) return
+  const offsets = await newestOffsets(
+    rpc,
+    topic,
+    followers.map(({ queue }) => queue),
+  )
+  for (const one of followers) one.offset = offsets.get(queueKey(one.queue)) ?? one.queue.nextOffset
 }
 
 /** Advances the offsets until at most `count` messages remain. Short backlogs stay whole, and long ones share the rest. */
@@ -106,8 +118,4 @@ function backlogOf({ queue, offset }: Follower): number {
 
 function placeOf({ queue: { queueId, brokerGroup }, offset }: Follower): QueuePlace {
   return { queueId, offset, ...(brokerGroup && { brokerGroup }) }
-}
-
-function keyOf({ queueId, brokerGroup = '' }: Pick<QueuePlace, 'queueId' | 'brokerGroup'>): string {
-  return `${queueId}.${brokerGroup}`
 }
