@@ -23,11 +23,27 @@ const previews = (page: Page): Promise<string[]> => page.locator('.message-previ
 const figures = (page: Page, title: string): Promise<string[]> =>
   page.getByRole('figure', { name: title }).locator('td').allTextContents()
 
+/** The values of a busy cluster, by field. They replace those of the responses where the width of a table is measured. */
+const WIDE_VALUES = new Map<string, unknown>([
+  ...['messageCount', 'lag', 'ready', 'backlog', 'committed', 'nextOffset', 'queueOffset', 'forwarded'].map(
+    (key) => [key, 123_456_789] as const,
+  ),
+  ['storedBytes', 123.4 * 2 ** 30],
+  ['messagesPerSecond', 12_345],
+  ['lagMs', 86_340_000],
+  ['filter', `region IN (${"'europe_west', ".repeat(8)}'asia')`],
+])
+const widen = (key: string, value: unknown): unknown =>
+  typeof value === 'object' ? value : (WIDE_VALUES.get(key) ?? value)
+
 beforeAll(async () => {
   client = await app.cluster.client()
   await app.cluster.cli('config', 'set', 'retention.bytes', '200GiB', '--yes')
   await admin('CreateTopic', { name: LONG_TOPIC })
   await admin('UpdateTopic', { name: LONG_TOPIC, keepUnconsumed: true })
+  await admin('CreateTopic', { name: `copy_of_${LONG_GROUP}` })
+  await admin('CreateTopic', { name: 'refunds', messageType: 4 })
+  await admin('StartForward', { from: LONG_TOPIC, to: `copy_of_${LONG_GROUP}` })
   await admin('CreateSubscription', { group: LONG_GROUP, topic: LONG_TOPIC })
   for (let n = 0; n < 12; n++) {
     const body = JSON.stringify({ order: n, note: 'a long line of text '.repeat(20) })
@@ -46,6 +62,7 @@ test('a topic opens on its latest messages, follows new ones, and formats a body
   await expect
     .poll(() => previews(page), WAIT)
     .toEqual([expect.stringContaining('<img src=x>'), expect.stringContaining('ff 00')])
+  expect((await page.locator('tbody tr').first().boundingBox())?.y).toBeLessThan(600)
   expect(await accessibilityViolations(page)).toEqual([])
   await page.getByRole('button', { name: /"note"/ }).click()
   const body = page.getByRole('dialog').locator('pre')
@@ -111,7 +128,7 @@ test('the list and the header show the retention that is in effect', async () =>
 test('a topic and a group chart their own rate and lag', async () => {
   await admin('CreateTopic', { name: 'parcels' })
   await admin('CreateSubscription', { group: 'shipping', topic: 'parcels' })
-  const [topic, group] = [await open('#/topics/parcels'), await open('#/groups/shipping')]
+  const [topic, group] = [await open('#/topics/parcels?tab=charts'), await open('#/groups/shipping')]
   const expectLag = async (latest: string, max: string): Promise<void> => {
     for (const page of [topic, group])
       await expect.poll(() => figures(page, 'Lag'), WAIT).toEqual([latest, '0', expect.any(String), max])
@@ -131,6 +148,9 @@ test('a topic and a group chart their own rate and lag', async () => {
   await expect.poll(async () => (await figures(group, 'Consume rate'))[0], WAIT).toMatch(/^0\.0[56]\/s$/)
   await topic.getByRole('link', { name: 'Topics' }).first().click()
   await topic.getByRole('link', { name: 'parcels' }).click()
+  await topic.getByRole('link', { name: 'Rate and lag' }).click()
+  await screenshot(topic, 'topic-charts')
+  await screenshot(group, 'group-charts')
   await expectLag('0', '3')
 })
 
@@ -147,7 +167,7 @@ test.for([
       topics: '#/topics',
       groups: '#/groups',
       ...Object.fromEntries([
-        ...['messages', 'queues', 'groups', 'subscriptions'].map((tab) => [
+        ...['messages', 'queues', 'groups', 'subscriptions', 'forwards'].map((tab) => [
           `topic-${tab}`,
           `#/topics/${LONG_TOPIC}?tab=${tab}`,
         ]),
@@ -161,6 +181,14 @@ test.for([
       message: `#/messages/${LONG_TOPIC}/${longMessageId}`,
     }
     const page = await open('#/topics', options)
+    await page.route('**/api/{view,rpc}/**', async (route) => {
+      // The trace of a message needs its real offset.
+      if (route.request().url().endsWith('/view/message')) return route.continue()
+      const response = await route.fetch().catch(() => undefined)
+      const text = await response?.text().catch(() => undefined)
+      // A navigation cancels the polls of the previous page.
+      if (response && text) await route.fulfill({ response, json: JSON.parse(text, widen) })
+    })
     for (const [name, route] of Object.entries<string>(routes)) {
       await page.goto('about:blank')
       await page.goto(`${app.cluster.url()}${route}`)
@@ -171,11 +199,28 @@ test.for([
       expect.soft(hidden, `hidden pixels of ${name}`).toBe(0)
       await screenshot(page, `laptop-${name}-${options.locale}-${options.colorScheme}`)
     }
+    await page.goto(`${app.cluster.url()}#/topics/${LONG_TOPIC}`)
+    await page
+      .getByRole('button', { name: /"note"/ })
+      .first()
+      .click()
+    await page.getByRole('dialog').locator('pre').waitFor()
+    await screenshot(page, `laptop-body-${options.locale}-${options.colorScheme}`)
   },
 )
 
+test('the list shows the lowest retention if the broker groups differ', async () => {
+  await app.cluster.call('dledger.v1.Settings/Change', {
+    changes: [{ scope: 'group', key: 'retention.hours', value: 48 }],
+    acceptDataLoss: true,
+    brokerGroups: ['broker-b'],
+  })
+  const page = await open('#/topics')
+  expect(await page.getByRole('row', { name: 'refunds' }).innerText()).toMatch(/2 d\s.*broker groups differ/)
+})
+
 test('the charts have a gap while a broker group does not answer', async () => {
-  const pages = [await open(`#/topics/${LONG_TOPIC}`), await open(`#/groups/${LONG_GROUP}`)]
+  const pages = [await open(`#/topics/${LONG_TOPIC}?tab=charts`), await open(`#/groups/${LONG_GROUP}`)]
   for (const page of pages) await expect.poll(async () => (await figures(page, 'Lag'))[0], WAIT).toBe('12')
   await app.cluster.joined.group(1).member(1).signal('SIGKILL')
   for (const page of pages)

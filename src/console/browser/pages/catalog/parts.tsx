@@ -1,5 +1,5 @@
 /** The components that the pages of topics, groups and clients share. */
-import type { JSX } from 'preact'
+import type { ComponentProps, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Lag } from '../../../server/views/catalog/lag.ts'
 import type { Gaps } from '../../../server/views/catalog/paging.ts'
@@ -59,6 +59,15 @@ export function NameLink({
     <a class="catalog-name" href={href([page, name])}>
       <Text value={name} />
     </a>
+  )
+}
+
+/** A user's text in a cell, which wraps before it widens the table. */
+export function WrappingText(props: ComponentProps<typeof Text>): JSX.Element {
+  return (
+    <span class="catalog-wrapping">
+      <Text {...props} />
+    </span>
   )
 }
 

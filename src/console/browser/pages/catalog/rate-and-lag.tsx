@@ -11,24 +11,12 @@ import './catalog.css'
 
 const samples = new Samples()
 
-/** A poll that fails, or that lacks a broker group, is a gap. */
-export function RateAndLag<Data extends { readonly gaps: Gaps }>(props: {
-  /** Unique among topics and groups. */
-  readonly subject: string
-  readonly query: Query<Data>
-  readonly figuresOf: (data: Data) => Figures
+export function RateAndLag(props: {
+  readonly points: readonly Point[]
   readonly rateTitle: string
   readonly lagLabel: string
 }): JSX.Element {
-  const { data, error } = props.query
-  const [rows, setRows] = useState<readonly Point[]>([])
-  useEffect(() => {
-    // A new request clears the error and keeps the old data, which is not a new sample.
-    if (props.query.isLoading) return
-    const isWhole = data !== undefined && error === undefined && data.gaps.missing.length === 0
-    const subject = JSON.stringify([session.peek()?.user, props.subject])
-    setRows(samples.add(subject, Date.now(), isWhole ? props.figuresOf(data) : {}))
-  }, [data, error])
+  const rows = props.points
   const chart = {
     rows,
     intervalMs: POLL_MS + SLOT_MS,
@@ -54,4 +42,24 @@ export function RateAndLag<Data extends { readonly gaps: Gaps }>(props: {
       <p class="muted">{shared.sampled}</p>
     </div>
   )
+}
+
+/**
+ * Records a point for each poll. A poll that fails, or that lacks a broker group, is a gap. `subject` is unique among
+ * topics and groups.
+ */
+export function useSamples<Data extends { readonly gaps: Gaps }>(
+  subject: string,
+  { data, error, isLoading }: Query<Data>,
+  figuresOf: (data: Data) => Figures,
+): readonly Point[] {
+  const [points, setPoints] = useState<readonly Point[]>([])
+  useEffect(() => {
+    // A changed request clears the error and keeps the old data, which is not a new sample.
+    if (isLoading) return
+    const isWhole = data !== undefined && error === undefined && data.gaps.missing.length === 0
+    const key = JSON.stringify([session.peek()?.user, subject])
+    setPoints(samples.add(key, Date.now(), isWhole ? figuresOf(data) : {}))
+  }, [data, error])
+  return points
 }

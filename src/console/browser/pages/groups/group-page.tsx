@@ -21,14 +21,12 @@ import {
   Notice,
   Page,
   param,
-  type Query,
   selectedTab,
   Stat,
   Stats,
   Table,
   Tabs,
   tableState,
-  Text,
   Time,
   Toolbar,
 } from '../../kit/index.ts'
@@ -39,9 +37,11 @@ import {
   LagTime,
   lagColumns,
   NameLink,
+  WrappingText,
 } from '../catalog/parts.tsx'
 import { attributeFacts } from '../catalog/attributes.tsx'
-import { RateAndLag } from '../catalog/rate-and-lag.tsx'
+import { RateAndLag, useSamples } from '../catalog/rate-and-lag.tsx'
+import type { Point } from '../catalog/samples.ts'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
@@ -65,6 +65,11 @@ export function GroupPage({ name }: { readonly name: string }): JSX.Element {
     name,
     topic: param('topic'),
   })
+  const points = useSamples(`group ${name}`, query, ({ consumedPerSecond, summary }) => ({
+    perSecond: consumedPerSecond ?? undefined,
+    lag: summary.lag,
+    createdMs: summary.createdMs,
+  }))
   const group = query.data
   const topics =
     group?.topics.rows.map(({ topic }) => topic).filter((topic) => !topic.startsWith('%RETRY%')) ?? []
@@ -92,7 +97,7 @@ export function GroupPage({ name }: { readonly name: string }): JSX.Element {
       badges={group && <GroupBadges group={group.summary} />}
       actions={actions}
     >
-      <Loaded query={query}>{(loaded) => <Details group={loaded} query={query} />}</Loaded>
+      <Loaded query={query}>{(loaded) => <Details group={loaded} points={points} />}</Loaded>
       {group && dialog === 'edit' && (
         <GroupDialog group={group.summary} hasRead={group.topics.total > 0} onClose={close} />
       )}
@@ -119,7 +124,13 @@ export function GroupBadges({ group }: { readonly group: GroupSummary }): JSX.El
   )
 }
 
-function Details({ group, query }: { readonly group: Group; readonly query: Query<Group> }): JSX.Element {
+function Details({
+  group,
+  points,
+}: {
+  readonly group: Group
+  readonly points: readonly Point[]
+}): JSX.Element {
   const { summary, total, dead, losses, unlisted } = group
   return (
     <>
@@ -148,17 +159,7 @@ function Details({ group, query }: { readonly group: Group; readonly query: Quer
         <Stat label={t.deadLetters} value={formatNumber(dead)} tone={dead ? 'bad' : undefined} />
       </Stats>
       {summary.protocol === 'remoting' && <p class="muted">{t.classicHint}</p>}
-      <RateAndLag
-        subject={`group ${summary.name}`}
-        query={query}
-        figuresOf={(one) => ({
-          perSecond: one.consumedPerSecond ?? undefined,
-          lag: one.summary.lag,
-          createdMs: one.summary.createdMs,
-        })}
-        rateTitle={t.consumeRate}
-        lagLabel={t.lagOfTopics}
-      />
+      <RateAndLag points={points} rateTitle={t.consumeRate} lagLabel={t.lagOfTopics} />
       <Tabs
         label={t.sections}
         tabs={[
@@ -216,7 +217,7 @@ function Queues({ group: { summary, queues } }: { readonly group: Group }): JSX.
     {
       key: 'queue',
       title: shared.queue,
-      render: (row) => <Text value={row.liteTopic ?? String(row.queueId)} />,
+      render: (row) => (row.liteTopic === undefined ? row.queueId : <WrappingText value={row.liteTopic} />),
     },
     countColumn('committed', t.committed, (row) => row.committed),
     countColumn('end', t.end, (row) => row.nextOffset),

@@ -114,9 +114,9 @@ function columns(rows: readonly GroupRow[]): Column<GroupRow>[] {
     },
     { key: 'delivery', title: t.delivery, render: (group) => <GroupBadges group={group} /> },
     countColumn('consumers', t.consumerCount, (group) => group.consumers, true),
-    rateColumn(t.consumeRate),
+    rateColumn(t.rate),
     barColumn('lag', shared.lag, rows, (group) => group.lag, true),
-    countColumn('inFlight', shared.inFlight, (group) => group.inFlight, true),
+    countColumn('inFlight', t.unacknowledged, (group) => group.inFlight, true),
     {
       key: 'dead',
       title: t.deadLetters,

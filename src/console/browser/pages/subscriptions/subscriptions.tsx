@@ -23,14 +23,13 @@ import {
   rpc,
   SelectField,
   Table,
-  Text,
   TextField,
   Time,
   toast,
   useRpc,
   visible,
 } from '../../kit/index.ts'
-import { countColumn, GapNotices, NameLink, useForm } from '../catalog/parts.tsx'
+import { countColumn, GapNotices, NameLink, useForm, WrappingText } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
 import { pageRequest } from '../home-lists/parts.tsx'
 import { CursorPager } from '../messages/parts.tsx'
@@ -95,9 +94,7 @@ function columns(named: keyof Names): Column<SubscriptionSummary>[] {
       key: 'filter',
       title: t.filter,
       render: ({ filter, filterType }) => (
-        <span class="catalog-filter">
-          <Text value={filterType === 'opaque' ? `${filter}…` : filter} mono />
-        </span>
+        <WrappingText value={filterType === 'opaque' ? `${filter}…` : filter} mono />
       ),
     },
     {

@@ -19,7 +19,6 @@ import {
   Notice,
   Page,
   param,
-  type Query,
   SearchBox,
   selectedTab,
   setParams,
@@ -28,7 +27,6 @@ import {
   Table,
   Tabs,
   tableState,
-  Text,
   Time,
   Toolbar,
 } from '../../kit/index.ts'
@@ -39,9 +37,11 @@ import {
   GapNotices,
   lagColumns,
   NameLink,
+  WrappingText,
 } from '../catalog/parts.tsx'
 import { attributeFacts, labelOf, valueText } from '../catalog/attributes.tsx'
-import { RateAndLag } from '../catalog/rate-and-lag.tsx'
+import { RateAndLag, useSamples } from '../catalog/rate-and-lag.tsx'
+import type { Point } from '../catalog/samples.ts'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
@@ -65,6 +65,7 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'send' | undefined>(undefined)
   const tab = selectedTab([
     'messages',
+    'charts',
     'queues',
     'groups',
     'subscriptions',
@@ -78,6 +79,11 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
     if (isQueuesLink) setParams({ tab: 'queues' })
   }, [isQueuesLink])
   const query = useView<typeof topicView>('topic', { ...(tab === 'queues' && tableState()), name })
+  const points = useSamples(`topic ${name}`, query, (topic) => ({
+    perSecond: topic.summary.usage?.messagesPerSecond,
+    lag: topic.lag ?? undefined,
+    createdMs: topic.summary.createdMs,
+  }))
   const summary = query.data?.summary
   const close = (): void => setDialog(undefined)
   const actions = summary && (
@@ -103,14 +109,20 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
       badges={summary && <TopicBadges topic={summary} />}
       actions={actions}
     >
-      <Loaded query={query}>{(topic) => <Details topic={topic} query={query} />}</Loaded>
+      <Loaded query={query}>{(topic) => <Details topic={topic} points={points} />}</Loaded>
       {summary && dialog === 'edit' && <EditTopicDialog topic={summary} onClose={close} />}
       {summary && dialog === 'send' && <SendDialog topic={summary} onClose={close} />}
     </Page>
   )
 }
 
-function Details({ topic, query }: { readonly topic: Topic; readonly query: Query<Topic> }): JSX.Element {
+function Details({
+  topic,
+  points,
+}: {
+  readonly topic: Topic
+  readonly points: readonly Point[]
+}): JSX.Element {
   const { name, messageCount, heldMessages = 0, keepUnconsumed, destination } = topic.summary
   const retention = retentionText(topic.summary)
   const keepsHint = destination === DESTINATION_KINDS.undecided ? t.undecidedHint : t.keepsHint
@@ -136,21 +148,15 @@ function Details({ topic, query }: { readonly topic: Topic; readonly query: Quer
           <Stat label={t.unmatched} value={formatNumber(topic.unmatchedMessages)} />
         )}
       </Stats>
-      <RateAndLag
-        subject={`topic ${name}`}
-        query={query}
-        figuresOf={({ summary, lag }) => ({
-          perSecond: summary.usage?.messagesPerSecond,
-          lag: lag ?? undefined,
-          createdMs: summary.createdMs,
-        })}
-        rateTitle={t.sendRate}
-        lagLabel={t.allGroups}
-      />
       <Tabs
         label={t.sections}
         tabs={[
           { id: 'messages', label: t.latestMessages, render: () => <Tail topic={name} /> },
+          {
+            id: 'charts',
+            label: t.charts,
+            render: () => <RateAndLag points={points} rateTitle={t.sendRate} lagLabel={t.allGroups} />,
+          },
           {
             id: 'queues',
             label: queuesLabel,
@@ -183,7 +189,7 @@ function Queues({ topic: { summary, queues } }: { readonly topic: Topic }): JSX.
 function LiteTopics({ topic }: { readonly topic: Topic }): JSX.Element {
   const { summary, liteTopics, liteTopicsListed, liteTopicCount } = topic
   const columns: Column<LiteTopicStatus>[] = [
-    { key: 'name', title: t.liteTopic, render: (one) => <Text value={one.name} /> },
+    { key: 'name', title: t.liteTopic, render: (one) => <WrappingText value={one.name} /> },
     ...brokerGroupColumn(liteTopics.rows),
     countColumn('subscribers', t.subscribers, (one) => one.subscribers),
     ...offsetColumns(summary.name, liteTopics.rows),
