@@ -1,5 +1,5 @@
 /** The components that the pages of topics, groups and clients share. */
-import type { JSX } from 'preact'
+import type { ComponentProps, JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Lag } from '../../../server/views/catalog/lag.ts'
 import type { Gaps } from '../../../server/views/catalog/paging.ts'
@@ -9,6 +9,7 @@ import {
   formatDuration,
   formatNumber,
   formatRate,
+  formatTime,
   href,
   Notice,
   type Option,
@@ -58,6 +59,15 @@ export function NameLink({
     <a class="catalog-name" href={href([page, name])}>
       <Text value={name} />
     </a>
+  )
+}
+
+/** A user's text in a cell, which wraps before it widens the table. */
+export function WrappingText(props: ComponentProps<typeof Text>): JSX.Element {
+  return (
+    <span class="catalog-wrapping">
+      <Text {...props} />
+    </span>
   )
 }
 
@@ -145,6 +155,14 @@ export function rateColumn<Row extends { readonly usage?: { readonly messagesPer
     </span>
   )
   return { key: 'rate', title, align: 'right', sort: true, render }
+}
+
+/** The day of creation, sorted by the server. The tooltip has the time. */
+export function createdColumn<Row extends { readonly createdMs: number }>(): Column<Row> {
+  const render = ({ createdMs }: Row): JSX.Element => (
+    <span title={formatTime(createdMs)}>{formatTime(createdMs).split(' ')[0]}</span>
+  )
+  return { key: 'created', title: shared.created, sort: true, align: 'right', render }
 }
 
 /** The column of broker groups, if the rows come from a joined cluster. */

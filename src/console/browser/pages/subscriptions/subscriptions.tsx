@@ -23,14 +23,13 @@ import {
   rpc,
   SelectField,
   Table,
-  Text,
   TextField,
   Time,
   toast,
   useRpc,
   visible,
 } from '../../kit/index.ts'
-import { countColumn, GapNotices, NameLink, useForm } from '../catalog/parts.tsx'
+import { countColumn, GapNotices, NameLink, useForm, WrappingText } from '../catalog/parts.tsx'
 import { shared } from '../catalog/strings.ts'
 import { pageRequest } from '../home-lists/parts.tsx'
 import { CursorPager } from '../messages/parts.tsx'
@@ -95,7 +94,7 @@ function columns(named: keyof Names): Column<SubscriptionSummary>[] {
       key: 'filter',
       title: t.filter,
       render: ({ filter, filterType }) => (
-        <Text value={filterType === 'opaque' ? `${filter}…` : filter} mono />
+        <WrappingText value={filterType === 'opaque' ? `${filter}…` : filter} mono />
       ),
     },
     {
@@ -201,7 +200,7 @@ function Release({ preview }: { readonly preview: SubscriptionDescription | unde
       <Gaps coverage={preview.coverage} />
       <Facts
         items={[
-          [t.unconsumed, formatNumber(preview.subscription?.backlog)],
+          [shared.lag, formatNumber(preview.subscription?.backlog)],
           [t.released, formatNumber(preview.released)],
           [t.keptForOthers, formatNumber(preview.keptForOthers)],
           [t.keptForNext, formatNumber(preview.keptForNext)],

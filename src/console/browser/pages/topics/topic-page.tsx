@@ -1,8 +1,8 @@
-/** One topic: its queues, consumer groups, producers, forwards and settings. */
+/** One topic: its messages, charts, queues, consumer groups, producers, forwards and settings. */
 import { Pencil, Search, Send, Trash2 } from 'lucide-preact'
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
-import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../../base/attributes/topic.ts'
+import { useEffect, useState } from 'preact/hooks'
+import { DESTINATION_KINDS, TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../../../base/attributes/topic.ts'
 import { extentOf, presentCount } from '../../../../base/gaps.ts'
 import type { ViewResponse } from '../../../server/api.ts'
 import type { topicGroupsView, topicView } from '../../../server/views/catalog/details.ts'
@@ -18,14 +18,15 @@ import {
   Loaded,
   Notice,
   Page,
+  param,
   SearchBox,
   selectedTab,
+  setParams,
   Stat,
   Stats,
   Table,
   Tabs,
   tableState,
-  Text,
   Time,
   Toolbar,
 } from '../../kit/index.ts'
@@ -36,13 +37,18 @@ import {
   GapNotices,
   lagColumns,
   NameLink,
+  WrappingText,
 } from '../catalog/parts.tsx'
 import { attributeFacts, labelOf, valueText } from '../catalog/attributes.tsx'
+import { RateAndLag, useSamples } from '../catalog/rate-and-lag.tsx'
+import type { Point } from '../catalog/samples.ts'
 import { shared } from '../catalog/strings.ts'
 import { useView } from '../catalog/use-view.ts'
 import { ClientList } from '../clients/clients-page.tsx'
+import { Tail } from '../messages/tail.tsx'
 import { Subscriptions } from '../subscriptions/subscriptions.tsx'
 import { Forwards } from './forwards.tsx'
+import { retentionText } from './retention.ts'
 import { SendDialog } from './send-dialog.tsx'
 import { t } from './strings.ts'
 import { deleteTopic, EditTopicDialog } from './topic-dialogs.tsx'
@@ -57,8 +63,27 @@ const GROUPS_PER_PAGE = 20
 /** `#/topics/NAME`. */
 export function TopicPage({ name }: { readonly name: string }): JSX.Element {
   const [dialog, setDialog] = useState<'edit' | 'send' | undefined>(undefined)
-  const tab = selectedTab(['queues', 'groups', 'subscriptions', 'producers', 'forwards', 'settings'])
+  const tab = selectedTab([
+    'messages',
+    'charts',
+    'queues',
+    'groups',
+    'subscriptions',
+    'producers',
+    'forwards',
+    'settings',
+  ])
+  // A link from a release that opened on the queues can select their page, or search lite topics, without naming the tab.
+  const isQueuesLink = param('tab') === '' && (param('page') !== '' || param('q') !== '')
+  useEffect(() => {
+    if (isQueuesLink) setParams({ tab: 'queues' })
+  }, [isQueuesLink])
   const query = useView<typeof topicView>('topic', { ...(tab === 'queues' && tableState()), name })
+  const points = useSamples(`topic ${name}`, query, (topic) => ({
+    perSecond: topic.summary.usage?.messagesPerSecond,
+    lag: topic.lag ?? undefined,
+    createdMs: topic.summary.createdMs,
+  }))
   const summary = query.data?.summary
   const close = (): void => setDialog(undefined)
   const actions = summary && (
@@ -84,15 +109,23 @@ export function TopicPage({ name }: { readonly name: string }): JSX.Element {
       badges={summary && <TopicBadges topic={summary} />}
       actions={actions}
     >
-      <Loaded query={query}>{(topic) => <Details topic={topic} />}</Loaded>
+      <Loaded query={query}>{(topic) => <Details topic={topic} points={points} />}</Loaded>
       {summary && dialog === 'edit' && <EditTopicDialog topic={summary} onClose={close} />}
       {summary && dialog === 'send' && <SendDialog topic={summary} onClose={close} />}
     </Page>
   )
 }
 
-function Details({ topic }: { readonly topic: Topic }): JSX.Element {
-  const { name, messageCount, heldMessages = 0, retentionMs } = topic.summary
+function Details({
+  topic,
+  points,
+}: {
+  readonly topic: Topic
+  readonly points: readonly Point[]
+}): JSX.Element {
+  const { name, messageCount, heldMessages = 0, keepUnconsumed, destination } = topic.summary
+  const retention = retentionText(topic.summary)
+  const keepsHint = destination === DESTINATION_KINDS.undecided ? t.undecidedHint : t.keepsHint
   const isLite = typeOf(topic.summary) === 'LITE'
   const queuesLabel = isLite ? t.liteTopics : shared.queues
   return (
@@ -102,9 +135,11 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
         <Stat label={t.messages} value={formatNumber(messageCount + heldMessages)} />
         <Stat label={queuesLabel} value={formatNumber(isLite ? topic.liteTopicCount : topic.queues.total)} />
         <Stat label={t.groups} value={formatNumber(topic.groupCount)} />
+        <Stat label={labelOf(TOPIC_RULES.retentionMs)} value={retention.time} hint={retention.limit} />
         <Stat
-          label={labelOf(TOPIC_RULES.retentionMs)}
-          value={valueText(TOPIC_RULES.retentionMs, retentionMs)}
+          label={labelOf(TOPIC_RULES.keepUnconsumed)}
+          value={valueText(TOPIC_RULES.keepUnconsumed, keepUnconsumed)}
+          hint={keepUnconsumed ? keepsHint : undefined}
         />
         {topic.awaitingFirstReader > 0 && (
           <Stat label={t.awaitingFirstReader} value={formatNumber(topic.awaitingFirstReader)} />
@@ -116,6 +151,12 @@ function Details({ topic }: { readonly topic: Topic }): JSX.Element {
       <Tabs
         label={t.sections}
         tabs={[
+          { id: 'messages', label: t.latestMessages, render: () => <Tail topic={name} /> },
+          {
+            id: 'charts',
+            label: t.charts,
+            render: () => <RateAndLag points={points} rateTitle={t.sendRate} lagLabel={t.allGroups} />,
+          },
           {
             id: 'queues',
             label: queuesLabel,
@@ -148,7 +189,7 @@ function Queues({ topic: { summary, queues } }: { readonly topic: Topic }): JSX.
 function LiteTopics({ topic }: { readonly topic: Topic }): JSX.Element {
   const { summary, liteTopics, liteTopicsListed, liteTopicCount } = topic
   const columns: Column<LiteTopicStatus>[] = [
-    { key: 'name', title: t.liteTopic, render: (one) => <Text value={one.name} /> },
+    { key: 'name', title: t.liteTopic, render: (one) => <WrappingText value={one.name} /> },
     ...brokerGroupColumn(liteTopics.rows),
     countColumn('subscribers', t.subscribers, (one) => one.subscribers),
     ...offsetColumns(summary.name, liteTopics.rows),
@@ -238,12 +279,15 @@ function Consumers({ name }: { readonly name: string }): JSX.Element {
 function Settings({ topic: { summary, placement } }: { readonly topic: Topic }): JSX.Element {
   const { heldBy } = summary
   const type = typeOf(summary)
+  const { retentionMs, ...rules } = TOPIC_RULES
+  const { time, limit } = retentionText(summary)
   return (
     <Card>
       <Facts
         items={[
           [labelOf(TOPIC_ATTRIBUTES.messageType), type && `${type} · ${t[type]}`],
-          ...attributeFacts(TOPIC_RULES, summary, type === 'LITE'),
+          [labelOf(retentionMs), limit === undefined ? time : `${time} · ${limit}`],
+          ...attributeFacts(rules, summary, type === 'LITE'),
           heldBy !== undefined && [shared.brokerGroups, heldBy.brokerGroups.join(', ')],
           placement !== undefined && [t.placement, placement.brokerGroups.join(', ')],
           placement !== undefined &&
