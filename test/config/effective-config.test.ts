@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { resolveBrokerConfig } from '../../src/config/config-file.ts'
 import { configKeys } from '../../src/config/config-keys.ts'
 import { brokerSchema } from '../../src/config/config-schema.ts'
-import { consoleUrl } from '../../src/config/console-url.ts'
+import { consoleUrl, sharedConsoleUrl } from '../../src/config/console-url.ts'
 import { type EffectiveValue, effectiveValues } from '../../src/config/effective-config.ts'
 
 const KEYS = configKeys(brokerSchema)
@@ -81,6 +81,19 @@ test.each([
 ])('the console of %j is at %s', (text, url) => {
   expect(consoleUrl(load(YAML + text).config)).toBe(url)
 })
+
+test.each([
+  ['vm1', 'off', 'optional', undefined],
+  ['vm1', 'enforce', 'optional', 'https://vm1:5557'],
+  ['127.0.0.1', 'off', 'optional', 'http://127.0.0.1:5557'],
+  ['127.0.0.1', 'off', 'required', 'https://127.0.0.1:5557'],
+] as const)(
+  'other consoles link to a member at %s with auth %s and TLS %s: %s',
+  (host, authMode, clientTlsMode, url) => {
+    const { config } = load(`${YAML.replaceAll('vm1', host)}listen: { metrics: ":5557" }`)
+    expect(sharedConsoleUrl(config, { authMode, clientTlsMode })).toBe(url)
+  },
+)
 
 test.each(['https://mq.example', 'mq.example:443', '*.example'])('console.hosts refuses %s', (host) => {
   expect(() => load(`${YAML}console: { hosts: ["${host}"] }`)).toThrow('without scheme, port')

@@ -8,6 +8,7 @@ import { catalogSummary } from '../../health/status/describe-cluster.ts'
 import { describeMember } from '../../health/status/describe-member.ts'
 import { ASK_MS_MAX } from '../../health/status/status-gather.ts'
 import type { Signal } from '../../base/signal.ts'
+import { sharedConsoleUrl } from '../../config/console-url.ts'
 import type { Core } from '../../core/core.ts'
 import { openClient } from '../../rpc/client.ts'
 import type { AdminCalls, CatalogSummary, MemberStatus } from '../../rpc/generated/admin-types.ts'
@@ -44,6 +45,7 @@ export class MemberMonitor {
         describeAt,
       },
       journal: process.journal,
+      consoleUrl: () => sharedConsoleUrl(core.config, facts().securityModes),
       clock,
     })
     this.service = monitorService(this.#monitor, access)

@@ -22,6 +22,8 @@ export class JournalCopy implements MemberRecords {
   heardMs = 0
   /** Why the member did not answer the last call; empty if it did. */
   error = ''
+  /** From the last answer, so that a member that is cut off can still link to the console. */
+  consoleUrl: string | undefined
   #earlierTerms: readonly TermRecord[] = []
   #currentTerms: readonly TermRecord[] = []
   #skewMs = 0

@@ -28,13 +28,16 @@ import { statusReport } from './status-report.ts'
 export const FRESH_MS = 1_000
 /** A member copies the journals of its own group this often, so that a leader's history survives its crash. */
 export const COPY_INTERVAL_MS = 15_000
+/** The waits before the first copies, which also bring the addresses of the consoles. They end when all members have answered. */
+const FIRST_COPIES_MS = [1_000, 2_000, 4_000, 8_000]
 const EVENTS_DEFAULT = 200
+const ORIGIN = /^https?:\/\/(?:[\w.-]+|\[[\da-f:.]+\]):\d{1,5}$/i
 
 const JOURNAL_CALL = monitorCall(
   'journal',
   73,
   z.object({ cursor: cursorSchema.optional() }),
-  json(excerptSchema),
+  json(excerptSchema.extend({ consoleUrl: z.string().regex(ORIGIN).optional().catch(undefined) })),
   FIELDS_TO_FRAME,
 )
 
@@ -44,6 +47,8 @@ export interface MonitorOptions {
   readonly links: MonitorLinks
   readonly status: StatusSource
   readonly journal: Pick<Journal, 'after'>
+  /** Where the users of the other members' consoles can open that of this member. */
+  readonly consoleUrl?: () => string | undefined
   readonly clock: Clock
 }
 
@@ -60,7 +65,10 @@ export class Monitor {
     const { members, links, journal, clock } = options
     this.#options = options
     this.#calls = new MemberCalls(links, members().self.id, clock)
-    this.#calls.serve(JOURNAL_CALL, ({ cursor }) => journal.after(cursor))
+    this.#calls.serve(JOURNAL_CALL, ({ cursor }) => ({
+      ...journal.after(cursor),
+      consoleUrl: options.consoleUrl?.(),
+    }))
     const collector = new StatusCollector(this.#calls, options.status)
     const collect = async (): Promise<{ groups: readonly GroupFacts[]; timeMs: number }> => {
       const { self, others } = members()
@@ -73,8 +81,9 @@ export class Monitor {
 
   /** Copies the journals of the own group until `signal` aborts. */
   async run(signal: Signal): Promise<void> {
-    for (;;) {
-      await this.#options.clock.sleep(COPY_INTERVAL_MS, signal).catch(() => undefined)
+    for (let round = 0; ; round++) {
+      const earlyMs = this.#hasHeardOwnGroup() ? undefined : FIRST_COPIES_MS[round]
+      await this.#options.clock.sleep(earlyMs ?? COPY_INTERVAL_MS, signal).catch(() => undefined)
       if (signal.aborted) return
       await this.#copyOwnGroup()
     }
@@ -84,7 +93,15 @@ export class Monitor {
   async status(visible: (status: MemberStatus) => MemberStatus): Promise<ClusterStatus> {
     const { groups, timeMs } = await this.#facts()
     const { group, id } = this.#options.members().self
-    return { ...statusReport(groups, visible), observerGroup: group, observerId: id, timeMs }
+    const report = statusReport(groups, visible)
+    const withConsoles = report.groups.map((one) => ({
+      ...one,
+      members: one.members.map((member) => {
+        const consoleUrl = this.#copies.get(keyOf({ group: one.group, id: member.id }))?.consoleUrl
+        return consoleUrl === undefined ? member : { ...member, consoleUrl }
+      }),
+    }))
+    return { ...report, groups: withConsoles, observerGroup: group, observerId: id, timeMs }
   }
 
   async history(sinceMs: number): Promise<ClusterHistory> {
@@ -123,6 +140,7 @@ export class Monitor {
       try {
         const reply = await this.#calls.call(member, known, JOURNAL_CALL, { cursor: copy.cursor })
         copy.add(reply, askedMs, clock.wall())
+        copy.consoleUrl = reply.consoleUrl
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error
         copy.error = whyNoAnswer(error, self)
@@ -143,6 +161,13 @@ export class Monitor {
       const isExpired = nowMs - copy.heardMs > SAMPLES_MAX * SAMPLE_INTERVAL_MS
       if (isExpired || !known.some(({ group }) => group === copy.group)) this.#copies.delete(key)
     }
+  }
+
+  #hasHeardOwnGroup(): boolean {
+    const { self, others } = this.#options.members()
+    return others.every(
+      (one) => one.group !== self.group || this.#copies.get(keyOf(one))?.cursor !== undefined,
+    )
   }
 
   #known(): KnownMember[] {

@@ -359,7 +359,7 @@ export const TYPE_DEFINITIONS: Readonly<Record<string, string>> = {
   'dledger.v1.StatusFinding': `[{"fields":{"code":["string",1],"severity":["string",2],"fields":["string",3,{"keyType":"string"}],"text":["string",4],"advice":["string",5]}}]`,
   'dledger.v1.StandbyStatus': `[{"fields":{"verdict":["string",1],"activeSites":["string",2,{"rule":"repeated"}],"sites":["StandbySite",3,{"rule":"repeated"}],"objectiveMs":["uint64",4],"reasons":["string",5,{"rule":"repeated"}],"advice":["string",6,{"rule":"repeated"}]}},"dledger.v1.StandbySite"]`,
   'dledger.v1.StandbySite': `[{"fields":{"name":["string",1],"memberIds":["uint32",2,{"rule":"repeated"}],"recoveryPointMs":["uint64",3,"optional"]}}]`,
-  'dledger.v1.ObservedMember': `[{"fields":{"id":["uint32",1],"endpoint":["string",2],"status":["MemberStatus",3,"optional"],"error":["string",4],"lag":["uint64",5,"optional"]}},"dledger.v1.MemberStatus"]`,
+  'dledger.v1.ObservedMember': `[{"fields":{"id":["uint32",1],"endpoint":["string",2],"status":["MemberStatus",3,"optional"],"error":["string",4],"lag":["uint64",5,"optional"],"consoleUrl":["string",6,"optional"]}},"dledger.v1.MemberStatus"]`,
   'dledger.v1.MemberLink': `[{"fields":{"from":["uint32",1],"to":["uint32",2],"state":["string",3],"reason":["string",4]}}]`,
   'dledger.v1.MissingMember': `[{"fields":{"group":["string",1],"id":["uint32",2],"error":["string",3]}}]`,
   'dledger.v1.GetHistoryRequest': `[{"fields":{"sinceMs":["uint64",1]}}]`,

@@ -102,6 +102,8 @@ export interface ObservedMember {
   readonly error: string
   /** Entries that the group has committed and this member has not applied. Absent if it did not answer. */
   readonly lag?: number
+  /** The origin of its console, as it last reported it. Absent if that is unknown, or if only its own host is served. */
+  readonly consoleUrl?: string
 }
 
 /** The connection that member `from` opens to member `to`, as `from` reports it. */

@@ -68,6 +68,7 @@ class Network {
           describeAt: (endpoint) => this.describeAt(endpoint),
         },
         journal: { after: (cursor) => node.journal.after(cursor) },
+        consoleUrl: () => (self.id === 3 ? 'not a URL' : `https://vm${self.id}:5557`),
         clock,
       })
       const journal = new Journal('first', clock)
@@ -209,6 +210,23 @@ describe('status', () => {
       'no answer within 1.5 s',
     ])
     expect(linksOf(status)).toEqual(['1>2 unknown', '1>3 unknown', '3>1 unknown', '3>2 unknown'])
+  })
+
+  test('the address of a console is learnt soon after the start, and outlasts its member', async () => {
+    const network = new Network()
+    const stop = new AbortController()
+    const running = network.node(2).monitor.run(stop.signal)
+    network.clock.advance(1_000)
+    await settle()
+    stop.abort()
+    await running
+    network.node(1).condition = 'dead'
+    const { groups } = await network.status(2)
+    expect(groups[0]?.members.map(({ consoleUrl }) => consoleUrl)).toEqual([
+      'https://vm1:5557',
+      'https://vm2:5557',
+      undefined,
+    ])
   })
 
   test('a member of an older version is asked on its client port, and has no events', async () => {
