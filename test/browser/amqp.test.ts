@@ -26,8 +26,13 @@ test('queues, a subscription and a connection are shown as text, deleted and dis
     await dialog.waitFor({ state: 'detached' })
   }
   await expect.poll(() => links.allInnerTexts(), WAIT).toEqual(['<b>idle', 'orders.in'])
-  await page.getByRole('button', { name: 'By backlog' }).click()
+  await page.getByRole('button', { name: 'Most waiting' }).click()
   await expect.poll(() => links.allInnerTexts(), WAIT).toEqual(['orders.in', '<b>idle'])
+  expect((await page.getByRole('columnheader').allInnerTexts()).slice(-4, -1)).toEqual([
+    'Lag',
+    'Waiting',
+    'In flight',
+  ])
   await links.first().click()
   await page.getByRole('heading', { name: 'JMS_QUEUE_orders.in' }).waitFor()
   await page.getByRole('link', { name: 'orders.in', exact: true }).waitFor()

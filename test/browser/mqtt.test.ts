@@ -20,9 +20,15 @@ test('a session is found through its filter, shown as text, disconnected and del
 
   const page = await app.open('#/mqtt')
   const rows = page.locator('tbody tr')
-  await page.getByRole('button', { name: 'By backlog' }).click()
+  await page.getByRole('button', { name: 'Most waiting' }).click()
   await expect.poll(() => rows.locator('a').allInnerTexts(), WAIT).toEqual(['away', SHOWN])
   await page.getByText('1 connected').waitFor()
+  expect((await page.getByRole('columnheader').allInnerTexts()).slice(-4, -1)).toEqual([
+    'Lag',
+    'Waiting',
+    'In flight',
+  ])
+  expect((await rows.first().getByRole('cell').allInnerTexts()).slice(-4, -1)).toEqual(['1', '1', '0'])
   await screenshot(page, 'mqtt-sessions')
   expect(await accessibilityViolations(page)).toEqual([])
   await page.getByRole('link', { name: 'Filters and shares' }).click()

@@ -5,12 +5,16 @@ import { vi } from 'vitest'
 import type { Member } from '../../harness/member.ts'
 
 /** Never reconnects. Waits until a new group accepts AMQP. */
-export function connectApplication(member: Member, clientId: string): Promise<Connection> {
+export function connectApplication(
+  member: Member,
+  clientId: string,
+  options: object = {},
+): Promise<Connection> {
   const { hostname: host, port } = new URL(`amqp://${member.amqpEndpoint}`)
   const connect = (): Promise<Connection> =>
     new Promise((resolve, reject) => {
       const container = rhea.create_container({ id: clientId }).on('error', reject)
-      const connection = container.connect({ host, port: Number(port), reconnect: false })
+      const connection = container.connect({ host, port: Number(port), reconnect: false, ...options })
       connection.on('disconnected', () => reject(new Error('disconnected')))
       // A refused connection is opened too, so only a session proves that it was accepted.
       connection

@@ -61,10 +61,9 @@ export function useConsole(options: ClusterOptions = {}): ConsoleFixture {
 }
 
 /** Saves `NAME.png` in the directory that `DLEDGER_SCREENSHOTS` names. Does nothing if that is unset. */
-export async function screenshot(page: Page, name: string): Promise<void> {
+export async function screenshot(page: Page, name: string, fullPage = true): Promise<void> {
   const directory = process.env['DLEDGER_SCREENSHOTS']
-  if (directory)
-    await page.screenshot({ path: join(directory, `${name}.png`), fullPage: true, caret: 'initial' })
+  if (directory) await page.screenshot({ path: join(directory, `${name}.png`), fullPage, caret: 'initial' })
 }
 
 /** The violations of WCAG 2 A and AA that axe-core finds, one line for each element. */

@@ -124,14 +124,19 @@ async function seedDeadLetters(client: Client): Promise<void> {
   }
 }
 
-async function openTransaction(cluster: TestCluster, n: number): Promise<void> {
+export async function openTransaction(
+  cluster: TestCluster,
+  n: number,
+  topic = 'refunds',
+  key = `refund-${70 + n}`,
+): Promise<void> {
   const message = {
-    topic: { name: 'refunds' },
+    topic: { name: topic },
     body: Buffer.from(JSON.stringify({ order: `order-${1000 + n}`, amount: 19.9 })),
     systemProperties: {
       messageId: newMessageId(),
       messageType: MessageType.TRANSACTION,
-      keys: [`refund-${70 + n}`],
+      keys: [key],
       bodyEncoding: 1,
       bornHost: 'web-1',
       bornTimestamp: { seconds: Math.floor(Date.now() / 1000) },

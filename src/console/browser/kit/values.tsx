@@ -7,6 +7,9 @@ import { Button } from './button.tsx'
 import { common } from './strings.ts'
 import { toast } from './toast.tsx'
 
+/** A table keeps a text of this length, such as an IPv4 address with its port, on one line. */
+const UNBROKEN_LENGTH_MAX = 21
+
 export type Tone = 'neutral' | 'good' | 'warn' | 'bad' | 'info'
 
 /** A short status or type. */
@@ -68,7 +71,12 @@ export function Facts(props: {
 
 /** A user's text, such as a name, key or client id, with invisible characters escaped and its direction isolated. */
 export function Text(props: { readonly value: string; readonly mono?: boolean }): JSX.Element {
-  return <bdi class={props.mono ? 'user-text mono' : 'user-text'}>{visible(props.value)}</bdi>
+  const text = visible(props.value)
+  return (
+    <bdi class={`user-text${props.mono ? ' mono' : ''}${text.length > UNBROKEN_LENGTH_MAX ? ' long' : ''}`}>
+      {text}
+    </bdi>
+  )
 }
 
 /** A link whose label is a user's text. */
@@ -100,9 +108,16 @@ export function Time(props: {
 }): JSX.Element {
   const date = new Date(props.ms ?? Number.NaN)
   if (Number.isNaN(date.getTime())) return <Unknown />
+  const [day, time] = formatTime(props.ms, props.hasMilliseconds).split(' ')
   return (
     <time dateTime={date.toISOString()} title={date.toISOString()}>
-      {props.relative ? formatRelative(props.ms) : formatTime(props.ms, props.hasMilliseconds)}
+      {props.relative ? (
+        formatRelative(props.ms)
+      ) : (
+        <>
+          <span class="nowrap">{day}</span> <span class="nowrap">{time}</span>
+        </>
+      )}
     </time>
   )
 }

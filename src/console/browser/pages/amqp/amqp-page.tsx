@@ -2,6 +2,7 @@
 import type { JSX } from 'preact'
 import type { AmqpSummary } from '../../../../rpc/generated/amqp-types.ts'
 import { formatNumber, Page, type PageProps, Stat, Stats, Tabs, useRpc } from '../../kit/index.ts'
+import { LagStat } from '../home-lists/parts.tsx'
 import { QueueList, SubscriptionList } from './backlogs.tsx'
 import { ConnectionList, ConnectionPage } from './connections.tsx'
 import { TopicList } from './destinations.tsx'
@@ -56,7 +57,7 @@ function Totals({
         hint={t.temporariesHint(formatNumber(temporaries))}
       />
       <Stat label={t.subscriptions} value={formatNumber(subscriptions)} hint={t.subscriptionsHint} />
-      <Stat label={t.backlog} value={formatNumber(backlog)} hint={t.backlogHint(formatNumber(inFlight))} />
+      <LagStat backlog={backlog} inFlight={inFlight} />
     </Stats>
   )
 }

@@ -24,6 +24,7 @@ import {
 import {
   countColumn,
   isByBacklog,
+  lagColumns,
   OrderSwitch,
   PagedTable,
   pageRequest,
@@ -121,11 +122,7 @@ function backlogRequest(): ListAmqpBacklogsRequest {
 }
 
 function backlogColumns(): Column<AmqpQueue | AmqpSubscription>[] {
-  return [
-    countColumn('consumers', t.consumers),
-    countColumn('backlog', t.backlog),
-    countColumn('inFlight', t.inFlight),
-  ]
+  return [countColumn('consumers', t.consumers), ...lagColumns()]
 }
 
 /** The page of the consumer group has its offsets, retries and dead letters. A temporary queue has no group. */

@@ -16,7 +16,6 @@ export const t = strings({
     subscriptions: 'Subscriptions',
     subscriptionsHint: 'Durable or shared',
     temporaries: 'Temporary destinations',
-    backlog: 'Backlog',
     inFlight: 'In flight',
     searchConnections: 'Client id, user or address',
     searchQueues: 'Search queues',
@@ -54,7 +53,6 @@ export const t = strings({
     deleted: 'Subscription deleted',
     consumersHint: (count: string) => `Consumers: ${count}`,
     temporariesHint: (count: string) => `Temporary destinations: ${count}`,
-    backlogHint: (count: string) => `${count} in flight`,
     disconnectBody: (id: string) =>
       `The connection of ${id} is closed. Its unacknowledged messages are redelivered, and its temporary destinations are deleted. The client can connect again.`,
     deleteBody: (name: string, count: string) =>
@@ -74,7 +72,6 @@ export const t = strings({
     subscriptions: '订阅',
     subscriptionsHint: '持久或共享',
     temporaries: '临时目的地',
-    backlog: '积压',
     inFlight: '待确认',
     searchConnections: '搜索客户端 ID、用户和地址',
     searchQueues: '搜索队列',
@@ -110,7 +107,6 @@ export const t = strings({
     deleted: '订阅已删除',
     consumersHint: (count) => `消费者：${count}`,
     temporariesHint: (count) => `临时目的地：${count}`,
-    backlogHint: (count) => `${count} 条待确认`,
     disconnectBody: (id) =>
       `${id} 的连接将被关闭。其未确认的消息将被重新投递，其临时目的地将被删除。客户端可以重新连接。`,
     deleteBody: (name, count) =>

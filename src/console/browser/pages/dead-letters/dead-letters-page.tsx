@@ -116,11 +116,15 @@ function GroupLetters({ group }: { readonly group: string }): JSX.Element {
         />
       ),
     },
-    id,
     {
       key: 'origin',
-      title: t.originalTopic,
-      render: (row) => (row.originalTopic ? <TopicLink topic={row.originalTopic} /> : <Unknown />),
+      title: `${id.title} / ${t.originalTopic}`,
+      render: (row) => (
+        <>
+          {id.render(row)}
+          {row.originalTopic ? <TopicLink topic={row.originalTopic} /> : <Unknown />}
+        </>
+      ),
     },
     stored,
     place,

@@ -13,6 +13,7 @@ import {
   Segmented,
   SelectField,
   setParams,
+  Stat,
   Table,
   Text,
 } from '../../kit/index.ts'
@@ -86,6 +87,39 @@ export function PagedTable<Row, Page extends { readonly total: number; readonly 
       )}
     </Loaded>
   )
+}
+
+/** The messages that a reader has yet to finish. `backlog` counts those that are not yet delivered. */
+interface Unfinished {
+  readonly backlog: number
+  readonly inFlight: number
+}
+
+export function LagStat({ backlog, inFlight }: Unfinished): JSX.Element {
+  return (
+    <Stat
+      label={t.lag}
+      value={formatNumber(backlog + inFlight)}
+      hint={t.lagParts(formatNumber(backlog), formatNumber(inFlight))}
+    />
+  )
+}
+
+export function lagColumns(): Column<Unfinished>[] {
+  return [
+    {
+      key: 'lag',
+      title: t.lag,
+      align: 'right',
+      render: ({ backlog, inFlight }) => formatNumber(backlog + inFlight),
+    },
+    waitingColumn(),
+    countColumn('inFlight', t.inFlight),
+  ]
+}
+
+export function waitingColumn(): Column<Pick<Unfinished, 'backlog'>> {
+  return countColumn('backlog', t.waiting)
 }
 
 export function countColumn<Key extends string>(

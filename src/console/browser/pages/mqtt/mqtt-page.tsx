@@ -18,7 +18,15 @@ import {
   Toolbar,
   useRpc,
 } from '../../kit/index.ts'
-import { countColumn, isByBacklog, OrderSwitch, PagedTable, pageRequest } from '../home-lists/parts.tsx'
+import {
+  countColumn,
+  isByBacklog,
+  LagStat,
+  OrderSwitch,
+  PagedTable,
+  pageRequest,
+  waitingColumn,
+} from '../home-lists/parts.tsx'
 import { RetainedList, RetainedPage } from './retained.tsx'
 import { SessionList, SessionPage } from './sessions.tsx'
 import { t } from './strings.ts'
@@ -65,7 +73,7 @@ function Totals(summary: MqttSummary): JSX.Element {
         value={formatNumber(subscriptions)}
         hint={t.subscriptionsHint(formatNumber(filters), formatNumber(shares))}
       />
-      <Stat label={t.backlog} value={formatNumber(backlog)} hint={t.backlogHint(formatNumber(inFlight))} />
+      <LagStat backlog={backlog} inFlight={inFlight} />
       <Stat label={t.retained} value={formatNumber(retained)} hint={formatBytes(summary.retainedBytes)} />
       <Stat
         label={t.lost}
@@ -90,7 +98,7 @@ function FilterList(): JSX.Element {
     },
     countColumn('subscriptions', t.subscriptions),
     countColumn('connected', t.connected),
-    countColumn('backlog', t.backlog),
+    waitingColumn(),
   ]
   return (
     <>

@@ -32,6 +32,7 @@ import {
 import {
   countColumn,
   isByBacklog,
+  lagColumns,
   MemberSelect,
   OrderSwitch,
   PagedTable,
@@ -132,14 +133,33 @@ function sessionColumns(): Column<MqttSession>[] {
       ),
     },
     { key: 'user', title: t.user, render: ({ user }) => <Text value={user} /> },
-    { key: 'state', title: t.state, render: (row) => <State {...row} /> },
-    { key: 'since', title: t.since, render: ({ sinceMs }) => <Time ms={sinceMs} relative /> },
-    { key: 'member', title: t.member, render: ({ member }) => <Text value={member} /> },
-    { key: 'address', title: t.address, render: ({ address }) => <Text value={address} mono /> },
+    {
+      key: 'state',
+      title: t.state,
+      render: (row) => (
+        <>
+          <State {...row} />
+          <div class="muted" title={t.since}>
+            <Time ms={row.sinceMs} relative />
+          </div>
+        </>
+      ),
+    },
+    {
+      key: 'address',
+      title: `${t.address} / ${t.member}`,
+      render: ({ address, member }) => (
+        <>
+          <Text value={address} mono />
+          <div class="muted">
+            <Text value={member} />
+          </div>
+        </>
+      ),
+    },
     { key: 'version', title: t.version, render: ({ version }) => version },
     countColumn('subscriptionCount', t.subscriptions),
-    countColumn('backlog', t.backlog),
-    countColumn('inFlight', t.inFlight),
+    ...lagColumns(),
     countColumn('lost', t.lost),
   ]
 }
@@ -159,8 +179,7 @@ function subscriptionColumns(): Column<MqttSubscription>[] {
     { key: 'options', title: t.options, render: options },
     { key: 'suspension', title: t.suspended, render: ({ suspension }) => <Text value={suspension} /> },
     countColumn('qos', t.qos),
-    countColumn('backlog', t.backlog),
-    countColumn('inFlight', t.inFlight),
+    ...lagColumns(),
   ]
 }
 
@@ -190,8 +209,7 @@ function SessionFacts(session: MqttSession): JSX.Element {
         [t.will, will === null ? common.none : <Text value={will.name} mono />],
         will !== null && [t.willDelay, formatDuration(will.delayMs)],
         will !== null && [t.willRetained, will.retained ? common.yes : common.no],
-        [t.backlog, formatNumber(session.backlog)],
-        [t.inFlight, formatNumber(session.inFlight)],
+        ...lagColumns().map(({ title, render }) => [title, render(session)] as const),
         [t.lost, formatNumber(session.lost)],
       ]}
     />
