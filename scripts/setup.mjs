@@ -37,7 +37,7 @@ const BUNDLERS = {
     'scripts/constant-imports.mjs',
     'scripts/licenses.mjs',
   ],
-  'bundling the console': ['scripts/bundle-console.mjs', 'scripts/licenses.mjs'],
+  'bundling the console': ['scripts/bundle-console.mjs', 'scripts/licenses.mjs', 'scripts/render-manual.mjs'],
 }
 
 /** Installs and builds whatever is out of date. On failure, prints the error and exits. */
@@ -45,15 +45,25 @@ export function setUp() {
   const fault = nodeFault()
   if (fault !== '') giveUp(fault)
   install()
-  compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS)
+  compile('tsconfig.build.json', ['src'], 'dist', BUNDLERS, manualPages())
+}
+
+/** The pages of the manual that the console serves. */
+export function manualPages() {
+  return ['docs/operating', 'docs/reference', 'docs/using'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => `${folder}/${name}`)
+      .sort(),
+  )
 }
 
 /**
  * Compiles `folders` to `out` with `config` and runs `bundlers` on the result, unless `out` is up to date. Checking the
  * types would take most of the time, so that is left to `npm run types`.
  */
-export function compile(config, folders, out, bundlers = {}) {
-  const inputs = [...folders.flatMap(sourcesBelow), config, ...Object.values(bundlers).flat()]
+export function compile(config, folders, out, bundlers = {}, otherInputs = []) {
+  const inputs = [...folders.flatMap(sourcesBelow), config, ...Object.values(bundlers).flat(), ...otherInputs]
   build(out, inputs, (next) => {
     const args = [TSC, '-p', config, '--noCheck', '--outDir', next]
     run(`compiling ${folders.join(' and ')} to ${out}`, args, () => remove(next))

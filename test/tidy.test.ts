@@ -193,6 +193,7 @@ const ENTRIES = [
   'testing/index.ts',
   'testing/dev-entry.ts',
   'console/browser/main.tsx',
+  'console/browser/manual/main.ts',
 ]
 
 /** Files and folders that no test imports, not even through another file of their layer, and what tests them. */

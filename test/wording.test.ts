@@ -16,7 +16,6 @@ const READERS: Readonly<Record<string, string>> = {
   'rpc/limits/file-descriptors.ts': 'Linux',
   'rpc/tls/tls-material.ts': 'OpenSSL',
   'store/level-kv.ts': 'LevelDB',
-  'console/browser/pages/overview/advice-steps.ts': 'the commands in advice, only to lay them out',
   'base/errors.ts': 'its own prefix, to add it only once',
   'client/tools/failover-client.ts': 'an address, to leave it out',
   'cluster/growth/join.ts': 'an address, to add it only once',

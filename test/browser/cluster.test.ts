@@ -1,6 +1,7 @@
 /** The Overview and Raft pages of a group of three. The tests run in order, and the group loses a member in two of them. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { WAIT } from './support/cluster.ts'
 import { accessibilityViolations, screenshot, useConsole } from './support/console.ts'
 
 const app = useConsole({ members: 3 })
@@ -28,6 +29,43 @@ test('the overview shows the verdict, charts, lagging groups, members and events
   expect(page.url()).toContain('range=15m')
   expect(await accessibilityViolations(page)).toEqual([])
   await screenshot(page, 'overview')
+})
+
+test('the lag tile, the chart and the list of groups show the same reading', async () => {
+  const page = await app.open('#/')
+  await page.route('**/api/view/groups', async (route) => {
+    const reply = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...reply, lag: 590, rows: [{ ...reply.rows[0], lag: 590 }] } })
+  })
+  await page.locator('.overview-lag', { hasText: '590' }).waitFor()
+  expect(await page.locator('.stat', { hasText: 'Consumer lag' }).locator('.stat-value').innerText()).toBe(
+    '590',
+  )
+  expect(
+    await page.getByRole('figure', { name: 'Consumer lag' }).locator('.chart-legend b').innerText(),
+  ).toBe('590')
+  await page.unrouteAll({ behavior: 'wait' })
+})
+
+test('a time label at the end of the axis fits into the chart', async () => {
+  const page = await app.open('#/')
+  await page.route('**/api/view/cluster-history', async (route) => {
+    // The axis ends at a full minute, so it has a label there.
+    const total = [0, 60_000].map((ms) => ({ timeMs: 1_800_000_000_000 + ms, consumerLag: 1 }))
+    await route.fulfill({ json: { ...(await (await route.fetch()).json()), total } })
+  })
+  await page.addInitScript(`{
+    const { fillText } = CanvasRenderingContext2D.prototype
+    window.labels = {}
+    CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+      labels[text] = this.canvas.width - x - this.measureText(text).actualBoundingBoxRight
+      fillText.call(this, text, x, y)
+    }
+  }`)
+  await page.reload()
+  await expect.poll(() => page.evaluate(`'08:01:00' in labels`), WAIT).toBe(true)
+  expect(await page.evaluate(`labels['08:01:00']`)).toBeGreaterThanOrEqual(0)
+  await page.unrouteAll({ behavior: 'wait' })
 })
 
 test('leadership is transferred after a confirmation', async () => {
@@ -101,3 +139,39 @@ test('without a quorum, both pages show what the last member knows, and others s
   await page.getByText('This member knows no leader').waitFor()
   await page.getByText('This data can be read only through a leader.').waitFor()
 })
+
+test.each([
+  ['en-US', 'light'],
+  ['en-US', 'dark'],
+  ['zh-CN', 'light'],
+  ['zh-CN', 'dark'],
+] as const)(
+  'a member that is cut off shows one list of steps, the safe ones first: %s, %s',
+  async (locale, colorScheme) => {
+    const page = await app.open('#/', { locale, colorScheme, viewport: { width: 1280, height: 800 } })
+    await page.locator('.verdict-command', { hasText: 'member recover' }).waitFor()
+    await screenshot(page, `overview-cut-off-${locale}-${colorScheme}`)
+    expect(await page.locator('.verdict ol').count()).toBe(1)
+    const steps = page.locator('.verdict ol > li')
+    const others = app.cluster.group.members.filter(({ alive }) => !alive)
+    const links = await steps.first().getByRole('link').all()
+    expect(await Promise.all(links.map((link) => link.getAttribute('href')))).toEqual(
+      others.map((member) => app.cluster.url(member)),
+    )
+    expect(await steps.first().locator('pre').innerText()).toMatch(/^dledger-cli status /)
+    expect(await steps.last().innerText()).toContain('member recover')
+    expect(await accessibilityViolations(page)).toEqual([])
+
+    const errors: string[] = []
+    page.context().on('console', (message) => errors.push(message.text()))
+    const opened = page.context().waitForEvent('page')
+    await steps.last().getByRole('link').click()
+    const manual = await opened
+    await manual.waitForLoadState()
+    expect(await manual.locator(':target').innerText()).toBe('No leader')
+    await expect.poll(async () => (await manual.locator(':target').boundingBox())?.y, WAIT).toBeLessThan(100)
+    expect(await manual.locator('html').getAttribute('data-theme')).toBe(colorScheme)
+    expect(errors).toEqual([])
+    await screenshot(manual, `runbook-${locale}-${colorScheme}`, false)
+  },
+)

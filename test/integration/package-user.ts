@@ -75,6 +75,9 @@ export async function expectUsable(installed: InstalledPackage, project: string)
     expect(await (await fetch(`${http}/metrics`)).text()).toContain('process_cpu_seconds_total')
     const consoleUrl = /console +(http\S+)/.exec(output)?.[1] ?? ''
     expect(await (await fetch(consoleUrl)).text()).toContain('assets/main-')
+    expect(await (await fetch(new URL('manual/operating/runbook.html', consoleUrl))).text()).toContain(
+      'id="no-leader"',
+    )
     const endpoints = /clients +(\S+)/.exec(output)?.[1] ?? ''
     const client = await exec(join(installed.bin, 'node'), [join(project, 'app.js'), endpoints], {
       ...options,

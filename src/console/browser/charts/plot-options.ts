@@ -46,7 +46,8 @@ export function plotOptions(host: HTMLElement, setup: PlotSetup): uPlot.Options 
     width: host.clientWidth,
     height: PLOT_HEIGHT,
     ms: 1,
-    padding: [8, 16, 0, 0],
+    // Half of a time label lies to the right of its tick, which can be at the end of the axis.
+    padding: [8, 30, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: 'time' }, bind: { dblclick: () => null } },
     scales: { y: { range: (_plot, _min, max) => [0, Math.max(1, max * 1.1)] } },

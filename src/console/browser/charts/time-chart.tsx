@@ -32,7 +32,12 @@ const t = strings({
 export interface TimeChartProps<Row extends Sample> extends Pick<PlotSetup, 'scale' | 'formatTick'> {
   readonly title: string
   /** At most three, and always the same ones. */
-  readonly series: readonly { readonly label: string; readonly read: (row: Row) => number | undefined }[]
+  readonly series: readonly {
+    readonly label: string
+    readonly read: (row: Row) => number | undefined
+    /** A newer reading, which the legend shows in place of the last sample. */
+    readonly current?: number | undefined
+  }[]
   /** Oldest first. */
   readonly rows: readonly Row[]
   readonly intervalMs: number
@@ -90,10 +95,17 @@ export function TimeChart<Row extends Sample>(props: TimeChartProps<Row>): JSX.E
       <figcaption>
         <h3>{title}</h3>
         <ul class="chart-legend" aria-hidden="true">
-          {series.map(({ label }, at) => (
+          {series.map(({ label, current }, at) => (
             <li key={label}>
               <span class={`chart-key chart-key-${at + 1}`} />
-              {label} <b>{format(columns.values[at]?.at(cursor ?? -1) ?? undefined)}</b>
+              {label}{' '}
+              <b>
+                {format(
+                  (cursor === undefined ? current : undefined) ??
+                    columns.values[at]?.at(cursor ?? -1) ??
+                    undefined,
+                )}
+              </b>
             </li>
           ))}
         </ul>

@@ -6,6 +6,7 @@ import { formatTime } from '../core/format.ts'
 import type { Query } from '../core/query.ts'
 import { visible } from '../core/text.ts'
 import { Button } from './button.tsx'
+import { Prose } from './prose.tsx'
 import { common } from './strings.ts'
 import type { Tone } from './values.tsx'
 
@@ -106,7 +107,9 @@ export function ErrorNotice(props: {
       title={isUnknown ? common.outcomeUnknown : titleOf(error)}
       action={retry}
     >
-      <p>{visible(onRetry ? readFailure(error) : error.message, true)}</p>
+      <p>
+        <Prose value={onRetry ? readFailure(error) : error.message} hasLines />
+      </p>
       {isUnknown && <p role="alert">{common.outcomeUnknownHint}</p>}
       {error.lacksPermission && <p>{common.forbiddenHint}</p>}
     </Notice>

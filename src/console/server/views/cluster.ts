@@ -1,15 +1,23 @@
 /** The data of the Overview and Raft pages. `dledger.v1.Monitor` gathers and merges it. */
 import { z } from 'zod'
 import type { ClusterEvents, ClusterHistory, ClusterStatus } from '../../../rpc/generated/monitor-types.ts'
+import { type AdviceStep, adviceSteps } from '../advice/advice-steps.ts'
 import type { View } from '../api.ts'
 
 const sinceMs = z.int().nonnegative().default(0)
 
+export interface AdvisedStatus extends ClusterStatus {
+  readonly steps: readonly AdviceStep[]
+}
+
 export const clusterStatusView = {
   name: 'cluster-status',
   request: z.object({}),
-  run: (rpc): Promise<ClusterStatus> => rpc.call('dledger.v1.Monitor/GetStatus', {}),
-} as const satisfies View<object, ClusterStatus>
+  async run(rpc): Promise<AdvisedStatus> {
+    const status = await rpc.call('dledger.v1.Monitor/GetStatus', {})
+    return { ...status, steps: adviceSteps(status.groups) }
+  },
+} as const satisfies View<object, AdvisedStatus>
 
 export const clusterHistoryView = {
   name: 'cluster-history',

@@ -14,6 +14,7 @@ import {
   Time,
   useQuery,
   view,
+  Prose,
   visible,
 } from '../../kit/index.ts'
 import { eventText } from './event-text.ts'
@@ -90,7 +91,7 @@ function Row({
             <Badge>{visible(event.group)}</Badge>{' '}
           </>
         )}
-        {visible(eventText(event))}
+        <Prose value={eventText(event)} />
       </span>
       <span class="muted nowrap">
         <Time ms={event.timeMs} relative />

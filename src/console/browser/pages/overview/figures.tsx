@@ -74,9 +74,12 @@ export function Scope({ groups }: { readonly groups: readonly BrokerGroupStatus[
 export function KeyFigures({
   history,
   groups,
+  lag,
 }: {
   readonly history: ClusterHistory
   readonly groups: readonly BrokerGroupStatus[]
+  /** The cluster's lag, from the reading that the list of groups shows. Without that reading, the last sample is shown. */
+  readonly lag: number | undefined
 }): JSX.Element {
   const points = selectedPoints(history)
   const current = (figure: keyof HistoryPoint, format: (value: number) => string): string | undefined => {
@@ -97,7 +100,11 @@ export function KeyFigures({
         value={current('messagesOutPerSecond', formatRate)}
         hint={current('bytesOutPerSecond', formatByteRate)}
       />
-      <Stat label={t.consumerLag} value={current('consumerLag', formatNumber)} hint={t.unacknowledged} />
+      <Stat
+        label={t.consumerLag}
+        value={lag === undefined ? current('consumerLag', formatNumber) : formatNumber(lag)}
+        hint={lag !== undefined && points !== history.total ? t.ofAllGroups : t.unacknowledged}
+      />
       <Stat
         label={t.commitLatency}
         value={current('commitP99Ms', formatDuration)}
@@ -113,7 +120,13 @@ export function KeyFigures({
   )
 }
 
-export function Charts({ history }: { readonly history: ClusterHistory }): JSX.Element {
+export function Charts({
+  history,
+  lag,
+}: {
+  readonly history: ClusterHistory
+  readonly lag: number | undefined
+}): JSX.Element {
   const { intervalMs } = history
   const { firstMs, lastMs } = windowOf(history.total, selectedRange().ms)
   const shared = {
@@ -159,7 +172,12 @@ export function Charts({ history }: { readonly history: ClusterHistory }): JSX.E
       <TimeChart
         {...shared}
         title={t.consumerLag}
-        series={[line(t.lag, 'consumerLag')]}
+        series={[
+          {
+            ...line(t.lag, 'consumerLag'),
+            current: selectedPoints(history) === history.total ? lag : undefined,
+          },
+        ]}
         scale="count"
         format={formatNumber}
         formatTick={formatCompact}

@@ -1,17 +1,39 @@
 /** The consumer groups with the most unacknowledged messages. */
 import type { JSX } from 'preact'
 import type { groupsView } from '../../../server/views/catalog/lists.ts'
-import { Button, Card, Empty, formatNumber, href, Loaded, TextLink, useQuery, view } from '../../kit/index.ts'
+import {
+  Button,
+  Card,
+  Empty,
+  formatNumber,
+  href,
+  Loaded,
+  type Query,
+  TextLink,
+  useQuery,
+  view,
+} from '../../kit/index.ts'
 import { Missing } from './missing.tsx'
 import { t } from './strings.ts'
 
 const REQUEST = { sort: 'lag', isDescending: true, filter: 'lagging', limit: 6 } as const
 
-/** Without any leader, the request would only wait for one and fail, so it is not made. */
-export function LaggingGroups({ isLeaderless }: { readonly isLeaderless: boolean }): JSX.Element {
-  const query = useQuery((signal) => view<typeof groupsView>('groups', REQUEST, signal), [], {
+type LagReading = Awaited<ReturnType<typeof groupsView.run>>
+
+/** The lag of the cluster and of its groups. Without any leader, the request would only wait for one and fail, so it is not made. */
+export function useLag(isLeaderless: boolean): Query<LagReading> {
+  return useQuery((signal) => view<typeof groupsView>('groups', REQUEST, signal), [], {
     isEnabled: !isLeaderless,
   })
+}
+
+export function LaggingGroups({
+  query,
+  isLeaderless,
+}: {
+  readonly query: Query<LagReading>
+  readonly isLeaderless: boolean
+}): JSX.Element {
   return (
     <Card
       title={t.mostLag}

@@ -7,7 +7,15 @@ export const t = strings({
     groupsHealthy: (count: number, all: number) => `${count} of ${all} broker groups are healthy.`,
     openRaft: 'View Raft',
     partialView: (id: number, group: string) =>
-      `This is the view of member ${id} of ${group}. If it is cut off, the other members may still have a leader. Check their consoles before you recover anything.`,
+      `This is the view of member ${id} of ${group}. If it is cut off, the other members may still have a leader.`,
+    compare:
+      'Check whether the other members have a leader. If they have one, recover nothing, and repair only the network. Open their consoles, or run the command on another host.',
+    consoleOf: (id: number, url: string) => `Console of member ${id} (${url})`,
+    noConsole: (id: number, endpoint: string) => `Member ${id} (${endpoint}): console address unknown`,
+    confirm: 'Before you go on, check from another host that the problem persists.',
+    irreversible: 'Cannot be undone',
+    lossy: 'Can lose messages',
+    ofAllGroups: 'in all broker groups',
     needsLeader: 'Consumer lag is unknown without a leader',
     standby: 'Standby',
     recoveryPoint: (site: string, seconds: number | undefined, objective: number) =>
@@ -67,7 +75,15 @@ export const t = strings({
     groupsHealthy: (count, all) => `${all} 个 Broker 组中有 ${count} 个健康。`,
     openRaft: '查看 Raft',
     partialView: (id, group) =>
-      `这是 ${group} 的成员 ${id} 看到的状态。如果它被网络隔离，其他成员可能仍有 Leader。执行任何恢复操作之前，请先查看它们的控制台。`,
+      `这是 ${group} 的成员 ${id} 看到的状态。如果它被网络隔离，其他成员可能仍有 Leader。`,
+    compare:
+      '先确认其他成员是否有 Leader。如果有，请勿执行恢复操作，只需修复网络。请打开它们的控制台，或在另一台主机上运行下面的命令。',
+    consoleOf: (id, url) => `成员 ${id} 的控制台（${url}）`,
+    noConsole: (id, endpoint) => `成员 ${id}（${endpoint}）：控制台地址未知`,
+    confirm: '继续之前，请在另一台主机上确认问题仍然存在。',
+    irreversible: '无法撤销',
+    lossy: '可能丢失消息',
+    ofAllGroups: '全部 Broker 组合计',
     needsLeader: '没有 Leader，无法获知消费堆积',
     standby: '备用站点',
     recoveryPoint: (site, seconds, objective) =>

@@ -1,17 +1,18 @@
 /** The verdict of `dledger-cli status`, with its reasons and advice. Members write those in English. */
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-preact'
 import type { JSX } from 'preact'
-import type { BrokerGroupStatus, ClusterStatus } from '../../../../rpc/generated/monitor-types.ts'
-import { Badge, Button, CodeBlock, CopyButton, href, Notice, visible } from '../../kit/index.ts'
+import type { AdvisedStatus } from '../../../server/views/cluster.ts'
+import type { BrokerGroupStatus } from '../../../../rpc/generated/monitor-types.ts'
+import { Badge, Button, href, Notice, Prose, visible } from '../../kit/index.ts'
 import { summaryText, verdictName, verdictTone, worstFirst } from '../raft/status.tsx'
 import { mayHaveHiddenLeader } from '../raft/topology.ts'
-import { type AdviceStep, adviceSteps } from './advice-steps.ts'
+import { Advice } from './advice.tsx'
 import { t } from './strings.ts'
 
 const ICONS = { good: CircleCheck, warn: TriangleAlert, bad: CircleAlert }
 const SENTENCES_SHOWN = 5
 
-export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Element {
+export function Verdict({ status }: { readonly status: AdvisedStatus }): JSX.Element {
   const tone = verdictTone(status.verdict)
   const Icon = ICONS[tone]
   const groups = worstFirst(status.groups)
@@ -43,10 +44,17 @@ export function Verdict({ status }: { readonly status: ClusterStatus }): JSX.Ele
       )}
       <Findings title={t.reasons} sentences={sentences(({ reasons }) => reasons)} />
       <Findings title={t.warnings} sentences={sentences(({ warnings }) => warnings)} />
-      <Findings title={t.advice} sentences={sentences(({ advice }) => advice)} List={Advice} />
       {groups.map((group) => (
         <Standby key={group.group} group={group} isNamed={groups.length > 1} />
       ))}
+      {status.steps.length > 0 && (
+        <div class="verdict-findings">
+          <h3>{t.advice}</h3>
+          <div>
+            <Advice steps={status.steps} namesGroups={groups.length > 1} />
+          </div>
+        </div>
+      )}
       {notes.length > 0 && (
         <details class="verdict-notes">
           <summary>{t.securityNotes(notes.length)}</summary>
@@ -80,7 +88,6 @@ function Standby({
           {points.join(' ')}
         </p>
         {standby.reasons.length > 0 && <Sentences sentences={standby.reasons} />}
-        {standby.advice.length > 0 && <Advice sentences={standby.advice} />}
       </div>
     </div>
   )
@@ -89,11 +96,9 @@ function Standby({
 function Findings({
   title,
   sentences,
-  List = Sentences,
 }: {
   readonly title: string
   readonly sentences: readonly string[]
-  readonly List?: typeof Sentences
 }): JSX.Element | null {
   if (sentences.length === 0) return null
   const rest = sentences.slice(SENTENCES_SHOWN)
@@ -101,11 +106,11 @@ function Findings({
     <div class="verdict-findings">
       <h3>{title}</h3>
       <div>
-        <List sentences={sentences.slice(0, SENTENCES_SHOWN)} />
+        <Sentences sentences={sentences.slice(0, SENTENCES_SHOWN)} />
         {rest.length > 0 && (
           <details>
             <summary>{t.more(rest.length)}</summary>
-            <List sentences={rest} />
+            <Sentences sentences={rest} />
           </details>
         )}
       </div>
@@ -117,38 +122,10 @@ function Sentences({ sentences }: { readonly sentences: readonly string[] }): JS
   return (
     <ul lang="en">
       {sentences.map((text, at) => (
-        <li key={at}>{visible(text)}</li>
+        <li key={at}>
+          <Prose value={text} />
+        </li>
       ))}
     </ul>
-  )
-}
-
-function Advice({ sentences }: { readonly sentences: readonly string[] }): JSX.Element {
-  return (
-    <div class="stack">
-      {sentences.map(adviceSteps).map((steps, at) => {
-        const items = steps.map((step, index) => <Step key={index} {...step} />)
-        return steps.length > 1 ? <ol key={at}>{items}</ol> : <ul key={at}>{items}</ul>
-      })}
-    </div>
-  )
-}
-
-function Step({ text, commands, page }: AdviceStep): JSX.Element {
-  return (
-    <li>
-      <span lang="en">{visible(text)}</span>
-      {commands.map((command) => (
-        <div key={command} class="verdict-command">
-          <CodeBlock value={command} />
-          <CopyButton value={command} />
-        </div>
-      ))}
-      {page !== undefined && (
-        <span class="muted" lang="en">
-          See {visible(page)}
-        </span>
-      )}
-    </li>
   )
 }

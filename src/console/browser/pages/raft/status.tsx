@@ -1,7 +1,7 @@
 /** The cluster's status, and the words and badges for verdicts and roles. The Overview page uses them too. */
 import type { JSX } from 'preact'
-import type { clusterStatusView } from '../../../server/views/cluster.ts'
-import type { BrokerGroupStatus, ClusterStatus } from '../../../../rpc/generated/monitor-types.ts'
+import type { AdvisedStatus, clusterStatusView } from '../../../server/views/cluster.ts'
+import type { BrokerGroupStatus } from '../../../../rpc/generated/monitor-types.ts'
 import { Badge, strings, type Tone, view } from '../../kit/index.ts'
 import type { Node, Role } from './topology.ts'
 
@@ -76,7 +76,7 @@ const ROLE_TONES: Readonly<Record<Role, Tone>> = {
   silent: 'bad',
 }
 
-export function loadStatus(signal?: AbortSignal): Promise<ClusterStatus> {
+export function loadStatus(signal?: AbortSignal): Promise<AdvisedStatus> {
   return view<typeof clusterStatusView>('cluster-status', {}, signal)
 }
 
