@@ -34,6 +34,8 @@ export interface MemberQueriesOptions {
   readonly readIndex: () => Promise<LogIndex>
   readonly rebuilds: Rebuilds
   readonly clock: Clock
+  /** As in `QueryAdminOptions`. */
+  readonly timeout?: (ms: number) => AbortSignal
   readonly logger: Logger
 }
 
@@ -63,8 +65,10 @@ export class MemberQueries {
       view: machine,
       reader,
       readIndex: options.readIndex,
+      timeout: options.timeout ?? ((ms) => AbortSignal.timeout(ms)),
       waitApplied: (applied, signal) => log.waitApplied(applied, signal),
       bodiesFrom: (position) => log.retained.bodiesFrom(position),
+      bodyAround: (position) => log.retained.bodyAround(position),
     })
     this.#running = index.run(this.#stop.signal)
   }

@@ -19,6 +19,7 @@ import {
 import {
   type BrowseStart,
   currentDeliveryStatesOf,
+  deliveryStatesOf,
   entriesUntil,
   type FoundMessage,
   type LogTrace,
@@ -30,7 +31,7 @@ import {
   unloggedReadersOf,
   type WaitingAnswer,
   type WaitingMessages,
-  withClassicRetries,
+  withRetries,
 } from '../broker/api/queries.ts'
 import type { MachineView } from '../broker/api/state.ts'
 import { Admission } from '../routing/admission.ts'
@@ -64,9 +65,24 @@ export interface QueryAdminOptions {
   readonly reader: MessageReader
   /** Asks the leader for the index that a linearizable read starting now must wait for. */
   readonly readIndex: () => Promise<LogIndex>
+  /** Returns a signal that aborts after this time. */
+  readonly timeout: (ms: number) => AbortSignal
   readonly waitApplied: (index: LogIndex, signal: AbortSignal) => Promise<void>
   /** The bodies of applied entries that start at or after a position. */
   readonly bodiesFrom: (position: LogPosition) => AsyncIterable<Uint8Array>
+  /** The body of the applied entry that holds a position, and the position of that body. */
+  readonly bodyAround: (
+    position: LogPosition,
+  ) => Promise<{ position: LogPosition; body: Uint8Array } | undefined>
+}
+
+/** Where the log scan of a trace begins. */
+interface ScanStart {
+  readonly position: LogPosition
+  /** The entry that holds `position`. The claims of waiting consumers are in the entry of the send. */
+  readonly entry?: { readonly position: LogPosition; readonly body: Uint8Array } | undefined
+  /** Retention has deleted entries that followed the message. */
+  readonly isLate: boolean
 }
 
 export class QueryAdmin {
@@ -133,7 +149,7 @@ export class QueryAdmin {
   async read<T>(query: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.#admission.enter(0)
     try {
-      const signal = AbortSignal.timeout(WAIT_MS_MAX)
+      const signal = this.#options.timeout(WAIT_MS_MAX)
       await this.#options.waitApplied(await this.#options.readIndex(), signal)
       return await query(signal)
     } finally {
@@ -162,36 +178,46 @@ export class QueryAdmin {
     const { messageId } = storedMessage(found, false)
     const find = async (retryTopic: string): Promise<readonly MessageLocation[]> =>
       messageId ? this.#options.queries.byId(messageId, retryTopic, signal) : []
-    const stands = await currentDeliveryStatesOf(view, found, find)
-    const returned: MessageLocation[] = []
-    for (const retryTopic of retryTopicsOf(view, stands)) returned.push(...(await find(retryTopic)))
+    const copies = new Map<string, readonly MessageLocation[]>()
+    for (const retryTopic of retryTopicsOf(view, deliveryStatesOf(view, found.queue, found.offset)))
+      copies.set(retryTopic, await find(retryTopic))
+    const returned = [...copies.values()].flat()
     const others = returned.filter(({ queue, offset }) => queue !== found.queue || offset !== found.offset)
-    const position = await this.#positionOf(found)
-    const scanning = AbortSignal.timeout(TRACE_MS_MAX)
+    const { position, entry, isLate } = await this.#scanStartOf(found)
+    const scanning = this.#options.timeout(TRACE_MS_MAX)
     const header = readStoredHeader(found.stored)
     const hasWaited =
       header?.messageType === MESSAGE_TYPE_DELAY || header?.messageType === MESSAGE_TYPE_TRANSACTION
     const log = await traceLog(
-      bodiesFrom,
+      async function* (from) {
+        if (entry !== undefined) yield entry.body
+        yield* bodiesFrom(from)
+      },
       position,
       [found, ...others.slice(0, QUERY_MESSAGES_MAX)],
       (stored) => Boolean(messageId) && storedMessage({ ...found, stored }, false).messageId === messageId,
       scanning,
-      { view, identity: hasWaited ? undefined : header, expiresAtMs: expiresAtOf(found.stored) },
+      {
+        view,
+        identity: hasWaited ? undefined : header,
+        expiresAtMs: expiresAtOf(found.stored),
+        precedingBytes: position - (entry?.position ?? position),
+      },
     )
+    // The states are read before any further wait, so that they match the last entry of the scan.
+    const stands = await currentDeliveryStatesOf(
+      view,
+      found,
+      async (retryTopic) => copies.get(retryTopic) ?? [],
+    )
+    const states = stands.map((delivery) => withRetries(view, delivery, log, others))
     const { events, bytesRead, complete } = log
     const early = hasWaited ? await this.#traceRepeats(found, header, scanning) : undefined
     const history = early?.events.length
       ? [...early.events, ...events].sort((one, other) => one.atMs - other.atMs)
       : events
     const groups: Draft<TraceGroup>[] = []
-    for (const delivery of stands) {
-      const { group, state, attempt, visibleAtMs, deadLetterTopic } = withClassicRetries(
-        view,
-        delivery,
-        events,
-        others,
-      )
+    for (const { group, state, attempt, visibleAtMs, deadLetterTopic } of states) {
       const isOver = state === 'done' || state === 'committed'
       const dead = isOver ? await this.#deadLetter(found, deadLetterTopic, signal) : null
       groups.push({
@@ -202,7 +228,8 @@ export class QueryAdmin {
         deadLetter: dead,
       })
     }
-    const truncated = !complete || early?.complete === false || returned.length >= QUERY_MESSAGES_MAX
+    const truncated =
+      isLate || !complete || early?.complete === false || returned.length >= QUERY_MESSAGES_MAX
     const unloggedReaders = unloggedReadersOf(view, found, stands, log)
     return {
       message: storedMessage(found, false),
@@ -272,12 +299,21 @@ export class QueryAdmin {
    * The log position at which a message entered its queue. A late pointer does not record that position, so it is searched by
    * time.
    */
-  async #positionOf({ queue, offset }: FoundMessage): Promise<LogPosition> {
-    const { reader, view, bodiesFrom } = this.#options
+  async #scanStartOf({ queue, offset }: FoundMessage): Promise<ScanStart> {
+    const { reader, view, bodiesFrom, bodyAround } = this.#options
     const { sinceSeconds = 0, position = 0 } = (await reader.entry(queue, offset)) ?? {}
-    if (sinceSeconds > 0) return positionByTime(bodiesFrom, view.floors.position, 1_000 * sinceSeconds)
+    const floor = view.floors.position
+    if (sinceSeconds > 0) {
+      const start = await positionByTime(bodiesFrom, floor, 1_000 * sinceSeconds)
+      return { position: start, isLate: start === floor && floor > 0 }
+    }
     // The page keeps the original position of a message that was moved.
-    return Math.max(position, view.floors.position) as LogPosition
+    if (position < floor) return { position: floor, isLate: true }
+    return {
+      position: position as LogPosition,
+      entry: await bodyAround(position as LogPosition),
+      isLate: false,
+    }
   }
 
   async #deadLetter(

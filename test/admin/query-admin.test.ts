@@ -5,6 +5,7 @@ import { searchPage } from '../../src/admin/search-page.ts'
 import { QUERIES_MAX } from '../../src/base/limits.ts'
 import { queueToken } from '../../src/broker/classic/message-token.ts'
 import { TOPIC_TYPE_MIXED } from '../../src/broker/machine/index.ts'
+import { declareSubscription } from '../../src/broker/subscription/declare-subscription.ts'
 import type { ListMessageResponse } from '../../src/rpc/generated/apache-admin-types.ts'
 import { Code } from '../../src/rpc/generated/apache-enums.ts'
 import { callsOf } from '../../src/rpc/protos.ts'
@@ -108,6 +109,31 @@ test.each(['orders', 'other'])('a trace goes on after a dead letter came back th
   const trace = await sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId: 'm0' }))
   expect(trace.events.map(({ type }) => type).join(' ')).toBe('delivered dead delivered dead delivered reset')
   expect(trace.eventsComplete).toBe(true)
+})
+
+async function traceOf(messageId: string): Promise<TraceMessageResponse> {
+  return sim.finish(query<TraceMessageResponse>('TraceMessage', { messageId }))
+}
+
+test('a trace shows the delivery to a consumer that was already waiting', async () => {
+  const receiving = sim.receive({ topic: 'orders', pollUntilMono: sim.clock.mono() + 10_000 })
+  await sim.run(1_000, 100)
+  await send(1, 'body')
+  expect(await sim.finish(receiving)).toHaveLength(1)
+  expect(await traceOf('m0')).toMatchObject({
+    events: [{ type: 'delivered', attempt: 1 }],
+    eventsComplete: true,
+  })
+})
+
+test.each([
+  ['earliest', 'waiting'],
+  ['latest', 'done'],
+])('in an unused subscription that starts at the %s message, an older one is %s', async (start, state) => {
+  await send(1, 'body')
+  const names = { group: 'shipping', topic: 'orders', user: '' }
+  await sim.finish(declareSubscription(sim.broker, { ...names, start, startTimeMs: 0, mayCreateGroup: true }))
+  expect(await traceOf('m0')).toMatchObject({ groups: [{ group: 'shipping', state }], eventsComplete: true })
 })
 
 test('a trace of a delayed message reads the log from when it was due', async () => {

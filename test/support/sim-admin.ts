@@ -97,6 +97,7 @@ export async function simAdmin(
   const running = index.run(stop.signal)
   const queries = new Queries({ view, reader, index, matcher: broker.matcher })
   const queryAdmin = new QueryAdmin({
+    timeout: (ms) => AbortSignal.timeout(ms),
     queries,
     waiting: new WaitingMessages({ view, log: broker.log, reader, scheduler: broker.scheduler }),
     view,
@@ -104,6 +105,7 @@ export async function simAdmin(
     readIndex: () => administration.broker.readIndex(),
     waitApplied: (applied, signal) => broker.log.waitApplied(applied, signal),
     bodiesFrom: (position) => broker.log.retained.bodiesFrom(position),
+    bodyAround: (position) => broker.log.retained.bodyAround(position),
   })
   const service = new ApacheAdmin({
     broker,

@@ -12,12 +12,13 @@ export {
 export { type SentMessage, sentMessageAt } from '../query/sent-message.ts'
 export {
   currentDeliveryStatesOf,
+  deliveryStatesOf,
   entriesUntil,
   type LogTrace,
   retryTopicsOf,
   traceLog,
   unloggedReadersOf,
-  withClassicRetries,
+  withRetries,
 } from '../query/trace.ts'
 export { type WaitingAnswer, WaitingMessages } from '../query/waiting-messages.ts'
 export { HeldOffsets } from '../restore/held-offsets.ts'

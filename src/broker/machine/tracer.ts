@@ -2,7 +2,7 @@
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Batch, Settlement } from './amqp/operations.ts'
 import type { RepeatedIdentity } from './dedupe/note-repeats.ts'
-import type { ClientHash, GroupId, QueueNumber, RequestKey } from './primitives.ts'
+import type { ClientHash, GroupId, QueueNumber, RequestKey, TopicId } from './primitives.ts'
 
 /** Follows one location of a message through the log. */
 export interface Tracer {
@@ -40,10 +40,19 @@ export type TraceStep =
   | { readonly type: 'clientLeft'; readonly client: ClientHash; readonly groupId: GroupId | null }
   | { readonly type: 'dead' | 'reset'; readonly groupId: GroupId }
   | { readonly type: 'offsetStored'; readonly groupId: GroupId; readonly isPast: boolean }
-  /** A classic consumer sent back the message `stored`, which need not be the traced one. */
+  /** The group has passed between pulls and claims, in one topic or in all. */
+  | {
+      readonly type: 'handedOver'
+      readonly groupId: GroupId
+      readonly topicId: TopicId | null
+      readonly isToPulls: boolean
+    }
+  /** The message `stored`, which need not be the traced one, was copied for a retry or as a dead letter. */
   | {
       readonly type: 'requeued'
       readonly groupId: GroupId
+      /** The request of a classic consumer that sent it back. `null`: the leader moved it to the group's other protocol. */
+      readonly sentBackBy: RequestKey | null
       readonly isDead: boolean
       readonly dueMs: number
       readonly stored: Uint8Array

@@ -61,6 +61,8 @@ interface Held {
   unconfirmed?: TraceEvent | undefined
   /** The delivery has lost its holder, so no late acknowledgement or change applies to it. */
   isReleased?: boolean
+  /** The event of a first claim that no later command has confirmed. `apply` refuses an early claim whose prediction was wrong. */
+  doubtful?: TraceEvent | undefined
 }
 
 const EVENTS_OF_OUTCOMES: Readonly<Record<Settlement['outcome'], TraceEventType>> = {
@@ -85,6 +87,8 @@ export class LocationHistory {
   readonly #held = new Map<GroupId, Held>()
   /** The attempt that was acked last. */
   readonly #acked = new Map<GroupId, number>()
+  /** The groups that have claimed the message in order. */
+  readonly #ordered = new Set<GroupId>()
   #nowMs = 0
   #timeWithLeader = 0
 
@@ -119,6 +123,8 @@ export class LocationHistory {
         return this.#end('dead', step.groupId)
       case 'reset':
         return this.#reset(step.groupId)
+      case 'handedOver':
+        return this.#handedOver(step)
       case 'offsetStored':
         return this.#event('committed', step.groupId)
       case 'requeued':
@@ -144,14 +150,37 @@ export class LocationHistory {
     }
   }
 
+  /** Removes the first claims of the groups for which the message is still new after the last step. */
+  retractRefused(isNew: (groupId: GroupId) => boolean): void {
+    for (const [groupId, { doubtful }] of this.#held)
+      if (doubtful !== undefined && isNew(groupId)) this.#retract(doubtful)
+  }
+
   #claimed({ groupId, request, client, invisibleMs, isNew }: Step<'claimed'>): void {
+    if (isNew === null) this.#ordered.add(groupId)
+    if (isNew === true) {
+      // The leader plans a first claim only while the group's cursor has not passed the message.
+      this.retractRefused((one) => one === groupId)
+      this.#held.delete(groupId)
+      this.#acked.delete(groupId)
+    }
     const last = this.#held.get(groupId)
-    if (isNew === (last !== undefined) || (last !== undefined && last.visibleAtMs > this.#timeWithLeader))
-      return
+    if (last === undefined ? isNew === false : last.visibleAtMs > this.#timeWithLeader) return
     const attempt = (last?.attempt ?? this.#acked.get(groupId) ?? 0) + 1
-    const held = { attempt, visibleAtMs: 0, client: hex(client), request: hex(request) }
+    const held: Held = { attempt, visibleAtMs: 0, client: hex(client), request: hex(request) }
     this.#held.set(groupId, held)
     this.#hide('delivered', groupId, held, invisibleMs)
+    if (isNew === true) held.doubtful = this.#events.at(-1)
+  }
+
+  /** A FIFO group that begins to pull restarts at its oldest unacknowledged message. Other groups keep their claims. */
+  #handedOver({ groupId, isToPulls }: Step<'handedOver'>): void {
+    if (!isToPulls) return
+    const held = this.#held.get(groupId)
+    if (held !== undefined) held.doubtful = undefined
+    if (!this.#ordered.has(groupId)) return
+    this.#held.delete(groupId)
+    this.#acked.delete(groupId)
   }
 
   #actOnDelivery(
@@ -160,6 +189,7 @@ export class LocationHistory {
     const { groupId, attempt } = step
     const held = this.#held.get(groupId)
     if (held?.attempt !== attemptOf(attempt)) return
+    held.doubtful = undefined
     const mayBeLate = step.acceptsLate === true && held.isReleased !== true
     if (held.visibleAtMs <= this.#timeWithLeader && !mayBeLate) return
     if (step.type === 'changed' || step.type === 'renewed')
@@ -206,7 +236,8 @@ export class LocationHistory {
   }
 
   /** The copy counts the attempts that have failed. */
-  #sentBack({ groupId, isDead, dueMs, stored }: Step<'requeued'>): void {
+  #sentBack({ groupId, sentBackBy, isDead, dueMs, stored }: Step<'requeued'>): void {
+    if (sentBackBy === null) return
     const type = isDead ? 'dead' : 'sentBack'
     const attempt = reconsumeTimesOf(stored)
     this.#events.push({ type, atMs: this.#nowMs, groupId, attempt, client: '', visibleAtMs: dueMs })

@@ -1,7 +1,7 @@
 /** Collects the steps in the log that concern one location of a message. */
 import type { QueueOffset } from '../../base/brand.ts'
 import type { Batch } from '../machine/amqp/operations.ts'
-import type { GroupId, QueueNumber } from '../machine/commands.ts'
+import type { GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
 import type { RepeatedIdentity } from '../machine/dedupe/note-repeats.ts'
 import type { EntryTimes } from '../machine/primitives.ts'
 import type { Tracer, TraceStep } from '../machine/tracer.ts'
@@ -16,7 +16,7 @@ type ScanClock = Readonly<Record<keyof EntryTimes | 'order', number>>
 export interface TracedMessage {
   readonly isCopy: (stored: Uint8Array) => boolean
   readonly identity: RepeatedIdentity | undefined
-  readonly topic: string | undefined
+  readonly topic: { readonly id: TopicId; readonly name: string } | undefined
 }
 
 export class StepCollector implements Tracer {
@@ -28,6 +28,8 @@ export class StepCollector implements Tracer {
   readonly #message: TracedMessage | undefined
   /** The request keys, client hashes and connections that have held the message. */
   readonly #receivers = new Set<string | number>()
+  /** The requests that have sent the message back. */
+  readonly #requests = new Set<string>()
   /** The groups whose stored offset is past this location. */
   readonly #committed = new Set<GroupId>()
   /** The last batch number of each holder. */
@@ -53,7 +55,7 @@ export class StepCollector implements Tracer {
   }
 
   add(step: TraceStep): void {
-    if (step.type === 'browsed') this.isBrowsed ||= step.topic === this.#message?.topic
+    if (step.type === 'browsed') this.isBrowsed ||= step.topic === this.#message?.topic?.name
     // The byte arrays of a step are views of the log's read buffer.
     else if (this.#concerns(step)) this.steps.push({ ...detached(step), ...this.#clock })
     if (step.type === 'claimed') this.#receivers.add(hex(step.request)).add(hex(step.client))
@@ -67,11 +69,21 @@ export class StepCollector implements Tracer {
     if (step.type === 'clientLeft') return this.#receivers.has(hex(step.client))
     if (step.type === 'disconnected') return this.#receivers.has(step.connection)
     if (step.type === 'offsetStored') return step.isPast && !this.#committed.has(step.groupId)
-    if (step.type === 'requeued') return this.#message?.isCopy(step.stored) === true
+    if (step.type === 'handedOver') return step.topicId === null || step.topicId === this.#message?.topic?.id
+    if (step.type === 'requeued')
+      return this.#message?.isCopy(step.stored) === true && this.#isFirst(step.sentBackBy)
     if (step.type !== 'deduplicated') return true
     const identity = this.#message?.identity
     const { identityA = identity?.identityA, identityB } = step.original
     return identityA === identity?.identityA && identityB === identity?.identityB
+  }
+
+  /** `apply` ignores a repeated request. */
+  #isFirst(request: Uint8Array | null): boolean {
+    if (request === null) return true
+    const isFirst = !this.#requests.has(hex(request))
+    this.#requests.add(hex(request))
+    return isFirst
   }
 }
 
@@ -80,6 +92,7 @@ function detached(step: TraceStep): TraceStep {
     ...step,
     ...('request' in step && { request: new Uint8Array(step.request) }),
     ...('client' in step && { client: new Uint8Array(step.client) }),
+    ...('sentBackBy' in step && { sentBackBy: step.sentBackBy && new Uint8Array(step.sentBackBy) }),
     ...('stored' in step && { stored: new Uint8Array(step.stored) }),
   }
 }

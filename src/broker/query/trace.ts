@@ -24,6 +24,9 @@ import { LocationHistory, type TraceEvent } from './trace-events.ts'
 import { groupsOfLinks } from './trace-links.ts'
 import { StepCollector } from './trace-steps.ts'
 
+/** A due retry that is in no queue after this time has been deleted. */
+const RETRY_LATE_MS_MAX = 60_000
+
 /** The current state of a message in one group. */
 export interface DeliveryState {
   readonly group: string
@@ -44,6 +47,10 @@ export interface LogTrace {
   readonly complete: boolean
   /** A JMS browser attached to the topic after the message was stored. */
   readonly isBrowsed: boolean
+  /** The groups that have passed between pulls and claims since the message was stored. */
+  readonly handedOver: ReadonlySet<GroupId>
+  /** The copies that were made for retries, in log order. Each enters its queue at `dueMs` or soon after. */
+  readonly retries: readonly { readonly groupId: GroupId; readonly dueMs: number }[]
 }
 
 /** The state of a message in each group that reads its topic. */
@@ -82,8 +89,12 @@ function stateOf(
   const claimed = group.topics.includes(topicId) ? view.stateOf(group.id, queue, offset) : undefined
   const stored = view.pullOffset(group.id, queue)
   if (claimed !== undefined && (stored === undefined || group.classic?.isClassic !== true)) return claimed
-  if (stored === undefined) return queueBacklog(view, group.id, queue) && 'uncommitted'
-  return offset < stored.offset ? 'committed' : 'uncommitted'
+  if (stored !== undefined) return offset < stored.offset ? 'committed' : 'uncommitted'
+  const backlog = queueBacklog(view, group.id, queue)
+  if (backlog === undefined) return undefined
+  if (group.classic?.isClassic === true || group.classic?.hasClusteringMembers === true) return 'uncommitted'
+  // The subscription has not been read yet. It skips the messages before its start.
+  return offset < backlog.next && offset >= (view.queue(queue)?.minOffset ?? 0) ? 'done' : 'waiting'
 }
 
 /**
@@ -114,26 +125,35 @@ export function retryTopicsOf(view: MachineView, states: readonly DeliveryState[
   ])
 }
 
-/** The state in a classic group that has sent the message back. `copies` are its locations in retry topics. */
-export function withClassicRetries(
+/**
+ * The state in a group for which the message was copied, because a classic consumer sent it back or the group changed its
+ * protocol. `copies` are the locations of the message in retry topics.
+ */
+export function withRetries(
   view: MachineView,
   delivery: DeliveryState,
-  events: readonly TraceEvent[],
+  { events, retries }: LogTrace,
   copies: readonly MessageLocation[],
 ): DeliveryState {
   const { groupId, state } = delivery
+  const keepsOffsets = state === 'committed' || state === 'uncommitted'
+  if (!keepsOffsets && state !== 'done') return delivery
   const last = events.findLast(
     (one) => one.groupId === groupId && (one.type === 'sentBack' || one.type === 'dead'),
   )
-  if (last?.type !== 'sentBack' || (state !== 'committed' && state !== 'uncommitted')) return delivery
-  const attempt = last.attempt + 1
-  // A retry enters its queue in an entry that is stamped with its due time or later.
-  if (last.visibleAtMs > view.now)
-    return { ...delivery, state: 'retrying', attempt, visibleAtMs: last.visibleAtMs }
-  const isQueued = copies.some(
-    ({ queue, offset }) => offset >= (view.pullOffset(groupId, queue)?.offset ?? Infinity),
-  )
-  return { ...delivery, state: isQueued ? 'retrying' : state, attempt }
+  const attempt = keepsOffsets && last?.type === 'sentBack' ? last.attempt + 1 : delivery.attempt
+  const pending = { ...delivery, state: keepsOffsets ? 'retrying' : 'waiting', attempt } as const
+  const topics = retryTopicsOf(view, [delivery]).map((name) => view.topic(name)?.id)
+  const queued = copies.filter(({ queue }) => topics.includes(view.queue(queue)?.topicId))
+  const made = retries.filter((one) => one.groupId === groupId)
+  const dueMs = made.at(-1)?.dueMs ?? 0
+  if (dueMs > view.now) return { ...pending, visibleAtMs: dueMs }
+  if (made.length > queued.length && view.now < dueMs + RETRY_LATE_MS_MAX) return pending
+  const unfinished = queued
+    .flatMap(({ queue, offset }) => deliveryStatesOf(view, queue, offset))
+    .find((one) => one.groupId === groupId && one.state !== 'done' && one.state !== 'committed')
+  if (unfinished === undefined) return { ...delivery, attempt }
+  return unfinished.state === 'inFlight' || unfinished.state === 'visible' ? unfinished : pending
 }
 
 /** The kinds of reader that may have received the message, and whose deliveries are not in the log. */
@@ -141,12 +161,12 @@ export function unloggedReadersOf(
   view: MachineView,
   { queue, stored }: { readonly queue: QueueNumber; readonly stored: Uint8Array },
   states: readonly DeliveryState[],
-  { events, isBrowsed }: LogTrace,
+  { events, isBrowsed, handedOver }: LogTrace,
 ): string[] {
   const links = [...(view.amqp.byFeed.get(-(view.queue(queue)?.topicId ?? 0)) ?? [])]
   const readers = {
     pull:
-      states.some(({ state }) => state.endsWith('committed')) ||
+      states.some(({ groupId, state }) => state.endsWith('committed') || handedOver.has(groupId)) ||
       events.some(({ type }) => type === 'committed'),
     mqtt: userPropertiesOf(stored).has(NAME_PROPERTY) || addressedName(stored) !== undefined,
     jms: isBrowsed || links.some(({ fields }) => ['topic', 'browser'].includes(fields.source.mode)),
@@ -160,6 +180,8 @@ interface TraceOptions {
   /** With an identity, the events include the dropped repeats of the message. */
   readonly identity?: RepeatedIdentity | undefined
   readonly expiresAtMs?: number
+  /** The commands that end within this many bytes of the first entry precede the message. */
+  readonly precedingBytes?: number
 }
 
 /**
@@ -172,11 +194,11 @@ export async function traceLog(
   locations: readonly MessageLocation[],
   isCopy: (stored: Uint8Array) => boolean,
   signal: AbortSignal,
-  { view, identity, expiresAtMs = 0 }: TraceOptions = {},
+  { view, identity, expiresAtMs = 0, precedingBytes = 0 }: TraceOptions = {},
 ): Promise<LogTrace> {
   const clock = { stampMs: 0, pausedMs: 0, setBackMs: 0, order: 0 }
   const collectors = locations.map((location, at) => {
-    const topic = view?.topicById(view.queue(location.queue)?.topicId ?? 0)?.name
+    const topic = view?.topicById(view.queue(location.queue)?.topicId ?? 0)
     return new StepCollector(location, clock, at === 0 ? { isCopy, identity, topic } : undefined)
   })
   let bytesRead = 0
@@ -185,6 +207,7 @@ export async function traceLog(
     const stepCount = collectors.reduce((sum, { steps }) => sum + steps.length, 0)
     complete = bytesRead < TRACE_BYTES_MAX && stepCount < TRACE_EVENTS_MAX && !signal.aborted
     if (!complete) break
+    const skippedBytes = bytesRead === 0 ? precedingBytes : 0
     bytesRead += body.byteLength
     const times = timesOf(body)
     if (times === undefined) continue
@@ -193,13 +216,21 @@ export async function traceLog(
       clock.pausedMs = Math.max(clock.pausedMs, times.pausedMs)
       clock.setBackMs = times.setBackMs
     }
-    for (const command of tracedCommands(body, times.size)) {
+    for (const command of tracedCommands(body, times.size, skippedBytes)) {
       clock.order++
       for (const collector of collectors) traceCommand(command, collector)
     }
   }
   const isBrowsed = collectors.some((collector) => collector.isBrowsed)
-  return { events: eventsOf(collectors, view, expiresAtMs), bytesRead, complete, isBrowsed }
+  const steps = collectors[0]?.steps ?? []
+  const handedOver = new Set(steps.flatMap((step) => (step.type === 'handedOver' ? step.groupId : [])))
+  const retries = steps.flatMap((step) =>
+    step.type === 'requeued' && !step.isDead
+      ? { groupId: step.groupId, dueMs: Math.max(step.dueMs, step.stampMs) }
+      : [],
+  )
+  const events = eventsOf(collectors, view, expiresAtMs)
+  return { events, bytesRead, complete, isBrowsed, handedOver, retries }
 }
 
 /** The entries of `bodies` up to the log time `lastMs`. */
@@ -220,22 +251,30 @@ function eventsOf(
   expiresAtMs: number,
 ): TraceEvent[] {
   const events: TraceEvent[] = []
-  const all = collectors.flatMap((collector, at) => {
+  const histories = collectors.map((collector, at) => {
     const groups = view && groupsOfLinks(view, collector, collector.steps)
     const history = new LocationHistory(events, { isRedriven: at > 0, expiresAtMs, groupsOfLinks: groups })
-    return collector.steps.map((step) => ({ history, step }))
+    return { collector, history }
   })
+  const all = histories.flatMap(({ collector, history }) =>
+    collector.steps.map((step) => ({ history, step })),
+  )
   for (const { history, step } of all.sort((one, other) => one.step.order - other.step.order))
     history.replay(step)
+  for (const { collector, history } of histories)
+    history.retractRefused(
+      (groupId) => (view?.consumer(groupId, collector.queue)?.cursor ?? Infinity) <= collector.offset,
+    )
   return events
 }
 
-function* tracedCommands(body: Uint8Array, start: number): Generator<Command> {
+function* tracedCommands(body: Uint8Array, start: number, skippedBytes: number): Generator<Command> {
   const view = viewOf(body)
   for (let at = start; at < body.byteLength; ) {
     const end = commandEnd(view, at)
     if (end === undefined) return
-    const command = TRACED_KINDS.has(view.getUint8(at)) ? decoded(body.subarray(at, end)) : undefined
+    const command =
+      end > skippedBytes && TRACED_KINDS.has(view.getUint8(at)) ? decoded(body.subarray(at, end)) : undefined
     if (command !== undefined) yield command
     at = end
   }

@@ -278,6 +278,8 @@ export function traceText({
     )
   // An older member sets only `eventsComplete`.
   if (truncated || (!eventsComplete && unloggedReaders.length === 0))
-    parts.push('The log was not read to its end: later events are missing.')
+    parts.push(
+      'Events can be missing: the scan reached its limit, or retention has deleted that part of the log.',
+    )
   return parts.join('\n\n')
 }

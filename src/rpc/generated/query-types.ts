@@ -181,7 +181,7 @@ export interface TraceMessageResponse {
   /** False if events can be missing. `truncated` and `unlogged_readers` give the cause. */
   readonly eventsComplete: boolean
   readonly logBytesRead: number
-  /** The scan of the log ended at its limit, and later events are missing. */
+  /** The scan of the log ended at its limit, or retention has deleted the entries with the first events. */
   readonly truncated: boolean
   /**
    * The readers whose deliveries are not in the log: pull (classic and pull consumers), mqtt (subscribers), or jms (browsers

@@ -33,3 +33,26 @@ test.each([
     expect(events.map(({ type }) => type)).toEqual(types)
   },
 )
+
+test('a trace omits an early claim that was refused', () => {
+  const events: TraceEvent[] = []
+  const history = new LocationHistory(events, { isRedriven: false, expiresAtMs: 0, groupsOfLinks: undefined })
+  const claim = (stampMs: number, groupId: number): void => {
+    const receiver = { request: requestKey(stampMs), client: clientHash(1), invisibleMs: 1000 }
+    history.replay({
+      type: 'claimed',
+      groupId,
+      ...receiver,
+      isNew: true,
+      stampMs,
+      setBackMs: 0,
+      pausedMs: 0,
+      order: 0,
+    })
+  }
+  claim(1, 1)
+  claim(2, 2)
+  claim(3, 1)
+  history.retractRefused((groupId) => groupId === 2)
+  expect(events).toMatchObject([{ type: 'delivered', groupId: 1, atMs: 3, attempt: 1 }])
+})

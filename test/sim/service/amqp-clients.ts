@@ -32,7 +32,7 @@ import { AmqpExplorer } from './amqp-explorer.ts'
 import { AmqpHistory } from './amqp-history.ts'
 import type { Cluster } from './cluster.ts'
 import type { HolderNetwork } from './holder-network.ts'
-import { halfOf, messageKey } from './messages.ts'
+import { halfOf, keysIn, messageKey } from './messages.ts'
 
 /** Above the serial numbers of the other clients' messages. */
 const FIRST_SERIAL = 700_000
@@ -176,7 +176,14 @@ export class AmqpClients {
           const handle = link.detached === undefined ? await prepare(link) : undefined
           if (handle === undefined) return
           this.#attached.add(plan.group)
-          await this.#receive(connection, link, handle)
+          await this.#receive(connection, link, (messages) => {
+            cluster.sightings.pushed(
+              'jms',
+              plan.group,
+              messages.flatMap(({ text }) => keysIn(Buffer.from(text))),
+            )
+            return handle(messages)
+          })
         },
       )
       const endMs = cluster.nowMs + prng.below(plan.pauseMsMax ?? 3_000)
@@ -215,11 +222,14 @@ export class AmqpClients {
       if (this.#errs(0.03)) return false
       const isRollback = this.#errs(0.15)
       if (!isRollback) move.outcome = 'unknown'
+      const accepted = isRollback ? [] : move.keys.map((key) => ({ key }))
+      const answered = this.#context.cluster.sightings.acknowledging(queueGroupName(INPUT), accepted)
       if (this.#errs(0.05)) {
         coordinator.transfer(encodeControl({ type: 'discharge', txnId, fail: isRollback }))
         return false
       }
       const isAccepted = verdictOf(await coordinator.discharge(txnId, isRollback)) === 'accepted'
+      answered(isAccepted)
       if (isAccepted && !isRollback) history.committed(move)
       else history.rolledBack(move)
       return true
@@ -233,6 +243,7 @@ export class AmqpClients {
         const [key = '', moveId] = text.slice(1).split('>')
         const outcome = this.#errs(0.15) ? this.#context.prng.pick([RELEASED, FAILED]) : ACCEPTED
         if (outcome === ACCEPTED) this.#history.read(group, key, Number(moveId))
+        if (outcome === ACCEPTED) this.#context.cluster.sightings.acknowledging(group, [{ key }])
         session.settle(id, id, outcome)
       }
       return true

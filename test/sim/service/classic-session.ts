@@ -8,6 +8,7 @@ import { Aborter } from '../../../src/base/signal.ts'
 import type { ClassicMember } from '../../../src/broker/classic/classic-operations.ts'
 import { RETRY_PREFIX } from '../../../src/broker/machine/catalog/topics.ts'
 import type { Receipt } from '../../../src/broker/machine/commands.ts'
+import { attemptOf } from '../../../src/broker/machine/consume/delivery-number.ts'
 import { type GroupPlan, TOPICS } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import { keyOf, ODD_TEXTS, wellFormed } from './messages.ts'
@@ -116,7 +117,7 @@ export class ClassicSession implements Session {
       return broker.classic.pop({ ...request, ...call, signal: new Aborter(), filter: filterOf(this.#plan) })
     })
     return answer?.value.map(({ stored, receipt }) => {
-      const received = { key: keyOf(stored), offset: undefined }
+      const received = { key: keyOf(stored), offset: undefined, attempt: attemptOf(receipt.attempt) }
       this.#receipts.set(received, receipt)
       return received
     })

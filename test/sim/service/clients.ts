@@ -22,6 +22,7 @@ import { MqttClients } from './mqtt-clients.ts'
 import { DELAY_MS_MAX, Producers } from './producers.ts'
 import type { Received } from './session.ts'
 import { HOUR_MS, LOG_SHAPE } from './settings.ts'
+import { TraceClient } from './trace-client.ts'
 
 /** The maximum difference between log time and true time while a majority of the clocks is correct. */
 const CLOCK_ERROR_MS = 2000
@@ -32,6 +33,7 @@ export class Clients {
   readonly ledger: LedgerClient
   readonly inspector: LogInspector
   readonly explorer: Explorer
+  readonly traces: TraceClient
   readonly mqtt: MqttClients | undefined
   readonly amqp: AmqpClients | undefined
   /** Periods in which all clocks were wrong. A delayed message pending during one may be delivered at any time. */
@@ -47,6 +49,7 @@ export class Clients {
     const prng = new Prng(cluster.settings.seed + 2)
     this.#cluster = cluster
     this.producers = new Producers(cluster, prng.split())
+    this.traces = new TraceClient(cluster, this.producers)
     this.ledger = new LedgerClient(cluster, prng.split())
     this.inspector = new LogInspector(cluster)
     const options = { cluster, inspector: this.inspector, check: this.#check.bind(this) }
@@ -68,6 +71,7 @@ export class Clients {
   start(): void {
     this.producers.start()
     this.explorer.start()
+    this.#cluster.spawn(this.traces.run())
     this.mqtt?.start()
     this.amqp?.start()
     for (const client of [this.inspector, this.ledger, ...this.#consumers]) this.#cluster.spawn(client.run())
@@ -85,6 +89,7 @@ export class Clients {
     this.producers.isSending = false
     this.ledger.isAppending = false
     this.explorer.isExploring = false
+    this.traces.isAsking = false
     this.amqp?.stopSending()
     await this.mqtt?.stopSending()
     await cluster.sleep(DELAY_MS_MAX / 2)

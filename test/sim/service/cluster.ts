@@ -23,6 +23,7 @@ import { type Service, ServiceMember, type MemberEnvironment } from './member.ts
 import { Operator } from './operator.ts'
 import { SendProbe } from './send-probe.ts'
 import type { ServiceSettings } from './settings.ts'
+import { TraceHistory } from './trace-history.ts'
 import { Watchdog } from './watchdog.ts'
 
 const CALL_TIMEOUT_MS = 15_000
@@ -45,6 +46,7 @@ export class Cluster implements MemberEnvironment {
   /** Called when the run has ended, to release real resources. */
   readonly cleanups: (() => void)[] = []
   readonly accounts = new Accounts(this)
+  readonly sightings = new TraceHistory(this)
   readonly holders: Holders
   readonly watchdog = new Watchdog(this)
   /** The faults that have ended. */

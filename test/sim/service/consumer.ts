@@ -104,6 +104,7 @@ export class Consumer {
     const { cluster } = this.#options
     const startMs = cluster.nowMs
     const messages = await this.#session.receive(messagesMax)
+    cluster.sightings.received(this.plan, this.#session instanceof ClassicSession, startMs, messages)
     if (messages?.length !== 0 || !cluster.isFaultFreeSince(startMs)) return messages
     // The broker retains a classic consumer's failed messages only after they have been sent back.
     if (this.#session instanceof ClassicSession) this.#unsettledPollMs = startMs
@@ -127,7 +128,12 @@ export class Consumer {
       this.deliveries.push({ key, group: deadLettersOf ?? name, deadLetter: deadLettersOf !== undefined })
     }
     const failed = messages.filter((message) => !processed.includes(message))
+    const answered = this.#options.cluster.sightings.acknowledging(
+      name,
+      deadLettersOf === undefined ? processed : [],
+    )
     const isSettled = await this.#session.settle(processed, failed)
+    answered(isSettled)
     if (isSettled && this.#unsettledPollMs !== undefined)
       this.emptyPolls.push(this.#periodSince(this.#unsettledPollMs))
     this.#unsettledPollMs = undefined

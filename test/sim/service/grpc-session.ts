@@ -1,6 +1,7 @@
 /** A gRPC consumer. It receives and acknowledges; a failed delivery times out. */
 import { Aborter } from '../../../src/base/signal.ts'
 import type { Receipt } from '../../../src/broker/machine/commands.ts'
+import { attemptOf } from '../../../src/broker/machine/consume/delivery-number.ts'
 import { type GroupPlan, LANES, LITE_TOPIC } from './catalog.ts'
 import type { Cluster } from './cluster.ts'
 import { keyOf } from './messages.ts'
@@ -51,7 +52,11 @@ export class GrpcSession implements Session {
     )
     return answer?.value.map(({ stored, offset, deadLetter, receipt }) => {
       const mayBeCopy = deadLetter || protocol === 'switching'
-      const received = { key: keyOf(stored), offset: mayBeCopy ? undefined : offset }
+      const received = {
+        key: keyOf(stored),
+        offset: mayBeCopy ? undefined : offset,
+        attempt: attemptOf(receipt.attempt),
+      }
       this.#receipts.set(received, receipt)
       this.#hasReceived = true
       return received

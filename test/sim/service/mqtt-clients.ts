@@ -36,6 +36,7 @@ export class MqttClients {
       keyOf: (serial) => messageKey(FIRST_SERIAL + serial),
       onEvent: (event) => {
         cluster.note(JSON.stringify(event))
+        if (event.type === 'received') cluster.sightings.pushed('mqtt', event.client, [event.key])
         const closed = cluster.leaders[0]?.service?.broker.machine.setting('group', '', SENDS_CLOSED_KEY)
         if (event.type === 'publish' && closed !== undefined) this.#sentWhileClosed.add(event.key)
       },

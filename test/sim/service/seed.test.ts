@@ -15,6 +15,7 @@ import {
   type ServiceFault,
   type ServiceSettings,
 } from './settings.ts'
+import { TRACE_TARGETS } from './trace-oracle.ts'
 import { drawYearSettings } from './year/plan.ts'
 import { KIND_NAMES } from './watchdog.ts'
 
@@ -95,7 +96,7 @@ test('a few seeds pass, and together commit every kind of command', async () => 
   ].map((kind) => `committed: ${kind}`)
   // Each new operation changes what a seed draws, so further seeds run only while a kind is missing.
   for (const seed of [4, 2, 3, 5, 6]) {
-    if (!kinds.some(isMissing)) break
+    if (![...kinds, ...TRACE_TARGETS.map((name) => `reached: ${name}`)].some(isMissing)) break
     verdicts.push(await runServiceSeed(shortened(seed, ['smallSteps', 'mqtt', 'amqp'])))
   }
   expect(verdicts.flatMap(({ failure }) => failure ?? [])).toEqual([])
@@ -110,6 +111,7 @@ test('a few seeds pass, and together commit every kind of command', async () => 
     'MQTT willsDiscarded',
     'AMQP transaction committed',
     'AMQP transaction rolledBack',
+    ...TRACE_TARGETS,
   ]
   expect(states.map((state) => `reached: ${state}`).filter(isMissing)).toEqual([])
 })

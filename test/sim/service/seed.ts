@@ -140,6 +140,7 @@ async function runWithClients(cluster: Cluster, conditions: readonly Condition[]
   await drainConditions(cluster, conditions)
   await clients.drain()
   checkMessages(cluster, clients)
+  clients.traces.check()
   await checkMembers(cluster, clients)
   checkRetention(cluster, clients)
   await checkIdle(cluster)

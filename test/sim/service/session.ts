@@ -11,6 +11,8 @@ export interface Received {
   readonly key: string
   /** The offset in the original queue; `undefined` for a retry or a dead letter that has a different offset. */
   readonly offset: number | undefined
+  /** Absent for a pulled message. */
+  readonly attempt?: number
 }
 
 /** One client of a consumer group. */

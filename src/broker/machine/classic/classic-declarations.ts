@@ -8,7 +8,7 @@ import { CLASSIC_LEVEL, POP_LEVEL, STATIC_TOPICS_LEVEL } from '../levels.ts'
 import { type MachineState, refused } from '../state.ts'
 import { MEMBER, QUEUE_MAPPING, REQUEUE, SUBSCRIPTIONS } from './classic-codec.ts'
 import type { ClassicGroupCommand } from './classic-commands.ts'
-import { traceCommitOffset, traceRequeue } from './classic-trace.ts'
+import { traceCommitOffset, traceRequeue, traceSetPopped, traceSetProtocol } from './classic-trace.ts'
 import { setQueueMapping } from './static-topics.ts'
 import { joinGroup, leaveGroup, setLocks } from './membership.ts'
 import { setConsumeMode, setPopped } from './pop-mode.ts'
@@ -74,7 +74,7 @@ export const CLASSIC_COMMANDS = {
     diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
-    trace: null,
+    trace: traceSetProtocol,
   },
   commitOffset: {
     kind: 86,
@@ -106,7 +106,7 @@ export const CLASSIC_COMMANDS = {
     diskSpace: 'uses',
     isBulk: false,
     isLazy: false,
-    trace: null,
+    trace: traceSetPopped,
   },
   setQueueMapping: {
     kind: 114,

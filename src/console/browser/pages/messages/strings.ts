@@ -114,7 +114,8 @@ export const t = strings({
     unloggedMqtt: 'Deliveries to MQTT subscribers are not in the timeline.',
     unloggedJms:
       'Deliveries to JMS browsers and to topic consumers without a named subscription are not in the timeline.',
-    traceIncomplete: 'The scan of the log ended at its limit, so later events are missing.',
+    traceIncomplete:
+      'Events can be missing: the scan reached its limit, or retention has deleted that part of the log.',
     attempt: (attempt: number) => `attempt ${attempt}`,
     client: (hash: string) => `client #${hash}`,
     invisibleUntil: (time: string) => `invisible until ${time}`,
@@ -228,7 +229,7 @@ export const t = strings({
     offsetsOnly: 'Remoting 协议和 Pull 消费者只保存位点，其投递记录不会出现在时间线中。',
     unloggedMqtt: '向 MQTT 订阅者的投递不会出现在时间线中。',
     unloggedJms: '向 JMS 队列浏览器和无命名订阅的主题消费者的投递不会出现在时间线中。',
-    traceIncomplete: '日志扫描已达上限，之后的事件未显示。',
+    traceIncomplete: '部分事件可能缺失：日志扫描已达上限，或这部分日志已按保留策略删除。',
     attempt: (attempt) => `第 ${attempt} 次投递`,
     client: (hash) => `客户端 #${hash}`,
     invisibleUntil: (time) => `${time} 前不可见`,
