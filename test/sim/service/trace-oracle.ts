@@ -52,7 +52,7 @@ interface GroupCase extends TraceAnswer {
   readonly later: readonly Sighting[]
   /** The most deliveries that the broker can have logged. */
   readonly deliveriesMax: number
-  expect(holds: boolean, promise: string): void
+  readonly expect: (holds: boolean, promise: string) => void
 }
 
 /** Fails the run if the answer is wrong. Returns the names of the cases that the answer covers. */
