@@ -33,20 +33,26 @@ export function distinctClients(reported: readonly ConnectedClient[]): Connected
   return distinctWorkers([...others, ...classic.values()])
 }
 
-/** Lists each worker once per consumer group, by the member that served it last. Other clients pass unchanged. */
+/**
+ * Lists each worker once per consumer group, by the member that served it last, unless another member has its session.
+ * Other clients pass unchanged.
+ */
 export function distinctWorkers(reported: readonly ConnectedClient[]): ConnectedClient[] {
+  const keyOf = ({ clientId, group }: ConnectedClient): string => JSON.stringify([clientId, group])
+  const sessions = reported.filter((client) => !isWorker(client))
   const reports = new Map<string, ConnectedClient[]>()
   for (const client of reported.filter(isWorker).sort((one, other) => other.silentMs - one.silentMs))
-    appendTo(reports, JSON.stringify([client.clientId, client.group]), client)
+    appendTo(reports, keyOf(client), client)
+  if (reports.size > 0) for (const client of sessions) reports.delete(keyOf(client))
   const workers = [...reports.values()].flatMap((all) => {
     const byTopic = new Map(all.flatMap(({ subscriptions }) => subscriptions).map((one) => [one.topic, one]))
     const connectedMs = Math.max(...all.map((one) => one.connectedMs))
     return all.slice(-1).map((latest) => ({ ...latest, connectedMs, subscriptions: [...byTopic.values()] }))
   })
-  return [...reported.filter((client) => !isWorker(client)), ...workers]
+  return [...sessions, ...workers]
 }
 
-/** Whether the client is a consumer without a session: an HTTP worker, or a consumer of this project's own clients. */
+/** Whether the client is a consumer without a session: an HTTP worker, or a gRPC consumer without a telemetry stream. */
 export function isWorker({ protocol, isSessionless }: ConnectedClient): boolean {
   return protocol === 'http' || isSessionless === true
 }

@@ -26,7 +26,7 @@ export interface WorkerRequest extends Owner {
   readonly address: string
   readonly userAgent: string
   /** Only a receive states a filter. */
-  readonly filter?: Omit<ClientSubscription, 'topic'>
+  readonly filter?: Omit<ClientSubscription, 'topic'> | undefined
   /** For a client that keeps its connection: the listing ends when the connection of the latest request closes. */
   readonly connection?: CallConnection | undefined
 }
@@ -36,6 +36,8 @@ export interface ReceiptChange {
   readonly ended: readonly string[]
   readonly held: readonly string[]
   readonly heldMs: number
+  /** Instead of `ended` and `held`: the change in the number of receipts. A renewal has 0, and its `heldMs`. */
+  readonly countChange?: number
 }
 
 /** Ends a request. A failed one has no change, and does not prolong the listing. */
@@ -45,6 +47,9 @@ interface Worker extends Owner, Pick<ConnectedClient, 'group' | 'address' | 'lan
   readonly firstMono: number
   /** The deadlines of the latest receipts, by checksum. A receipt that another member acknowledges stays until its deadline. */
   readonly receipts: Map<number, number>
+  /** The receipts that requests have only counted, and the latest of their deadlines. */
+  countedReceipts: number
+  countedUntilMono: number
   subscriptions: readonly ClientSubscription[]
   /** The keys of the workers on the connection of the latest request. */
   connectionKeys: Set<string> | undefined
@@ -144,6 +149,8 @@ export class WorkerTable implements LocalClients {
       version,
       firstMono: mono,
       receipts: new Map(),
+      countedReceipts: 0,
+      countedUntilMono: Number.NEGATIVE_INFINITY,
       subscriptions: [],
       connectionKeys: undefined,
       openRequests: 0,
@@ -169,8 +176,9 @@ export class WorkerTable implements LocalClients {
   #expire(key: string): void {
     const worker = this.#workers.get(key)
     if (worker === undefined || worker.openRequests > 0) return
-    if (this.#clock.mono() < Math.max(worker.activeMono, ...worker.receipts.values()) + WORKER_LINGER_MS)
-      return
+    const activeSinceMono = this.#clock.mono() - WORKER_LINGER_MS
+    if (worker.activeMono > activeSinceMono) return
+    if (Math.max(worker.countedUntilMono, ...worker.receipts.values()) > activeSinceMono) return
     this.#remove(key)
   }
 
@@ -183,9 +191,10 @@ export class WorkerTable implements LocalClients {
   }
 }
 
-function record(worker: Worker, { ended, held, heldMs }: ReceiptChange): void {
+function record(worker: Worker, { ended, held, heldMs, countChange }: ReceiptChange): void {
   const { receipts, heardMono } = worker
   worker.activeMono = Math.max(worker.activeMono, heardMono)
+  if (countChange !== undefined) return count(worker, countChange, heldMs)
   for (const receipt of ended) receipts.delete(crc32(Buffer.from(receipt)))
   for (const receipt of held) receipts.set(crc32(Buffer.from(receipt)), heardMono + heldMs)
   for (const [oldest, deadline] of receipts) {
@@ -193,6 +202,15 @@ function record(worker: Worker, { ended, held, heldMs }: ReceiptChange): void {
     receipts.delete(oldest)
     worker.activeMono = Math.max(worker.activeMono, deadline)
   }
+}
+
+function count(worker: Worker, countChange: number, heldMs: number): void {
+  const { heardMono, countedReceipts, countedUntilMono } = worker
+  const unexpired = heardMono < countedUntilMono ? countedReceipts : 0
+  // A renewal proves a receipt, even one that another member has issued.
+  worker.countedReceipts = Math.max(unexpired + countChange, heldMs > 0 ? 1 : 0)
+  worker.countedUntilMono =
+    worker.countedReceipts === 0 ? Number.NEGATIVE_INFINITY : Math.max(countedUntilMono, heardMono + heldMs)
 }
 
 function clientOf(worker: Worker, memberId: number, protocol: WorkerProtocol, mono: number): ConnectedClient {

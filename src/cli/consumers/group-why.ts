@@ -103,7 +103,7 @@ function connectionFlags(command: Command | null): string[] {
 
 function diagnosisText({ kind, name, lag, deadLetters, findings }: Diagnosis): string {
   const dead = deadLetters === 0 ? '' : `, ${countText(deadLetters, 'dead letter')}`
-  const lines = [`${SUBJECTS[kind]} ${name}: ${countText(lag, 'message')} in the backlog${dead}.`]
+  const lines = [`${SUBJECTS[kind]} ${name}: a lag of ${countText(lag, 'message')}${dead}.`]
   for (const { cause, text, message, commands } of findings) {
     lines.push('', cause === 'none' ? text.en : `${bold(cause)}: ${text.en}`)
     const { messageId, keys = [] } = message ?? {}

@@ -9,7 +9,7 @@ import { emptyList } from '../../base/memory/empty-list.ts'
 import type { Clock } from '../../base/ports.ts'
 import { readsLite } from '../../broker/api/catalog.ts'
 import type { MachineView } from '../../broker/api/state.ts'
-import type { EndRequest } from '../../core/worker-table.ts'
+import type { EndRequest, ReceiptChange } from '../../core/worker-table.ts'
 import { MESSAGING_PATH, AccessError } from '../../messaging/access.ts'
 import type { Client, Names } from '../../messaging/caller.ts'
 import { CONTACT } from '../../messaging/clients/client-life.ts'
@@ -45,7 +45,7 @@ import { pollingMs } from './receive/polling.ts'
 import type { ClientCommands } from './session/client-commands.ts'
 import type { ClientSessions } from './session/client-sessions.ts'
 import { metricsExportMethod } from './session/metrics-export.ts'
-import { OwnConsumers, SUCCEEDED } from './session/own-consumers.ts'
+import { counted, StreamlessConsumers } from './session/streamless-consumers.ts'
 import { Telemetry } from './session/telemetry.ts'
 import { statusReply } from './status-reply.ts'
 
@@ -65,18 +65,25 @@ export interface ProxyOptions {
   readonly access?: AccessControl
 }
 
+/** Rule: a call has at most one of these. */
+interface CallHooks<Request> {
+  readonly onAuthorized?: (client: Client, names: Names) => void
+  /** For a call that shows a consumer: the effect on the messages that the consumer holds. */
+  readonly heldChange?: (request: Request) => ReceiptChange
+}
+
 /** One for each member. */
 export class Proxy {
   /** For the server of `src/rpc`. */
   readonly methods: readonly Method[]
-  readonly ownConsumers: OwnConsumers
+  readonly streamless: StreamlessConsumers
   readonly #options: ProxyOptions
   readonly #telemetry: Telemetry
 
   constructor(options: ProxyOptions) {
     const { messaging, view, clock, storeHost, advertised } = options
     this.#options = options
-    this.ownConsumers = new OwnConsumers(options.memberId, clock)
+    this.streamless = new StreamlessConsumers(options.memberId, clock)
     this.#telemetry = new Telemetry({
       access: new CallerAccess(options.access),
       clock,
@@ -88,7 +95,7 @@ export class Proxy {
       seen: (caller) => messaging.seen(clientOfSession(caller)),
       announced: (caller, subscription, context) => {
         const client = clientOfSession(caller)
-        if (!client.hasSession) this.ownConsumers.announced(context, client, subscription)
+        if (!client.hasSession) this.streamless.announced(context, client, subscription)
         messaging.notify(CONTACT, client, contactOf(subscription), {
           bytes: subscriptions.encode(subscription).byteLength,
         })
@@ -96,20 +103,24 @@ export class Proxy {
     })
     this.methods = [
       this.#unary(SEND, this.#send),
-      this.#served(ACK_CODEC),
-      this.#served(CHANGE_CODEC),
+      this.#served(ACK_CODEC, { heldChange: ({ handles }) => counted(-handles.length) }),
+      this.#served(CHANGE_CODEC, { heldChange: ({ invisibleMs }) => counted(0, invisibleMs) }),
       this.#served(RECALL_CODEC),
-      this.#served(END_TRANSACTION_CODEC, ({ clientId }, { topic = '' }) => {
-        if (topic.length <= NAME_BYTES_MAX) this.sessions.addProducer(clientId, topic)
+      this.#served(END_TRANSACTION_CODEC, {
+        onAuthorized: ({ clientId }, { topic = '' }) => {
+          if (topic.length <= NAME_BYTES_MAX) this.sessions.addProducer(clientId, topic)
+        },
       }),
       this.#served(routeCodec(advertised)),
       this.#served(assignmentCodec(advertised)),
-      this.#served(DEAD_LETTER_CODEC),
-      this.#served(UPDATE_OFFSET_CODEC),
+      this.#served(DEAD_LETTER_CODEC, { heldChange: () => counted(-1) }),
+      this.#served(UPDATE_OFFSET_CODEC, { heldChange: () => counted(0) }),
       this.#served(GET_OFFSET_CODEC),
       this.#served(QUERY_OFFSET_CODEC),
       this.#served(SYNC_LITE_CODEC),
-      this.#served(HEARTBEAT_CODEC, ({ clientId }) => this.sessions.heard(clientId, clock.mono())),
+      this.#served(HEARTBEAT_CODEC, {
+        onAuthorized: ({ clientId }) => this.sessions.heard(clientId, clock.mono()),
+      }),
       this.#served(TERMINATION_CODEC),
       this.#stream(RECEIVE, this.#receive),
       this.#stream(PULL, this.#pull),
@@ -172,9 +183,9 @@ export class Proxy {
       })
       const asked = receiveOf(decoded, pollMs)
       caller.hasSession = asked.autoRenew || !isOwn
-      if (!caller.hasSession)
+      if (this.#isStreamless(context, caller))
         caller.onAuthorized = (names) => {
-          endListed = this.ownConsumers.begin(context, caller, names, decoded.filterExpression)
+          endListed = this.streamless.begin(context, caller, names, decoded.filterExpression)
         }
       const freeHandlers = freeHandlersOf(context, asked)
       const operation = freeHandlers === undefined ? RECEIVE : RECEIVE_FOR_HANDLERS
@@ -195,8 +206,8 @@ export class Proxy {
             messaging.release(caller, handles.slice(Math.max(0, itemsWritten - 1))),
         }
       })
+      endListed?.(counted(messages.length, messages.length === 0 ? 0 : (asked.invisibleMs ?? 0)))
       emptyList(messages)
-      endListed?.(SUCCEEDED)
       return reply
     } catch (error) {
       endListed?.(undefined)
@@ -208,37 +219,48 @@ export class Proxy {
   }
 
   readonly #pull: NamespacedHandler<StreamReply> = async (context, bytes, namespace) => {
+    let endListed: EndRequest | undefined
     try {
       const caller = this.#callerOf(context, bytes, namespace)
-      return {
-        items: await this.#options.messaging.call(
-          PULL,
-          caller,
-          pullOf(pullRequests.decode(bytes)),
-          pulledItems,
-        ),
-      }
+      const decoded = pullRequests.decode(bytes)
+      if (this.#isStreamless(context, caller))
+        caller.onAuthorized = (names) => {
+          endListed = this.streamless.begin(context, caller, names, decoded.filterExpression)
+        }
+      const items = await this.#options.messaging.call(PULL, caller, pullOf(decoded), pulledItems)
+      endListed?.(counted(0))
+      return { items }
     } catch (error) {
+      endListed?.(undefined)
       return { items: [statusReply(statusOf(error))] }
     }
   }
 
   #served<Request extends object, Result>(
     codec: CallCodec<Request, Result>,
-    onAuthorized?: (client: Client, names: Names) => void,
+    { onAuthorized, heldChange }: CallHooks<Request> = {},
   ): Method {
     return this.#unary(codec.operation, async (context, bytes, namespace) => {
+      let endListed: EndRequest | undefined
       try {
         const caller = this.#callerOf(context, bytes, namespace)
         if (onAuthorized !== undefined) caller.onAuthorized = (names) => onAuthorized(caller, names)
+        else if (heldChange !== undefined && this.#isStreamless(context, caller))
+          caller.onAuthorized = (names) => {
+            endListed = this.streamless.begin(context, caller, names)
+          }
         const { request, encode } = codec.decode(
           bytes,
           this.#telemetry.sessions.ofClient(caller.clientId)?.settings,
         )
         const { ownClientOperation: own } = codec
         const operation = own !== undefined && isOwnClient(context) ? own : codec.operation
-        return await this.#options.messaging.call(operation, caller, request, encode)
+        const change = heldChange?.(request)
+        const response = await this.#options.messaging.call(operation, caller, request, encode)
+        endListed?.(change)
+        return response
       } catch (error) {
+        endListed?.(undefined)
         const status = statusOf(error)
         return codec.refusal?.(bytes, status) ?? statusReply(status)
       }
@@ -255,6 +277,11 @@ export class Proxy {
     const path = `${MESSAGING_PATH}${method}`
     const handle = this.#options.messaging.isolatesNamespaces ? streamInNamespace(path, handler) : handler
     return { type: 'serverStream', path, handle, notTaken: refuseUntaken }
+  }
+
+  /** A client that has only a producer's stream, for its transactions, can consume too. */
+  #isStreamless(context: CallContext, { clientId }: Client): boolean {
+    return isOwnClient(context) || this.sessions.ofClient(clientId)?.settings.subscription === undefined
   }
 
   #callerOf(context: CallContext, request: Uint8Array, namespace = ''): PortCaller {

@@ -18,6 +18,8 @@ import { filtersText } from './filters-text.ts'
 
 /** Longer than a classic client's intervals for commits (5 s) and for rebalancing (20 s). */
 const STALLED_MS = 30_000
+/** A group that keeps up leaves no message undelivered for this long. */
+const WAITING_MS = 3_000
 /** A backlog of at least `UNEVEN_LAG_MIN` is uneven if one queue or consumer has this share of it. */
 const UNEVEN_SHARE = 0.8
 const UNEVEN_LAG_MIN = 10
@@ -56,6 +58,13 @@ export function diagnoseGroup(facts: GroupFacts): Finding[] {
   return condensed(all.length > 1 ? all.filter(({ cause }) => cause !== 'none') : all)
 }
 
+/** A consumer that works on its messages makes no call, so only the member that delivered them lists it. */
+export function unknownHolderWarnings(facts: GroupFacts): string[] {
+  const held = facts.queues.reduce((sum, queue) => sum + heldIn(queue), 0)
+  if (held === 0 || !facts.hasAllClients || consumersOf(facts).size > 0) return []
+  return [`a consumer that is not connected holds ${held} of the messages: it may still be handling them`]
+}
+
 /** One finding for each reason, the latest first. */
 export function refusalFindings(group: string, refusals: readonly ConsumerRefusal[]): Finding[] {
   return refusals
@@ -79,6 +88,15 @@ function hasFreeBacklog({ progress, isOrdered, lag }: LaggingQueue): boolean {
   return progress === 'claims' && !isOrdered && lag >= UNEVEN_LAG_MIN
 }
 
+function heldIn({ holdings }: LaggingQueue): number {
+  return Object.values(holdings).reduce((sum, count) => sum + count, 0)
+}
+
+/** A committed offset trails the work of its consumer by seconds, so it proves no wait before `STALLED_MS`. */
+function isBehind(queue: LaggingQueue): boolean {
+  return queue.lagMs >= (queue.progress === 'claims' && queue.lag > heldIn(queue) ? WAITING_MS : STALLED_MS)
+}
+
 function* groupStalls(facts: GroupFacts): Generator<Finding> {
   const { group, lag, hasAllClients } = facts
   if (facts.paused)
@@ -88,8 +106,7 @@ function* groupStalls(facts: GroupFacts): Generator<Finding> {
       group,
       '--no-paused',
     ])
-  if (consumersOf(facts).size > 0 || (lag === 0 && facts.paused)) return
-  // A client can receive without a telemetry stream, and then only its acknowledgements show it.
+  if (consumersOf(facts).size > 0 || lag === 0) return
   const isRecent = facts.consumedPerSecond > 0
   yield finding(
     'no-consumer',
@@ -222,14 +239,11 @@ function unwanted(facts: GroupFacts, queue: LaggingQueue): Finding | undefined {
   const { clients, receivers } = facts
   const listed = new Set(clients.map(({ clientId }) => clientId))
   const isKnown = facts.hasAllClients && receivers.every((id) => listed.has(id))
-  if (!isKnown || clients.length === 0 || isRetryTopic(queue.topic) || Object.keys(queue.holdings).length > 0)
-    return undefined
+  if (!isKnown || clients.length === 0 || isRetryTopic(queue.topic) || heldIn(queue) > 0) return undefined
   const topic = displayName(queue.topic)
   const all = clients.flatMap(({ subscriptions }) => subscriptions)
   if (clients.some(isRocketMqClient))
-    return all.length === 0 || all.some((one) => one.topic === queue.topic)
-      ? undefined
-      : noSubscriber(facts, topic)
+    return mayBeRead(facts, queue.topic) ? undefined : noSubscriber(facts, topic)
   const selectors = [...new Set(all.map(({ expression }) => expression))]
   if (
     facts.paused ||
@@ -245,6 +259,15 @@ function unwanted(facts: GroupFacts, queue: LaggingQueue): Finding | undefined {
       zh: `${topic} 中有消息等待，而每个消费者都设置了选择器：${selectors.join('; ')}。不匹配的消息会留在队列中。`,
     },
     ['message', 'browse', queue.topic, ...placeFlags(queue)],
+  )
+}
+
+/** After a failover, a busy worker is unknown to its new member, and states no subscription until it receives again. */
+function mayBeRead({ clients, queues }: GroupFacts, topic: string): boolean {
+  return (
+    clients.some(
+      ({ subscriptions }) => subscriptions.length === 0 || subscriptions.some((one) => one.topic === topic),
+    ) || queues.some((queue) => queue.topic === topic && heldIn(queue) > 0)
   )
 }
 
@@ -354,15 +377,15 @@ function pace(facts: GroupFacts): Finding {
     en: `The oldest message has waited ${age}. In the last minute, the group consumed ${consumed} messages per second and its topics received ${sent}.`,
     zh: `最早的消息已等待 ${age}。最近一分钟每秒消费 ${consumed} 条，主题每秒收到 ${sent} 条。`,
   }
-  if (oldestMs(facts) < STALLED_MS) return finding('none', text)
+  if (!facts.queues.some(isBehind)) return finding('none', text)
   const [en, zh] =
     facts.consumedPerSecond > facts.sentPerSecond
       ? ['The group is catching up.', '消费组正在追赶。']
       : facts.consumedPerSecond > 0
         ? ['The consumers do not keep up: add consumers or threads.', '消费速度不足：请增加消费者或线程。']
         : [
-            'The consumers finish nothing: check their logs, permissions and quotas.',
-            '消费者没有进展：请检查其日志、权限和配额。',
+            'The consumers have finished nothing lately: check their handlers, logs, permissions and quotas.',
+            '消费者最近没有完成任何消息：请检查其处理逻辑、日志、权限和配额。',
           ]
   return finding('slow', { en: `${en} ${text.en}`, zh: zh + text.zh }, listClients(facts.group))
 }

@@ -51,7 +51,7 @@ function* sessionFindings(
       yield finding(
         'slow',
         {
-          en: `MQTT client ${clientId} has ${inFlight} unacknowledged${backlog === 0 ? '' : ` and ${backlog} waiting`} messages of ${filter}. If the backlog does not fall, disconnect it, so that the messages are sent again.`,
+          en: `MQTT client ${clientId} has ${inFlight} unacknowledged${backlog === 0 ? '' : ` and ${backlog} waiting`} messages of ${filter}. If the lag does not fall, disconnect it, so that the messages are sent again.`,
           zh: `MQTT 客户端 ${clientId} 在 ${filter} 上有 ${inFlight} 条未确认${backlog === 0 ? '' : `、${backlog} 条等待中`}的消息。如果数量不下降，请断开其连接以重新发送。`,
         },
         show,

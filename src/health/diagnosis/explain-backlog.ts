@@ -9,7 +9,7 @@ import type { AdminCalls } from '../../rpc/generated/admin-types.ts'
 import type { ClientsCalls } from '../../rpc/generated/clients-types.ts'
 import type { MqttCalls, MqttSessionDetail } from '../../rpc/generated/mqtt-types.ts'
 import type { QueryCalls } from '../../rpc/generated/query-types.ts'
-import { diagnoseGroup, refusalFindings } from './diagnose-group.ts'
+import { diagnoseGroup, refusalFindings, unknownHolderWarnings } from './diagnose-group.ts'
 import { diagnoseMqtt } from './diagnose-mqtt.ts'
 import { condensed, type Finding } from './finding.ts'
 
@@ -92,7 +92,7 @@ async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagn
   const warnings = [
     ...new Set(
       missing.map(
-        ({ brokerGroup }) => `broker group ${brokerGroup} did not answer: its backlog or clients are missing`,
+        ({ brokerGroup }) => `broker group ${brokerGroup} did not answer: its lag or clients are missing`,
       ),
     ),
     ...unreachable.map((id) => `member ${id} did not answer: its clients are missing`),
@@ -102,7 +102,9 @@ async function explainGroup(calls: DiagnosisCalls, group: string): Promise<Diagn
   const { lag, deadLetters, queues } = inspection
   const unseen = queues.reduce((left, queue) => left - queue.lag, lag)
   if (unseen > 0) warnings.push(`${unseen} messages are in queues with less lag, which were not examined`)
-  const found = diagnoseGroup({ ...inspection, group, clients, refusals, hasAllClients, holders })
+  const facts = { ...inspection, group, clients, refusals, hasAllClients, holders }
+  warnings.push(...unknownHolderWarnings(facts))
+  const found = diagnoseGroup(facts)
   const findings = await Promise.all(found.map((one) => withMessageId(calls, one)))
   return { kind: 'group', name: group, lag, deadLetters, findings, warnings }
 }
@@ -167,7 +169,7 @@ async function explainShare(calls: DiagnosisCalls, name: string): Promise<Diagno
     .flatMap(({ subscriptions }) => subscriptions)
     .reduce((sum, { inFlight }) => sum + inFlight, 0)
   const lag = filters.reduce((sum, { backlog }) => sum + backlog, held)
-  const warnings = isPartial ? ['only the filters and sessions with the largest backlogs were examined'] : []
+  const warnings = isPartial ? ['only the filters and sessions with the most lag were examined'] : []
   return { kind: 'share', name, lag, deadLetters: 0, findings: diagnoseMqtt(lag, details), warnings }
 }
 

@@ -147,6 +147,35 @@ test('each condition of a group and its consumers has its own cause', async () =
   expect(await causes(client())).toEqual(['paused', 'unreadable', 'held'])
 })
 
+test('a group without a lag needs no consumer', async () => {
+  await start(false, 0)
+  expect(await causes()).toEqual(['none'])
+})
+
+test('a consumer is slow within seconds, but only if messages wait for it', async () => {
+  await start(false)
+  await receive(60_000)
+  await sim.run(4_000, 500)
+  expect(await causes(client())).toEqual(['slow'])
+  await receive(60_000)
+  expect(await causes(client())).toEqual(['none'])
+})
+
+test('a holder that no member lists may still be running', async () => {
+  await start(false)
+  await receive(60_000)
+  expect((await why()).warnings).toEqual([expect.stringContaining('holds 1 of the messages')])
+  expect((await why(client())).warnings).toEqual([])
+})
+
+test('a worker that has stated no subscription may read any topic', async () => {
+  await start(false, 0)
+  await receive(1_000)
+  await sim.finish(sim.broker.classic.send({ ...message('t', 'm', '', sim.broker.storeTime()), queueId: 0 }))
+  const worker = { ...client('b'), isSessionless: true, subscriptions: [] }
+  expect(await causes(client('a', '', 'grpc', 'other'), worker)).toEqual(['none'])
+})
+
 test('the latest retry of a classic group is named with its attempt', async () => {
   await start(false, 0)
   const retry = {

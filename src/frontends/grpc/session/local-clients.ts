@@ -5,7 +5,7 @@ import { ClientType, Language } from '../../../rpc/generated/apache-enums.ts'
 import type { ConnectedClient } from '../../../rpc/generated/clients-types.ts'
 import type { ClientCommands } from './client-commands.ts'
 import type { ClientSessions, Session } from './client-sessions.ts'
-import type { OwnConsumers } from './own-consumers.ts'
+import type { StreamlessConsumers } from './streamless-consumers.ts'
 
 const KINDS: Readonly<Record<number, string>> = {
   [ClientType.PRODUCER]: 'producer',
@@ -23,11 +23,11 @@ export function localClients(
   {
     sessions,
     commands,
-    ownConsumers: { table },
+    streamless: { own, others },
   }: {
     readonly sessions: ClientSessions
     readonly commands: ClientCommands
-    readonly ownConsumers: OwnConsumers
+    readonly streamless: StreamlessConsumers
   },
   memberId: number,
   clock: Clock,
@@ -38,14 +38,15 @@ export function localClients(
       ({ caller, settings }) => caller.isOwn !== true || settings.subscription === undefined,
     )
   const targetOf = (clientId: string): Pick<LocalClients, 'stack' | 'verify' | 'reconnect'> =>
-    sessions.ofClient(clientId) === undefined && table.ids().includes(clientId) ? table : commands
+    sessions.ofClient(clientId) === undefined && own.ids().includes(clientId) ? own : commands
   return {
     type: 'local',
     list: () => [
       ...listed().map((session) => connectedClient(session, memberId, clock.mono())),
-      ...table.list(),
+      ...own.list(),
+      ...others.list(),
     ],
-    ids: () => [...listed().map(({ caller }) => caller.clientId), ...table.ids()],
+    ids: () => [...listed().map(({ caller }) => caller.clientId), ...own.ids()],
     stack: (clientId) => targetOf(clientId).stack(clientId),
     verify: (clientId, message) => targetOf(clientId).verify(clientId, message),
     reconnect: (clientId) => targetOf(clientId).reconnect(clientId),

@@ -1,4 +1,4 @@
-/** How a member serves and lists the consumers of this project's clients, which keep no telemetry stream. */
+/** How a member serves and lists the gRPC consumers that keep no telemetry stream, as those of this project's clients. */
 import { expect, test, vi } from 'vitest'
 import { distinctClients, subscriptionWarnings } from '../../../../src/admin/client-list.ts'
 import { WORKER_LINGER_MS } from '../../../../src/core/worker-table.ts'
@@ -31,6 +31,7 @@ function scene() {
   operations.onReceive = () => Promise.resolve([receivedAt(0)])
   return {
     clock,
+    clients,
     operations,
     connections,
     list,
@@ -65,12 +66,13 @@ test.each([
     await announce(headers)
     expect(operations.receives).toMatchObject([{ isSessionless }])
     expect(contact).toHaveBeenCalledWith('billing', ['orders'], expect.any(String), isSessionless)
-    expect(list()).toHaveLength(isSessionless ? 1 : 0)
+    expect(list()).toHaveLength(1)
   },
 )
 
 test('a consumer is listed once, for a short time after each receive or announcement', async () => {
-  const { clock, receive, announce, list } = scene()
+  const { clock, operations, receive, announce, list } = scene()
+  operations.onReceive = () => Promise.resolve([])
   await receive()
   clock.advance(WORKER_LINGER_MS - 1)
   expect(await announce()).toHaveLength(1)
@@ -78,6 +80,24 @@ test('a consumer is listed once, for a short time after each receive or announce
   expect(list()).toMatchObject([{ group: 'billing', subscriptions: [{ topic: 'orders' }] }])
   clock.advance(1)
   expect(list()).toEqual([])
+})
+
+test.each([OWN, {}])('a consumer with %o is listed while it may hold a message', async (headers) => {
+  const { clock, receive, list } = scene()
+  await receive(headers, 0, { invisibleDuration: { seconds: 600, nanos: 0 } })
+  clock.advance(600_000 + WORKER_LINGER_MS - 1)
+  expect(list()).toHaveLength(1)
+  clock.advance(1)
+  expect(list()).toEqual([])
+})
+
+test('a client whose stream is on another member is listed once, and gets its commands there', async () => {
+  const [calls, stream] = [scene(), scene()]
+  await calls.receive({})
+  const sessions = await stream.announce({})
+  expect(distinctClients([...calls.list(), ...sessions])).toMatchObject([{ memberId: 1, group: 'billing' }])
+  expect(distinctClients([...calls.list(), ...sessions])[0].isSessionless).toBeUndefined()
+  expect(calls.clients.ids()).toEqual([])
 })
 
 test('a refused receive lists no consumer', async () => {
