@@ -8,6 +8,7 @@ import { runNodeSeed, type NodeVerdict } from './node-seed.ts'
 import { drawNodeSettings, NODE_FAULTS, type NodeFault, type NodeSettings } from './node-settings.ts'
 import { runSeed, type Verdict } from './run-seed.ts'
 import { drawClientSettings } from './service/client/plan.ts'
+import { drawDiagnosisSettings } from './service/diagnosis-plan.ts'
 import { drawKeepingSettings } from './service/keeping/plan.ts'
 import { drawNetworkSettings } from './service/network/plan.ts'
 import { runServiceSeed, type ServiceVerdict } from './service/seed.ts'
@@ -23,6 +24,7 @@ import { drawSettings, FAULTS, type Fault, type Settings } from './settings.ts'
  * that keep messages for a year. `keeping`: its seeds in which readers come and go.
  * `subscriptions`: its seeds with three broker groups that must agree on their readers.
  * `network`: its seeds with links that half work. `client`: its seeds with the public TypeScript client.
+ * `diagnosis`: its seeds that judge `group why` and the lag.
  */
 export type Kind = 'log' | 'broker' | 'ledger' | 'node' | ServiceKind
 type ServiceKind = keyof typeof SERVICE_SETTINGS
@@ -43,6 +45,7 @@ const SERVICE_SETTINGS = {
   subscriptions: drawSubscriptionSettings,
   network: drawNetworkSettings,
   client: drawClientSettings,
+  diagnosis: drawDiagnosisSettings,
 }
 
 /** Whether the seeds of this kind run whole brokers. */

@@ -38,6 +38,7 @@ const HELP = `npm run sim -- [options]
                    subscriptions: three broker groups with outages, restores, upgrades, extensions, drains and changing filters,
                    network: whole brokers whose links drop large packets, lose many, trickle or stall,
                    client: the public TypeScript client on whole brokers, with bursts, pauses, lost replies and closes,
+                   diagnosis: group why, the lag and the list of clients, with consumers of every protocol,
                    operator: deploy, restore, pull, failover and return on simulated hosts; it has its own --help
   --machine M      on top of the core: log, broker, ledger or both: the first two in turn (both)
   --workers W      how many processes (one per processor); 1 uses one core

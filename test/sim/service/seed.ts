@@ -11,6 +11,7 @@ import { Clients } from './clients.ts'
 import { Cluster } from './cluster.ts'
 import type { Condition } from './conditions/condition.ts'
 import { conditionsOf } from './conditions/conditions.ts'
+import { DiagnosisRun } from './diagnosis-run.ts'
 import { restoreAll, runEpisodes } from './episodes.ts'
 import { initialFrames, initialPosition } from './initial-state.ts'
 import { runKeeping } from './keeping/keeping.ts'
@@ -80,6 +81,7 @@ async function run(
   if (hasPeerTransport(settings)) {
     if (settings.hasNetworkFaults === true) await new NetworkRun(cluster).run()
     if (settings.hasPublicClients === true) await new ClientRun(cluster).run()
+    if (settings.hasDiagnosis === true) await new DiagnosisRun(cluster).run()
     if (settings.sites !== undefined) await new Sites(cluster, settings.sites).run()
     if (settings.year !== undefined) await runYear(cluster, settings.year)
     if (settings.keeping !== undefined) await runKeeping(cluster, settings.keeping)
@@ -113,8 +115,9 @@ function hasPeerTransport({
   subscriptions,
   hasNetworkFaults,
   hasPublicClients,
+  hasDiagnosis,
 }: ServiceSettings): boolean {
-  return [sites, year, keeping, subscriptions, hasNetworkFaults, hasPublicClients].some(Boolean)
+  return [sites, year, keeping, subscriptions, hasNetworkFaults, hasPublicClients, hasDiagnosis].some(Boolean)
 }
 
 async function runDirected(cluster: Cluster, conditions: readonly Condition[]): Promise<void> {

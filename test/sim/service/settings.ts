@@ -7,6 +7,7 @@ import { AMQP_LEVEL } from '../../../src/broker/machine/levels.ts'
 import { startLevelOf } from './start-levels.ts'
 import type { SiteFeature, SitePlan } from './sites/plan.ts'
 import type { ClientFeature } from './client/plan.ts'
+import type { DiagnosisFeature } from './diagnosis-plan.ts'
 import type { KeepingFeature, KeepingPlan } from './keeping/plan.ts'
 import type { NetworkFeature } from './network/plan.ts'
 import type { SubscriptionFeature, SubscriptionPlan } from './subscriptions/plan.ts'
@@ -59,6 +60,7 @@ export type ServiceFault =
   | SubscriptionFeature
   | NetworkFeature
   | ClientFeature
+  | DiagnosisFeature
 
 /** Small enough that a run fills dozens of segments, and large enough for one command of moved messages beside sends. */
 export const LOG_SHAPE = { segmentBytes: 1 << 17, recordBytesMax: 130_000, writeBytesMax: 200_000 }
@@ -115,6 +117,8 @@ export interface ServiceSettings {
   readonly hasNetworkFaults?: boolean
   /** Only in the client ring. */
   readonly hasPublicClients?: boolean
+  /** Only in the diagnosis ring. */
+  readonly hasDiagnosis?: boolean
   readonly priorities?: ReadonlyMap<NodeId, number>
 }
 
