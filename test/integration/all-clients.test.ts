@@ -53,7 +53,7 @@ test('the general commands show all clients, and take and show JMS names', async
     cli('topic', 'tail', 'reports.out', '--from', '2020-01-01T00:00:00Z', '-n', '2'),
   ])
   expect(why).toMatch(/keeps failing: attempt 2 .* delivered to shop/)
-  expect(share).toContain('MQTT share fleet: 0 messages')
+  expect(share).toContain('MQTT share fleet: a lag of 0 messages')
   expect(tail).toMatch(/reports\.out\[.* a\|2Eb$/m)
   const remedy = /group skip .*--dead-letter/.exec(why)?.[0] ?? ''
   expect(await cli(...remedy.replaceAll("'", '').split(' '))).toContain('Dead-lettered')

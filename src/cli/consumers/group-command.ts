@@ -173,7 +173,7 @@ function groupText(name: string, { summary, queues, losses, balance }: GroupDesc
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
   const attempts = `Maximum attempts: ${summary?.attemptsMax ?? 0}.`
   const rules = `${order}${[attempts, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
-  const head = `Consumer group ${name}: ${summary?.lag ?? 0} messages in the backlog, ${summary?.inFlight ?? 0} in flight. ${rules}`
+  const head = `Consumer group ${name}: a lag of ${summary?.lag ?? 0} messages, ${summary?.inFlight ?? 0} in flight. ${rules}`
   const facts = [...balanceLines(balance), ...lossLines(losses)]
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...facts].join('\n')
   const rows = tableText(

@@ -53,7 +53,9 @@ export function diagnoseGroup(facts: GroupFacts): Finding[] {
   ]
   // A failing message does not explain the backlog of an unordered group, whose other messages pass it.
   const isExplained =
-    stalls.some(({ message }) => message === undefined) || (stalls.length > 0 && !queues.some(hasFreeBacklog))
+    areAllRefused(facts) ||
+    stalls.some(({ message }) => message === undefined) ||
+    (stalls.length > 0 && !queues.some(hasFreeBacklog))
   const all = [...stalls, ...others, ...(isExplained ? [] : [...unevenQueues(facts), pace(facts)])]
   return condensed(all.length > 1 ? all.filter(({ cause }) => cause !== 'none') : all)
 }
@@ -88,6 +90,11 @@ function hasFreeBacklog({ progress, isOrdered, lag }: LaggingQueue): boolean {
   return progress === 'claims' && !isOrdered && lag >= UNEVEN_LAG_MIN
 }
 
+/** A refused call lists no consumer, although the consumer runs. A paused group refuses every receive. */
+function areAllRefused(facts: GroupFacts): boolean {
+  return consumersOf(facts).size === 0 && (facts.paused || facts.refusals.length > 0)
+}
+
 function heldIn({ holdings }: LaggingQueue): number {
   return Object.values(holdings).reduce((sum, count) => sum + count, 0)
 }
@@ -106,7 +113,7 @@ function* groupStalls(facts: GroupFacts): Generator<Finding> {
       group,
       '--no-paused',
     ])
-  if (consumersOf(facts).size > 0 || lag === 0) return
+  if (consumersOf(facts).size > 0 || lag === 0 || areAllRefused(facts)) return
   const isRecent = facts.consumedPerSecond > 0
   yield finding(
     'no-consumer',

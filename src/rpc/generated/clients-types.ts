@@ -77,7 +77,7 @@ export interface ConnectedClient {
   readonly protocol?: string
   /** Only with AMQP: the id of the connection in dledger.v1.Amqp and in traces. */
   readonly connectionId?: number
-  /** Only with gRPC: a consumer of dledger's own clients. It keeps no stream, and is listed by its recent calls. */
+  /** Only with gRPC: a consumer that keeps no stream, as those of dledger's own clients. It is listed by its recent calls. */
   readonly isSessionless?: boolean
 }
 

@@ -152,6 +152,12 @@ test('a group without a lag needs no consumer', async () => {
   expect(await causes()).toEqual(['none'])
 })
 
+test('the consumers of a paused group, which are refused, are not called absent', async () => {
+  await start(false)
+  await sim.finish(sim.admin.updateGroup({ ...GROUP, paused: true }))
+  expect(await causes()).toEqual(['paused'])
+})
+
 test('a consumer is slow within seconds, but only if messages wait for it', async () => {
   await start(false)
   await receive(60_000)
@@ -259,7 +265,7 @@ test.each(['g', 'missing'])('the latest refusal of each reason comes first, for 
   const { findings } = await sim.finish(explainBacklog(calls as unknown as DiagnosisCalls, group))
   await parseCommands(findings)
   expect(findings[0].text.en).toBe('Consumer shop@10.0.0.1 was refused 2 s ago: no Create')
-  expect(findings.filter(({ cause }) => cause === 'refused')).toHaveLength(1)
+  expect(findings.map(({ cause }) => cause)).toEqual(['refused'])
 })
 
 test.each([

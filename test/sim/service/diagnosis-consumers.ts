@@ -78,9 +78,11 @@ async function receiveSingly(run: Run): Promise<void> {
   const { topic, name: group } = oracle.subject
   const consumer = application.client.consumer({ topic, group, invisibleMs: INVISIBLE_MS })
   while (!stop.aborted) {
-    const batch = await application.attempt(() =>
-      consumer.receive({ batchSize: BATCH_SIZE, waitMs: POLL_MS }),
+    const batch = await application.attempt(
+      () => consumer.receive({ batchSize: BATCH_SIZE, waitMs: POLL_MS }),
+      'FORBIDDEN',
     )
+    if (batch === undefined) await application.process.sleep(RETRY_MS)
     await handle(run, batch?.flatMap(({ body }) => keysIn(body)) ?? [])
     await Promise.all(
       (batch ?? []).map((one) => application.attempt(() => one.ack(), 'INVALID_RECEIPT_HANDLE')),

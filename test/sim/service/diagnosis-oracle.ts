@@ -86,7 +86,8 @@ export class DiagnosisOracle {
   }
 
   judgeClientCount(asked: Period, count: number): void {
-    const run = this.#runDuring(asked)
+    // A refused call lists no consumer.
+    const run = this.#mayBeRefused(asked) ? undefined : this.#runDuring(asked)
     if (run !== undefined && this.#isCalm(run.startMs - RECOVERY_MS, asked.endMs))
       this.#require(count > 0, 'a running consumer is listed', { asked, run })
     if (this.#isCalm(0, asked.endMs) && this.runs.length === 1)
@@ -109,7 +110,7 @@ export class DiagnosisOracle {
     if (this.certainPauses.some((pause) => covers(pause, asked)))
       this.#require(causes.has('paused'), 'a pause is reported', facts)
     if (lag === 0 && !isMqtt(this.subject.protocol)) return
-    if (lag > 0 && this.#isAbsent(asked)) {
+    if (lag > 0 && this.#isAbsent(asked) && !this.#mayBeRefused(asked)) {
       this.#require(causes.has('no-consumer'), 'a lag without a consumer is reported', facts)
       this.#reach('absent consumer judged')
     }
@@ -131,10 +132,7 @@ export class DiagnosisOracle {
       case 'paused':
         return this.possiblePauses.some((pause) => overlaps(pause, asked))
       case 'refused':
-        // A pull from a paused group is refused.
-        return this.possiblePauses.some((pause) =>
-          overlaps(pause, { ...asked, startMs: asked.startMs - REFUSAL_MS }),
-        )
+        return this.#mayBeRefused(asked)
       case 'failing':
         // Only a fault makes these consumers lose a delivery.
         return lag > 0 && !this.#isCalm(0, asked.endMs)
@@ -187,6 +185,12 @@ export class DiagnosisOracle {
   #runDuring({ startMs, endMs }: Period): Period | undefined {
     if (!this.#isCalm(startMs - RECOVERY_MS, endMs)) return undefined
     return this.runs.find((run) => run.startMs + SETTLE_MS <= startMs && endMs <= run.stopMs)
+  }
+
+  /** A paused group refuses its consumers, and a refusal is reported for a minute. */
+  #mayBeRefused({ startMs, endMs }: Period): boolean {
+    const recent = { startMs: startMs - REFUSAL_MS - SETTLE_MS, endMs }
+    return this.possiblePauses.some((pause) => overlaps(pause, recent))
   }
 
   #isAbsent({ startMs, endMs }: Period): boolean {

@@ -63,7 +63,7 @@ export class DiagnosisRun {
         this.#consume(oracle, random.below(70_000, 5_000), random.pick(HANDLER_MS)),
       )
       if (cluster.settings.faults.has('pauses') && !isMqtt(oracle.subject.protocol))
-        this.#repeat(300_000, (random) => this.#pause(oracle, random.below(10_000)))
+        this.#repeat(300_000, (random) => this.#pause(oracle, random.below(60_000)))
     }
     this.#repeat(120_000, (random) => this.#disturb(random))
     for (let count = 0; count < 2; count++)
