@@ -134,6 +134,7 @@ async function receiveByGrpc(run: Run, calls: GrpcCalls): Promise<void> {
   const { prng, process } = run.application
   const { topic, group } = resourcesOf(run.oracle.subject)
   const renews = prng.chance(0.5)
+  const silenceMsMax = renews ? RENEWAL_MS : INVISIBLE_MS
   const invisibleDuration = durationOf(renews ? 2 * RENEWAL_MS : INVISIBLE_MS)
   while (!run.stop.aborted) {
     const items = await calls.call('ReceiveMessage', {
@@ -148,7 +149,7 @@ async function receiveByGrpc(run: Run, calls: GrpcCalls): Promise<void> {
     const entries = messages.map(({ systemProperties }) => ({ ...systemProperties }))
     const finish = run.oracle.delivered(messages.flatMap(({ body }) => keysIn(body)))
     let leftMs = messages.length === 0 ? 0 : run.handlerMs
-    for (; renews && leftMs > RENEWAL_MS; leftMs -= RENEWAL_MS) {
+    for (; leftMs > silenceMsMax; leftMs -= RENEWAL_MS) {
       await process.sleep(RENEWAL_MS)
       for (const entry of entries) {
         const [reply] = await calls.call('ChangeInvisibleDuration', {
@@ -251,7 +252,8 @@ async function receiveByHttp(run: Run): Promise<void> {
     const result = await Promise.race([answer, host.stopped])
     if (result) return result.json
     host = prng.pick(scene.hosts)
-    return void (await process.sleep(RETRY_MS))
+    await process.sleep(RETRY_MS)
+    return undefined
   }
   while (!run.stop.aborted) {
     const query = `max=${BATCH_SIZE}&wait=${POLL_MS / 1000}&invisible=${INVISIBLE_MS / 1000}`

@@ -144,8 +144,11 @@ export class DiagnosisOracle {
         return lag > 0 && (isMqtt(protocol) || mayBeOlder(WAITING_MS))
       case 'none':
         return warnings.length > 0 || !this.#certain(asked).some((one) => this.#isOverdue(one, asked))
-      default:
-        // No client filters, locks or ignores the order.
+      case 'filter':
+      case 'lock':
+      case 'unordered':
+      case 'unreadable':
+        // No client filters, locks or ignores the order, and every topic is readable.
         return false
     }
   }

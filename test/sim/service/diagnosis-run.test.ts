@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { DIAGNOSIS_TARGETS, drawDiagnosisSettings } from './diagnosis-plan.ts'
 import { runServiceSeed } from './seed.ts'
 
-const SEEDS = [1, 3]
+const SEEDS = [1, 2]
 
 test('every answer is true, and every target is reached', { timeout: 300_000 }, async () => {
   const reached = new Set<string>()
