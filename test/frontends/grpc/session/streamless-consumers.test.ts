@@ -71,9 +71,8 @@ test.each([
 )
 
 test('a consumer is listed once, for a short time after each receive or announcement', async () => {
-  const { clock, operations, receive, announce, list } = scene()
-  operations.onReceive = () => Promise.resolve([])
-  await receive()
+  const { clock, receive, announce, list } = scene()
+  await receive(OWN, 0, { invisibleDuration: { seconds: 10, nanos: 0 } })
   clock.advance(WORKER_LINGER_MS - 1)
   expect(await announce()).toHaveLength(1)
   clock.advance(WORKER_LINGER_MS - 1)
