@@ -101,6 +101,7 @@ function simulations() {
     simulation('sim-year', `${timed(2700)} --ring year --seeds 15`),
     simulation('sim-keeping', `${timed(600)} --ring keeping --seeds 100`),
     simulation('sim-subscriptions', `${timed(600)} --ring subscriptions --seeds 100`),
+    simulation('sim-diagnosis', `${timed(300)} --ring diagnosis --seeds 20`),
     simulation('sim-network', `${timed(600)} --ring network --seeds 10`),
     simulation('sim-client', `${timed(600)} --ring client --seeds 100`),
     simulation('sim-operator', `${timed(600)} --ring operator --depth 2 --seeds 125 --site-depth 0 --site-seeds 0`),

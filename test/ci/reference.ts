@@ -28,7 +28,7 @@ export const PROOFS: Readonly<Record<string, readonly string[]>> = {
   'Deployment with systemd': ['sim-operator', 'lab-1', 'lab-2', 'lab-3', 'lab-4'],
   Containers: ['compose', 'kubernetes', 'kubelet'],
   'Migration from Apache RocketMQ': ['migration'],
-  'Console, queries, metrics and alerts': ['browser', 'prometheus'],
+  'Console, queries, metrics and alerts': ['sim-service', 'sim-diagnosis', 'browser', 'prometheus'],
   'TypeScript client': ['sim-client', 'jepsen', 'integration'],
 }
 
