@@ -15,6 +15,8 @@ interface Description {
   readonly isLiteOnly?: boolean
   /** Its number in commands and rows (`tagged-attributes.ts`). Rule: unique in its table, and never reused. */
   readonly tag?: number
+  /** The format level that a value other than the default needs, if it is above that of tags. */
+  readonly level?: number
   /** Without a flag, neither the CLI nor the console offers it. */
   readonly flag?: string
   /** The flag's help for each call that sets it, as a topic's forms in the console offer it. The CLI's `create` has both kinds. */
@@ -98,6 +100,21 @@ export function changes<T extends Attributes>(table: T, from: Given<T>, to: Give
 /** The given values of the attributes that have a tag. */
 export function taggedIn<T extends Attributes>(table: T, given: Given<T>): Partial<Settings<T>> {
   return collect(table, ({ tag }, key) => (tag === undefined ? undefined : (given[key] ?? undefined)))
+}
+
+/** The given values, other than defaults, that a broker group at `level` cannot store. */
+export function aboveLevel<T extends Attributes>(
+  table: T,
+  level: number,
+  given: Given<T>,
+): Partial<Settings<T>> {
+  const changed = changes(table, {}, given)
+  return collect(table, (attribute, key) => ((attribute.level ?? 0) > level ? changed[key] : undefined))
+}
+
+/** The defaults of the attributes that need more than `level`. They replace the values of a copy for such a broker group. */
+export function defaultsAboveLevel<T extends Attributes>(table: T, level: number): Partial<Settings<T>> {
+  return collect(table, (attribute) => ((attribute.level ?? 0) > level ? attribute.default : undefined))
 }
 
 export function isSame<T extends Attributes>(table: T, one: Given<T>, other: Given<T>): boolean {

@@ -2,6 +2,7 @@
 import {
   ATTEMPTS_MAX,
   DELIVERY_ATTEMPTS_DEFAULT,
+  DELIVERY_RATE_MAX,
   LITE_SUBSCRIPTION_QUOTA,
   LITE_SUBSCRIPTION_QUOTA_MAX,
   PRIORITY_FACTOR_MAX,
@@ -16,6 +17,10 @@ const PAUSE_HELP = 'deliver no messages to the group'
 const BROADCAST_HELP = 'refuse the pulls of broadcasting classic consumers'
 const RETRY_QUEUES_HELP = 'queues of the retry topic of classic consumers (initially 1)'
 const LOSSY_HELP = 'let a classic consumer skip messages that only the filter of another consumer matches'
+const RATE_HELP = 'deliver at most N messages per second in each broker group; 0 for no limit'
+const IN_FLIGHT_HELP = 'deliver no more while N messages are unacknowledged in a broker group; 0 for no limit'
+const TAKEOVER_HELP = 'with --lite-exclusive, a client that takes a lite topic over starts at its end'
+const UNSUBSCRIBE_HELP = 'forget the position in a lite topic when its last client unsubscribes'
 const INT32_MAX = 2 ** 31 - 1
 
 /** The attributes that have a fixed place in every format. */
@@ -148,6 +153,85 @@ export const GROUP_TAGGED_OPTIONS = {
       en: 'Classic consumers skip what other filters match',
       zh: '经典消费者跳过其他过滤条件匹配的消息',
     },
+  },
+  deliveryRateMax: {
+    kind: 'count',
+    tag: 8,
+    level: 18,
+    name: 'the delivery rate',
+    default: 0,
+    min: 0,
+    max: DELIVERY_RATE_MAX,
+    flag: '--rate <N>',
+    help: { create: RATE_HELP, update: RATE_HELP },
+    sentence: (rate) => `Each broker group delivers at most ${rate} messages per second.`,
+    label: { en: 'Delivery rate limit', zh: '投递速率上限' },
+    hint: {
+      en: 'Messages per second in each broker group; 0 for no limit.',
+      zh: '每个 Broker 组每秒的消息数；0 表示不限制。',
+    },
+  },
+  inFlightMax: {
+    kind: 'count',
+    tag: 9,
+    level: 18,
+    name: 'the limit of messages in flight',
+    default: 0,
+    min: 0,
+    max: DELIVERY_RATE_MAX,
+    flag: '--in-flight <N>',
+    help: { create: IN_FLIGHT_HELP, update: IN_FLIGHT_HELP },
+    sentence: (count) => `Each broker group has at most ${count} of its messages in flight.`,
+    label: { en: 'In-flight limit', zh: '处理中消息上限' },
+    hint: {
+      en: 'Unacknowledged messages in each broker group; 0 for no limit.',
+      zh: '每个 Broker 组中未确认的消息数；0 表示不限制。',
+    },
+  },
+  liteWildcard: {
+    kind: 'boolean',
+    tag: 10,
+    level: 18,
+    name: 'lite.sub.wildcard',
+    default: false,
+    flag: '--lite-wildcard',
+    help: { create: 'share all lite topics of the parent topic among the clients, which subscribe to none' },
+    sentence: () => 'Its clients share all lite topics.',
+    label: { en: 'Share all lite topics among the clients', zh: '所有轻量主题由各客户端共同消费' },
+  },
+  liteResetOnTakeover: {
+    kind: 'boolean',
+    tag: 11,
+    level: 18,
+    name: 'lite.sub.reset.offset.exclusive',
+    default: false,
+    flag: '--lite-reset-on-takeover',
+    help: { create: TAKEOVER_HELP, update: TAKEOVER_HELP },
+    sentence: () => 'A takeover resets the position in a lite topic.',
+    label: { en: 'Reset a lite topic at a takeover', zh: '接管轻量主题时重置位点' },
+  },
+  liteResetOnUnsubscribe: {
+    kind: 'boolean',
+    tag: 12,
+    level: 18,
+    name: 'lite.sub.reset.offset.unsubscribe',
+    default: false,
+    flag: '--lite-reset-on-unsubscribe',
+    help: { create: UNSUBSCRIBE_HELP, update: UNSUBSCRIBE_HELP },
+    sentence: () => 'Unsubscribing resets the position in a lite topic.',
+    label: { en: 'Reset a lite topic when it is unsubscribed', zh: '取消订阅轻量主题时重置位点' },
+  },
+  // RocketMQ bounds a queue of notifications with it. The planner here needs no such queue, so it is only stored and reported.
+  liteEventsMax: {
+    kind: 'count',
+    tag: 13,
+    level: 18,
+    name: 'lite.sub.client.max.event.cnt',
+    default: 400,
+    min: 10,
+    max: INT32_MAX,
+    help: {},
+    label: { en: 'lite.sub.client.max.event.cnt', zh: 'lite.sub.client.max.event.cnt' },
   },
 } satisfies Attributes
 

@@ -2,7 +2,14 @@
  * Refuses the settings that need a format level until the group has reached it. The member that receives a request
  * checks too, because a leader of an older version would ignore them.
  */
-import { changes, type Given, settingsIn, taggedIn } from '../../base/attributes/attribute.ts'
+import {
+  aboveLevel,
+  changes,
+  entriesOf,
+  type Given,
+  settingsIn,
+  taggedIn,
+} from '../../base/attributes/attribute.ts'
 import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
@@ -35,8 +42,12 @@ export function requireTopicLevel(
 
 /** Throws NOT_IMPLEMENTED. */
 export function requireGroupLevel(view: MachineView, request: Given<typeof GROUP_TAGGED_OPTIONS>): void {
-  if (view.level >= TAGGED_ATTRIBUTES_LEVEL) return
-  refuse(view, Object.keys(changes(GROUP_TAGGED_OPTIONS, {}, settingsIn(GROUP_TAGGED_OPTIONS, request))))
+  const settings = settingsIn(GROUP_TAGGED_OPTIONS, request)
+  const late = aboveLevel(GROUP_TAGGED_OPTIONS, view.level, settings)
+  for (const [key, { name = key, level }] of entriesOf(GROUP_TAGGED_OPTIONS))
+    if (key in late) refuse(view, [name], level)
+  if (view.level < TAGGED_ATTRIBUTES_LEVEL)
+    refuse(view, Object.keys(changes(GROUP_TAGGED_OPTIONS, {}, settings)))
 }
 
 function refuse({ level }: MachineView, settings: readonly string[], needed = TAGGED_ATTRIBUTES_LEVEL): void {

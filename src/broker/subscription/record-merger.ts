@@ -1,4 +1,6 @@
 /** Proposes what another broker group's records of one topic add to this group's state. */
+import { defaultsAboveLevel } from '../../base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { type Millis, millis, type QueueOffset } from '../../base/brand.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { TOPIC_SUBSCRIPTIONS_MAX } from '../../base/limits.ts'
@@ -198,7 +200,10 @@ export class RecordMerger {
         `a broker group can have at most ${TOPIC_SUBSCRIPTIONS_MAX} subscriptions`,
       )
     if (copy?.definition !== undefined && view.group(group) === undefined) {
-      const storable = LEGACY_FILTER[view.level]?.isLossy === true && { lossyFilters: false }
+      const storable = {
+        ...defaultsAboveLevel(GROUP_TAGGED_OPTIONS, view.level),
+        ...(LEGACY_FILTER[view.level]?.isLossy === true && { lossyFilters: false }),
+      }
       // The topic releases nothing until it has the copy, so a full disk must accept the group too.
       const creation = neededToFreeSpace(encodeCommand({ ...copy.definition, ...storable, name: group }))
       const { reply } = await log.propose(creation)

@@ -2,12 +2,12 @@
  * The call with which a member asks the other broker groups about a consumer group.
  *
  *   request  text16 consumer group, text16 topic (empty for none), u8 the flags that the caller knows (absent: 1;
- *            4: it can store tagged attributes, which are otherwise left out; 64: the same for `lossyFilters`)
+ *            4: it can store tagged attributes, which are otherwise left out; 64: the same for those of level 18)
  *   reply    empty if the group has no copy; otherwise u8 flags (1 reads the topic, 2 automatic, 8 and 16 the
  *            fields of `ClientStarts`), u64 age in ms, u8 version and body of the `createGroup` command that
  *            creates an equal copy. With flag 32: u64 `readingMs`, and optionally the subscription's start
  */
-import { withDefaults } from '../../base/attributes/attribute.ts'
+import { defaultsAboveLevel, withDefaults } from '../../base/attributes/attribute.ts'
 import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import type { Millis } from '../../base/brand.ts'
 import { Reader, Writer } from '../../base/bytes.ts'
@@ -101,7 +101,10 @@ export class ConsumerGroupCopies implements ConsumerGroupPeers {
       const copy = localCopy(view, group, topic, now())
       if (copy === undefined) return []
       const untagged = (knownFlags & TAGGED_ATTRIBUTES) === 0 && withDefaults(GROUP_TAGGED_OPTIONS)
-      const unmarked = (knownFlags & LOSSY_FILTERS) === 0 && { lossyFilters: false }
+      const unmarked = (knownFlags & LOSSY_FILTERS) === 0 && {
+        ...defaultsAboveLevel(GROUP_TAGGED_OPTIONS, LOSSY_FILTERS_LEVEL - 1),
+        lossyFilters: false,
+      }
       const isAutomatic = copy.isAutomatic === true && (knownFlags & AUTOMATIC) !== 0
       const clientStarts = clientStartsIn(clientStartFlags(copy.clientStarts) & knownFlags)
       const readingMs = (knownFlags & SUBSCRIPTION) === 0 ? undefined : copy.readingMs

@@ -864,6 +864,20 @@ export interface CreateGroupRequest {
    * does, and this field is ignored.
    */
   readonly lossyFilters?: boolean
+  /**
+   * The limits of deliveries per second and of messages in flight, in each broker group; 0: none. These and the following
+   * fields need format level 18.
+   */
+  readonly deliveryRateMax?: number
+  readonly inFlightMax?: number
+  /**
+   * RocketMQ's `lite.sub.wildcard`, `lite.sub.reset.offset.exclusive`, `lite.sub.reset.offset.unsubscribe` and
+   * `lite.sub.client.max.event.cnt`.
+   */
+  readonly liteWildcard?: boolean
+  readonly liteResetOnTakeover?: boolean
+  readonly liteResetOnUnsubscribe?: boolean
+  readonly liteEventsMax?: number
 }
 
 export type CreateGroupResponse = Readonly<Record<string, never>>
@@ -893,6 +907,12 @@ export interface UpdateGroupRequest {
   readonly consumeTimeoutMinute?: number
   readonly whichBrokerWhenConsumeSlowly?: number
   readonly lossyFilters?: boolean
+  readonly deliveryRateMax?: number
+  readonly inFlightMax?: number
+  readonly liteWildcard?: boolean
+  readonly liteResetOnTakeover?: boolean
+  readonly liteResetOnUnsubscribe?: boolean
+  readonly liteEventsMax?: number
 }
 
 export interface DeleteGroupRequest {
@@ -944,6 +964,12 @@ export interface GroupSummary {
   readonly consumeTimeoutMinute?: number
   readonly whichBrokerWhenConsumeSlowly?: number
   readonly lossyFilters?: boolean
+  readonly deliveryRateMax?: number
+  readonly inFlightMax?: number
+  readonly liteWildcard?: boolean
+  readonly liteResetOnTakeover?: boolean
+  readonly liteResetOnUnsubscribe?: boolean
+  readonly liteEventsMax?: number
 }
 
 export interface GroupUsage {

@@ -1,5 +1,6 @@
 /** The layouts of the topic and group commands that are more than a sequence of fields. */
-import { taggedIn } from '../../../base/attributes/attribute.ts'
+import { aboveLevel, taggedIn } from '../../../base/attributes/attribute.ts'
+import { GROUP_OPTIONS } from '../../../base/attributes/group.ts'
 import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import type { Millis } from '../../../base/brand.ts'
 import {
@@ -15,6 +16,7 @@ import {
 } from '../../../base/encoding/layout.ts'
 import { MILLIS } from '../codec/fields.ts'
 import type { StartPolicy, UpdateTopic } from '../commands.ts'
+import { TAGGED_ATTRIBUTES_LEVEL } from '../levels.ts'
 import {
   type GroupPolicy,
   hasAttributes,
@@ -50,7 +52,8 @@ export function policyLayout(attributes: 'none' | 'named' | 'tagged'): Layout<Gr
 
 /** The version of `updateGroup` that a policy needs. Version 2 only allows exclusive lite topics. */
 export function policyVersionOf(policy: GroupPolicy): number {
-  if (policy.lossyFilters === true) return 5
+  const late = aboveLevel(GROUP_OPTIONS, TAGGED_ATTRIBUTES_LEVEL, policy)
+  if (policy.lossyFilters === true || Object.keys(late).length > 0) return 5
   if (hasTaggedAttributes(policy)) return 4
   if (hasAttributes(policy)) return 3
   return policy.exclusive === true ? 2 : 1
