@@ -13,9 +13,9 @@ const LOG_AGE_MS_MAX = 60_000
 
 /** The flags that are meant for npm, wherever they stand. npm has expanded `-s` to `--loglevel silent`. */
 const NPM_VALUE_FLAG =
-  /^--(?:loglevel|prefix|cache|userconfig|globalconfig|registry|logs-dir|logs-max|script-shell|node-options)$/
+  /^--(?:loglevel|prefix|cache|userconfig|globalconfig|registry|logs-dir|logs-max|script-shell|node-options|workspace|omit|include)$/
 const NPM_SWITCH =
-  /^--(?:no-)?(?:if-present|ignore-scripts|foreground-scripts|color|progress|timing|audit|fund|update-notifier|offline|prefer-offline)$/
+  /^--(?:no-)?(?:if-present|ignore-scripts|foreground-scripts|color|progress|timing|audit|fund|update-notifier|offline|prefer-offline|production|unsafe-perm|workspaces|include-workspace-root)$/
 
 /** The short flags of the programs, by what npm expands them to. */
 const SHORT_FLAGS = {
@@ -32,9 +32,13 @@ const TELLTALE_FLAGS = ['type', 'queues', 'message-group', 'endpoints', 'namesrv
 /** Exits if npm has kept a flag of `script`. `typed` is the command that runs the script. */
 export function refuseLostFlags(script, typed) {
   if (process.env.npm_lifecycle_event !== script) return
+  // Other package managers pass all flags on.
+  if (!process.env.npm_config_user_agent?.startsWith('npm/')) return
   const args = process.argv.slice(2)
-  const logged = loggedArguments(script, args)
-  const { lost, meant } = logged === undefined ? fromEnvironment(args) : fromLog(logged)
+  const runs = Array.from(loggedArguments(script, args), fromLog)
+  // A log does not name its process, so any of these runs can be this one.
+  if (runs.some(({ lost }) => lost.length === 0)) return
+  const { lost, meant } = runs[0] ?? fromEnvironment(args)
   if (lost.length === 0) return
   console.error(
     `error: npm has kept ${lost.join(', ')} for itself, so nothing was run. Put -- before the arguments:`,
@@ -43,8 +47,9 @@ export function refuseLostFlags(script, typed) {
   process.exit(USAGE_CODE)
 }
 
-/** npm's arguments after the name of the script, or `undefined` if it has written no log of this run. */
-function loggedArguments(script, args) {
+/** npm's arguments after the name of the script, for each unfinished run that passes it `args`, newest first. */
+function* loggedArguments(script, args) {
+  if (process.env.npm_config_logs_max === '0') return
   const directory = process.env.npm_config_logs_dir || join(process.env.npm_config_cache ?? '', '_logs')
   const line = [script, ...args].join(' ').trimEnd()
   for (const log of recentLogs(directory)) {
@@ -56,9 +61,8 @@ function loggedArguments(script, args) {
     const hidden = args.filter((arg) => !words.includes(arg))
     const restored = (word) =>
       (word.includes('***') && isLoggedAs(word, hidden[0] ?? '') && hidden.shift()) || word
-    return words.slice(words.indexOf(script) + 1).map(restored)
+    yield words.slice(words.indexOf(script) + 1).map(restored)
   }
-  return undefined
 }
 
 /** The log has `***` for whatever looks like a secret, such as a UUID. */

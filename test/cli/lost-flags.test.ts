@@ -1,9 +1,9 @@
 /** scripts/lost-flags.mjs under the real npm, in a project whose scripts only print their arguments. */
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { dirname, join } from 'node:path'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 
 const project = mkdtempSync(join(tmpdir(), 'dledger-flags-'))
 afterAll(() => rmSync(project, { recursive: true }))
@@ -45,6 +45,32 @@ test.each([
   ['run cli topic create x --silent --no-color', 'ran topic create x'],
   ['run -s --logs-max=0 cli status', 'ran status'],
   ['start -s', 'ran'],
+  ['start -s --omit=dev --unsafe-perm', 'ran'],
+  ['start -s --workspaces=false --include-workspace-root', 'ran'],
 ])('npm %s runs, whatever npm is configured with', (line, output) => {
   expect(npm(line)).toMatchObject({ status: 0, stdout: `${output}\n` })
+})
+
+/** Adds the log of an `npm start --host` that has just begun in another project. */
+function startElsewhere(): void {
+  const path = join(project, 'cache', '_logs', '9999-debug-0.log')
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, '0 verbose title npm start\n1 verbose argv "start" "--host"\n')
+  onTestFinished(() => rmSync(path, { force: true }))
+}
+
+test.each(['start -s', 'start -s --logs-max=0'])('npm %s runs beside another npm start', (line) => {
+  startElsewhere()
+  expect(npm(line)).toMatchObject({ status: 0, stdout: 'ran\n' })
+})
+
+test('another package manager, which writes no such log and keeps no flag, runs beside an npm start', () => {
+  startElsewhere()
+  const env = {
+    npm_lifecycle_event: 'start',
+    npm_config_user_agent: 'pnpm/10.0.0 npm/? node/v24.0.0',
+    npm_config_cache: join(project, 'cache'),
+  }
+  const ended = spawnSync(process.execPath, ['run.mjs'], { cwd: project, env, encoding: 'utf8' })
+  expect(ended).toMatchObject({ status: 0, stdout: 'ran\n' })
 })
