@@ -125,6 +125,8 @@ export interface MessageToVerify {
 export interface LocalClients {
   readonly type: 'local'
   list(): readonly ConnectedClient[]
+  /** The clients that the metrics count, if `list` also has clients whose session can be on another member. */
+  counted?(): readonly ConnectedClient[]
   ids(): readonly string[]
   /** The thread dump of a client. Throws CLIENT_NOT_FOUND when it is not connected here, and TIMEOUT. */
   stack(clientId: string): Promise<string>
@@ -159,7 +161,7 @@ export class ClientAdmin {
   constructor(options: ClientAdminOptions) {
     this.#options = options
     const { calls } = options
-    calls.serve(LIST, (request) => pageOf(this.connectedHere(), ({ clientId }) => clientId, request))
+    calls.serve(LIST, (request) => pageOf(this.#listedHere(), ({ clientId }) => clientId, request))
     calls.serve(RECEIVERS, ({ group }) => receiversOf(options.broker, group))
     calls.serve(REFUSALS, ({ group }) => options.refusals(group))
     calls.serve(LITE_TAKEN, (request) => this.#tellTaken(request))
@@ -193,8 +195,13 @@ export class ClientAdmin {
     this.#checks.stop()
   }
 
-  /** The clients that only this member knows. */
+  /** The clients that this member's metrics count. */
   connectedHere(): ConnectedClient[] {
+    return this.#local().flatMap((source) => source.counted?.() ?? source.list())
+  }
+
+  /** The clients that only this member knows. */
+  #listedHere(): ConnectedClient[] {
     return this.#local().flatMap((source) => source.list())
   }
 

@@ -39,13 +39,14 @@ export function localClients(
     )
   const targetOf = (clientId: string): Pick<LocalClients, 'stack' | 'verify' | 'reconnect'> =>
     sessions.ofClient(clientId) === undefined && own.ids().includes(clientId) ? own : commands
+  const counted = (): ConnectedClient[] => [
+    ...listed().map((session) => connectedClient(session, memberId, clock.mono())),
+    ...own.list(),
+  ]
   return {
     type: 'local',
-    list: () => [
-      ...listed().map((session) => connectedClient(session, memberId, clock.mono())),
-      ...own.list(),
-      ...others.list(),
-    ],
+    list: () => [...counted(), ...others.list()],
+    counted,
     ids: () => [...listed().map(({ caller }) => caller.clientId), ...own.ids()],
     stack: (clientId) => targetOf(clientId).stack(clientId),
     verify: (clientId, message) => targetOf(clientId).verify(clientId, message),

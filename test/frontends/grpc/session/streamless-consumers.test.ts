@@ -1,5 +1,6 @@
 /** How a member serves and lists the gRPC consumers that keep no telemetry stream, as those of this project's clients. */
 import { expect, test, vi } from 'vitest'
+import { ClientAdmin, type ClientAdminOptions } from '../../../../src/admin/client-admin.ts'
 import { distinctClients, subscriptionWarnings } from '../../../../src/admin/client-list.ts'
 import { WORKER_LINGER_MS } from '../../../../src/core/worker-table.ts'
 import { localClients } from '../../../../src/frontends/grpc/session/local-clients.ts'
@@ -97,6 +98,18 @@ test('a client whose stream is on another member is listed once, and gets its co
   expect(distinctClients([...calls.list(), ...sessions])).toMatchObject([{ memberId: 1, group: 'billing' }])
   expect(distinctClients([...calls.list(), ...sessions])[0].isSessionless).toBeUndefined()
   expect(calls.clients.ids()).toEqual([])
+})
+
+test('the metrics of all members count a client once, wherever its calls arrive', async () => {
+  const { receive, clients } = scene()
+  const admin = new ClientAdmin({
+    sources: () => [clients],
+    calls: { serve: () => undefined },
+  } as unknown as ClientAdminOptions)
+  await receive({})
+  expect(admin.connectedHere()).toEqual([])
+  await receive({ ...OWN, 'x-mq-client-id': 'own' })
+  expect(admin.connectedHere()).toMatchObject([{ clientId: 'own' }])
 })
 
 test('a refused receive lists no consumer', async () => {
