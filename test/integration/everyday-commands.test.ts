@@ -1,6 +1,7 @@
 /** The commands of the first hour take the flags that a user expects, and each refusal says what to type instead. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { createInterface } from 'node:readline'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type CliResult, cliProgram, tryCli } from '../../harness/clients/cli.ts'
@@ -117,6 +118,18 @@ test('swapped arguments of a subscription get their hint, and a deletion counts 
     code: 0,
     stderr: expect.stringContaining('9 unconsumed'),
   })
+})
+
+test('Ctrl-C ends consume while its first calls get no answer', async () => {
+  const port = await freePort()
+  const silent = createServer((socket) => socket.on('error', () => undefined).resume())
+  onTestFinished(() => void silent.close())
+  await once(silent.listen(port, '127.0.0.1'), 'listening')
+  const args = ['consume', 'orders', '-g', 'any', '--from', 'earliest', '-e', `127.0.0.1:${port}`]
+  const child = spawn(process.execPath, [cliProgram(), ...args])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  silent.once('connection', () => child.kill('SIGINT'))
+  expect(await once(child, 'exit')).toEqual([0, null])
 })
 
 test('status --watch prints a document a line while nothing answers, and exits with 0 at Ctrl-C', async () => {

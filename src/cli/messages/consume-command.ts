@@ -1,5 +1,6 @@
 /** `consume`: receives messages for trying things, and acknowledges what it has shown. Without a consumer group, it only looks. */
 import { isUtf8 } from 'node:buffer'
+import { once } from 'node:events'
 import type { Command } from 'commander'
 import { groupOfHandle } from '../../base/cluster/group-handle.ts'
 import { INVISIBLE_MS_MIN, POLLING_MS_MIN, RECEIVE_MESSAGES_MAX } from '../../base/limits.ts'
@@ -114,7 +115,8 @@ async function receive(
   }
   const consumer = { admin, topic, group }
   const run = async (): Promise<void> => {
-    await prepareConsumer(consumer, options.from)
+    // The admin calls take no signal. Closing their client ends them.
+    await Promise.race([prepareConsumer(consumer, options.from), once(signal, 'abort')])
     await withRemedy(
       () => showAll(topic, options, source, signal),
       (refusal) => receiveRemedy(consumer, refusal),
