@@ -17,9 +17,14 @@ afterAll(async () => {
   await broker?.stop()
 })
 
+interface Answer {
+  readonly messages: readonly { readonly receipt: string }[]
+  readonly error: { readonly code: string }
+}
+
 async function post(path: string, body: string) {
   const response = await fetch(`${broker.http}/v1/topics/${path}`, { method: 'POST', body })
-  return { status: response.status, json: (await response.json()) as any }
+  return { status: response.status, json: (await response.json()) as Answer }
 }
 
 test('a message sent over HTTP reaches the TypeScript client, under the name that it wrote', async () => {

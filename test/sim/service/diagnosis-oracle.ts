@@ -2,7 +2,7 @@
  * Judges the answers of `group why`, the lag and the list of clients by "Why a group is behind" in the manual. It knows only
  * what clients and the operator did, and when. An answer describes some moment between its question and its arrival.
  */
-import { assert } from '../../../src/base/assert.ts'
+import { assert, unreachable } from '../../../src/base/assert.ts'
 import type { Diagnosis } from '../../../src/health/diagnosis/explain-backlog.ts'
 import type { Cause } from '../../../src/health/diagnosis/finding.ts'
 import type { Cluster } from './cluster.ts'
@@ -150,6 +150,8 @@ export class DiagnosisOracle {
       case 'unreadable':
         // No client filters, locks or ignores the order, and every topic is readable.
         return false
+      default:
+        return unreachable(cause)
     }
   }
 
