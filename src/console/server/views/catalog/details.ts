@@ -11,8 +11,8 @@ import type { Rpc, View } from '../../api.ts'
 import { type Lag, lagOf, totalLag } from './lag.ts'
 import { choice, gapsOf, NAME, PAGING, pageOf, type SortKey } from './paging.ts'
 
-/** The lag of a topic costs one call for each consumer group, so it is unknown beyond this many. */
-const LAG_GROUPS_MAX = 50
+/** The lag of a topic is the sum of one page of its subscriptions, so it is unknown beyond this many. */
+const LAG_GROUPS_MAX = 1_000
 
 const TOPIC = z.object({ ...PAGING, name: NAME })
 
@@ -161,20 +161,14 @@ function queuesIn(topic: string, group: string, { queues }: GroupDescription): G
 async function topicLag(
   rpc: Rpc,
   topic: string,
-  { groups, coverage, liteTopicCount }: TopicDescription,
+  { coverage }: TopicDescription,
   signal: AbortSignal,
 ): Promise<number | null> {
-  if (groups.length > LAG_GROUPS_MAX || coverage?.missing.length) return null
-  let lag = 0
-  for (const name of groups) {
-    const request = { name, brokerGroups: coverage?.brokerGroups }
-    const group = await rpc.call('dledger.v1.Admin/DescribeGroup', request, signal).catch(nullIfRefused)
-    if (group === null || group.coverage?.missing.length) return null
-    // A description lists a limited number of lite topics, and the others can belong to this topic.
-    if (liteTopicCount > 0 && group.summary?.lag !== totalLag(group.queues).lag) return null
-    lag += totalLag(queuesIn(topic, name, group)).lag
-  }
-  return lag
+  if (coverage?.missing.length) return null
+  const request = { topic, limit: LAG_GROUPS_MAX, brokerGroups: coverage?.brokerGroups }
+  const list = await rpc.call('dledger.v1.Admin/ListSubscriptions', request, signal).catch(nullIfRefused)
+  if (list === null || list.next !== '' || list.coverage?.missing.length) return null
+  return list.subscriptions.reduce((lag, { backlog }) => lag + backlog, 0)
 }
 
 /** Messages per second over the last minute, which only the list of groups reports. `null` if any part is unknown. */
