@@ -213,3 +213,12 @@ test('delete passes on the warning about a broker group that it missed', async (
     /warning: broker group b is unavailable\nDeleted the subscription/,
   )
 })
+
+test('only a topic in the place of the group is reported as swapped arguments', async () => {
+  await expect(run('subscription describe t g')).rejects.toThrow('subscription describe g t')
+  for (const names of ['g missing', 't fill'])
+    await expect(run(`subscription describe ${names}`)).rejects.toMatchObject({
+      code: expect.stringMatching(/_NOT_FOUND$/),
+      message: expect.not.stringContaining('The group comes first'),
+    })
+})

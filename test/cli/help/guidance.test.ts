@@ -128,3 +128,9 @@ test('every phrase stands for a command that exists', async () => {
   expect(unknownIn(cli, [...CLI_PHRASES.keys(), ...MQADMIN_PHRASES.keys()])).toEqual(['--version'])
   expect(unknownIn(server, [...SERVER_PHRASES.keys()])).toEqual([])
 })
+
+test.each(['dledger', 'dledger-cli'])('"%s version" names the flag', async (name) => {
+  expect(await outputOf(`${name} version`)).toBe(
+    `error: unknown command 'version'\nDid you mean:\n  ${name} --version`,
+  )
+})

@@ -50,3 +50,8 @@ test('a group is described with the attributes that were set, and with none by a
   )
   expect(attributeSentences(GROUP_ATTRIBUTES, { liteSubscriptionQuota: 0 })).toEqual([])
 })
+
+test('only a flag that an update can change has a negation', () => {
+  expect(parse(GROUP_ATTRIBUTES, 'create', '--no-paused')).toMatchObject({ paused: false })
+  expect(() => parse(GROUP_ATTRIBUTES, 'create', '--no-fifo')).toThrow("unknown option '--no-fifo'")
+})

@@ -543,3 +543,20 @@ test('a page of subscriptions merges the copies, and continues after its last ro
     next: `0.${Buffer.from('y t').toString('base64url')}`,
   })
 })
+
+test.each([
+  [{ timeMs: 5 }, { timeMs: 5, differs: false }],
+  [
+    { timeMs: 9, bytes: 100 },
+    { timeMs: 5, bytes: 100, differs: true },
+  ],
+])('a log retention of 5 ms without a size limit and one of %o merge to %o', async (other, merged) => {
+  const holding = (logRetention: object): Script => ({
+    ListTopics: { topics: [{ name: 't', logRetention }] },
+  })
+  const { topics } = await listTopics(
+    world(holding({ timeMs: 5 }), holding(other)).cluster,
+    asked('ListTopics'),
+  )
+  expect(topics.map(({ logRetention }) => logRetention)).toEqual([merged])
+})

@@ -37,13 +37,23 @@ function scene() {
     list,
     receive: (headers: Record<string, string> = OWN, at = 0, changes = {}) =>
       methodOf(member, 'ReceiveMessage').handle(contextOf(headers, at), receiveBytes(changes)),
+    ack: () =>
+      methodOf(member, 'AckMessage').handle(
+        contextOf(OWN, 0),
+        v2('AckMessageRequest').encode({
+          group: { name: 'billing' },
+          topic: { name: 'orders' },
+          entries: [{ messageId: 'm', receiptHandle: 'unknown' }],
+        }),
+      ),
     /** Returns the clients that are listed while the stream is open. */
-    announce: async (headers: Record<string, string> = OWN) => {
+    announce: async (headers: Record<string, string> = OWN, whileOpen?: () => Promise<unknown>) => {
       let during = list()
       const stream = {
         send: () => true,
         async *[Symbol.asyncIterator]() {
           yield v2('TelemetryCommand').encode({ settings: { clientType: 3, subscription: SUBSCRIPTION } })
+          await whileOpen?.()
           during = list()
         },
       }
@@ -123,4 +133,18 @@ test('reports of several members merge, and consumers of different topics do not
   })
   const clients = distinctClients([...one.list(), ...other.list()])
   expect([clients.length, subscriptionWarnings(clients)]).toEqual([2, []])
+})
+
+test('a consumer that receives beside its stream leaves the list with the stream', async () => {
+  const { receive, announce, list, operations } = scene()
+  expect(await announce({}, () => receive({}))).toHaveLength(1)
+  expect(operations.receives).toHaveLength(1)
+  expect(list()).toEqual([])
+})
+
+test('an acknowledgement keeps the filter of the last receive', async () => {
+  const { receive, ack, list } = scene()
+  await receive(OWN, 0, { filterExpression: { type: 1, expression: 'red' } })
+  await ack()
+  expect(list()).toMatchObject([{ subscriptions: [{ topic: 'orders', expression: 'red' }] }])
 })
