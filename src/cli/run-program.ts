@@ -1,6 +1,7 @@
 /** Runs a command line: wrong usage ends with 64, every error is a sentence without a stack. */
 import { type Command, CommanderError } from 'commander'
 import { withoutSecrets } from '../base/text/secret-text.ts'
+import { withOptionHint } from './help/option-hint.ts'
 import { exposedFileWarnings } from './input/exposed-files.ts'
 import { sentenceOf } from './output/error-text.ts'
 import { EXIT, exitCodeOf } from '../ops/exit-codes.ts'
@@ -29,6 +30,7 @@ export async function runProgram(program: Command, loadAll: () => Promise<Comman
       .configureOutput({
         writeOut: (text) => writeText(process.stdout, localizeExamples(text)),
         writeErr: (text) => writeText(process.stderr, withoutSecrets(localizeExamples(text))),
+        outputError: (text, write) => write(withOptionHint(command, text)),
       })
       .showHelpAfterError(`(${helpHint(command)})`)
       .helpOption('-h, --help', 'show this help')

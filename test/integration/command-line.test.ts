@@ -41,6 +41,16 @@ describe('wrong usage ends with 64 and says what to give', () => {
       /cannot be used with/,
     ],
     ['an option that the command lacks', ['--json', 'completion', 'bash'], /unknown option '--json'/],
+    ['the order of an existing group', ['group', 'update', 'g', '--fifo'], /"group create NAME --fifo"/],
+    ['no order for an existing group', ['group', 'update', 'g', '--no-fifo'], /"group create NAME"/],
+    [
+      'an exclusive existing group',
+      ['group', 'update', 'g', '--lite-exclusive'],
+      /"group create NAME --lite-exclusive"/,
+    ],
+    ['the start of an existing group', ['group', 'update', 'g', '--from=earliest'], /"group reset NAME/],
+    ['the flag of a group on a topic', ['topic', 'create', 't', '--fifo'], /--type FIFO/],
+    ['the flag of a group on an existing topic', ['topic', 'update', 't', '--fifo'], /--type FIFO/],
     ['the help of an unknown command', ['help', 'stats'], /^ {2}dledger-cli status$/m],
     ['a choice that was not made', ['group', 'reset', 'g', '--topic', 't'], /give one of --latest/],
   ])('%s', (_, args, words) => {
