@@ -125,6 +125,19 @@ test('the list and the header show the retention that is in effect', async () =>
   await page.locator('.facts').getByText('3 d').waitFor()
 })
 
+test('the settings of a topic do not show an unlimited queue count as 0', async () => {
+  const page = await open(`#/topics/${LONG_TOPIC}?tab=settings`)
+  expect(await page.locator('.facts').innerText()).toMatch(/Write queue count\s+All\s+Read queue count\s+All/)
+})
+
+test("the parts of a group's lag have the names that the CLI gives them", async () => {
+  const headings = async (route: string): Promise<string> =>
+    (await open(route)).locator('main thead:visible').last().innerText()
+  expect(await headings('#/groups')).toMatch(/Lag\s+In flight/)
+  // The CLI's "in flight" includes the retries, so a figure without them needs another name.
+  expect(await headings(`#/groups/${LONG_GROUP}`)).toMatch(/Waiting\s+First delivery\s+Retrying/)
+})
+
 test('a topic and a group chart their own rate and lag', async () => {
   await admin('CreateTopic', { name: 'parcels' })
   await admin('CreateSubscription', { group: 'shipping', topic: 'parcels' })

@@ -32,6 +32,8 @@ interface Count {
   readonly min: number
   readonly max: number
   readonly suffix?: string
+  /** What the console shows for 0, if 0 is not meant as a number. */
+  readonly zeroLabel?: Translation
 }
 
 /** In milliseconds. */

@@ -97,6 +97,7 @@ export const TOPIC_RULES = {
     help: { update: 'put new messages only into the first N queues; 0 for all' },
     sentence: (count) => `Write queue count: ${count}.`,
     label: { en: 'Write queue count', zh: '写队列数' },
+    zeroLabel: { en: 'All', zh: '全部' },
     hint: { en: 'How many take new messages; 0 for all.', zh: '接收新消息的队列数，0 表示全部。' },
   },
   readQueueCount: {
@@ -110,6 +111,7 @@ export const TOPIC_RULES = {
     help: { update: 'show only the first N queues to classic consumers; 0 for all' },
     sentence: (count) => `Read queue count: ${count}.`,
     label: { en: 'Read queue count', zh: '读队列数' },
+    zeroLabel: { en: 'All', zh: '全部' },
     hint: { en: 'How many classic consumers see; 0 for all.', zh: '经典消费者可见的队列数，0 表示全部。' },
   },
   // RocketMQ's `TopicConfig.order`, which its tools set and show.

@@ -14,3 +14,11 @@ test('the Chinese term for a member is 成员, never 节点', () => {
   expect(using('成员')).not.toEqual([])
   expect(using('节点')).toEqual([])
 })
+
+test('a message in flight has one term in each language', () => {
+  const terms = readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('strings.ts'))
+    .flatMap((name) => [...readFileSync(join(SOURCE, name), 'utf8').matchAll(/ inFlight: '(.*)'/g)])
+    .map(([, term]) => term)
+  expect(new Set(terms)).toEqual(new Set(['In flight', '处理中']))
+})

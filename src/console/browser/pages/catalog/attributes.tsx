@@ -29,6 +29,8 @@ export function labelOf({ label }: { readonly label: Translation }): string {
 
 export function valueText(attribute: Attribute, value: Value): string {
   if (attribute.kind === 'boolean') return value ? common.yes : common.no
+  if (attribute.kind === 'count' && value === 0 && attribute.zeroLabel !== undefined)
+    return attribute.zeroLabel[language.value]
   if (attribute.kind === 'count') return formatNumber(Number(value)) + (attribute.suffix ?? '')
   if (attribute.kind === 'duration') return value ? formatDuration(Number(value)) : labelOf(attribute.zero)
   const name = choiceName(attribute, value) ?? String(value)

@@ -182,8 +182,8 @@ export function brokerGroupColumn<Row extends { readonly brokerGroup?: string | 
 /** The columns of a lag and its parts. */
 export function lagColumns<Row>(lagOf: (row: Row) => Lag | null, isSorted: boolean): Column<Row>[] {
   return [
-    countColumn('ready', shared.ready, (row) => lagOf(row)?.ready),
-    countColumn('inFlight', shared.inFlight, (row) => lagOf(row)?.inFlight),
+    countColumn('ready', shared.waiting, (row) => lagOf(row)?.ready),
+    countColumn('inFlight', shared.firstDelivery, (row) => lagOf(row)?.inFlight),
     countColumn('retrying', shared.retrying, (row) => lagOf(row)?.retrying),
     countColumn('lag', shared.lag, (row) => lagOf(row)?.lag, isSorted),
     {

@@ -149,8 +149,8 @@ function Details({
       <Stats>
         <Stat label={shared.lag} value={formatNumber(summary.lag)} />
         <Stat label={shared.lagTime} value={<LagTime ms={total.lagMs} />} hint={t.oldestHint} />
-        <Stat label={shared.ready} value={formatNumber(total.ready)} />
-        <Stat label={shared.inFlight} value={formatNumber(total.inFlight)} />
+        <Stat label={shared.waiting} value={formatNumber(total.ready)} />
+        <Stat label={shared.firstDelivery} value={formatNumber(total.inFlight)} />
         <Stat
           label={shared.retrying}
           value={formatNumber(total.retrying)}

@@ -116,7 +116,7 @@ function columns(rows: readonly GroupRow[]): Column<GroupRow>[] {
     countColumn('consumers', t.consumerCount, (group) => group.consumers, true),
     rateColumn(t.rate),
     barColumn('lag', shared.lag, rows, (group) => group.lag, true),
-    countColumn('inFlight', t.unacknowledged, (group) => group.inFlight, true),
+    countColumn('inFlight', shared.inFlight, (group) => group.inFlight, true),
     {
       key: 'dead',
       title: t.deadLetters,

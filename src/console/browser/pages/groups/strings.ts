@@ -12,7 +12,6 @@ export const t = strings({
     delivery: 'Order',
     concurrent: 'Concurrent',
     totalLag: (count: string) => `Total lag of these groups: ${count}`,
-    unacknowledged: 'Unacknowledged',
     attempts: 'Attempts',
     lagOfTopics: 'All topics',
     empty: 'No consumer groups',
@@ -54,7 +53,7 @@ export const t = strings({
     end: 'Next offset',
     allTopics: 'Show all topics',
     classicHint:
-      'Remoting consumers pull and keep their own offsets, so the messages that they are processing count as ready. Broadcasting consumers do not report their offsets, so their lag is not included.',
+      'Remoting consumers pull and keep their own offsets, so the messages that they are processing count as waiting. Broadcasting consumers do not report their offsets, so their lag is not included.',
     unlisted: (count: string) =>
       `${count} messages of the lag are in lite topics that are not listed. The other figures leave them out.`,
     lost: 'Retention removed unconsumed messages',
@@ -93,7 +92,6 @@ export const t = strings({
     delivery: '投递方式',
     concurrent: '并发',
     totalLag: (count) => `这些消费者组的总堆积量：${count}`,
-    unacknowledged: '未确认',
     attempts: '投递次数',
     lagOfTopics: '全部主题',
     empty: '暂无消费者组',
@@ -134,7 +132,7 @@ export const t = strings({
     end: '下一位点',
     allTopics: '显示全部主题',
     classicHint:
-      'Remoting 消费者自行拉取并维护位点，因此其正在处理的消息计入“就绪”。广播消费者不上报位点，其堆积量不计入。',
+      'Remoting 消费者自行拉取并维护位点，因此其正在处理的消息计入“待投递”。广播消费者不上报位点，其堆积量不计入。',
     unlisted: (count) => `堆积量中有 ${count} 条消息位于未列出的轻量主题，其他数据不包含这些消息。`,
     lost: '保留策略删除了未消费的消息',
     lostCounts: (undelivered, unacknowledged, dead, time) =>
