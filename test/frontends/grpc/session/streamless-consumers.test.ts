@@ -1,5 +1,6 @@
 /** How a member serves and lists the gRPC consumers that keep no telemetry stream, as those of this project's clients. */
 import { expect, test, vi } from 'vitest'
+import { ClientAdmin, type ClientAdminOptions } from '../../../../src/admin/client-admin.ts'
 import { distinctClients, subscriptionWarnings } from '../../../../src/admin/client-list.ts'
 import { WORKER_LINGER_MS } from '../../../../src/core/worker-table.ts'
 import { localClients } from '../../../../src/frontends/grpc/session/local-clients.ts'
@@ -37,13 +38,23 @@ function scene() {
     list,
     receive: (headers: Record<string, string> = OWN, at = 0, changes = {}) =>
       methodOf(member, 'ReceiveMessage').handle(contextOf(headers, at), receiveBytes(changes)),
+    ack: () =>
+      methodOf(member, 'AckMessage').handle(
+        contextOf(OWN, 0),
+        v2('AckMessageRequest').encode({
+          group: { name: 'billing' },
+          topic: { name: 'orders' },
+          entries: [{ messageId: 'm', receiptHandle: 'unknown' }],
+        }),
+      ),
     /** Returns the clients that are listed while the stream is open. */
-    announce: async (headers: Record<string, string> = OWN) => {
+    announce: async (headers: Record<string, string> = OWN, whileOpen?: () => Promise<unknown>) => {
       let during = list()
       const stream = {
         send: () => true,
         async *[Symbol.asyncIterator]() {
           yield v2('TelemetryCommand').encode({ settings: { clientType: 3, subscription: SUBSCRIPTION } })
+          await whileOpen?.()
           during = list()
         },
       }
@@ -99,6 +110,18 @@ test('a client whose stream is on another member is listed once, and gets its co
   expect(calls.clients.ids()).toEqual([])
 })
 
+test('the metrics of all members count a client once, wherever its calls arrive', async () => {
+  const { receive, clients } = scene()
+  const admin = new ClientAdmin({
+    sources: () => [clients],
+    calls: { serve: () => undefined },
+  } as unknown as ClientAdminOptions)
+  await receive({})
+  expect(admin.connectedHere()).toEqual([])
+  await receive({ ...OWN, 'x-mq-client-id': 'own' })
+  expect(admin.connectedHere()).toMatchObject([{ clientId: 'own' }])
+})
+
 test('a refused receive lists no consumer', async () => {
   const { receive, list } = scene()
   await receive(OWN, 0, { invisibleDuration: { seconds: 0, nanos: 1 } })
@@ -123,4 +146,18 @@ test('reports of several members merge, and consumers of different topics do not
   })
   const clients = distinctClients([...one.list(), ...other.list()])
   expect([clients.length, subscriptionWarnings(clients)]).toEqual([2, []])
+})
+
+test('a consumer that receives beside its stream leaves the list with the stream', async () => {
+  const { receive, announce, list, operations } = scene()
+  expect(await announce({}, () => receive({}))).toHaveLength(1)
+  expect(operations.receives).toHaveLength(1)
+  expect(list()).toEqual([])
+})
+
+test('an acknowledgement keeps the filter of the last receive', async () => {
+  const { receive, ack, list } = scene()
+  await receive(OWN, 0, { filterExpression: { type: 1, expression: 'red' } })
+  await ack()
+  expect(list()).toMatchObject([{ subscriptions: [{ topic: 'orders', expression: 'red' }] }])
 })
