@@ -145,9 +145,13 @@ const streams: Story = {
       const described = await after.ask(`${APACHE_ADMIN}/DescribeSubscription`, asked)
       expect(described.clientSubscriptionInfo).toMatchObject([
         { clientInfo: { clientId }, subscriptionInfo: { expression, online: true } },
+        { clientInfo: { clientId: after.clientId }, subscriptionInfo: { online: true } },
       ])
       stream.end()
-      await expect.poll(async () => (await after.ask(`${CLIENTS}/List`, { group })).clients, WAIT).toEqual([])
+      // The client without a stream stays listed, because it holds a message.
+      await expect
+        .poll(async () => (await after.ask(`${CLIENTS}/List`, { group })).clients, WAIT)
+        .toMatchObject([{ clientId: after.clientId, isSessionless: true }])
     }
   },
 }
