@@ -181,6 +181,7 @@ export class Operations implements LeaderOperations {
       isSessionless,
       filter: filter.text,
     })
+    if (view.incompleteBinding(group.id) !== undefined) await this.#options.lite.completeBinding(group.id)
     const call = filters.enterReceive(group, topic, request)
     if (isGrpc) protocols.receiveStarted(group.id)
     try {

@@ -46,7 +46,7 @@ export interface WaitList {
   readonly topicId: TopicId
   /** Only `LongPolls` changes it. Rule: none of them has ended. */
   readonly waiting: Set<Waiting>
-  /** For a LITE topic: the same receivers, indexed by client. */
+  /** If each client has its own lite topics: the same receivers, indexed by client. */
   readonly lite: LiteLongPolls<Waiting> | undefined
   /** The filters of the group's running consumers; `undefined` where each receiver filters for itself. */
   filters: RunningFilters | undefined

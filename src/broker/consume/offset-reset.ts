@@ -6,6 +6,7 @@ import type { BrokerContext } from '../context.ts'
 import { proposeInSteps } from '../bulk-driver.ts'
 import { expectReply, type NameResolver } from '../catalog/name-resolver.ts'
 import type { RecentResets } from '../classic/recent-resets.ts'
+import type { LiteOperations } from '../lite/lite-operations.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
 import type { QueueNumber, QueuePlace } from '../machine/commands.ts'
 import type { MachineView } from '../machine/machine-view.ts'
@@ -36,6 +37,7 @@ type Target = Pick<OffsetResetRequest, 'to' | 'value' | 'queueId'>
 
 export interface ResetOptions extends Pick<BrokerContext, 'view' | 'log' | 'reader'> {
   readonly names: NameResolver
+  readonly lite: Pick<LiteOperations, 'completeBinding'>
   readonly resets: RecentResets
   readonly arrivals: Pick<Arrivals, 'arrived'>
 }
@@ -149,6 +151,7 @@ export class OffsetReset {
   ): Promise<readonly QueuePlace[]> {
     const { names, view } = this.#options
     const group = needsContact(view, known, topic) ? await names.contact(request.group, topic) : known
+    if (view.incompleteBinding(group.id) !== undefined) await this.#options.lite.completeBinding(group.id)
     const { reply } = await proposeInSteps(this.#options, {
       type: 'resetOffsets',
       request: request.requestKey,

@@ -32,6 +32,7 @@ import { isSmallReply, SmallClaims } from './small-claims.ts'
 import { ALL_MESSAGES } from '../filter/tag-filter.ts'
 import { expectReply } from '../catalog/name-resolver.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
+import { hasLiteSubscribers } from '../lite/lite-long-poll.ts'
 import { LiteTurns } from '../lite/lite-planner.ts'
 import type {
   ClaimedMessage,
@@ -44,7 +45,7 @@ import type {
   Receipt,
   TopicId,
 } from '../machine/commands.ts'
-import { encodeCommand, MESSAGE_TYPE_LITE } from '../machine/index.ts'
+import { encodeCommand } from '../machine/index.ts'
 import { LEGACY_CLAIMS } from '../machine/consume/legacy.ts'
 import { LEGACY_CONSUME } from './legacy.ts'
 import { sourceOfRetryTopic } from './retry-source.ts'
@@ -143,7 +144,8 @@ export class Receivers {
   ): Promise<readonly ReceivedMessage[]> {
     if (this.#waitLists.waitingCount >= RECEIVERS_PARKED_MAX)
       throw new BrokerError('BUSY', 'too many receivers are waiting')
-    const isLite = this.#options.view.topicById(topicId)?.messageType === MESSAGE_TYPE_LITE
+    const { view } = this.#options
+    const isLite = hasLiteSubscribers(view.groupById(groupId), view.topicById(topicId))
     const waitList = this.#waitLists.open(groupId, topicId, isLite)
     waitList.filters = filters
     return new Promise((resolve, reject) => {

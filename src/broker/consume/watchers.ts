@@ -13,10 +13,9 @@ import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
 import type { MessageLookup } from '../delivery/scanner.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
-import { LiteLongPolls } from '../lite/lite-long-poll.ts'
+import { hasLiteSubscribers, LiteLongPolls } from '../lite/lite-long-poll.ts'
 import { LiteTurns } from '../lite/lite-planner.ts'
 import type { ClientHash, GroupId, QueueNumber, TopicId } from '../machine/commands.ts'
-import { MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { ReplicatedLog } from '../replicated-log.ts'
 import { claimKeyOf } from './claim-keys.ts'
 import { FilterBudget, filterOwnerOf } from './filter-budget.ts'
@@ -121,7 +120,7 @@ export class Watchers {
   ): Promise<Readiness> {
     const { clock, log, protocols } = this.#options
     assert(log.leading, 'a watcher starts to wait only on the leader')
-    const list = this.#open(group.id, topic.id, topic.messageType === MESSAGE_TYPE_LITE)
+    const list = this.#open(group.id, topic.id, hasLiteSubscribers(group, topic))
     list.filters = filters
     list.budget.add(request)
     return new Promise((resolve, reject) => {

@@ -5,7 +5,7 @@
 import type { Millis } from '../../base/brand.ts'
 import { keyText } from '../consume/client-liveness.ts'
 import type { ClientHash, QueueNumber } from '../machine/commands.ts'
-import { laneKeyOf } from '../machine/index.ts'
+import { laneKeyOf, MESSAGE_TYPE_LITE } from '../machine/index.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 
@@ -17,6 +17,11 @@ export interface LiteWaitList {
   readonly now: Millis
   /** Queues with claims in progress. */
   readonly busy: ReadonlySet<QueueNumber>
+}
+
+/** Whether each client reads its own lite topics. The receivers of a wildcard group are interchangeable, and need no index. */
+export function hasLiteSubscribers(group: GroupView | undefined, topic: TopicView | undefined): boolean {
+  return topic?.messageType === MESSAGE_TYPE_LITE && group?.isWildcard !== true
 }
 
 export class LiteLongPolls<T extends { readonly receiver: { readonly client: ClientHash } }> {

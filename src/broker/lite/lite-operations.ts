@@ -10,6 +10,7 @@ import { type GroupStart, startOffset } from '../consume/group-start.ts'
 import { topicStart } from '../machine/catalog/topic-start.ts'
 import type {
   Command,
+  GroupId,
   QueueNumber,
   QueuePlace,
   Reply,
@@ -24,10 +25,13 @@ import { firstKept } from '../machine/retention/keeping.ts'
 import type { GroupView, TopicView } from '../machine/view.ts'
 import { offsetByTime } from '../queue/offset-by-time.ts'
 import type { Receivers } from '../consume/receivers.ts'
+import { ignoreDiskFull } from '../retention/group-disk-space.ts'
 import { requireLiteMemory } from '../memory-budgets.ts'
 
 /** Attempts of a command whose lite topics are deleted between the lookup and `apply`. */
 const TRIES_MAX = 4
+/** Positions of a wildcard group that one command adds. */
+const POSITIONS_PER_COMMAND_MAX = 1024
 
 export interface SyncLiteRequest {
   readonly requestKey: RequestKey
@@ -51,6 +55,8 @@ export interface LiteOperationsOptions extends Pick<BrokerContext, 'view' | 'log
 
 export class LiteOperations {
   readonly #options: LiteOperationsOptions
+  /** The calls of `completeBinding` in progress. */
+  readonly #completions = new Map<GroupId, Promise<void>>()
 
   constructor(options: LiteOperationsOptions) {
     this.#options = options
@@ -92,6 +98,12 @@ export class LiteOperations {
     const adds = request.action === 'add' || request.action === 'replace'
     if (adds) this.#requireQuota(request)
     const group = await (adds ? names.contact(request.group, topic) : names.group(request.group))
+    if (group.isWildcard) {
+      // Clients resend their whole set periodically, so only an addition is an error.
+      if (request.action !== 'add' || request.names.length === 0) return
+      const text = `consumer group ${group.name} is a wildcard group: its clients get all lite topics, and subscribe to none`
+      throw new BrokerError('ILLEGAL_GROUP', text)
+    }
     const client = clientHash(request.clientId)
     await this.withOpen(topic.id, adds ? request.names : [], async () => {
       const queues = request.names.flatMap((name) => view.liteTopic(topic.id, name)?.queue ?? [])
@@ -125,6 +137,33 @@ export class LiteOperations {
       return reply.type === 'changedMeanwhile' ? undefined : expectReply(reply, 'done')
     })
     if (adds) this.#options.receivers.subscribed(group.id, topic.id, client)
+  }
+
+  /** Gives a wildcard group its positions in the lite topics that are older than its binding. A full disk postpones it. */
+  completeBinding(groupId: GroupId): Promise<void> {
+    let completion = this.#completions.get(groupId)
+    if (completion === undefined) {
+      completion = this.#addPositions(groupId)
+        .catch(ignoreDiskFull)
+        .finally(() => this.#completions.delete(groupId))
+      this.#completions.set(groupId, completion)
+    }
+    return completion
+  }
+
+  async #addPositions(groupId: GroupId): Promise<void> {
+    const { view } = this.#options
+    const [group, topic] = [view.groupById(groupId), view.topicById(view.incompleteBinding(groupId) ?? 0)]
+    if (group === undefined || topic === undefined) return
+    const all = Array.from(view.liteTopics(topic.id), ({ queue }) => queue)
+    for (let at = 0; at < all.length; at += POSITIONS_PER_COMMAND_MAX) {
+      const chosen = await this.#newPositions(group, topic, all.slice(at, at + POSITIONS_PER_COMMAND_MAX))
+      if (view.incompleteBinding(groupId) !== topic.id) return
+      if (chosen.newPositions === undefined) continue
+      const ids = { request: randomBytes(16), groupId, topicId: topic.id, client: clientHash('') }
+      const nothing = { action: 'add', version: 0, start: null, queues: [] } as const
+      expectReply(await this.#propose({ type: 'syncLite', ...ids, ...nothing, ...chosen }), 'done')
+    }
   }
 
   /** Refuses an oversized set before its lite topics are created. A client may always resend its current set. */

@@ -1,7 +1,7 @@
 /**
  * Chooses messages of lite topics for waiting receivers before their claims are proposed. A receiver gets only the lite
  * topics that its client subscribes to, each in order: a lite topic delivers nothing more while one of its messages is
- * in flight. The least recently served lite topic comes first.
+ * in flight. The least recently served lite topic comes first. The receivers of a wildcard group share all lite topics.
  */
 import type { Millis, QueueOffset } from '../../base/brand.ts'
 import { type ClaimRequest, OrderDraft } from '../delivery/draft.ts'
@@ -12,6 +12,9 @@ import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
 
 /** Pairs of group and lite topic whose last turn is remembered. */
 const TURNS_MAX = 1 << 16
+
+/** The lite topics that one plan of a wildcard group visits, and the redeliveries of one round. The next round continues. */
+export const WILDCARD_VISITS_MAX = 256
 
 /** Below 2^53. Groups whose ids are 2^21 apart share their turns, which affects only fairness. */
 function turnKey(groupId: GroupId, queue: QueueNumber): number {
@@ -26,6 +29,13 @@ export class LiteTurns {
   taken(groupId: GroupId, queue: QueueNumber): void {
     if (this.#turns.size >= TURNS_MAX) this.#turns.clear()
     this.#turns.set(turnKey(groupId, queue), ++this.#turn)
+  }
+
+  /** Alternates for each wildcard group, starting with true. No lite topic has the queue number 0. */
+  isRedeliveryNext(groupId: GroupId): boolean {
+    if (this.#turns.delete(turnKey(groupId, 0))) return false
+    this.taken(groupId, 0)
+    return true
   }
 
   /** Sorts the least recently served first. */
@@ -58,6 +68,8 @@ export class LitePlanner {
   readonly #scanner: Scanner
   /** Lite topics that earlier plans of this round have used. */
   readonly #taken = new Set<QueueNumber>()
+  /** For a wildcard group: the lite topics that no plan of this round has visited. */
+  #shared: Iterator<QueueNumber> | undefined
 
   constructor(options: LitePlannerOptions) {
     this.#options = options
@@ -66,20 +78,64 @@ export class LitePlanner {
 
   plan(request: ClaimRequest, client: ClientHash): LiteDraft {
     const draft = new LiteDraft(request)
-    const { lanes, cursors, queues } = draft
-    const { view, group, topic, now, liteTurns } = this.#options
+    if (this.#options.group.isWildcard) this.#planShared(draft)
+    else this.#planSubscribed(draft, client)
+    return draft
+  }
+
+  #planSubscribed(draft: LiteDraft, client: ClientHash): void {
+    const { group, liteTurns } = this.#options
     for (const queue of liteTurns.inOrder(group.id, this.#subscribedWork(client))) {
       if (draft.full) break
-      const lane = view.lane(group.id, topic.id, laneKeyOf(0, queue))
-      const before = lanes.length + cursors.length
-      if (lane === undefined) this.#planNew(draft, queue)
-      else if (lane.isReady(now)) this.#planLane(draft, lane)
-      if (lanes.length + cursors.length === before) continue
-      queues.push(queue)
+      if (!this.#planQueue(draft, queue)) continue
       this.#taken.add(queue)
       liteTurns.taken(group.id, queue)
     }
-    return draft
+  }
+
+  #planShared(draft: LiteDraft): void {
+    this.#shared ??= this.#sharedWork()
+    // Each disk read may fill a place in the reply, so further reads would be wasted.
+    for (
+      let left = WILDCARD_VISITS_MAX;
+      left > 0 && !draft.full && draft.missing.length < draft.room;
+      left--
+    ) {
+      const next = this.#shared.next()
+      if (next.done === true) return
+      this.#planQueue(draft, next.value)
+    }
+  }
+
+  /** False if the lite topic adds nothing to the plan. */
+  #planQueue(draft: LiteDraft, queue: QueueNumber): boolean {
+    const { view, group, topic, now } = this.#options
+    const { lanes, cursors, queues } = draft
+    const lane = view.lane(group.id, topic.id, laneKeyOf(0, queue))
+    const before = lanes.length + cursors.length
+    if (lane === undefined) this.#planNew(draft, queue)
+    else if (lane.isReady(now)) this.#planLane(draft, lane)
+    if (lanes.length + cursors.length === before) return false
+    queues.push(queue)
+    return true
+  }
+
+  /**
+   * The lite topics that a wildcard group can deliver now, longest waiting first. Those with redeliveries alternate with those
+   * with new messages, so that neither kind starves.
+   */
+  *#sharedWork(): Generator<QueueNumber> {
+    const { view, group, topic, now, busy, liteTurns } = this.#options
+    const lanes = view.readyLanes(group.id, topic.id, now, busy.size + WILDCARD_VISITS_MAX)
+    const again = lanes.flatMap((lane) => lane.next(1).map(({ queue }) => queue)).values()
+    const fresh = view.liteWork(group.id, topic.id).values()
+    for (;;) {
+      const [first, second] =
+        lanes.length > 0 && liteTurns.isRedeliveryNext(group.id) ? [again, fresh] : [fresh, again]
+      const queue = nextIdle(first, busy) ?? nextIdle(second, busy)
+      if (queue === undefined) return
+      yield queue
+    }
   }
 
   /** The client's lite topics that have messages to deliver, now or later. */
@@ -116,4 +172,10 @@ export class LitePlanner {
     for (const offset of offsets) draft.messages.push({ queue, offset, orderHash: 0, handedOut: true })
     if (end > start) draft.cursors.push({ queue, start, end })
   }
+}
+
+function nextIdle(queues: Iterator<QueueNumber>, busy: ReadonlySet<QueueNumber>): QueueNumber | undefined {
+  for (let next = queues.next(); next.done !== true; next = queues.next())
+    if (!busy.has(next.value)) return next.value
+  return undefined
 }

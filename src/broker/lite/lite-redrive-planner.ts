@@ -1,7 +1,7 @@
 /**
  * Chooses redriven dead letters of lite topics for waiting receivers. Each goes only to a client that subscribes to its
  * lite topic. They share one queue, so a message for another client is parked, in one lane per lite topic, until a
- * subscriber receives.
+ * subscriber receives. In a wildcard group, each goes to any client.
  */
 import type { Millis } from '../../base/brand.ts'
 import { utf8 } from '../../base/bytes.ts'
@@ -19,6 +19,7 @@ import { laneKeyOf } from '../machine/index.ts'
 import { orderHashOf } from '../machine/queue/stored-message.ts'
 import type { GroupView, LaneView, TopicView } from '../machine/view.ts'
 import { liteTopicOf } from '../queue/stored-field.ts'
+import { WILDCARD_VISITS_MAX } from './lite-planner.ts'
 
 const NO_QUEUES: ReadonlySet<QueueNumber> = new Set()
 
@@ -39,6 +40,7 @@ export class LiteRedrivePlanner {
   /** Lanes and queues that earlier plans of this round have used. */
   readonly #taken = new Set<number>()
   readonly #moved = new Set<QueueNumber>()
+  #readyKeys: readonly number[] | undefined
 
   constructor(options: LiteRedriveOptions) {
     this.#options = options
@@ -60,12 +62,21 @@ export class LiteRedrivePlanner {
   /** Plans parked messages and redeliveries of the client's lite topics, and those without a lite topic. */
   #planLanes(draft: OrderDraft, queue: QueueNumber, subscribed: ReadonlySet<QueueNumber>): void {
     const { view, group, retry, now } = this.#options
-    const names = [...subscribed].map((lite) => view.liteTopicOf(lite)?.name ?? '')
-    for (const key of new Set(['', ...names].map((name) => keyOf(name, queue)))) {
+    for (const key of this.#laneKeys(queue, subscribed)) {
       if (draft.full) return
       const lane = this.#taken.has(key) ? undefined : view.lane(group.id, retry.id, key)
       if (lane?.isReady(now) === true) this.#planLane(draft, lane, subscribed)
     }
+  }
+
+  #laneKeys(queue: QueueNumber, subscribed: ReadonlySet<QueueNumber>): Iterable<number> {
+    const { view, group, retry, now } = this.#options
+    if (group.isWildcard) {
+      this.#readyKeys ??= view.readyLanes(group.id, retry.id, now, WILDCARD_VISITS_MAX).map(({ key }) => key)
+      return this.#readyKeys
+    }
+    const names = [...subscribed].map((lite) => view.liteTopicOf(lite)?.name ?? '')
+    return new Set(['', ...names].map((name) => keyOf(name, queue)))
   }
 
   #planLane(draft: OrderDraft, lane: LaneView, subscribed: ReadonlySet<QueueNumber>): void {
@@ -129,8 +140,8 @@ export class LiteRedrivePlanner {
 
   /** A message without a lite topic was originally sent to another topic, and goes to any client. */
   #isFor(name: string, subscribed: ReadonlySet<QueueNumber>): boolean {
-    const { view, topic } = this.#options
-    return name === '' || subscribed.has(view.liteTopic(topic.id, name)?.queue ?? 0)
+    const { view, group, topic } = this.#options
+    return name === '' || group.isWildcard || subscribed.has(view.liteTopic(topic.id, name)?.queue ?? 0)
   }
 
   #hasRoom({ chosen }: OrderDraft, queue: QueueNumber): boolean {

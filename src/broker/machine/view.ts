@@ -48,6 +48,8 @@ export interface GroupView {
   readonly policy: GroupPolicy
   readonly attemptsMax: number
   readonly fifo: boolean
+  /** Its clients share all lite topics of the parent. */
+  readonly isWildcard: boolean
   readonly createdAt: Millis
   readonly subscriptions: GroupSubscriptionsView
   /** The topics in which the group has cursors. */

@@ -17,6 +17,7 @@ import { ledgerSweeperJob } from '../ledger/sweeper.ts'
 import { WriterKeeper } from '../ledger/writer-keeper.ts'
 import { LiteCleanup } from '../lite/lite-cleanup.ts'
 import { LiteOperations } from '../lite/lite-operations.ts'
+import { WildcardPositions } from '../lite/wildcard-positions.ts'
 import { Operations } from '../operations.ts'
 import { MessageRecall } from '../timer/recall.ts'
 import { TransactionChecker } from '../transaction/transaction-checker.ts'
@@ -73,8 +74,9 @@ export function wireOperations(parts: Earlier): OperationParts {
     fences,
   })
   const deadLetters = new DeadLetters({ ...context, names })
-  const offsetReset = new OffsetReset({ ...context, names, resets, arrivals })
   const lite = new LiteOperations({ ...context, names, receivers })
+  parts.jobs.add('leader', new WildcardPositions({ ...context, lite }))
+  const offsetReset = new OffsetReset({ ...context, names, resets, arrivals, lite })
   const delays = new MessageRecall({ ...context, metrics: parts.timerMetrics })
   const hasPredecessor = (): boolean => options.foundedAt !== undefined || context.view.forks.length > 0
   const ledgerWriters = new WriterKeeper({

@@ -136,7 +136,7 @@ function obstacleOf(
 ): string {
   if (!isReadable(topic)) return isWritable(topic) ? 'writeOnly' : 'closed'
   if (group.isPulled(topic.id) && status.queueId >= queueCountsOf(topic).readQueueNums) return 'hidden'
-  const readers = machine.liteTopicOf(queue)?.readers
+  const readers = group.isWildcard ? undefined : machine.liteTopicOf(queue)?.readers
   if (readers !== undefined && ![...readers].some(({ groupId }) => groupId === group.id))
     return 'unsubscribed'
   return status.inFlight >= machine.inFlightMax(group.id) ? 'full' : ''

@@ -155,6 +155,16 @@ const PROBES: Readonly<Record<string, Probe>> = {
     },
     effect: [],
   },
+  liteWildcard: {
+    base: LITE,
+    group: { liteWildcard: true },
+    observe: async ({ client }) => {
+      await client.subscribe({ liteTopics: [] })
+      await client.send(0)
+      return drain(client)
+    },
+    effect: [0],
+  },
   priorityFactor: {
     base: PRIORITY,
     group: { priorityFactor: 0 },

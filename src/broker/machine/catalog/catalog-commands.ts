@@ -36,6 +36,7 @@ import {
   LITE_RETURN_LEVEL,
 } from '../levels.ts'
 import { endLitePositions } from '../lite/lite-cursors.ts'
+import { wildcardBindingFault } from '../lite/wildcards.ts'
 import { growthRefusal } from './topic-changes.ts'
 import { addTopic, removeTopic } from './topic-lifecycle.ts'
 import { forgetPullOffset } from '../consume/pull-offset-commands.ts'
@@ -156,6 +157,8 @@ function addGroup(
 
 /** Why a policy is invalid; `undefined` if it is valid. */
 export function policyFault(policy: GroupPolicy): string | undefined {
+  if (policy.liteWildcard === true && policy.exclusive === true)
+    return 'a wildcard group shares its lite topics among all clients, so it cannot be exclusive'
   return faultOf(GROUP_DELIVERY, policy) ?? backoffFault(policy.backoff) ?? faultOf(GROUP_OPTIONS, policy)
 }
 
@@ -243,6 +246,8 @@ function bindingFault(state: MachineState, group: Group | undefined, topic: Topi
     group !== undefined && state.level >= JMS_GROUP_NOT_LITE_LEVEL && state.amqp.reserves(group.name)
   if (isJms && topic.messageType === MESSAGE_TYPE_LITE)
     return refused('ILLEGAL_GROUP', `group ${group.name} belongs to JMS, so it cannot read lite topics`)
+  const full = group && wildcardBindingFault(state, group, topic)
+  if (full !== undefined) return full
   if (group === undefined || group.topics.includes(topic.id) || group.topics.length === 0) return undefined
   const first = readTopic(state, group)
   if (first?.messageType === MESSAGE_TYPE_LITE) {

@@ -140,6 +140,10 @@ export function updateGroup(state: MachineState, command: UpdateGroup): Reply {
   const policy: GroupPolicy = policyOf({ ...command, fifo })
   const fault = policyFault(policy)
   if (fault !== undefined) return refused('BAD_REQUEST', fault)
+  if ((policy.liteWildcard === true) !== group.isWildcard) {
+    const text = `lite.sub.wildcard is fixed when a group is created; to change it, delete group ${group.name} and create it again`
+    return refused('GROUP_EXISTS', text)
+  }
   if (fifo !== group.fifo && group.topics.length > 0) {
     return refused(
       'GROUP_EXISTS',

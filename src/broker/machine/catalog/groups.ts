@@ -77,6 +77,10 @@ export class Group extends Row implements GroupView {
     return this.policy.fifo
   }
 
+  get isWildcard(): boolean {
+    return this.policy.liteWildcard === true
+  }
+
   isPulled(topicId: TopicId): boolean {
     if (this.classic?.isClassic !== true) return false
     for (const id of this.classic.popped)

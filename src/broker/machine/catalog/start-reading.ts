@@ -1,6 +1,7 @@
 /** Creates the cursors of a group that begins to receive from a topic. */
 import type { QueueOffset } from '../../../base/brand.ts'
 import { Consumer } from '../consume/consumer.ts'
+import { listWildcard } from '../lite/wildcards.ts'
 import { keepingViewOf } from '../retention/keeping.ts'
 import type { MachineState } from '../state.ts'
 import { ensureSubscription, markLasting } from '../subscription/lifecycle.ts'
@@ -14,6 +15,7 @@ export function startReading(state: MachineState, group: Group, topic: Topic, bo
   group.topics = [...group.topics, topic.id]
   // Lite topics are always read in order, regardless of the group's policy.
   if (topic.messageType === MESSAGE_TYPE_LITE) group.policy = { ...group.policy, fifo: true }
+  listWildcard(state, group, topic)
   state.rows.touch(group)
   for (const queue of topic.queueList) {
     const start = starts[queue.queueId] ?? 0

@@ -55,6 +55,7 @@ export interface ConsumerGroup {
   readonly id: GroupId
   readonly attemptsMax: number
   readonly fifo: boolean
+  readonly isWildcard: boolean
   /** Messages in flight in all queues. */
   inFlight: number
   readonly ended: EndedCounts

@@ -39,10 +39,12 @@ export function listInLane(state: MachineState, claim: Claim, lane: Lane<Claim>)
 }
 
 /** Updates whether a lite topic has work for the group's clients (`LaneSet.work`). Ignores other queues. */
-export function noteWork({ laneSet, queue, cursor, inFlight, parked, readers }: Consumer): void {
+export function noteWork({ group, laneSet, queue, cursor, inFlight, parked, readers }: Consumer): void {
   if (laneSet === undefined || !isLiteQueue(queue)) return
-  const holdsSomething = cursor < queue.nextOffset || inFlight.size > 0 || parked > 0
-  if (holdsSomething && readers > 0) laneSet.work.add(queue.queue)
+  const hasNew = cursor < queue.nextOffset
+  const hasLane = inFlight.size > 0 || parked > 0
+  const hasWork = group.isWildcard ? hasNew && !hasLane : readers > 0 && (hasNew || hasLane)
+  if (hasWork) laneSet.work.add(queue.queue)
   else laneSet.work.delete(queue.queue)
 }
 

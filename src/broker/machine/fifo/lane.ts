@@ -77,7 +77,11 @@ export class LaneSet<T extends Opened> {
   readonly ready = new ClaimHeap<Lane<T>>()
   /** Messages parked in all lanes. */
   parked = 0
-  /** Lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
+  /**
+   * Lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. For a wildcard group it
+   * is a rotating list of those with new messages and no lane: a claim removes one, and the last acknowledgement appends it.
+   * Rule: `apply` never depends on the order, which a restart changes.
+   */
   readonly work = new Set<QueueNumber>()
 
   constructor(groupId: GroupId, topicId: TopicId) {

@@ -149,6 +149,8 @@ function takeNew(turn: Turn): void {
     const consumer = group.consumers.get(queue)
     if (consumer === undefined || consumer.cursor === end) continue
     advanceCursor(state, consumer, end, taken.get(queue) ?? 0)
+    // A lite topic also uses its turn if a filter has skipped all of these messages.
+    if (group.isWildcard) laneSet.work.delete(queue)
     noteWork(consumer)
   }
   for (const message of command.messages) {

@@ -20,7 +20,7 @@ export type LiteStart =
   | { readonly from: 'min' | 'max' }
   | { readonly from: 'offset' | 'tail'; readonly value: number }
 
-/** Changes which lite topics a client subscribes to, and renews its lease. */
+/** Changes which lite topics a client subscribes to, and renews its lease. A wildcard group uses only `newPositions`. */
 export interface SyncLite {
   readonly type: 'syncLite'
   readonly request: RequestKey

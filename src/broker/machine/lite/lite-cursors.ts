@@ -35,7 +35,7 @@ export function listLitePosition(state: MachineState, consumer: Consumer): void 
   const { queue, groupId } = consumer
   const lite = isLiteQueue(queue) ? state.lite.byQueue.get(queue.queue) : undefined
   if (lite === undefined) return
-  if (!lite.positions.has(groupId)) state.lite.positions++
+  if (!lite.positions.has(groupId)) state.lite.countPosition(groupId, 1)
   lite.positions.set(groupId, consumer)
   consumer.readers = 0
   for (const reader of lite.readers) if (reader.groupId === groupId) consumer.readers++
@@ -52,7 +52,7 @@ export function endLitePosition(state: MachineState, group: Group, lite: LiteTop
   group.consumers.delete(lite.queue)
   consumer.laneSet?.work.delete(lite.queue)
   lite.positions.delete(group.id)
-  state.lite.positions--
+  state.lite.countPosition(group.id, -1)
 }
 
 /** The lite topics of a topic in which a group has a position or a stored offset. */
@@ -68,6 +68,7 @@ export function* liteTopicsOfGroup(state: MachineState, group: Group, topic: Top
 /** Deletes a group's positions and subscriptions in the lite topics of a topic. */
 export function endLitePositions(state: MachineState, group: Group, topic: Topic): void {
   for (const lite of liteTopicsOfGroup(state, group, topic)) endLitePosition(state, group, lite)
+  state.lite.wildcards.delete(group.id)
   for (const subscription of state.lite.subscriptions.get(group.id)?.values() ?? []) {
     endSubscription(state, subscription)
   }

@@ -70,7 +70,9 @@ function isEmpty({ source, subscribers }: LiteTopic): boolean {
 
 function idleTimeoutMs({ lite, topics }: MachineState, { positions, topicId }: LiteTopic): number {
   const expirationMs = topics.byId.get(topicId)?.liteExpirationMs ?? 0
-  if (expirationMs === 0 && positions.size === 0) return LITE_EMPTY_MS
+  // A wildcard group misses nothing, because it gets a new position when the lite topic is created again.
+  const hasPosition = [...positions.values()].some(({ group }) => !group.isWildcard)
+  if (expirationMs === 0 && !hasPosition) return LITE_EMPTY_MS
   const isNearLimit =
     lite.of(topicId).size > LITE_TOPICS_PER_TOPIC_MAX / 2 ||
     lite.byQueue.size > LITE_TOPICS_MAX / 2 ||

@@ -44,17 +44,28 @@ export function liteFaults(state: MachineState): string[] {
         state.groups.consumer(groupId, number) === consumer,
         'a position in a lite topic belongs to its group',
       )
-      const { cursor, inFlight, parked, laneSet } = consumer
+      const { cursor, inFlight, parked, laneSet, group } = consumer
       const readers = [...topic.readers].filter((reader) => reader.groupId === groupId).length
       rule(consumer.readers === readers, 'the readers of a lite topic are counted')
-      const hasWork = readers > 0 && (cursor < topic.source.nextOffset || inFlight.size > 0 || parked > 0)
+      const [hasNew, hasLane] = [cursor < topic.source.nextOffset, inFlight.size + parked > 0]
+      const hasWork = group.isWildcard ? hasNew && !hasLane : readers > 0 && (hasNew || hasLane)
       rule(laneSet?.work.has(number) === hasWork, 'a lite topic is listed while there is something to get')
     }
   }
   rule(positions === lite.positions, 'positions in lite topics are counted')
   const subscribed = [...subscribers.values()].reduce((sum, count) => sum + count, 0)
   rule(subscribed === lite.subscribed, 'subscriptions are counted')
+  for (const groupId of lite.wildcards.keys())
+    rule(state.groups.byId.has(groupId), 'a listed wildcard group exists')
   for (const group of state.groups.byId.values()) {
+    const binding = lite.wildcards.get(group.id)
+    const parent = group.topics.find((id) => state.topics.byId.get(id)?.messageType === MESSAGE_TYPE_LITE)
+    rule(binding?.topicId === (group.isWildcard ? parent : undefined), 'a bound wildcard group is listed')
+    if (binding !== undefined) {
+      const held = [...group.consumers.keys()].filter((queue) => lite.byQueue.has(queue))
+      rule(binding.positions === held.length, 'the positions of a wildcard group are counted')
+      rule(!lite.subscriptions.has(group.id), 'the clients of a wildcard group subscribe to nothing')
+    }
     for (const { queue } of group.consumers.values()) {
       const isListed = lite.byQueue.get(queue.queue)?.positions.has(group.id) === true
       rule(isListed === isLiteQueue(queue), 'a position in a lite topic is listed')

@@ -113,6 +113,13 @@ export class LiteSubscription extends Row implements LiteSubscriptionView {
   }
 }
 
+/** The binding of a wildcard group to its parent. Derived. */
+export interface WildcardBinding {
+  readonly topicId: TopicId
+  /** The number of lite topics in which the group has a position. */
+  positions: number
+}
+
 const NO_TOPICS: ReadonlyMap<number, LiteTopic> = new Map()
 
 /** All lite topics and subscriptions. */
@@ -124,6 +131,26 @@ export class LiteTopics {
   /** The number of positions across all groups. `subscribed` counts the pairs of client and lite topic. */
   positions = 0
   subscribed = 0
+  readonly wildcards = new Map<GroupId, WildcardBinding>()
+
+  /** The number of positions that all wildcard groups still lack. */
+  get reserved(): number {
+    let count = 0
+    for (const groupId of this.wildcards.keys()) count += this.lackedBy(groupId)
+    return count
+  }
+
+  /** The number of lite topics in which a wildcard group has no position yet; 0 for any other group. */
+  lackedBy(groupId: GroupId): number {
+    const binding = this.wildcards.get(groupId)
+    return binding === undefined ? 0 : this.of(binding.topicId).size - binding.positions
+  }
+
+  countPosition(groupId: GroupId, change: 1 | -1): void {
+    this.positions += change
+    const binding = this.wildcards.get(groupId)
+    if (binding !== undefined) binding.positions += change
+  }
 
   /** The lite topic with this key (`liteKey`) of a parent. */
   find(topicId: TopicId, key: number): LiteTopic | undefined {

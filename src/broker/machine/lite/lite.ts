@@ -25,6 +25,7 @@ import { changeQueues, isUnused } from './lite-idle.ts'
 import { addLitePosition, endLiteTopic, endSubscription } from './lite-cursors.ts'
 import { liteQueueId } from './lite-queue-id.ts'
 import { liteKeyOf, LiteSubscription, LiteTopic } from './lite-topics.ts'
+import { fitsWildcardPositions, wildcardsOf } from './wildcards.ts'
 import { resetPullOffset } from '../consume/reset-offsets.ts'
 import { DONE, keyText, type MachineState, refused } from '../state.ts'
 import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
@@ -60,6 +61,11 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
   if (isOverShare || mine > LITE_TOPICS_PER_TOPIC_MAX || all > LITE_TOPICS_MAX || !isRoomForQueues(state)) {
     return refused('LITE_TOPIC_QUOTA', `topic ${topic.name} has too many lite topics`)
   }
+  const wildcards = wildcardsOf(state, topic)
+  if (!fitsWildcardPositions(state, topic, wildcards.length * missing.size)) {
+    const text = `the wildcard groups of topic ${topic.name} have too many positions for another lite topic`
+    return refused('LITE_TOPIC_QUOTA', text)
+  }
   for (const name of missing.values()) {
     const number = state.takeQueueNumber()
     const queue = new Queue(number, topicId, liteQueueId(number))
@@ -68,6 +74,7 @@ export function openLite(state: MachineState, { topicId, names }: OpenLite): Rep
     state.lite.add(lite)
     state.rows.touch(queue)
     state.rows.touch(lite)
+    for (const group of wildcards) addLitePosition(state, group, lite, queue.minOffset)
   }
   return DONE
 }
@@ -85,6 +92,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   if (!isBound || state.topics.byId.get(command.topicId)?.messageType !== MESSAGE_TYPE_LITE) {
     return refused('ILLEGAL_TOPIC', `group ${group.name} does not read the lite topics of this topic`)
   }
+  if (group.isWildcard) return addWildcardPositions(state, group, command)
   const client = keyText(command.client)
   const known = state.lite.subscription(group.id, client)
   if (command.action === 'leave') {
@@ -119,6 +127,17 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   }
   if (added.length > 0) state.arrived.add(command.topicId)
   state.requests.rememberDone(command.request, kind, state.timeWithLeader)
+  return DONE
+}
+
+/** A wildcard group has no subscriptions, so only `newPositions` applies. The binding has reserved room for them. */
+function addWildcardPositions(state: MachineState, group: Group, command: SyncLite): Reply {
+  for (const { queue, offset: value } of command.newPositions ?? []) {
+    const lite = state.lite.byQueue.get(queue)
+    if (lite?.topicId !== command.topicId || lite.positions.has(group.id)) continue
+    createPosition(state, group, lite, { from: 'offset', value })
+    state.arrived.add(command.topicId)
+  }
   return DONE
 }
 
@@ -170,12 +189,13 @@ function quotaFault(
     return refused('LITE_SUBSCRIPTION_QUOTA', overQuotaText(quota))
   }
   const subscribed = lite.subscribed - before + queues.size
-  if (subscribed > LITE_SUBSCRIBED_MAX || lite.positions + newPositions > LITE_POSITIONS_MAX) {
+  const positionCount = lite.positions + lite.reserved
+  if (subscribed > LITE_SUBSCRIBED_MAX || positionCount + newPositions > LITE_POSITIONS_MAX) {
     return refused('LITE_SUBSCRIPTION_QUOTA', 'there are too many subscriptions of lite topics')
   }
   const fits = LEGACY_LITE[state.level]?.fitsShare ?? fitsShare
   const pairs = { capacity: LITE_SUBSCRIBED_MAX, total: lite.subscribed, growth: queues.size - before }
-  const positions = { capacity: LITE_POSITIONS_MAX, total: lite.positions, growth: newPositions }
+  const positions = { capacity: LITE_POSITIONS_MAX, total: positionCount, growth: newPositions }
   // The clients of the group are visited only near the limit.
   const hasPairs = fits(pairs, pairs.total) || fits(pairs, lite.subscribedBy(group.id))
   if (hasPairs && (newPositions === 0 || fits(positions, group.consumers.size))) return undefined

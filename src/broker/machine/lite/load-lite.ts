@@ -5,6 +5,7 @@ import { CLIENT_HASH_BYTES } from '../primitives.ts'
 import { listLitePosition } from './lite-cursors.ts'
 import { liteQueueId } from './lite-queue-id.ts'
 import { liteKeyOf, LiteSubscription, LiteTopic } from './lite-topics.ts'
+import { listWildcard } from './wildcards.ts'
 import type { FoundRow, RowSink } from '../rows/load-rows.ts'
 import { keyText } from '../state.ts'
 import { LITE_IDLE_VERSION } from '../rows/tables.ts'
@@ -38,6 +39,10 @@ export function readLiteTopic({ state, queues }: RowSink, row: FoundRow): void {
 /** Registers the groups' positions with their lite topics. All consumers, claims and subscriptions must be loaded. */
 export function finishLite({ state }: RowSink): void {
   for (const group of state.groups.byId.values()) {
+    for (const id of group.topics) {
+      const topic = state.topics.byId.get(id)
+      if (topic !== undefined) listWildcard(state, group, topic)
+    }
     for (const consumer of group.consumers.values()) listLitePosition(state, consumer)
   }
 }

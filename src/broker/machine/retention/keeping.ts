@@ -173,13 +173,16 @@ export function firstKept({ keptFrom, unowned }: QueueView): QueueOffset {
   return unowned !== undefined && unowned.start < keptFrom ? unowned.start : keptFrom
 }
 
-/** The first offset that a group has yet to receive; `undefined` in a lite topic in which the group has no position. */
+/**
+ * The first offset that a group has yet to receive; `undefined` in a lite topic in which the group has no position. A wildcard
+ * group is owed all of such a lite topic until it gets its position.
+ */
 export function positionOf(view: KeepingView, group: GroupView, source: QueueView): number | undefined {
   const { queue, topicId } = source
   const cursor = group.isPulled(topicId) ? undefined : view.consumer(group.id, queue)?.cursor
   const stored = view.pullOffset(group.id, queue)?.offset
   if (cursor !== undefined || stored !== undefined) return Math.max(cursor ?? 0, stored ?? 0)
-  if (view.liteTopicOf(queue) !== undefined) return undefined
+  if (view.liteTopicOf(queue) !== undefined) return group.isWildcard ? 0 : undefined
   return group.subscriptions.byTopicId.get(topicId)?.unreadFrom(source) ?? 0
 }
 

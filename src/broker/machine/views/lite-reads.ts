@@ -42,7 +42,19 @@ export abstract class LiteReads extends FifoReads {
     return lite !== undefined && isUnused(this.state, lite, now)
   }
 
-  /** The lite topics that the group's clients subscribe to and that have new, in-flight or parked messages. */
+  /** The parent of a wildcard group that still lacks a position in some lite topic. */
+  incompleteBinding(groupId: GroupId): TopicId | undefined {
+    const { lite } = this.state
+    return lite.lackedBy(groupId) > 0 ? lite.wildcards.get(groupId)?.topicId : undefined
+  }
+
+  /** The groups that have an `incompleteBinding`. */
+  *incompleteWildcards(): Generator<GroupId> {
+    const { lite } = this.state
+    for (const groupId of lite.wildcards.keys()) if (lite.lackedBy(groupId) > 0) yield groupId
+  }
+
+  /** As `LaneSet.work`. */
   liteWork(groupId: GroupId, topicId: TopicId): ReadonlySet<QueueNumber> {
     return this.state.groups.byId.get(groupId)?.laneSet(topicId)?.work ?? NO_QUEUES
   }
