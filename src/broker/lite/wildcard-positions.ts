@@ -1,8 +1,9 @@
 /** The leader's job that completes the binding of wildcard groups, also of those whose clients are not running. */
-import { LITE_CHECK_MS } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { LeaderJob } from '../leader-job.ts'
 import type { LiteOperations } from './lite-operations.ts'
+
+const RETRY_MS = 1_000
 
 export interface WildcardPositionsOptions extends Pick<BrokerContext, 'view' | 'clock' | 'logger'> {
   readonly lite: Pick<LiteOperations, 'completeBinding'>
@@ -15,7 +16,7 @@ export class WildcardPositions extends LeaderJob {
       logger,
       name: 'lite_wildcards',
       phrase: 'a wildcard group could not get its positions in lite topics',
-      everyMs: LITE_CHECK_MS,
+      everyMs: RETRY_MS,
       // A deletion in steps removes positions before it ends the binding.
       isDue: () => view.bulkOperation === undefined && view.incompleteWildcards().next().done !== true,
       round: async () => {

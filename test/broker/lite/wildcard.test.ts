@@ -167,7 +167,7 @@ test('the next leader completes a binding without a client, and the lag then cou
   expect(world.sim.broker.machine.counts.litePositions).toBe(0)
   world.sim.crash(new Prng(1))
   const later = await LiteWorld.start({ after: world.sim })
-  await later.sim.run(1_000)
+  await later.sim.run(2_000)
   expect([later.sim.broker.machine.counts.litePositions, lagOf(later)]).toEqual([2_500, 2])
   expect(await later.take('one')).toEqual(['first', 'last'])
 })

@@ -28,6 +28,9 @@ import { LOG_SHAPE } from './settings.ts'
 import { withdrawCopy } from '../../../src/broker/catalog/unused-copies.ts'
 
 const OWN_GROUP = 'simulated'
+/** One of the explorers' names, so that wildcard groups meet every other operation. */
+const WILDCARD_GROUP = 'g2'
+const WILDCARD_LEVEL = 18
 const BROKER_GROUPS = ['other', OWN_GROUP]
 const TOPIC_TYPES = [
   MESSAGE_TYPE_NORMAL,
@@ -101,8 +104,10 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
     2,
     ({ admin, broker }, scratch) => {
       const start = scratch.prng.pick(['default', 'earliest', 'latest', 'time'])
+      const name = scratch.group()
       return admin.createGroup({
-        name: scratch.group(),
+        name,
+        liteWildcard: name === WILDCARD_GROUP && broker.machine.level >= WILDCARD_LEVEL,
         start,
         startTimeMs: broker.now() - 10_000,
         ...policyOf(scratch),

@@ -67,6 +67,7 @@ export const GROUP: GroupView = {
   policy: plainPolicy(17),
   attemptsMax: 17,
   fifo: false,
+  isWildcard: false,
   createdAt: millis(1),
   topics: [7],
 }

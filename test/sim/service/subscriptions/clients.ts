@@ -40,6 +40,8 @@ const EMPTY_POLLS_MAX = 4
 export interface Consumer extends Omit<Reader, 'filter' | 'protocol'> {
   readonly protocol: Reader['protocol'] | 'ownOffsets'
   readonly topics: readonly TopicOracle[]
+  /** It is owed every lite topic, although it names none. */
+  readonly isWildcard?: boolean
 }
 
 export interface PollOptions {
@@ -129,6 +131,8 @@ export class Clients {
     // A client that chooses its offsets can read a message again.
     if (protocol === 'ownOffsets') subscription.ended.clear()
     for (const key of keys) topic.delivered(name, key, acknowledges)
+    if (consumer.isWildcard === true && keys.length > 0)
+      this.#brokers.cluster.tally.add('reached: wildcard delivery')
     if (!acknowledges) subscription.mayHold = true
     return keys.length
   }
@@ -154,7 +158,10 @@ export class Clients {
   }
 
   /** A lite consumer subscribes in every broker group, and repeats that periodically. */
-  async subscribeToLanes({ name, start, createdMs }: Consumer, topic: TopicOracle): Promise<void> {
+  async subscribeToLanes(
+    { name, start, createdMs, isWildcard }: Consumer,
+    topic: TopicOracle,
+  ): Promise<void> {
     for (const at of this.#brokers.running.filter((one) => topic.holders.includes(nameOf(one)))) {
       const request = {
         requestKey: at.cluster.newRequestKey(),
@@ -162,8 +169,8 @@ export class Clients {
         group: name,
         topic: topic.name,
         version: ++this.#liteVersion,
-        action: 'add',
-        names: LANES,
+        action: isWildcard === true ? 'replace' : 'add',
+        names: isWildcard === true ? [] : LANES,
         start: null,
       } as const
       await at.call('lite', ({ broker }) => broker.lite.sync(request))

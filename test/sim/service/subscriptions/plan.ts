@@ -35,7 +35,7 @@ const CHANCES = {
   shortLivedGroups: 0.4,
 } as const
 
-export type SubscriptionFeature = keyof typeof CHANCES
+export type SubscriptionFeature = keyof typeof CHANCES | 'wildcard'
 
 export interface SubscriptionPlan {
   /** The format level of each broker group at the start. */
@@ -45,6 +45,9 @@ export interface SubscriptionPlan {
 export function drawSubscriptionSettings(seed: number, without: readonly string[] = []): ServiceSettings {
   const prng = new Prng(seed * 7541 + 67)
   const drawn = (Object.keys(CHANCES) as SubscriptionFeature[]).filter((name) => prng.chance(CHANCES[name]))
+  // Wildcard groups need the newest level from the start. Their own generator leaves the other draws of a seed unchanged.
+  const mayShare = drawn.includes('lite') && !drawn.includes('upgrade')
+  if (mayShare && new Prng(seed * 7541 + 68).chance(0.5)) drawn.push('wildcard')
   const faults = new Set(drawn.filter((name) => !without.includes(name)))
   const older = [SUBSCRIPTIONS_LEVEL - 1, SUBSCRIPTIONS_LEVEL]
   const levels = [prng.pick(older), prng.pick(older), prng.pick([...older, NEWEST_LEVEL])]

@@ -115,10 +115,16 @@ export class Scene {
   }
 
   async createGroup(settings: Omit<Consumer, 'createdMs'>): Promise<void> {
-    const { name, start, protocol, topics } = settings
+    const { name, start, protocol, topics, isWildcard } = settings
     const fifo = topics.some(({ kind }) => kind === 'fifo')
     this.cluster.note(`${name} will use ${protocol}`)
-    await this.#admin('CreateGroup', { name, start, fifo, attemptsMax: 1000 })
+    await this.#admin('CreateGroup', {
+      name,
+      start,
+      fifo,
+      attemptsMax: 1000,
+      ...(isWildcard && { liteWildcard: true }),
+    })
     this.consumers.add({ ...settings, createdMs: await this.brokers.timeBetweenSends() })
   }
 

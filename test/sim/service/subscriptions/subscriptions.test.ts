@@ -76,3 +76,15 @@ test('the expired backlog of the only subscription waits for a first reader when
   total.join(tally)
   expect(total.count('reached: owed backlog of a subscription that keeps nothing')).toBeGreaterThan(0)
 })
+
+test.each([7, 41])(
+  'wildcard groups get every lite topic in order, across moves and a restore: seed %i',
+  { timeout: 120_000 },
+  async (seed) => {
+    const { failure, tally } = await runServiceSeed(drawSubscriptionSettings(seed))
+    expect(failure).toBeNull()
+    const total = new Tally()
+    total.join(tally)
+    expect(total.count('reached: wildcard delivery')).toBeGreaterThan(0)
+  },
+)

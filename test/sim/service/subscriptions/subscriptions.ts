@@ -44,8 +44,9 @@ async function createCatalog(draw: Draw): Promise<Planned[]> {
     planned.push({ name: 'warehouse', start: 'earliest', protocol: 'ownOffsets', topics: [orders, audit] })
   for (const kind of (['fifo', 'lite'] as const).filter((one) => draw.has(one))) {
     const topics = [await scene.createTopic(kind, kind, draw.someGroups())]
-    planned.push({ name: `${kind}-worker`, start: 'earliest', protocol: 'receive', topics })
-    planned.push({ name: `${kind}-monitor`, start: 'latest', protocol: 'receive', topics })
+    const isWildcard = kind === 'lite' && draw.has('wildcard')
+    planned.push({ name: `${kind}-worker`, start: 'earliest', protocol: 'receive', topics, isWildcard })
+    planned.push({ name: `${kind}-monitor`, start: 'latest', protocol: 'receive', topics, isWildcard })
   }
   // A monitor comes later, and so starts behind the messages that wait for a first reader.
   for (const settings of planned) if (!settings.name.endsWith('-monitor')) await scene.createGroup(settings)
