@@ -16,6 +16,7 @@ import {
   ForwardAdmin,
   type GroupSummary,
   isWritable,
+  requireBindable,
   requireGroupLevel,
   requireTopicLevel,
   type TopicSummary,
@@ -252,8 +253,8 @@ export class BrokerAdmin {
       return catalog.updateTopic(request)
     })
     serve(DELETE_TOPIC, ({ name }) => catalog.deleteTopic(name))
-    serve(CREATE_GROUP, (request) => catalog.createGroup(request))
-    serve(UPDATE_GROUP, (request) => catalog.updateGroup(request))
+    serve(CREATE_GROUP, (request) => this.#withBinding(request, (policy) => catalog.createGroup(policy)))
+    serve(UPDATE_GROUP, (request) => this.#withBinding(request, (policy) => catalog.updateGroup(policy)))
     serve(DELETE_GROUP, async ({ name }) => {
       await this.#options.broker.subscriptionSync.beforeDeletion(name)
       return catalog.deleteGroup(name)
@@ -267,6 +268,21 @@ export class BrokerAdmin {
     )
     serve(PLAN_REDRIVE, ({ group, max }) => broker.deadLetters.planRedrive(group, max))
     serve(REDRIVE, (request) => broker.deadLetters.redrive(request))
+  }
+
+  /** Creates or changes a group on the leader, and then binds it to the parent topic, if the request names one. */
+  async #withBinding<Request extends UpdateGroupRequest>(
+    request: Request,
+    change: (request: Request) => Promise<LogIndex>,
+  ): Promise<LogIndex> {
+    const { name, liteBindTopic } = request
+    if (!liteBindTopic) return change(request)
+    const { machine, names } = this.#options.broker
+    await names.confirm()
+    const topic = requireBindable(machine, name, liteBindTopic)
+    await change({ ...request, fifo: true })
+    await names.contact(name, topic)
+    return machine.appliedIndex
   }
 
   /** Waits until this member has applied the entry. The leader also publishes the routes, because only it registers topics. */

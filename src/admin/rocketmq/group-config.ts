@@ -1,13 +1,27 @@
 /** Translates between RocketMQ's `SubscriptionGroupConfig` and the policy of a consumer group, for mqadmin and for `import`. */
 import { z } from 'zod'
-import { collect, entriesOf, withDefaults } from '../../base/attributes/attribute.ts'
-import { GROUP_NAMED_OPTIONS, GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
+import { changes, collect, entriesOf, withDefaults } from '../../base/attributes/attribute.ts'
+import {
+  GROUP_NAMED_OPTIONS,
+  GROUP_TAGGED_OPTIONS,
+  type GroupSettings,
+  groupSettingsIn,
+} from '../../base/attributes/group.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
 import { groupPolicy, policyFault, type PolicyUpdate, policyUpdateOf } from '../../broker/api/catalog.ts'
 import { parseSettings } from './parse-shape.ts'
 
-const OPTION_NAMES = Object.values(GROUP_NAMED_OPTIONS).map(({ name }) => name)
+const { liteWildcard, liteResetOnTakeover, liteResetOnUnsubscribe, liteEventsMax } = GROUP_TAGGED_OPTIONS
+/** The settings whose `name` is that of an attribute in RocketMQ. */
+const OPTIONS = {
+  ...GROUP_NAMED_OPTIONS,
+  liteWildcard,
+  liteResetOnTakeover,
+  liteResetOnUnsubscribe,
+  liteEventsMax,
+}
+const OPTION_NAMES = Object.values(OPTIONS).map(({ name }) => name)
 const positive = z.int().min(1)
 
 /** The defaults are RocketMQ's. */
@@ -39,6 +53,8 @@ const GROUP_CONFIG = z.object({
 export interface ParsedGroupConfig {
   /** The validated policy, in the form in which the catalog reports it. */
   readonly policy: PolicyUpdate
+  /** The parent topic, if the configuration names one. */
+  readonly liteBindTopic: string | undefined
   /** One sentence for each setting that has no equivalent. */
   readonly unsupported: readonly string[]
 }
@@ -49,20 +65,26 @@ export function parseGroupConfig(value: unknown): ParsedGroupConfig {
   const attributes = Object.entries(config.attributes ?? {}).map(
     ([key, text]) => [key.replace(/^\+/, ''), text] as const,
   )
-  const { 'lite.sub.model': model, ...named } = Object.fromEntries(attributes)
-  const options = collect(GROUP_NAMED_OPTIONS, (_, key) => {
-    const { name } = GROUP_NAMED_OPTIONS[key]
+  const {
+    'lite.sub.model': model,
+    'lite.bind.topic': liteBindTopic,
+    ...named
+  } = Object.fromEntries(attributes)
+  if (liteBindTopic === '') throw new BrokerError('BAD_REQUEST', 'lite.bind.topic must name a topic')
+  const options = collect(OPTIONS, ({ kind }, key) => {
+    const { name } = OPTIONS[key]
     const text = named[name]
     // In RocketMQ, a quota of -1 selects the default.
     if (text === undefined || (key === 'liteSubscriptionQuota' && text === '-1')) return undefined
-    return wholeNumber(name, text)
+    return kind === 'boolean' ? flag(name, text) : wholeNumber(name, text)
   })
   const others = Object.entries(named).filter(([name]) => !OPTION_NAMES.includes(name))
   const { type, customizedRetryPolicy: list, exponentialRetryPolicy: curve } = config.groupRetryPolicy ?? {}
   const isExponential = type === 'EXPONENTIAL'
   const policy = groupPolicy({
     attemptsMax: config.retryMaxTimes + 1,
-    fifo: config.consumeMessageOrderly,
+    // Lite topics are always read in order.
+    fifo: config.consumeMessageOrderly || liteBindTopic !== undefined,
     backoffDelaysMs: isExponential ? [] : (list?.next ?? []),
     backoffInitialMs: isExponential ? (curve?.initial ?? 5_000) : 0,
     backoffMaxMs: isExponential ? (curve?.max ?? 7_200_000) : 0,
@@ -90,12 +112,29 @@ export function parseGroupConfig(value: unknown): ParsedGroupConfig {
     config.groupSysFlag !== 0 && 'groupSysFlag is not supported',
     ...others.map(([key, text]) => `the attribute ${key}=${text} is not supported`),
   ].filter((sentence) => sentence !== false)
-  return { policy: policyUpdateOf(policy), unsupported }
+  return { policy: policyUpdateOf(policy), liteBindTopic, unsupported }
+}
+
+/** All settings that a `SubscriptionGroupConfig` expresses, for an `UpdateGroup` that keeps the others. */
+export function groupUpdateOf(
+  policy: PolicyUpdate,
+): Omit<GroupSettings, 'lossyFilters' | 'deliveryRateMax' | 'inFlightMax'> {
+  const { deliveryRateMax: _rate, inFlightMax: _inFlight, ...settings } = groupSettingsIn(policy)
+  return settings
+}
+
+/** The settings of a group that a `SubscriptionGroupConfig` cannot express, and that a repeated `CreateGroup` must match. */
+export function deliveryLimitsOf({
+  deliveryRateMax,
+  inFlightMax,
+}: Partial<GroupSettings>): Partial<GroupSettings> {
+  return changes(GROUP_TAGGED_OPTIONS, {}, { deliveryRateMax, inFlightMax })
 }
 
 /** The `SubscriptionGroupConfig` of a consumer group. */
-export function groupConfigOf(name: string, policy: PolicyUpdate) {
-  const options = entriesOf(GROUP_NAMED_OPTIONS).flatMap(([key, { name = key, default: usual }]) =>
+export function groupConfigOf(name: string, policy: PolicyUpdate, liteBindTopic?: string) {
+  // Defaults are omitted. RocketMQ 5.5.1 takes any value of `lite.sub.wildcard` for true.
+  const options = entriesOf(OPTIONS).flatMap(([key, { name = key, default: usual }]) =>
     (policy[key] ?? usual) === usual ? [] : [[name, String(policy[key])] as const],
   )
   const tagged = withDefaults(GROUP_TAGGED_OPTIONS, policy)
@@ -114,6 +153,7 @@ export function groupConfigOf(name: string, policy: PolicyUpdate) {
     attributes: {
       ...Object.fromEntries(options),
       ...(policy.liteExclusive === true && { 'lite.sub.model': 'Exclusive' }),
+      ...(liteBindTopic !== undefined && { 'lite.bind.topic': liteBindTopic }),
     },
   }
 }
@@ -129,7 +169,12 @@ function retryPolicyOf(policy: PolicyUpdate) {
   return { type: 'CUSTOMIZED', ...(next.length > 0 && { customizedRetryPolicy: { next } }) }
 }
 
+function flag(name: string, text: string): boolean {
+  if (/^(?:true|false)$/i.test(text)) return text.toLowerCase() === 'true'
+  throw new BrokerError('BAD_REQUEST', `${name} must be true or false`)
+}
+
 function wholeNumber(name: string, text: string): number {
-  if (/^\d{1,9}$/.test(text)) return Number(text)
+  if (/^\d{1,19}$/.test(text)) return Number(text)
   throw new BrokerError('BAD_REQUEST', `${name} must be a whole number`)
 }

@@ -60,7 +60,7 @@ export function parseTopicConfig(value: unknown): ParsedTopicConfig {
     .map((attribute) => `the attribute ${attribute} is not supported`)
   if (read > 0 && write > read)
     unsupported.push(
-      `a topic cannot have ${write} write queues and ${read} read queues: consumers would miss messages`,
+      `a topic cannot have ${write} write queues and ${read} read queues: consumers would miss messages; lower writeQueueNums`,
     )
   if ((config.topicFilterType ?? 'SINGLE_TAG') !== 'SINGLE_TAG')
     unsupported.push('a topicFilterType other than SINGLE_TAG is not supported')

@@ -19,8 +19,9 @@ const RETRY_QUEUES_HELP = 'queues of the retry topic of classic consumers (initi
 const LOSSY_HELP = 'let a classic consumer skip messages that only the filter of another consumer matches'
 const RATE_HELP = 'deliver at most N messages per second in each broker group; 0 for no limit'
 const IN_FLIGHT_HELP = 'deliver no more while N messages are unacknowledged in a broker group; 0 for no limit'
-const TAKEOVER_HELP = 'with --lite-exclusive, a client that takes a lite topic over starts at its end'
-const UNSUBSCRIBE_HELP = 'forget the position in a lite topic when its last client unsubscribes'
+const TAKEOVER_HELP =
+  'with --lite-exclusive, a client that takes a lite topic over starts at its oldest message'
+const UNSUBSCRIBE_HELP = 'return to the oldest message of a lite topic when a client unsubscribes from it'
 const INT32_MAX = 2 ** 31 - 1
 
 /** The attributes that have a fixed place in every format. */
@@ -207,8 +208,8 @@ export const GROUP_TAGGED_OPTIONS = {
     default: false,
     flag: '--lite-reset-on-takeover',
     help: { create: TAKEOVER_HELP, update: TAKEOVER_HELP },
-    sentence: () => 'A takeover resets the position in a lite topic.',
-    label: { en: 'Reset a lite topic at a takeover', zh: '接管轻量主题时重置位点' },
+    sentence: () => 'A takeover replays a lite topic from its oldest message.',
+    label: { en: 'Replay a lite topic after a takeover', zh: '接管轻量主题后从最早的消息重新消费' },
   },
   liteResetOnUnsubscribe: {
     kind: 'boolean',
@@ -218,8 +219,11 @@ export const GROUP_TAGGED_OPTIONS = {
     default: false,
     flag: '--lite-reset-on-unsubscribe',
     help: { create: UNSUBSCRIBE_HELP, update: UNSUBSCRIBE_HELP },
-    sentence: () => 'Unsubscribing resets the position in a lite topic.',
-    label: { en: 'Reset a lite topic when it is unsubscribed', zh: '取消订阅轻量主题时重置位点' },
+    sentence: () => 'Unsubscribing replays a lite topic from its oldest message.',
+    label: {
+      en: 'Replay a lite topic after a client unsubscribes',
+      zh: '取消订阅轻量主题后从最早的消息重新消费',
+    },
   },
   // RocketMQ bounds a queue of notifications with it. The planner here needs no such queue, so it is only stored and reported.
   liteEventsMax: {

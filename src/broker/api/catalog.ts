@@ -16,6 +16,13 @@ export {
   type TopicSummary,
 } from '../catalog/catalog-admin.ts'
 export { requireGroupLevel, requireTopicLevel } from '../catalog/level-checks.ts'
+export {
+  type GroupChange,
+  parentTopicOf,
+  requireBindable,
+  requireParentTopic,
+  withinGroupShares,
+} from '../catalog/lite-binding.ts'
 export { expectReply, type NameResolver, topicMissing } from '../catalog/name-resolver.ts'
 export { groupPolicy, type PolicyUpdate, policyUpdateOf } from '../catalog/policy-update.ts'
 export { withBacklog } from '../catalog/queue-backlog.ts'

@@ -21,6 +21,7 @@ import { proposeInSteps } from '../bulk-driver.ts'
 import type { CreationTimes } from '../traffic/creation-times.ts'
 import { queueBacklog, topicsReadBy } from '../consume/group-lags.ts'
 import { HeldMessages } from './held-messages.ts'
+import { parentTopicOf } from './lite-binding.ts'
 import { groupPolicy, type PolicyUpdate, policyUpdateOf } from './policy-update.ts'
 import type { Command, QueueNumber, Reply, StartPolicy } from '../machine/commands.ts'
 import { requireTopicLevel } from './level-checks.ts'
@@ -86,6 +87,8 @@ export interface GroupSummary extends PolicyUpdate {
   readonly inFlight: number
   /** `remoting` while classic consumers are in the group or hold its positions. */
   readonly protocol?: string
+  /** The parent topic of a group that reads lite topics. */
+  readonly liteBindTopic?: string
 }
 
 export interface GroupQueueStatus {
@@ -360,7 +363,9 @@ export class CatalogAdmin {
     }
     const { name, policy, createdAt: createdMs, classic } = group
     const isClassic = classic !== undefined && (classic.isClassic || classic.members.length > 0)
-    const summary = { name, start: group.start.from, ...policyUpdateOf(policy), createdMs, lag, inFlight }
+    const parent = parentTopicOf(this.#view, group)
+    const settings = { ...policyUpdateOf(policy), ...(parent && { liteBindTopic: parent.name }) }
+    const summary = { name, start: group.start.from, ...settings, createdMs, lag, inFlight }
     return isClassic ? { ...summary, protocol: 'remoting' } : summary
   }
 }

@@ -14,7 +14,7 @@ import { GROUP_TAGGED_OPTIONS } from '../../base/attributes/group.ts'
 import { TOPIC_RULES, type TopicSettings } from '../../base/attributes/topic.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX } from '../../base/limits.ts'
-import { JMS_DESTINATIONS_LEVEL, TAGGED_ATTRIBUTES_LEVEL } from '../machine/levels.ts'
+import { JMS_DESTINATIONS_LEVEL, LITE_BINDING_LEVEL, TAGGED_ATTRIBUTES_LEVEL } from '../machine/levels.ts'
 import type { MachineView } from '../machine/machine-view.ts'
 
 /** Throws NOT_IMPLEMENTED. */
@@ -41,7 +41,12 @@ export function requireTopicLevel(
 }
 
 /** Throws NOT_IMPLEMENTED. */
-export function requireGroupLevel(view: MachineView, request: Given<typeof GROUP_TAGGED_OPTIONS>): void {
+export function requireGroupLevel(
+  view: MachineView,
+  request: Given<typeof GROUP_TAGGED_OPTIONS> & { readonly liteBindTopic?: string },
+): void {
+  if (request.liteBindTopic && view.level < LITE_BINDING_LEVEL)
+    refuse(view, ['lite.bind.topic'], LITE_BINDING_LEVEL)
   const settings = settingsIn(GROUP_TAGGED_OPTIONS, request)
   const late = aboveLevel(GROUP_TAGGED_OPTIONS, view.level, settings)
   for (const [key, { name = key, level }] of entriesOf(GROUP_TAGGED_OPTIONS))

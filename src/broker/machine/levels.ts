@@ -288,6 +288,8 @@ export const LEDGER_CREATION_TIME_LEVEL = 18
 export const HELD_FOR_NEXT_READER_LEVEL = 18
 /** A consumer group has the attribute `lossyFilters`, which the classic groups of lower levels get at the activation. */
 export const LOSSY_FILTERS_LEVEL = 18
+/** Every leader binds a group to the parent topic that `CreateGroup` or `UpdateGroup` names. */
+export const LITE_BINDING_LEVEL = 18
 
 /** Whether a group at this level serves classic clients, but cannot isolate their namespaces. */
 export function ignoresClassicNamespaces(level: number): boolean {

@@ -47,6 +47,7 @@ const EXAMPLES = `Examples:
 interface CreateOptions extends CommonOptions {
   readonly from: GroupStart
   readonly backoff: BackoffSettings
+  readonly liteBindTopic?: string
 }
 
 /** Adds the command with its verbs. */
@@ -64,6 +65,10 @@ export function addGroupCommand(program: Command): void {
         .default(parseStart('default'), 'earliest, or latest in a queue whose first messages were deleted'),
     )
   withAttributes(creation, 'create', GROUP_DELIVERY)
+    .option(
+      '--lite-bind-topic <TOPIC>',
+      'bind the group to this topic of type LITE now, and not at its first use',
+    )
     .addOption(backoffOption().default(DEFAULT_DELAYS, "RocketMQ's: 1s to 2h"))
     .addHelpText('before', EXAMPLES)
     .action(create)
@@ -91,7 +96,9 @@ function backoffOption(): Option {
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {
-  const request = { name, ...options.from, ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
+  const { from, backoff, liteBindTopic } = options
+  const binding = liteBindTopic !== undefined && { liteBindTopic }
+  const request = { name, ...from, ...backoff, ...attributesIn(GROUP_ATTRIBUTES, options), ...binding }
   await withRemedy(
     () => withAdmin(options, (client) => client.call('CreateGroup', request)),
     ({ code }) =>
@@ -167,7 +174,9 @@ function groupText(name: string, { summary, queues, losses, balance }: GroupDesc
   const order = summary?.fifo === true ? 'Delivery is in order. ' : ''
   const protocol = summary?.protocol === 'remoting' ? ' Its consumers use the Remoting protocol.' : ''
   const attempts = `Maximum attempts: ${summary?.attemptsMax ?? 0}.`
-  const rules = `${order}${[attempts, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
+  const parent =
+    summary?.liteBindTopic === undefined ? [] : [`It reads the lite topics of ${summary.liteBindTopic}.`]
+  const rules = `${order}${[attempts, ...parent, ...attributeSentences(GROUP_OPTIONS, summary)].join(' ')}${protocol}`
   const head = `Consumer group ${name}: a lag of ${summary?.lag ?? 0} messages, ${summary?.inFlight ?? 0} of them in flight. ${rules}`
   const facts = [...balanceLines(balance), ...lossLines(losses)]
   if (queues.length === 0) return [`${head} It has not read any topic yet.`, ...facts].join('\n')

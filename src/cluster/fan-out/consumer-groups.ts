@@ -27,6 +27,7 @@ import type {
 import type { ConnectedClient } from '../../rpc/generated/clients-types.ts'
 import { REDRIVEN_MAX } from '../../admin/broker-admin.ts'
 import { deletionWarnings, isWorker } from '../../admin/client-list.ts'
+import { requireParentTopic } from '../../broker/api/catalog.ts'
 import { listClients } from './clients.ts'
 import {
   answersOf,
@@ -43,6 +44,7 @@ import {
 } from './fan-out.ts'
 import type { GroupClient, GroupClients } from './group-client.ts'
 import { deleteAndSpread } from './subscription-exchange.ts'
+import { findTopic } from './topics.ts'
 import {
   type Copies,
   copiesBy,
@@ -62,8 +64,9 @@ const ABSENT = ['GROUP_NOT_FOUND'] as const
 export async function createGroup(cluster: GroupClients, request: CreateGroupRequest): Promise<object> {
   const { name } = request
   const targets = selectGroups(cluster, request.brokerGroups)
+  const bindingIn = await bindingOf(cluster, request)
   const create = (group: string): Promise<object> =>
-    cluster.on(group).admin('CreateGroup', { ...request, brokerGroups: [] })
+    cluster.on(group).admin('CreateGroup', { ...request, ...bindingIn(group), brokerGroups: [] })
   // The broker groups that have the consumer group go first: if they refuse the settings, no other one gets them.
   const found = await gather(
     targets,
@@ -75,13 +78,33 @@ export async function createGroup(cluster: GroupClients, request: CreateGroupReq
 }
 
 export async function updateGroup(cluster: GroupClients, request: UpdateGroupRequest): Promise<object> {
+  const bindingIn = await bindingOf(cluster, request)
   await changeGroups(
     cluster,
     request,
-    (on) => on.admin('UpdateGroup', { ...request, brokerGroups: [] }),
+    (on, group) => on.admin('UpdateGroup', { ...request, ...bindingIn(group), brokerGroups: [] }),
     ABSENT,
   )
   return {}
+}
+
+/** Only the broker groups that hold the parent topic can bind. The others get the order that binding implies. */
+async function bindingOf(
+  cluster: GroupClients,
+  { liteBindTopic }: Pick<UpdateGroupRequest, 'liteBindTopic'>,
+): Promise<(group: string) => Partial<Pick<UpdateGroupRequest, 'liteBindTopic' | 'fifo'>>> {
+  if (!liteBindTopic) return () => ({})
+  const holders = await parentTopicHolders(cluster, liteBindTopic)
+  return (group) => ({ fifo: true, liteBindTopic: holders.includes(group) ? liteBindTopic : '' })
+}
+
+/** The broker groups that hold a topic of type LITE, or did not answer. Throws as `requireParentTopic`. */
+export async function parentTopicHolders(cluster: GroupClients, name: string): Promise<readonly string[]> {
+  const { parts, failed } = await findTopic(cluster, name)
+  // A silent broker group may be the only one that holds the topic.
+  if (parts.length === 0 && failed[0] !== undefined) throw failed[0].error
+  requireParentTopic(name, parts[0]?.value.summary ?? undefined)
+  return [...parts, ...failed].map(({ group }) => group)
 }
 
 export async function deleteGroup(
@@ -298,8 +321,10 @@ function redriveOutcome(results: Results<RedriveDeadLettersResponse>): RedriveDe
 
 function mergeSummaries(copies: Copies<GroupSummary>): GroupSummary {
   const { usage: _, ...first } = copies[0].value
+  const [liteBindTopic] = copies.flatMap(({ value }) => value.liteBindTopic ?? [])
   return {
     ...first,
+    ...(liteBindTopic !== undefined && { liteBindTopic }),
     ...totalUsage(copies),
     createdMs: minOf(copies, (value) => value.createdMs),
     lag: sumOf(copies, (value) => value.lag),

@@ -103,11 +103,11 @@ export async function readGroups<Value>(
 export async function changeGroups<Value>(
   cluster: GroupClients,
   { brokerGroups }: Scoped,
-  change: (client: GroupClient) => Promise<Value>,
+  change: (client: GroupClient, group: string) => Promise<Value>,
   absence?: Absence,
 ): Promise<Answers<Value>> {
   const groups = selectGroups(cluster, brokerGroups)
-  return completed(await gather(groups, (group) => change(cluster.on(group)), absence))
+  return completed(await gather(groups, (group) => change(cluster.on(group), group), absence))
 }
 
 /** Requires at least one answer to a read. Otherwise it throws, with "not found" only if every group reported that. */

@@ -6,6 +6,7 @@ import { onCluster, onGroup, onSome, onTopic } from '../../auth/permission.ts'
 import type { Action } from '../../base/access/access.ts'
 import type { Creation } from '../../base/access/creation.ts'
 import { BrokerError } from '../../base/errors.ts'
+import { type GroupChange, withinGroupShares } from '../../broker/api/catalog.ts'
 import { skipMessage } from '../../broker/api/delivery.ts'
 import type { AdminService, Declaration } from '../../core/admin-method.ts'
 import type { Core } from '../../core/core.ts'
@@ -67,6 +68,17 @@ export function adminService(core: Core): AdminService<AdminCalls> {
     create: () => Promise<T>,
   ): Promise<T> =>
     core.access.withinShare(enforcedCaller(core.access, context), { type, name, queueCount }, create)
+  const withinGroupShare = (
+    context: CallContext,
+    request: GroupChange,
+    run: () => Promise<void>,
+  ): Promise<void> =>
+    withinGroupShares(
+      broker.machine,
+      request,
+      (creation, create) => core.access.withinShare(enforcedCaller(core.access, context), creation, create),
+      run,
+    )
   return {
     name: 'dledger.v1.Admin',
     methods: {
@@ -180,15 +192,18 @@ export function adminService(core: Core): AdminService<AdminCalls> {
         run: async () => ({ forwards: await admin.broker.listForwards() }),
       },
       CreateGroup: {
-        ...changes('Group', 'Create'),
+        ...changesGroup('Create'),
         merge: consumers.createGroup,
         run: (request, context) =>
-          withinShare(context, 'Group', request, () => admin.broker.createGroup(request)),
+          withinGroupShare(context, request, () => admin.broker.createGroup(request)),
       },
       UpdateGroup: {
-        ...changes('Group', 'Update'),
+        ...changesGroup('Update'),
         merge: consumers.updateGroup,
-        run: (request) => admin.broker.updateGroup(request),
+        run: (request, context) =>
+          request.liteBindTopic
+            ? withinGroupShare(context, request, () => admin.broker.updateGroup(request))
+            : admin.broker.updateGroup(request),
       },
       DeleteGroup: {
         ...changes('Group', 'Delete'),
@@ -331,5 +346,19 @@ function changes(
     requires: ({ name }) => [(type === 'Topic' ? onTopic : onGroup)(name, action)],
     audit: ({ name }) => `${type}:${name}`,
     limits: { name: type === 'Topic' ? TOPIC : GROUP },
+  }
+}
+
+/** Binding subscribes the group to its parent topic. */
+function changesGroup(
+  action: Action,
+): typeof CATALOG & Pick<Declaration<GroupChange, object>, 'requires' | 'audit' | 'note'> {
+  return {
+    ...changes('Group', action),
+    requires: ({ name, liteBindTopic }) => [
+      onGroup(name, action),
+      ...(liteBindTopic ? [onTopic(liteBindTopic, 'Sub')] : []),
+    ],
+    note: 'Only `lite_bind_topic` needs Sub on that topic.',
   }
 }

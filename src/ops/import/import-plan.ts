@@ -2,9 +2,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
 import { choiceName, faultOf, isSame } from '../../base/attributes/attribute.ts'
-import { groupSettingsIn } from '../../base/attributes/group.ts'
 import { TOPIC_ATTRIBUTES, TOPIC_RULES } from '../../base/attributes/topic.ts'
-import { parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
+import { deliveryLimitsOf, groupUpdateOf, parseGroupConfig } from '../../admin/rocketmq/group-config.ts'
 import { parseTopicConfig, queueCountsFor } from '../../admin/rocketmq/topic-config.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { QUEUES_PER_SMALL_TOPIC_MAX, QUEUES_PER_TOPIC_MAX } from '../../base/limits.ts'
@@ -56,14 +55,23 @@ export function planImport(files: readonly Metadata[], catalog: Catalog): Import
   const topics = new Map(catalog.topics.map((topic) => [topic.name, topic]))
   const groups = new Map(catalog.groups.map((group) => [group.name, group]))
   const ownNames = new Map(files.map((file) => [file, ownNamesOf(file)]))
+  const topicSteps = stepsOf('topic', files, (name, config, file) =>
+    isBuiltInTopic(name, ownNames.get(file) ?? [])
+      ? inert('skip', 'a system topic')
+      : planTopic(name, config, file.hasTotals, topics.get(name), catalog.brokerGroups),
+  )
+  const created = topicSteps.flatMap(({ calls }) =>
+    calls.flatMap((call) => (call.name === 'CreateTopic' ? [call.request] : [])),
+  )
+  const parents = new Set(
+    [...catalog.topics, ...created]
+      .filter(({ messageType }) => messageType === MESSAGE_TYPE_LITE)
+      .map(({ name }) => name),
+  )
   return [
-    ...stepsOf('topic', files, (name, config, file) =>
-      isBuiltInTopic(name, ownNames.get(file) ?? [])
-        ? inert('skip', 'a system topic')
-        : planTopic(name, config, file.hasTotals, topics.get(name), catalog.brokerGroups),
-    ),
+    ...topicSteps,
     ...stepsOf('group', files, (name, config) =>
-      planGroup(name, config, groups.get(name), catalog.brokerGroups),
+      planGroup(name, config, groups.get(name), catalog.brokerGroups, parents),
     ),
   ]
 }
@@ -166,15 +174,25 @@ function planGroup(
   config: unknown,
   existing: GroupSummary | undefined,
   brokerGroups: readonly string[],
+  parents: ReadonlySet<string | undefined>,
 ): Planned {
   if (isBuiltInGroup(name)) return inert('skip', 'a system group')
   checkGroup(name)
-  const { policy, unsupported: notes } = parseGroupConfig(config)
+  const { policy, liteBindTopic, unsupported } = parseGroupConfig(config)
+  const binding = liteBindTopic !== undefined && parents.has(liteBindTopic) ? { liteBindTopic } : undefined
+  const notes = [...unsupported]
+  if (liteBindTopic !== undefined && binding === undefined)
+    notes.push(
+      `lite.bind.topic=${liteBindTopic} names no topic of type LITE, so the group is bound at its first use`,
+    )
+  const kept = deliveryLimitsOf(existing ?? {})
   const detail = `attempts: ${policy.attemptsMax}${policy.fifo ? ', FIFO' : ''}${policy.paused === true ? ', paused' : ''}`
-  const create: ImportCall = { name: 'CreateGroup', request: { name, ...policy } }
-  const update: ImportCall = { name: 'UpdateGroup', request: { name, ...groupSettingsIn(policy) } }
+  const create: ImportCall = { name: 'CreateGroup', request: { name, ...policy, ...kept, ...binding } }
+  const update: ImportCall = { name: 'UpdateGroup', request: { name, ...groupUpdateOf(policy), ...binding } }
   if (existing === undefined) return { action: 'create', detail, notes, calls: [create] }
-  const isEqual = isDeepStrictEqual(policyUpdateOf(groupPolicy({ ...existing, lossyFilters: false })), policy)
+  const current = policyUpdateOf(groupPolicy({ ...existing, lossyFilters: false }))
+  const isBound = binding === undefined || existing.liteBindTopic === liteBindTopic
+  const isEqual = isBound && isDeepStrictEqual(current, { ...policy, ...kept })
   // An import creates groups with the default start only, so no other one can be left over from an interrupted run.
   const mayBePartial = brokerGroups.length > 1 && existing.start === 'default'
   const calls = mayBePartial ? [update, create] : isEqual ? [] : [update]

@@ -1,4 +1,5 @@
 /** The topics and consumer groups that `migrate` creates. It never changes one that exists, which `import` can. */
+import { deliveryLimitsOf } from '../../admin/rocketmq/group-config.ts'
 import { parseTopicConfig } from '../../admin/rocketmq/topic-config.ts'
 import { holdsOldMessages } from '../../broker/api/catalog.ts'
 import { type Catalog, type ImportStep, planImport } from '../import/import-plan.ts'
@@ -21,7 +22,10 @@ export function planCatalog(old: OldCluster, topics: readonly string[], catalog:
       const existing = step.kind === 'topic' ? catalog.topics : catalog.groups
       if (existing.some(({ name }) => name === step.name)) {
         // An interrupted run may have reached only some broker groups.
-        const calls = catalog.brokerGroups.length > 1 ? step.calls.slice(0, 1) : []
+        const kept = deliveryLimitsOf(catalog.groups.find(({ name }) => name === step.name) ?? {})
+        const calls = (catalog.brokerGroups.length > 1 ? step.calls.slice(0, 1) : []).map((call) =>
+          call.name === 'CreateGroup' ? { ...call, request: { ...call.request, ...kept } } : call,
+        )
         return { ...step, action: 'unchanged', detail: 'it exists', notes: [], calls }
       }
       const isNoted = step.kind === 'topic' && copiesOf(old, step.name).some(isRestricted)

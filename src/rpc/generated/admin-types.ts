@@ -878,6 +878,11 @@ export interface CreateGroupRequest {
   readonly liteResetOnTakeover?: boolean
   readonly liteResetOnUnsubscribe?: boolean
   readonly liteEventsMax?: number
+  /**
+   * RocketMQ's `lite.bind.topic`: binds the group to this existing topic of type LITE, which needs Sub on the topic.
+   * Left out: the group is bound at its first use.
+   */
+  readonly liteBindTopic?: string
 }
 
 export type CreateGroupResponse = Readonly<Record<string, never>>
@@ -913,6 +918,8 @@ export interface UpdateGroupRequest {
   readonly liteResetOnTakeover?: boolean
   readonly liteResetOnUnsubscribe?: boolean
   readonly liteEventsMax?: number
+  /** Refused if the group reads another topic. */
+  readonly liteBindTopic?: string
 }
 
 export interface DeleteGroupRequest {
@@ -970,6 +977,8 @@ export interface GroupSummary {
   readonly liteResetOnTakeover?: boolean
   readonly liteResetOnUnsubscribe?: boolean
   readonly liteEventsMax?: number
+  /** The parent topic, whether it was declared or bound at the first use. */
+  readonly liteBindTopic?: string
 }
 
 export interface GroupUsage {

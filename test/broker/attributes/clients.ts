@@ -35,6 +35,8 @@ export interface Client {
   /** The number is also the priority. All messages have one message group, or one lite topic. */
   send(number: number): Promise<unknown>
   subscribe(options?: { readonly isBroadcasting?: boolean; readonly liteTopics?: string[] }): Promise<unknown>
+  /** Absent if the protocol has no lite subscriptions. */
+  unsubscribeLite?(): Promise<unknown>
   /** The next message, while the earlier ones stay unacknowledged. */
   next(): Promise<Delivery | undefined>
   /** Whether a filter skips a message that another running consumer wants. Absent if that consumer cannot exist. */
@@ -68,6 +70,10 @@ function grpcReceiver(sim: SimBroker, clientId: string): Client {
       const sync = { clientId, action: 'add', names: liteTopics, version: 0, start: null } as const
       await sim.finish(lite.sync({ ...readOf(sim), ...sync }))
     },
+    unsubscribeLite: () =>
+      sim.finish(
+        lite.sync({ ...readOf(sim), clientId, action: 'remove', names: ['lite'], version: 0, start: null }),
+      ),
     next: async () =>
       claimed(sim, await sim.finish(sim.receive({ ...readOf(sim), clientId })), retryDelayMs()),
     skipsForOthers: async () => {

@@ -155,6 +155,28 @@ const PROBES: Readonly<Record<string, Probe>> = {
     },
     effect: [],
   },
+  liteResetOnTakeover: {
+    base: LITE,
+    group: { liteExclusive: true, liteResetOnTakeover: true },
+    observe: async (scene) => {
+      await exchange(scene)
+      const successor = scene.newClient()
+      await successor.subscribe()
+      return drain(successor)
+    },
+    effect: [0],
+  },
+  liteResetOnUnsubscribe: {
+    base: LITE,
+    group: { liteResetOnUnsubscribe: true },
+    observe: async (scene) => {
+      await exchange(scene)
+      await scene.client.unsubscribeLite?.()
+      return exchange(scene, [])
+    },
+    effect: [0],
+  },
+  liteEventsMax: { group: { liteEventsMax: 10 }, observe: exchange },
   priorityFactor: {
     base: PRIORITY,
     group: { priorityFactor: 0 },

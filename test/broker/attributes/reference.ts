@@ -60,6 +60,9 @@ export const GROUP_ROWS = rowsOf(`
   backoff                       applies      ownOffsets   applies     ownDelay     noGroup  applies      applies      noGroup
   fifo                          applies      ownOffsets   ownOffsets  applies      noGroup  refused      refused      noGroup
   liteExclusive                 applies      refused      refused     refused      noGroup  refused      refused      refused
+  liteResetOnTakeover           applies      refused      refused     refused      noGroup  refused      refused      refused
+  liteResetOnUnsubscribe        applies      refused      refused     refused      noGroup  refused      refused      refused
+  liteEventsMax                 toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
   priorityFactor                applies      ownOffsets   ownOffsets  applies      noGroup  applies      applies      noGroup
   liteSubscriptionQuota         applies      refused      refused     refused      noGroup  refused      refused      refused
   paused                        applies      applies      applies     applies      noGroup  applies      applies      noGroup

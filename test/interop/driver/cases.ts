@@ -6,6 +6,7 @@ import { FILTER_CHANGE, NORMAL, PUSH, SIMPLE, SQL, TAG } from './cases/basic.ts'
 import { FIFO } from './cases/fifo.ts'
 import { CHECK_BACK, PROMPT, SPREAD } from './cases/groups.ts'
 import { LITE } from './cases/lite.ts'
+import { LITE_RESET, LITE_WILDCARD } from './cases/lite-groups.ts'
 import { PRIORITY } from './cases/priority.ts'
 import { QUOTA } from './cases/quota.ts'
 import { DELAY, RECALL } from './cases/timed.ts'
@@ -31,6 +32,8 @@ export const CASES: readonly Case[] = [
   TRANSACTION,
   PRIORITY,
   LITE,
+  LITE_RESET,
+  LITE_WILDCARD,
   REDELIVERY,
   CHANGE,
   RETRY,

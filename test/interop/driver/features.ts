@@ -3,7 +3,7 @@ import type { LanguageName } from './languages.ts'
 
 /**
  * What a case may need of a library. `fifo-retry`: a refused message holds up those behind it. `verify`: its push
- * consumer tries a message when an operator asks.
+ * consumer tries a message when an operator asks. `lite-simple`: its agent drives a `LiteSimpleConsumer`.
  */
 export type Feature =
   | 'push'
@@ -14,18 +14,23 @@ export type Feature =
   | 'fifo-retry'
   | 'priority'
   | 'lite'
+  | 'lite-simple'
   | 'verify'
+
+const JAVA_ONLY = { 'lite-simple': 'only the Java agent has a LiteSimpleConsumer' }
 
 /** Why a library lacks a feature. What is not here it has. */
 export const LACKS: Readonly<Record<LanguageName, Readonly<Partial<Record<Feature, string>>>>> = {
-  node: { verify: 'the library replies that this is not implemented' },
+  node: { ...JAVA_ONLY, verify: 'the library replies that this is not implemented' },
   java: {},
   go: {
+    ...JAVA_ONLY,
     'fifo-retry': 'later messages of a batch are consumed while a failed message waits for its retry',
     verify: 'the library replies that this is not implemented',
   },
-  python: { verify: 'the library ignores the command' },
+  python: { ...JAVA_ONLY, verify: 'the library ignores the command' },
   rust: {
+    ...JAVA_ONLY,
     push: 'the crate has only a simple consumer',
     change: 'the simple consumer cannot change the invisible time',
     recall: 'a send returns no recall handle, and there is no recall call',

@@ -58,7 +58,7 @@ export const LANGUAGES: readonly Language[] = [
   },
   {
     name: 'java',
-    library: 'rocketmq-client-java 5.2.0',
+    library: 'rocketmq-client-java 5.2.2',
     tools: ['java', 'javac', 'mvn'],
     steps: () => [
       ['mvn', '-q', '-B', '-ntp', 'dependency:build-classpath', '-Dmdep.outputFile=classpath.txt'],

@@ -5,7 +5,7 @@
   <artifactId>interop</artifactId>
   <version>1</version>
   <properties>
-    <client.version>5.2.0</client.version>
+    <client.version>5.2.2</client.version>
   </properties>
   <dependencies>
     <dependency>

@@ -219,3 +219,34 @@ test('names, attributes and filters stay text even if they look like numbers or 
   expect(topics.get('007')).toEqual({ ...topic, perm: 6 })
   expect(groups.get('true')).toEqual({ ...group, consumeEnable: true })
 })
+
+test('an import binds a lite group to a parent topic that it creates, and notes a missing one', () => {
+  const attributes = {
+    'lite.bind.topic': 'sessions',
+    'lite.sub.wildcard': 'true',
+    'lite.sub.client.max.event.cnt': '10',
+  }
+  const subscriptionGroupTable = { agents: { attributes } }
+  const topicConfigTable = { sessions: { ...queues(1), attributes: { 'message.type': 'LITE' } } }
+  const settings = { name: 'agents', fifo: true, liteWildcard: true, liteEventsMax: 10 }
+  expect(plan([fileOf({ topicConfigTable, subscriptionGroupTable })])[1]).toMatchObject({
+    notes: [],
+    calls: [{ request: { ...settings, liteBindTopic: 'sessions' } }],
+  })
+  const [alone] = plan([fileOf({ subscriptionGroupTable })])
+  expect(alone?.notes).toEqual([expect.stringContaining('bound at its first use')])
+  expect(alone?.calls[0]?.request).not.toHaveProperty('liteBindTopic')
+})
+
+test('an import keeps the delivery limits of a group, also when it repeats the creation in a cluster', async () => {
+  const groupFile = (retryMaxTimes: number): Metadata[] => [
+    fileOf({ subscriptionGroupTable: { g: { retryMaxTimes } } }),
+  ]
+  await run(plan(groupFile(1)))
+  const limits = { deliveryRateMax: 5, inFlightMax: 6 }
+  await sim.finish(sim.admin.updateGroup({ ...sim.admin.describeGroup('g').summary, ...limits }))
+  expect(await run(plan(groupFile(1)))).toEqual({ g: 'unchanged' })
+  const cluster = { topics: [], groups: sim.admin.listGroups(), brokerGroups: ['a', 'b'] } as Catalog
+  expect(await run(planImport(groupFile(2), cluster))).toEqual({ g: 'update' })
+  expect(sim.admin.listGroups()).toMatchObject([{ attemptsMax: 3, ...limits }])
+})

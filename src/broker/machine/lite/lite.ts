@@ -31,6 +31,7 @@ import { MESSAGE_TYPE_LITE } from '../catalog/topics.ts'
 import { restartPositions } from '../consume/restart-positions.ts'
 
 const CHANGED: Reply = { type: 'changedMeanwhile' }
+const OLDEST: LiteStart = { from: 'min' }
 
 /** Creates the lite topics that are missing. */
 export function openLite(state: MachineState, { topicId, names }: OpenLite): Reply {
@@ -104,6 +105,7 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   const newPositions = added.filter(({ positions }) => !positions.has(group.id)).length
   const full = quotaFault(state, group, known, queues, newPositions)
   if (full !== undefined) return full
+  const removed = command.action === 'remove' ? topics.filter(({ queue }) => known?.queues.has(queue)) : []
   const subscription =
     known ?? new LiteSubscription(group.id, command.topicId, new Uint8Array(command.client))
   if (known === undefined) state.lite.addSubscription(subscription, client)
@@ -115,21 +117,30 @@ export function syncLite(state: MachineState, command: SyncLite): Reply {
   for (const lite of new Set(added)) {
     const value = lite.positions.has(group.id) ? undefined : chosen.get(lite.queue)
     createPosition(state, group, lite, value === undefined ? command.start : { from: 'offset', value })
-    if (group.policy.exclusive === true) takeOver(state, subscription, lite)
+    const isTaken = group.policy.exclusive === true && takeOver(state, subscription, lite)
+    // As in RocketMQ, a start that the new subscriber gives prevails.
+    if (isTaken && group.policy.liteResetOnTakeover === true && command.start === null)
+      createPosition(state, group, lite, OLDEST)
   }
-  if (added.length > 0) state.arrived.add(command.topicId)
+  // As in RocketMQ, a client that leaves or resends its set resets nothing.
+  const replayed = group.policy.liteResetOnUnsubscribe === true ? removed : []
+  for (const lite of new Set(replayed)) createPosition(state, group, lite, OLDEST)
+  if (added.length + replayed.length > 0) state.arrived.add(command.topicId)
   state.requests.rememberDone(command.request, kind, state.timeWithLeader)
   return DONE
 }
 
-/** In an exclusive group, removes the lite topic from the subscriptions of all other clients. */
-function takeOver(state: MachineState, subscription: LiteSubscription, { queue, name }: LiteTopic): void {
+/** In an exclusive group, removes the lite topic from the subscriptions of all other clients. Returns whether one had it. */
+function takeOver(state: MachineState, subscription: LiteSubscription, { queue, name }: LiteTopic): boolean {
+  let isTaken = false
   for (const other of state.lite.subscriptions.get(subscription.groupId)?.values() ?? []) {
     if (other === subscription || !other.queues.has(queue)) continue
     changeQueues(state, other, new Set([...other.queues].filter((one) => one !== queue)))
     state.rows.touch(other)
     state.liteTaken.push({ client: other.client, liteTopic: name })
+    isTaken = true
   }
+  return isTaken
 }
 
 /** A `replace` never takes a lite topic from another client, because the sender may not yet know of a takeover. */

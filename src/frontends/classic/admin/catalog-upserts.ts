@@ -1,23 +1,27 @@
 /** Creates and changes topics and consumer groups, singly or by list. A setting without an equivalent is refused. */
 import { z } from 'zod'
+import { parentTopicHolders } from '../../../cluster/fan-out/consumer-groups.ts'
 import { checkCopyable, placementFor } from '../../../cluster/fan-out/topic-creation.ts'
 import { findTopic } from '../../../cluster/fan-out/topics.ts'
 import { isOrdered } from '../../../cluster/growth/survey.ts'
-import { groupConfigOf, parseGroupConfig } from '../../../admin/rocketmq/group-config.ts'
+import { groupConfigOf, groupUpdateOf, parseGroupConfig } from '../../../admin/rocketmq/group-config.ts'
 import { parseShape } from '../../../admin/rocketmq/parse-shape.ts'
 import { parseTopicConfig, queueCountsFor } from '../../../admin/rocketmq/topic-config.ts'
 import { onGroup, onTopic } from '../../../auth/permission.ts'
-import { isSame, withDefaults } from '../../../base/attributes/attribute.ts'
-import { GROUP_TAGGED_OPTIONS, groupSettingsIn } from '../../../base/attributes/group.ts'
+import { aboveLevel, isSame, withDefaults } from '../../../base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../../base/attributes/group.ts'
 import { TOPIC_RULES } from '../../../base/attributes/topic.ts'
 import { BrokerError } from '../../../base/errors.ts'
 import { LIST_ITEMS_MAX } from '../../../base/limits.ts'
 import { checkGroup, checkNewTopic } from '../../../base/text/request-rules.ts'
 import {
+  parentTopicOf,
   policyUpdateOf,
+  requireBindable,
   requireGroupLevel,
   requireTopicLevel,
   TOPIC_TYPE_MIXED,
+  withinGroupShares,
 } from '../../../broker/api/catalog.ts'
 import { TAGGED_ATTRIBUTES_LEVEL } from '../../../broker/machine/levels.ts'
 import type { Call, Command, Handler, Reply } from '../api.ts'
@@ -157,13 +161,14 @@ export function topicUpsert(
   return { name, run: () => context.access.withinShare(call.principal, creation, run) }
 }
 
-function groupUpsert({ access, admin, broker }: AdminContext, call: Call, config: GroupConfig): Upsert {
+function groupUpsert(context: AdminContext, call: Call, config: GroupConfig): Upsert {
+  const { access, admin, broker } = context
   const name = checkGroup(config.groupName)
   const existing = broker.machine.group(name)
   call.require(onGroup(name, existing === undefined ? 'Create' : 'Update'))
   // Attributes are changes: those that the request does not name keep their values.
   const kept = existing && groupConfigOf(name, policyUpdateOf(existing.policy)).attributes
-  const { policy, unsupported } = parseGroupConfig({
+  const { policy, liteBindTopic, unsupported } = parseGroupConfig({
     ...config,
     attributes: Object.assign({}, kept, config['attributes']),
   })
@@ -171,14 +176,51 @@ function groupUpsert({ access, admin, broker }: AdminContext, call: Call, config
   // Older versions accept all but the pause without storing them, and mqadmin's defaults differ from ours.
   const unstored =
     broker.machine.level < TAGGED_ATTRIBUTES_LEVEL &&
-    withDefaults(GROUP_TAGGED_OPTIONS, { paused: policy.paused })
-  const request = { name, ...groupSettingsIn(policy), ...unstored, brokerGroups: [] }
+    withDefaults(GROUP_TAGGED_OPTIONS, {
+      paused: policy.paused,
+      ...aboveLevel(GROUP_TAGGED_OPTIONS, TAGGED_ATTRIBUTES_LEVEL, policy),
+    })
+  const binding = bindingOf(context, call, name, liteBindTopic)
+  const request = { name, ...groupUpdateOf(policy), ...unstored, ...binding.fields, brokerGroups: [] }
   requireGroupLevel(broker.machine, request)
-  const run = (): Promise<void> =>
-    existing === undefined
-      ? admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
-      : admin.broker.updateGroup(request)
-  return { name, run: () => access.withinShare(call.principal, { type: 'Group', name }, run) }
+  const run = async (): Promise<void> => {
+    await binding.checkElsewhere?.()
+    if (existing === undefined) await admin.broker.createGroup({ ...request, start: '', startTimeMs: 0 })
+    else await admin.broker.updateGroup(request)
+  }
+  return {
+    name,
+    run: () =>
+      withinGroupShares(
+        broker.machine,
+        request,
+        (creation, create) => access.withinShare(call.principal, creation, create),
+        run,
+      ),
+  }
+}
+
+/** mqadmin sends a group to every broker group, and those without the parent topic have nothing to bind. */
+function bindingOf(
+  context: AdminContext,
+  call: Call,
+  name: string,
+  liteBindTopic: string | undefined,
+): {
+  readonly fields?: { readonly liteBindTopic: string }
+  readonly checkElsewhere?: () => Promise<unknown>
+} {
+  const { machine } = context.broker
+  const group = machine.group(name)
+  // Tools send back the configuration that they have read, which names a topic that was bound at the first use too.
+  if (liteBindTopic === undefined || (group && parentTopicOf(machine, group))?.name === liteBindTopic)
+    return {}
+  call.require(onTopic(liteBindTopic, 'Sub'))
+  const cluster = context.cluster(call.signal)
+  if (cluster !== undefined && machine.topic(liteBindTopic) === undefined)
+    return { checkElsewhere: () => parentTopicHolders(cluster, liteBindTopic) }
+  requireBindable(machine, name, liteBindTopic)
+  return { fields: { liteBindTopic } }
 }
 
 export function topicConfigIn(command: Command): TopicConfig {

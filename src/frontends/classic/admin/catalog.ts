@@ -6,7 +6,7 @@ import { withDefaults } from '../../../base/attributes/attribute.ts'
 import { TOPIC_ATTRIBUTES } from '../../../base/attributes/topic.ts'
 import { unless } from '../../../base/tasks/unless.ts'
 import { isSystemTopic } from '../../../base/text/system-names.ts'
-import { policyUpdateOf, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
+import { parentTopicOf, policyUpdateOf, RETRY_PREFIX } from '../../../broker/api/catalog.ts'
 import type { MachineView } from '../../../broker/api/state.ts'
 import type { Call, Command, Handler } from '../api.ts'
 import { textField } from '../codec/fields.ts'
@@ -81,7 +81,7 @@ function groupHandlers(context: AdminContext): Handler[] {
       (command) => [onGroup(textField(command, 'group'), 'Get')],
       async (_call, command) => {
         const { summary } = await admin.broker.describeGroup(textField(command, 'group'))
-        return jsonReply(groupConfigOf(summary.name, summary))
+        return jsonReply(groupConfigOf(summary.name, summary, summary.liteBindTopic))
       },
     ),
     adminHandler(
@@ -91,7 +91,13 @@ function groupHandlers(context: AdminContext): Handler[] {
         await caughtUp(context)
         const configs = [...broker.machine.groups()]
           .filter(({ name }) => call.may(onGroup(name, 'List', 'Get')))
-          .map(({ name, policy }) => [name, groupConfigOf(name, policyUpdateOf(policy))] as const)
+          .map((group) => {
+            const parent = parentTopicOf(broker.machine, group)
+            return [
+              group.name,
+              groupConfigOf(group.name, policyUpdateOf(group.policy), parent?.name),
+            ] as const
+          })
         const subscriptionGroupTable = new Map(configs)
         return jsonReply({ subscriptionGroupTable, forbiddenTable: {}, dataVersion: dataVersion(context) })
       },

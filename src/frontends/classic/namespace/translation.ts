@@ -20,7 +20,14 @@ const NAME_FIELDS = [...NAME_KEYS, 'originTopic', 'srcGroup', 'destGroup', 'a', 
 const PROPERTY_FIELDS = ['properties', 'i']
 const NAME_PROPERTIES = ['RETRY_TOPIC', 'REAL_TOPIC', 'PGROUP']
 /** The letters are those of `BatchAck`. */
-const JSON_NAMES: ReadonlySet<unknown> = new Set([...NAME_KEYS, 'topicName', 'c', 't'])
+const JSON_NAMES: ReadonlySet<unknown> = new Set([
+  ...NAME_KEYS,
+  'topicName',
+  'c',
+  't',
+  'lite.bind.topic',
+  '+lite.bind.topic',
+])
 /** Lists of names, and tables by name. */
 const JSON_LISTINGS: ReadonlySet<unknown> = new Set([
   'topicList',

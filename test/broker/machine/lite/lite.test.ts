@@ -389,3 +389,37 @@ test('in an exclusive group a lite topic goes to the client that subscribed last
   expect(scene.machine.takeEffects().liteTaken).toEqual([])
   expect(scene.machine.faults()).toEqual([])
 })
+
+/** Client 1 has consumed both messages of the lite topic `a`. */
+function consumedScene(attributes: object): LiteScene {
+  const scene = new LiteScene()
+  const policy = { attemptsMax: 17, fifo: true, backoff: { kind: 'default' } } as const
+  scene.one({ type: 'updateGroup', name: 'lite', ...policy, ...attributes })
+  scene.open(['a'])
+  scene.sync(1, 'add', ['a'])
+  scene.send('a', 2)
+  scene.ack(scene.claim(1, 'a'))
+  return scene
+}
+
+const TAKEOVER = { exclusive: true, liteResetOnTakeover: true }
+const UNSUBSCRIBE = { liteResetOnUnsubscribe: true }
+
+test.each([
+  ['a takeover', 0, TAKEOVER, 2, 'add', null],
+  ['a takeover with a start', 1, TAKEOVER, 2, 'add', { from: 'offset', value: 1 }],
+  ['a takeover without the attribute', 2, { exclusive: true }, 2, 'add', null],
+  ['a second subscriber of a shared group', 2, { liteResetOnTakeover: true }, 2, 'add', null],
+  ['a repeated subscription of the owner', 2, TAKEOVER, 1, 'add', null],
+  ['an unsubscription', 0, UNSUBSCRIBE, 1, 'remove', null],
+  ['an unsubscription without the attribute', 2, TAKEOVER, 1, 'remove', null],
+  ['an unsubscription of a client that has not subscribed', 2, UNSUBSCRIBE, 2, 'remove', null],
+  ['a client that leaves', 2, UNSUBSCRIBE, 1, 'leave', null],
+  ['a resent set without the lite topic', 2, UNSUBSCRIBE, 1, 'replace', null],
+] as const)('after %s, the group continues at offset %i', (_, offset, attributes, client, action, start) => {
+  const scene = consumedScene(attributes)
+  scene.sync(client, action, action === 'replace' ? [] : ['a'], { start })
+  scene.restart()
+  expect(scene.machine.consumer(1, scene.queueOf('a'))?.cursor).toBe(offset)
+  expect(scene.machine.faults()).toEqual([])
+})

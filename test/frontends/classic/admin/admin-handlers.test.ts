@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { AccessAdmin } from '../../../../src/admin/access/access-admin.ts'
 import { BrokerAdmin, type BrokerAdminOptions } from '../../../../src/admin/broker-admin.ts'
-import type { Permission } from '../../../../src/auth/permission.ts'
+import { onTopic, type Permission } from '../../../../src/auth/permission.ts'
 import { nodeId } from '../../../../src/base/brand.ts'
 import { adminHandlers } from '../../../../src/frontends/classic/admin/admin-handlers.ts'
 import type { AdminContext } from '../../../../src/frontends/classic/admin/context.ts'
@@ -159,6 +159,85 @@ test('every field of a group is reported as it was set, or refused', async () =>
   expect(await ask(352, { group: 'billing' })).toMatchObject({ ...GROUP_CONFIG, consumeEnable: false })
   await ask(200, {}, { groupName: 'billing' })
   expect(await ask(352, { group: 'billing' })).toMatchObject({ consumeEnable: true, retryQueueNums: 1 })
+})
+
+const LITE_ATTRIBUTES = {
+  'lite.bind.topic': 'sessions',
+  'lite.sub.client.max.event.cnt': '10',
+  'lite.sub.reset.offset.exclusive': 'true',
+  'lite.sub.reset.offset.unsubscribe': 'true',
+}
+
+function updateAttributes(
+  groupName: string,
+  attributes: object,
+  caller?: Partial<EntryCall>,
+): Promise<unknown> {
+  const changes = Object.entries(attributes).map(([name, value]) => [`+${name}`, value])
+  return ask(200, {}, { groupName, attributes: Object.fromEntries(changes) }, caller)
+}
+
+async function attributesOf(group: string): Promise<unknown> {
+  return ((await ask(352, { group })) as { attributes: unknown }).attributes
+}
+
+test('a lite group reports its attributes, and keeps them and its delivery limits through other updates', async () => {
+  await updateTopic('sessions', { attributes: '+message.type=LITE' })
+  await updateAttributes('agents', { ...LITE_ATTRIBUTES, 'lite.sub.wildcard': 'false' })
+  await updateAttributes('workers', { 'lite.sub.wildcard': 'TRUE' })
+  const limits = { deliveryRateMax: 5, inFlightMax: 6 }
+  await sim.finish(sim.admin.updateGroup({ ...sim.admin.describeGroup('agents').summary, ...limits }))
+  for (const group of ['agents', 'workers']) await updateAttributes(group, {})
+  await updateAttributes('workers', { 'lite.bind.topic': 'sessions' })
+  expect(await attributesOf('agents')).toEqual(LITE_ATTRIBUTES)
+  expect(await attributesOf('workers')).toEqual({
+    'lite.bind.topic': 'sessions',
+    'lite.sub.wildcard': 'true',
+  })
+  expect(await ask(201, {})).toMatchObject({
+    subscriptionGroupTable: { agents: { attributes: LITE_ATTRIBUTES } },
+  })
+  expect(sim.broker.machine.group('agents')?.policy).toMatchObject({ ...limits, fifo: true })
+})
+
+test.each([
+  ['absent', 'does not exist'],
+  ['orders', 'is not of type LITE'],
+  ['other', 'reads another topic'],
+  ['', 'must name a topic'],
+])('a binding to "%s" is refused and changes nothing', async (topic, reason) => {
+  await updateTopic('orders')
+  for (const name of ['sessions', 'other']) await updateTopic(name, { attributes: '+message.type=LITE' })
+  await updateAttributes('agents', { 'lite.bind.topic': 'sessions' })
+  await expect(updateAttributes('agents', { ...LITE_ATTRIBUTES, 'lite.bind.topic': topic })).rejects.toThrow(
+    reason,
+  )
+  expect(await attributesOf('agents')).toEqual({ 'lite.bind.topic': 'sessions' })
+})
+
+test('a new binding needs Sub on the topic', async () => {
+  await updateTopic('sessions', { attributes: '+message.type=LITE' })
+  const needs: Permission[] = []
+  await updateAttributes('agents', LITE_ATTRIBUTES, { require: (...more) => void needs.push(...more) })
+  expect(needs).toContainEqual(onTopic('sessions', 'Sub'))
+})
+
+test('a broker group without the parent topic accepts the group if another one holds the topic', async () => {
+  const client = { admin: async () => ({ summary: { messageType: 5 } }) }
+  cluster = { directory: { groups: new Map([['b', {}]]) }, asMember: () => client }
+  onTestFinished(() => (cluster = undefined))
+  await updateAttributes('agents', LITE_ATTRIBUTES)
+  expect(sim.broker.machine.group('agents')).toMatchObject({ fifo: true, topics: [] })
+})
+
+test.each([10, 17])('at level %i, each lite attribute names the level that it needs', async (level) => {
+  await stop()
+  await start({ peerLevels: { peers: () => [nodeId(2)], levelOf: () => level } })
+  await updateTopic('sessions', { attributes: '+message.type=LITE' })
+  for (const [name, value] of Object.entries(LITE_ATTRIBUTES))
+    await expect(updateAttributes('agents', { [name]: value })).rejects.toThrow(
+      `${name}: this needs format level 18`,
+    )
 })
 
 test('during an upgrade, what older versions accept still works and the rest names the level', async () => {

@@ -23,7 +23,10 @@ import { withUnconsumedOfGroup } from '../catalog/unconsumed.ts'
 import { t } from './strings.ts'
 
 interface Form
-  extends Record<'name' | 'start' | 'time' | 'delays' | 'initial' | 'longest' | 'multiplier', string> {
+  extends Record<
+    'name' | 'start' | 'time' | 'delays' | 'initial' | 'longest' | 'multiplier' | 'parent',
+    string
+  > {
   readonly backoff: 'list' | 'exponential'
   readonly brokerGroups: readonly string[]
 }
@@ -41,7 +44,8 @@ export function GroupDialog(props: {
   const options = entriesOf(GROUP_OPTIONS).filter(([, { flag }]) => flag !== undefined)
   const submit = async (): Promise<void> => {
     const name = form.name.trim()
-    const policy = { ...backoffOf(form), ...values() }
+    const liteBindTopic = form.parent.trim()
+    const policy = { ...backoffOf(form), ...values(), ...(liteBindTopic !== '' && { liteBindTopic }) }
     if (group !== undefined) {
       await rpc('dledger.v1.Admin/UpdateGroup', { name, ...policy })
       return toast(shared.saved(name))
@@ -105,6 +109,7 @@ export function GroupDialog(props: {
       {options.filter(([, { kind }]) => kind === 'boolean').map(([key]) => field(key))}
       {field('fifo', hasRead ? { disabled: true, hint: t.fifoFixed } : {})}
       {field('liteExclusive')}
+      {!hasRead && <TextField label={t.parentTopic} {...bind('parent')} mono hint={t.parentTopicHint} />}
       <BrokerGroupsField all={props.brokerGroups ?? []} {...bind('brokerGroups')} />
     </FormDialog>
   )
@@ -140,6 +145,7 @@ function formOf(group: GroupSummary | undefined): Form {
     name: group?.name ?? '',
     start: 'default',
     time: '',
+    parent: '',
     backoff: group?.backoffMultiplier ? 'exponential' : 'list',
     delays: group?.backoffDelaysMs.map((ms) => durationText(ms) || '0s').join(', ') ?? '',
     initial: durationText(group?.backoffInitialMs || 1_000),

@@ -270,6 +270,7 @@ function Settings({ group }: { readonly group: GroupSummary }): JSX.Element {
           ...attributeFacts({ attemptsMax }, group),
           [t.backoff, backoff],
           ...attributeFacts({ ...GROUP_OPTIONS, liteExclusive }, group),
+          ...(group.liteBindTopic === undefined ? [] : [[t.parentTopic, group.liteBindTopic] as const]),
           [shared.created, <Time key="created" ms={group.createdMs} />],
         ]}
       />

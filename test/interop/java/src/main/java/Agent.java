@@ -22,6 +22,7 @@ import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
 import org.apache.rocketmq.client.apis.consumer.LitePushConsumer;
+import org.apache.rocketmq.client.apis.consumer.LiteSimpleConsumer;
 import org.apache.rocketmq.client.apis.consumer.MessageListener;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.message.Message;
@@ -47,7 +48,7 @@ public final class Agent {
   private static boolean tls;
 
   /** A message that was received and can be acknowledged. */
-  private record Held(MessageView message, SimpleConsumer consumer) {}
+  private record Held(MessageView message, AutoCloseable consumer) {}
 
   private static void say(Map<String, Object> line) {
     String text = GSON.toJson(line);
@@ -128,15 +129,23 @@ public final class Agent {
       }
       case "ack" -> {
         Held held = MESSAGES.get(r.get("ref").getAsLong());
-        held.consumer.ack(held.message);
+        if (held.consumer instanceof LiteSimpleConsumer lite) lite.ack(held.message);
+        else ((SimpleConsumer) held.consumer).ack(held.message);
         MESSAGES.remove(r.get("ref").getAsLong());
       }
       case "change" -> {
         Held held = MESSAGES.get(r.get("ref").getAsLong());
-        held.consumer.changeInvisibleDuration(held.message, Duration.ofMillis(r.get("invisibleMs").getAsLong()));
+        Duration invisible = Duration.ofMillis(r.get("invisibleMs").getAsLong());
+        if (held.consumer instanceof LiteSimpleConsumer lite) lite.changeInvisibleDuration(held.message, invisible);
+        else ((SimpleConsumer) held.consumer).changeInvisibleDuration(held.message, invisible);
       }
       case "push" -> startPush(r);
       case "lite" -> startLite(r);
+      case "lite-simple" -> CLIENTS.put(text(r, "name"), PROVIDER.newLiteSimpleConsumerBuilder()
+          .setClientConfiguration(configuration(r)).setConsumerGroup(text(r, "group")).bindTopic(text(r, "topic"))
+          .setAwaitDuration(Duration.ofMillis(r.get("awaitMs").getAsLong())).build());
+      case "subscribe-lite" -> ((LiteSimpleConsumer) CLIENTS.get(text(r, "consumer"))).subscribeLite(text(r, "liteTopic"));
+      case "unsubscribe-lite" -> ((LiteSimpleConsumer) CLIENTS.get(text(r, "consumer"))).unsubscribeLite(text(r, "liteTopic"));
       case "stop" -> CLIENTS.remove(text(r, "name")).close();
       default -> throw new IllegalArgumentException("there is no operation " + text(r, "op"));
     }
@@ -183,10 +192,13 @@ public final class Agent {
   }
 
   private static Map<String, Object> receive(JsonObject r) throws Exception {
-    SimpleConsumer consumer = (SimpleConsumer) CLIENTS.get(text(r, "consumer"));
+    AutoCloseable consumer = CLIENTS.get(text(r, "consumer"));
     List<Map<String, Object>> lines = new ArrayList<>();
     Duration invisible = Duration.ofMillis(r.get("invisibleMs").getAsLong());
-    for (MessageView message : consumer.receive(r.get("max").getAsInt(), invisible)) {
+    int max = r.get("max").getAsInt();
+    List<MessageView> messages = consumer instanceof LiteSimpleConsumer lite
+        ? lite.receive(max, invisible) : ((SimpleConsumer) consumer).receive(max, invisible);
+    for (MessageView message : messages) {
       long ref = NEXT_REF.getAndIncrement();
       MESSAGES.put(ref, new Held(message, consumer));
       Map<String, Object> line = told(message);
