@@ -44,7 +44,6 @@ import {
 } from './fan-out.ts'
 import type { GroupClient, GroupClients } from './group-client.ts'
 import { deleteAndSpread } from './subscription-exchange.ts'
-import { findTopic } from './topics.ts'
 import {
   type Copies,
   copiesBy,
