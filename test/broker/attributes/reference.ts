@@ -63,6 +63,7 @@ export const GROUP_ROWS = rowsOf(`
   liteResetOnTakeover           applies      refused      refused     refused      noGroup  refused      refused      refused
   liteResetOnUnsubscribe        applies      refused      refused     refused      noGroup  refused      refused      refused
   liteEventsMax                 toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
+  liteWildcard                  applies      refused      refused     refused      noGroup  refused      refused      refused
   priorityFactor                applies      ownOffsets   ownOffsets  applies      noGroup  applies      applies      noGroup
   liteSubscriptionQuota         applies      refused      refused     refused      noGroup  refused      refused      refused
   paused                        applies      applies      applies     applies      noGroup  applies      applies      noGroup
