@@ -1,4 +1,6 @@
 /** The explorer's administrative and ledger operations, with their weights. */
+import { defaultsAboveLevel } from '../../../src/base/attributes/attribute.ts'
+import { GROUP_TAGGED_OPTIONS } from '../../../src/base/attributes/group.ts'
 import { type ChangeRequest, commandOf } from '../../../src/admin/access/access-changes.ts'
 import { SENDS_CLOSED_KEY, type SettingChange } from '../../../src/base/attributes/settings.ts'
 import type { KnownGroup } from '../../../src/base/cluster/broker-groups.ts'
@@ -105,13 +107,14 @@ export const ADMIN_OPERATIONS: Readonly<Record<string, readonly [weight: number,
         name: scratch.group(),
         start,
         startTimeMs: broker.now() - 10_000,
-        ...policyOf(scratch),
+        ...policyOf(scratch, broker.machine.level),
       })
     },
   ],
   updateGroup: [
     1,
-    ({ admin }, scratch) => admin.updateGroup({ name: scratch.group(), ...policyOf(scratch) }),
+    ({ admin, broker }, scratch) =>
+      admin.updateGroup({ name: scratch.group(), ...policyOf(scratch, broker.machine.level) }),
   ],
   deleteGroup: [1, ({ admin }, scratch) => admin.deleteGroup(scratch.group())],
   declareSubscription: [
@@ -263,7 +266,7 @@ async function changeSettings({ broker }: Service, scratch: Scratch): Promise<vo
   await settings.preview([{ ...group, key: 'retention.bytes', value: LOG_SHAPE.segmentBytes }])
 }
 
-function policyOf({ prng }: Scratch): PolicyUpdate {
+function policyOf({ prng }: Scratch, level: number): PolicyUpdate {
   return {
     attemptsMax: prng.pick([0, 1, 2]),
     fifo: prng.chance(0.4),
@@ -278,6 +281,8 @@ function policyOf({ prng }: Scratch): PolicyUpdate {
     paused: prng.chance(0.1),
     retryQueueCount: prng.pick([1, 1, 3]),
     lossyFilters: prng.chance(0.3),
+    // The front ends refuse these during an upgrade.
+    ...defaultsAboveLevel(GROUP_TAGGED_OPTIONS, level),
   }
 }
 
