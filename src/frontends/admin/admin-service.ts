@@ -352,13 +352,12 @@ function changes(
 /** Binding subscribes the group to its parent topic. */
 function changesGroup(
   action: Action,
-): typeof CATALOG & Pick<Declaration<GroupChange, object>, 'requires' | 'audit' | 'note'> {
+): typeof CATALOG & Pick<Declaration<GroupChange, object>, 'requires' | 'audit'> {
   return {
     ...changes('Group', action),
     requires: ({ name, liteBindTopic }) => [
       onGroup(name, action),
       ...(liteBindTopic ? [onTopic(liteBindTopic, 'Sub')] : []),
     ],
-    note: 'Only `lite_bind_topic` needs Sub on that topic.',
   }
 }

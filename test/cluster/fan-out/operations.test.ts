@@ -245,6 +245,30 @@ test('a name that exists with other settings spreads to no further group', async
   expect(calls.map(({ to }) => to)).toEqual(['b CreateGroup', 'a GetUser', 'b GetUser', 'b CreateUser'])
 })
 
+test('only the broker groups that hold the parent topic bind a group, and none gets it if no group does', async () => {
+  const other = {
+    DescribeTopic: 'TOPIC_NOT_FOUND',
+    DescribeGroup: 'GROUP_NOT_FOUND',
+    CreateGroup: {},
+  } as const
+  const request = asked('CreateGroup', { liteBindTopic: 'sessions' })
+  const { cluster, calls } = world(other, { ...other, DescribeTopic: { summary: { messageType: 5 } } })
+  await createGroup(cluster, request)
+  expect(calls).toMatchObject([
+    { to: 'a CreateGroup', request: { fifo: true, liteBindTopic: '' } },
+    { to: 'b CreateGroup', request: { fifo: true, liteBindTopic: 'sessions' } },
+  ])
+  for (const [DescribeTopic, reason] of [
+    ['TOPIC_NOT_FOUND', 'does not exist'],
+    [{ summary: { messageType: 1 } }, 'not of type LITE'],
+    ['NO_LEADER', 'NO_LEADER'],
+  ] as const) {
+    const refused = world(other, { ...other, DescribeTopic })
+    await expect(createGroup(refused.cluster, request)).rejects.toThrow(reason)
+    expect(refused.calls).toEqual([])
+  }
+})
+
 test('a reset to an offset needs one group, and a reset with a group down is incomplete', async () => {
   const holder = { ...placedOn('a'), ResetOffsets: {} }
   await expect(

@@ -39,6 +39,16 @@ test('only the query for a route and the push of a reply keep a plain topic or g
   expect(plain.map(([name]) => name)).toEqual(['GET_ROUTEINFO_BY_TOPIC', 'PUSH_REPLY_MESSAGE_TO_CLIENT'])
 })
 
+test('a group is bound to the parent topic of its own namespace', () => {
+  const body = Buffer.from(JSON.stringify({ groupName: 'g', attributes: { '+lite.bind.topic': 't' } }))
+  expect(qualifyCommand('live', commandOf({ code: 200, body })).body.toString()).toContain('"live%t"')
+  const reply = {
+    code: 0,
+    body: Buffer.from(JSON.stringify({ attributes: { 'lite.bind.topic': 'live%t' } })),
+  }
+  expect(bodyOf(unqualifyReply('live', 352, reply)).toString()).toContain('"t"')
+})
+
 test('an illegal namespace is refused', () => {
   expect(() => qualifyCommand('a%b', commandOf({ code: 10 }))).toThrow('namespace "a%b"')
 })
