@@ -2,10 +2,10 @@
 import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { registeredBrokers } from './clients/classic-calls.ts'
+import { query, registeredBrokers } from './clients/classic-calls.ts'
 import { SMALL_JVM, startJava } from './java.ts'
-import { serverPort } from './ports.ts'
-import { killHard } from './processes.ts'
+import { serverPort, serverPorts } from './ports.ts'
+import { isAlive, killHard } from './processes.ts'
 import { eventually } from './wait.ts'
 
 export const APACHE_BROKER_NAME = 'broker-a'
@@ -13,6 +13,8 @@ export const APACHE_BROKER_NAME = 'broker-a'
 export const OPENS: readonly string[] = ['java.nio', 'java.lang', 'sun.nio.ch', 'jdk.internal.ref'].map(
   (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,
 )
+
+const CONTROLLER_GET_REPLICA_INFO = 1_004
 
 /** Keys of a `broker.conf`. */
 export type ApacheKeys = Readonly<Record<string, string | number | boolean>>
@@ -45,6 +47,23 @@ export interface Apache {
   close(): Promise<void>
 }
 
+export interface ApacheReplica {
+  readonly address: string
+  /** Its broker.conf. */
+  readonly file: string
+  /** Its `storePathRootDir`. */
+  readonly store: string
+  readonly process: ChildProcess
+}
+
+export interface ApacheReplicas {
+  readonly nameServer: string
+  readonly replicas: readonly ApacheReplica[]
+  /** Waits until the name server lists a running master. */
+  master(): Promise<ApacheReplica>
+  close(): Promise<void>
+}
+
 /** Starts a name server and one broker of `DefaultCluster` with a small store, and waits until the broker is registered. */
 export async function startApacheBroker(setting: ApacheSetting, keys: ApacheKeys = {}): Promise<Apache> {
   const { nameServer, process: names } = await launchNameServer(setting)
@@ -60,6 +79,87 @@ export async function startApacheBroker(setting: ApacheSetting, keys: ApacheKeys
     store: storeOf(setting, 0),
     close: async () => void (await Promise.all([names, broker].map(killHard))),
   }
+}
+
+/**
+ * Starts a name server and three brokers in DLedger mode, or a pair in controller mode, with small stores.
+ * Resolves when the brokers can replace their master.
+ */
+export async function startApacheReplicas(
+  setting: ApacheSetting,
+  mode: 'dledger' | 'controller',
+  keys: ApacheKeys = {},
+): Promise<ApacheReplicas> {
+  const isDLedger = mode === 'dledger'
+  const controller = `127.0.0.1:${await serverPort()}`
+  const names = await launchNameServer(setting, isDLedger ? {} : controllerKeys(controller))
+  const { nameServer } = names
+  const dLegerPeers = await freeDLegerPeers()
+  const keysOf = (node: number): ApacheKeys =>
+    isDLedger
+      ? {
+          enableDLegerCommitLog: true,
+          dLegerGroup: APACHE_BROKER_NAME,
+          dLegerPeers,
+          dLegerSelfId: `n${node}`,
+        }
+      : { ...controlledKeys(controller), allAckInSyncStateSet: true }
+  const replicas = (await serverPorts(isDLedger ? 3 : 2)).map((port, node) => ({
+    address: `127.0.0.1:${port}`,
+    file: join(setting.folder, `broker-${node}.conf`),
+    store: storeOf(setting, node),
+    process: launchBroker(setting, { node, port, nameServer }, { ...TEST_KEYS, ...keysOf(node), ...keys }),
+  }))
+  await eventually(async () => {
+    const registered = await registeredBrokers(nameServer)
+    const ready = isDLedger ? new Set(registered.values()).size : await inSyncCount(controller)
+    if (ready < replicas.length || !registered.has(0))
+      throw new Error(`not all Apache brokers are ready: see the logs in ${setting.folder}`)
+  })
+  return {
+    nameServer,
+    replicas,
+    master: () =>
+      eventually(async () => {
+        const listed = (await registeredBrokers(nameServer)).get(0)
+        const master = replicas.find(({ address, process }) => address === listed && isAlive(process))
+        if (master === undefined) throw new Error(`Apache has no master: see the logs in ${setting.folder}`)
+        return master
+      }),
+    close: async () => void (await Promise.all([names, ...replicas].map(({ process }) => killHard(process)))),
+  }
+}
+
+/** A value of `dLegerPeers` for three members on free ports. */
+export async function freeDLegerPeers(): Promise<string> {
+  return (await serverPorts(3)).map((port, node) => `n${node}-127.0.0.1:${port}`).join(';')
+}
+
+/** The keys of a name server with one embedded controller, which listens at `controller`. */
+export function controllerKeys(controller: string): ApacheKeys {
+  return {
+    enableControllerInNamesrv: true,
+    controllerDLegerGroup: 'controllers',
+    controllerDLegerPeers: `n0-${controller}`,
+    controllerDLegerSelfId: 'n0',
+  }
+}
+
+/** The controller assigns the ids and the roles. Slaves replicate from the master's `brokerIP2`. */
+export function controlledKeys(controller: string): ApacheKeys {
+  return {
+    enableControllerMode: true,
+    controllerAddr: controller,
+    brokerId: -1,
+    brokerRole: 'SLAVE',
+    brokerIP2: '127.0.0.1',
+  }
+}
+
+/** The number of brokers from which the controller can elect a master. */
+async function inSyncCount(controller: string): Promise<number> {
+  const request = { code: CONTROLLER_GET_REPLICA_INFO, fields: { brokerName: APACHE_BROKER_NAME } }
+  return (JSON.parse(await query(controller, request)) as { syncStateSet: number[] }).syncStateSet.length
 }
 
 /** Resolves when the name server answers. */

@@ -6,6 +6,7 @@ import {
   APACHE_BROKER_NAME as GROUP,
   type ApacheKeys,
   type ApacheSetting,
+  controllerKeys,
   launchBroker,
   launchNameServer,
   storeOf,
@@ -14,7 +15,7 @@ import { call, registeredBrokers } from '../../harness/clients/classic-calls.ts'
 import { serverPort, serverPorts } from '../../harness/ports.ts'
 import { killHard } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
-import { checkReplicas, controllerKeys, electMaster, replicaKeys } from './controller.ts'
+import { checkReplicas, electMaster, replicaKeys } from './controller.ts'
 import { createTopicAt, type Subject } from './subject.ts'
 
 /** `DLedgerRequestCode`. DLedger's own port speaks Remoting too. */

@@ -1,5 +1,5 @@
 /** Apache RocketMQ's controller mode: three replicas with synchronous flush, of which two acknowledge a send. */
-import { APACHE_BROKER_NAME, type ApacheKeys } from '../../harness/apache.ts'
+import { APACHE_BROKER_NAME, type ApacheKeys, controlledKeys } from '../../harness/apache.ts'
 import { query, registeredBrokers } from '../../harness/clients/classic-calls.ts'
 import { RequestCode } from '../../src/frontends/classic/codes.ts'
 
@@ -19,25 +19,8 @@ const DURABILITY: ApacheKeys = {
   allAckInSyncStateSet: false,
 }
 
-/** The keys of a name server with one embedded controller, which listens at `controller`. */
-export function controllerKeys(controller: string): ApacheKeys {
-  return {
-    enableControllerInNamesrv: true,
-    controllerDLegerGroup: 'controllers',
-    controllerDLegerPeers: `n0-${controller}`,
-    controllerDLegerSelfId: 'n0',
-  }
-}
-
-/** The controller assigns the ids and the roles. Slaves replicate from the master's `brokerIP2`. */
 export function replicaKeys(controller: string): ApacheKeys {
-  return {
-    ...DURABILITY,
-    controllerAddr: controller,
-    brokerId: -1,
-    brokerRole: 'SLAVE',
-    brokerIP2: '127.0.0.1',
-  }
+  return { ...DURABILITY, ...controlledKeys(controller) }
 }
 
 /** Rejects unless each running broker reports these settings and its role, and all slaves are in sync. `brokers` has the addresses by id. */

@@ -1,7 +1,9 @@
 /** What the tests of `migrate` do to either cluster, with plain Remoting requests. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cliProgram, tryCli } from '../../harness/clients/cli.ts'
+import { text } from 'node:stream/consumers'
+import { cliProgram, type CliResult, tryCli } from '../../harness/clients/cli.ts'
+import { track } from '../../harness/processes.ts'
 import { eventually } from '../../harness/wait.ts'
 import { Peer } from '../../src/ops/migrate/peer.ts'
 import { RequestCode } from '../../src/frontends/classic/codes.ts'
@@ -142,7 +144,27 @@ export function kept(record: MessageRecord): object {
 
 /** The exit code and the JSON report of a run. */
 export async function migrate(args: readonly string[]) {
-  const { code, stdout, stderr } = await tryCli(['migrate', '--json', ...args])
+  return reportOf(await tryCli(['migrate', '--json', ...args]))
+}
+
+/** Like `migrate`, but the run stands still during `fault`, which starts as soon as `isFarEnough` resolves. */
+export async function interruptedRun(
+  args: readonly string[],
+  isFarEnough: () => Promise<boolean>,
+  fault: () => Promise<void>,
+) {
+  const child = track(spawn(process.execPath, [cliProgram(), 'migrate', '--json', ...args]))
+  const ended = Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')])
+  while (child.exitCode === null && !(await isFarEnough()));
+  const wasRunning = child.kill('SIGSTOP')
+  await fault()
+  child.kill('SIGCONT')
+  const [stdout, stderr, [code]] = await ended
+  if (!wasRunning) throw new Error(`migrate ended before the fault: ${stdout}${stderr}`)
+  return reportOf({ code, stdout, stderr })
+}
+
+function reportOf({ code, stdout, stderr }: CliResult) {
   if (!stdout.includes('"counts"')) throw new Error(`migrate printed no report: ${stdout}${stderr}`)
   return { code, ...JSON.parse(stdout) }
 }

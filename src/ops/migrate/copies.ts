@@ -76,6 +76,16 @@ export class Copies<Place> {
     return run && { place: run.place, oldOffset: run.oldStart + passed, newOffset: run.newStart + passed }
   }
 
+  /** The old offset of the first copy at or after a position in its new queue, or the offset after the last copy. */
+  oldOffsetAt(origin: string, position: number): number {
+    let offset = 0
+    for (const { oldStart, newStart, count } of this.#of(origin)) {
+      offset = oldStart + Math.min(count, Math.max(0, position - newStart))
+      if (position < newStart + count) break
+    }
+    return offset
+  }
+
   /** The parts of a range of old offsets that have no copy. */
   gaps(origin: string, { start, end }: Range): Range[] {
     const gaps: Range[] = []

@@ -10,15 +10,10 @@ import { differentSettings } from './broker-settings.ts'
 import { catalogObstacles, planCatalog } from './catalog-plan.ts'
 import { NewCluster } from './new-cluster.ts'
 import type { Obstacle, ObstacleKind } from './obstacles.ts'
-import {
-  destinationOf,
-  type OldAddress,
-  type OldCluster,
-  queueCountOf,
-  surveyOldCluster,
-  topicsOf,
-} from './old-cluster.ts'
+import { destinationOf, type OldCluster, queueCountOf, topicsOf } from './old-cluster.ts'
 import { type DelayedMessage, findDelayed } from './old-delays.ts'
+import { withStableMasters } from './old-failover.ts'
+import type { OldAddress } from './old-masters.ts'
 import { findOpenTransactions } from './old-transactions.ts'
 import type { Peer } from './peer.ts'
 import {
@@ -29,6 +24,7 @@ import {
   unverified,
 } from './topic-migration.ts'
 
+const FAILOVER_KEYS = ['enableDLegerCommitLog', 'enableControllerMode']
 const NEVER_CARRIED = [
   'the consume mode POP: groups pull until you run "mqadmin setConsumeMode" on the new cluster',
   'offsets that clients keep themselves, such as those of broadcasting consumers: delete them when the client moves',
@@ -64,45 +60,59 @@ export interface MigrationReport {
   readonly notes: readonly string[]
 }
 
+/** What a run has changed in all its passes. */
+interface Changes {
+  /** By kind and name. */
+  readonly created: Map<string, ImportStep>
+  /** By topic. */
+  readonly copied: Map<string, number>
+}
+
 /** Throws `BrokerError` if a cluster cannot be surveyed. The failure of one topic is in the report. */
-export async function migrate(admin: AdminClient, options: MigrationOptions): Promise<MigrationReport> {
-  const peers: Peer[] = []
-  const opened = (peer: Peer): Peer => {
-    peers.push(peer)
-    return peer
+export function migrate(admin: AdminClient, options: MigrationOptions): Promise<MigrationReport> {
+  const changes: Changes = { created: new Map(), copied: new Map() }
+  return withStableMasters(options.old, options.progress, (old, opened) =>
+    runPass(admin, old, opened, options, changes),
+  )
+}
+
+async function runPass(
+  admin: AdminClient,
+  old: OldCluster,
+  opened: (peer: Peer) => Peer,
+  options: MigrationOptions,
+  { created, copied }: Changes,
+): Promise<MigrationReport> {
+  const catalog = await readCatalog(admin, options.brokerGroups)
+  const target = await NewCluster.find(admin, catalog.brokerGroups, opened)
+  target.requireOther(old)
+  const obstacles = await missingBrokers(old, target, options)
+  await addLostReaders(old, target)
+  const selected = select(old, options.topics)
+  const names = [...selected.topics]
+  const steps: ImportStep[] = []
+  for (const step of planCatalog(old, names, catalog)) {
+    const applied = options.dryRun ? step : await applyStep(admin, step)
+    const key = `${step.kind} ${step.name}`
+    if (applied.action === 'create') created.set(key, applied)
+    // What exists may have other settings, for which a repeated creation is refused.
+    steps.push(step.action === 'unchanged' ? (created.get(key) ?? step) : applied)
   }
-  try {
-    const old = await surveyOldCluster(options.old, opened)
-    const catalog = await readCatalog(admin, options.brokerGroups)
-    const target = await NewCluster.find(admin, catalog.brokerGroups, opened)
-    target.requireOther(old)
-    const obstacles = await missingBrokers(old, target, options)
-    const selected = select(old, options.topics)
-    const names = [...selected.topics]
-    const steps: ImportStep[] = []
-    for (const step of planCatalog(old, names, catalog)) {
-      const applied = options.dryRun ? step : await applyStep(admin, step)
-      // What exists may have other settings, for which a repeated creation is refused.
-      steps.push(step.action === 'unchanged' ? step : applied)
-    }
-    obstacles.push(...catalogObstacles(selected, catalog))
-    for (const settings of await target.settings())
-      obstacles.push(...old.brokers.flatMap((broker) => differentSettings(broker, settings)))
-    // Positions are read first, then the pending messages, and then the ends of the queues. A message only moves in that
-    // direction, so it cannot slip between the three.
-    for (const broker of old.brokers) obstacles.push(...(await findOpenTransactions(selected, broker)))
-    const delayed = await findAllDelayed(selected, options, obstacles)
-    obstacles.push(...(await newRetryTopics(selected)))
-    const topics = await new Migration(old, target, options).run(names, delayed)
-    return {
-      catalog: steps,
-      topics,
-      brokers: old.brokers.map(({ name }) => name),
-      obstacles: obstacles.map((one) => ({ ...one, accepted: options.accept.includes(one.kind) })),
-      notes: NEVER_CARRIED,
-    }
-  } finally {
-    for (const peer of peers) peer[Symbol.dispose]()
+  obstacles.push(...catalogObstacles(selected, catalog))
+  for (const settings of await target.settings())
+    obstacles.push(...old.brokers.flatMap((broker) => differentSettings(broker, settings)))
+  // Positions are read first, then the pending messages, and then the ends of the queues. A message only moves in that
+  // direction, so it cannot slip between the three.
+  for (const broker of old.brokers) obstacles.push(...(await findOpenTransactions(selected, broker)))
+  const delayed = await findAllDelayed(selected, options, obstacles)
+  obstacles.push(...(await newRetryTopics(selected)))
+  const topics = await new Migration(old, target, options, copied).run(names, delayed)
+  return {
+    catalog: steps,
+    topics,
+    brokers: old.brokers.map(({ name }) => name),
+    obstacles: obstacles.map((one) => ({ ...one, accepted: options.accept.includes(one.kind) })),
+    notes: NEVER_CARRIED,
   }
 }
 
@@ -117,6 +127,26 @@ async function missingBrokers(
   const text = `the old name server no longer knows ${missing.join(', ')}, which an earlier run has read`
   if (accept.includes('brokers')) return [{ kind: 'brokers', text }]
   throw new BrokerError('INCOMPLETE', `${text}: start it, or leave its messages behind with --accept brokers`)
+}
+
+/**
+ * A new master can lack all offsets of a group: the slaves of RocketMQ 5.5.0 fail to fetch them. The new cluster still
+ * knows the group from an earlier run. Without it, the messages that only this group needs would count as consumed.
+ */
+async function addLostReaders(old: OldCluster, target: NewCluster): Promise<void> {
+  const replicated = old.brokers.filter(({ config }) =>
+    FAILOVER_KEYS.some((key) => config.get(key) === 'true'),
+  )
+  if (replicated.length === 0) return
+  for (const topic of old.topics) {
+    const readers = await target.readersOf(destinationOf(old, topic).topic)
+    for (const { topics, groups, positions } of replicated) {
+      const known = positions.get(topic) ?? new Map<string, Map<number, number>>()
+      for (const group of readers)
+        if (topics.has(topic) && groups.has(group) && !known.has(group)) known.set(group, new Map())
+      positions.set(topic, known)
+    }
+  }
 }
 
 /** A broker creates a retry topic for a group's first retry, which can leave the pending messages after the survey. */
@@ -170,12 +200,14 @@ class Migration {
   readonly #old: OldCluster
   readonly #target: NewCluster
   readonly #options: MigrationOptions
+  readonly #copied: Changes['copied']
   readonly #isOnline = new Map<string, boolean>()
 
-  constructor(old: OldCluster, target: NewCluster, options: MigrationOptions) {
+  constructor(old: OldCluster, target: NewCluster, options: MigrationOptions, copied: Changes['copied']) {
     this.#old = old
     this.#target = target
     this.#options = options
+    this.#copied = copied
   }
 
   async run(
@@ -223,15 +255,16 @@ class Migration {
       this.#refusal(topic) ?? (to.length === 0 && !dryRun ? 'it could not be created' : undefined)
     if (refusal !== undefined)
       return () => Promise.resolve({ ...unverified(job), deferred, problems: [refusal] })
-    const seen = { read: 0, stored: 0 }
+    const seen = { read: 0, stored: this.#copied.get(topic) ?? 0 }
     const show = (read: number, stored: number): void => {
       seen.read += read
       seen.stored += stored
+      this.#copied.set(topic, seen.stored)
       progress(`${title}: ${total} unconsumed, ${seen.stored} copied, ${seen.read} read back`)
     }
     const events = { onRead: () => show(1, 0), onStored: (count: number) => show(0, count) }
     const proof = await migrateTopic({ ...job, to }, { dryRun, force, ...events })
-    return async () => ({ ...(await proof()), deferred })
+    return async () => ({ ...(await proof()), copied: seen.stored, deferred })
   }
 
   #refusal(topic: string): string | undefined {
@@ -261,6 +294,7 @@ class Migration {
             queue,
             unconsumed,
             positions,
+            lostGroups: groups.filter((group) => stored?.get(group)?.size === 0),
             firstTopic,
           })
         }

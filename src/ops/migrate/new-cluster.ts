@@ -17,6 +17,7 @@ const MISSING: readonly ErrorCode[] = ['TOPIC_NOT_FOUND', 'ILLEGAL_TOPIC', 'GROU
 /** The key-value namespace that has a key `cluster/broker` for each old broker that a run has read. */
 const BROKERS_NAMESPACE = 'MIGRATED_FROM'
 const KEY_VALUES = z.object({ table: z.record(z.string(), z.string()) })
+const GROUP_LIST = z.object({ groupList: z.array(z.string()) })
 
 export class NewCluster {
   readonly #admin: AdminClient
@@ -79,6 +80,20 @@ export class NewCluster {
         await peer.call({ code: RequestCode.PUT_KV_CONFIG, fields: { namespace, key, value: 'read' } })
     }
     return [...missing]
+  }
+
+  /** The consumer groups that read the topic; none if it does not exist. */
+  async readersOf(topic: string): Promise<string[]> {
+    const request = { code: RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, fields: { topic } }
+    const groups: string[] = []
+    for (const peer of this.#peers.values()) {
+      const { groupList } = await peer.json(request, GROUP_LIST, [
+        ResponseCode.TOPIC_NOT_EXIST,
+        { groupList: [] },
+      ])
+      groups.push(...groupList)
+    }
+    return groups
   }
 
   /** The topic's queues, in the order in which clients list them; none if the topic is missing and not created on demand. */

@@ -1,22 +1,20 @@
 /** Surveys the old cluster: its brokers, topics, consumer groups and positions. It only reads. */
 import { z } from 'zod'
-import { parseShape } from '../../admin/rocketmq/parse-shape.ts'
 import { BrokerError } from '../../base/errors.ts'
 import { isBuiltInGroup, isBuiltInTopic } from '../../base/text/system-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
-import { decodeFastjson } from '../../frontends/classic/codec/fastjson.ts'
 import { RequestCode, ResponseCode } from '../../frontends/classic/codes.ts'
-import type { ClientSecurity } from '../../rpc/client-security.ts'
 import { type BrokerSettings, settingsOf } from './broker-settings.ts'
-import { Peer } from './peer.ts'
+import {
+  joinDLedgerMembers,
+  listBrokers,
+  type ListedBroker,
+  NoMaster,
+  type OldAddress,
+  OldMaster,
+} from './old-masters.ts'
+import type { Peer } from './peer.ts'
 
-const MASTER_ID = '0'
-const CLUSTER_INFO = z.object({
-  brokerAddrTable: z.record(
-    z.string(),
-    z.object({ cluster: z.string(), brokerAddrs: z.record(z.string(), z.string()) }),
-  ),
-})
 const TOPIC = z.looseObject({
   readQueueNums: z.int().min(0),
   writeQueueNums: z.int().min(0),
@@ -40,13 +38,14 @@ const ALL_OFFSETS = z.object({ offsetTable: z.record(z.string(), z.record(z.stri
 export type OldTopic = z.output<typeof TOPIC>
 
 export interface OldBroker extends BrokerSettings {
+  readonly peer: OldMaster
   readonly cluster: string
   readonly name: string
   /** Including the system topics. */
   readonly topics: ReadonlyMap<string, OldTopic>
   readonly staticTopics: readonly string[]
   readonly groups: ReadonlyMap<string, unknown>
-  /** By topic, group and queue id. */
+  /** By topic, group and queue id. A group without any queue has lost its offsets in a failover. */
   readonly positions: Map<string, Map<string, Map<number, number>>>
 }
 
@@ -58,53 +57,34 @@ export interface OldCluster {
   readonly groups: ReadonlySet<string>
 }
 
-export interface OldAddress {
-  readonly nameServers: readonly string[]
-  /** Required if the name servers know several. */
-  readonly cluster: string | undefined
-  readonly security: ClientSecurity
-  /** Consumer groups that are treated as deleted. */
-  readonly skippedGroups?: readonly string[] | undefined
-}
-
-/** `opened` takes each connection. Throws `BrokerError`, also if a broker has no master. */
+/**
+ * `opened` takes each connection. `known` are the brokers of an earlier survey. Throws `BrokerError`, which is a
+ * `NoMaster` if an election or the return of a known broker can help.
+ */
 export async function surveyOldCluster(
   address: OldAddress,
-  opened: (peer: Peer) => Peer,
+  opened: (peer: OldMaster) => OldMaster,
+  known: readonly OldBroker[] = [],
 ): Promise<OldCluster> {
-  const { nameServers, security } = address
-  // Name servers check no signature, and one could be replayed.
-  using names = new Peer('the old name server', nameServers, { tls: security.tls })
-  const request = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
-  const { code, body } = await names.call(request, [ResponseCode.REQUEST_CODE_NOT_SUPPORTED])
-  if (code !== ResponseCode.SUCCESS) {
-    const text = `${nameServers.join(' or ')} is not a name server: --from needs the old cluster's namesrvAddr`
-    throw new BrokerError('BAD_REQUEST', text)
-  }
-  const { brokerAddrTable } = parseShape(CLUSTER_INFO, decodeFastjson(body), `the answer of ${names.name}`)
-  const all = Object.entries(brokerAddrTable).sort(([one], [other]) => (one < other ? -1 : 1))
-  const clusters = [...new Set(all.map(([, { cluster }]) => cluster))]
-  const cluster = address.cluster ?? (clusters.length === 1 ? clusters[0] : undefined)
-  if (cluster === undefined || !clusters.includes(cluster)) {
-    const known =
-      clusters.length === 0 ? 'no broker' : `${clusters.join(', ')}: choose one with --from-cluster`
-    const unknown = cluster === undefined ? '' : `has no cluster "${cluster}"; it `
-    throw new BrokerError('BAD_REQUEST', `the old name server ${unknown}knows ${known}`)
-  }
+  const all = await listBrokers(address)
+  const cluster = known[0]?.cluster ?? chosenCluster(all, address)
+  const members = all.filter((broker) => broker.cluster === cluster)
+  const listed = await joinDLedgerMembers(members, address.security)
+  const gone = known.find(({ name }) => !listed.some((broker) => broker.name === name))
+  if (gone !== undefined) throw new NoMaster(`the old name server no longer knows ${gone.name}`)
   const brokers: OldBroker[] = []
-  for (const [name, { brokerAddrs }] of all.filter(([, broker]) => broker.cluster === cluster)) {
-    const master = brokerAddrs[MASTER_ID]
-    if (master === undefined) throw new BrokerError('INCOMPLETE', `the old broker ${name} has no master`)
-    brokers.push(
-      await surveyBroker(
-        cluster,
-        name,
-        opened(new Peer(`the old broker ${name}`, [master], security)),
-        address,
-      ),
-    )
+  for (const { name, master, slaves } of listed) {
+    if (master === undefined) throw new NoMaster(`the old broker ${name} has no master`)
+    const peer = opened(new OldMaster(name, master, address))
+    try {
+      brokers.push(await surveyBroker(cluster, name, peer, address))
+    } catch (error) {
+      // A name server lists a master whose host has failed until another master registers.
+      const isSilent = error instanceof BrokerError && error.code === 'BUSY'
+      throw isSilent && slaves.length > 0 ? new NoMaster(error.message) : error
+    }
   }
-  const ownNames = [...clusters, ...all.map(([name]) => name)]
+  const ownNames = all.flatMap((broker) => [broker.cluster, broker.name])
   const topics = brokers
     .flatMap((broker) => [...broker.topics.keys()])
     .filter((name) => !isBuiltInTopic(name, ownNames))
@@ -137,12 +117,22 @@ export function topicsOf(peer: Peer): Promise<z.output<typeof TOPICS>> {
   return peer.json({ code: RequestCode.GET_ALL_TOPIC_CONFIG }, TOPICS)
 }
 
+function chosenCluster(all: readonly ListedBroker[], address: OldAddress): string {
+  const clusters = [...new Set(all.map(({ cluster }) => cluster))]
+  const cluster = address.cluster ?? (clusters.length === 1 ? clusters[0] : undefined)
+  if (cluster !== undefined && clusters.includes(cluster)) return cluster
+  const known = clusters.length === 0 ? 'no broker' : `${clusters.join(', ')}: choose one with --from-cluster`
+  const unknown = cluster === undefined ? '' : `has no cluster "${cluster}"; it `
+  throw new BrokerError('BAD_REQUEST', `the old name server ${unknown}knows ${known}`)
+}
+
 async function surveyBroker(
   cluster: string,
   name: string,
-  peer: Peer,
+  peer: OldMaster,
   { skippedGroups = [] }: OldAddress,
 ): Promise<OldBroker> {
+  await peer.requireMaster()
   const topics = await topicsOf(peer)
   const { subscriptionGroupTable } = await peer.json(
     { code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG },
@@ -182,6 +172,7 @@ async function surveyBroker(
     cluster,
     name,
     ...(await settingsOf(peer)),
+    peer,
     topics: new Map(Object.entries(topics.topicConfigTable)),
     staticTopics: Object.keys(topics.topicQueueMappingDetailMap ?? {}),
     groups,

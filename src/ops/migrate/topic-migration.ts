@@ -26,6 +26,8 @@ export interface OldQueue {
   readonly unconsumed: Range
   /** By group, within the queue's offsets. */
   readonly positions: ReadonlyMap<string, number>
+  /** The groups whose offsets the broker has lost in a failover. `positions` has the start of the queue for them. */
+  readonly lostGroups?: readonly string[]
   /** Of a pop consumer's retry topic: the topic that its messages were sent to. */
   readonly firstTopic: string | undefined
 }
@@ -110,7 +112,7 @@ export function unverified({ topic, from, delayed }: Omit<TopicJob, 'to'>): Topi
 type DelayedState = 'uncopied' | 'copied' | 'queued'
 
 class TopicMigration {
-  readonly #job: TopicJob
+  #job: TopicJob
   readonly #options: RunOptions
   readonly #target: NewTopic
   readonly #problems = new Set<string>()
@@ -128,18 +130,22 @@ class TopicMigration {
 
   async run(): Promise<this> {
     const { dryRun, onRead } = this.#options
-    const { from, delayed } = this.#job
     const target = this.#target
     if (!dryRun) await target.open()
     await target.readBack(onRead)
-    for (const old of from) await this.#requireSameQueue(old)
+    const from: OldQueue[] = []
+    for (const old of this.#job.from) {
+      await this.#requireSameQueue(old)
+      from.push(await this.#withLostPositions(old))
+    }
+    this.#job = { ...this.#job, from }
     // A group that starts during the copy must not start after it.
     if (!dryRun) await this.#movePositions()
     for (const old of from) await this.#storing(old.origin, () => this.#copyQueue(old))
     if (dryRun) return this
     // Some of the delayed messages may have been in the queues by now.
     await target.readBack(onRead)
-    if (delayed.length > 0) {
+    if (this.#job.delayed.length > 0) {
       await this.#storing('the delayed messages', () => this.#copyDelayed())
       await target.readBack(onRead)
     }
@@ -157,8 +163,23 @@ class TopicMigration {
     const copy = await readOne(last.place.peer, last.place.queue, last.newOffset)
     const { topic } = this.#job
     if (original && copy && originalOf(original, topic).digest === markOf(copy, topic)?.digest) return
-    const text = `${origin} no longer has the message that was copied from offset ${last.oldOffset}: it was created again, or belongs to another cluster; delete the new topic to start over`
+    const text = `${origin} no longer has the message that was copied from offset ${last.oldOffset}: it was created again, lost messages in a failover, or belongs to another cluster; delete the new topic to start over`
     throw new BrokerError('ILLEGAL_OPERATION', text)
+  }
+
+  /** A group whose old offset is lost continues at the position that an earlier run has given it. */
+  async #withLostPositions(old: OldQueue): Promise<OldQueue> {
+    const { origin, unconsumed, lostGroups = [] } = old
+    const { copies } = this.#target
+    const place = copies.last(origin)?.place
+    if (place === undefined || lostGroups.length === 0) return old
+    const positions = new Map(old.positions)
+    for (const group of lostGroups) {
+      const stored = await place.peer.position(group, place.queue)
+      const offset = stored === undefined ? 0 : copies.oldOffsetAt(origin, stored)
+      positions.set(group, Math.min(Math.max(offset, unconsumed.start), unconsumed.end))
+    }
+    return { ...old, positions, unconsumed: { ...unconsumed, start: Math.min(...positions.values()) } }
   }
 
   async #copyQueue(old: OldQueue): Promise<void> {
@@ -322,7 +343,7 @@ class TopicMigration {
 function behindText(origin: string, isTrimmed: boolean): string {
   const cause = isTrimmed
     ? 'they may have been copied before, and since been deleted from the new topic'
-    : 'later ones have been copied, and a group has since moved back (reset it there, or leave it out with --skip-groups)'
+    : 'later ones have been copied, and a group has since moved back, by a reset or a change of the old master (reset it there, or leave it out with --skip-groups)'
   return `messages of ${origin} were left out because ${cause}; --force appends them out of order, and every group of the topic gets them`
 }
 

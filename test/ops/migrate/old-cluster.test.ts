@@ -1,37 +1,13 @@
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { discoverMembers } from '../../../src/ops/clients/member-discovery.ts'
 import { surveyOldCluster } from '../../../src/ops/migrate/old-cluster.ts'
-import type { Peer } from '../../../src/ops/migrate/peer.ts'
+import type { OldMaster } from '../../../src/ops/migrate/old-masters.ts'
 import { RequestCode } from '../../../src/frontends/classic/codes.ts'
-import { type Reply, RESPONSE_FLAG } from '../../../src/frontends/classic/codec/command.ts'
-import {
-  decodeFrame,
-  encodeFrame,
-  frameBytesAt,
-  PREFIX_BYTES,
-} from '../../../src/frontends/classic/codec/frame.ts'
-
-/** Answers every Remoting request with `reply`, and closes a connection of another protocol, as RocketMQ does. */
-async function rocketmqServer(reply: Reply): Promise<string> {
-  const server = createServer((socket) => {
-    let bytes = Buffer.alloc(0)
-    socket.on('error', () => socket.destroy())
-    socket.on('data', (chunk: Buffer) => {
-      bytes = Buffer.concat([bytes, chunk])
-      if (bytes[0] !== 0) socket.end()
-      else if (bytes.length >= PREFIX_BYTES && bytes.length === frameBytesAt(bytes, 0))
-        socket.end(encodeFrame(reply, decodeFrame(bytes).opaque, RESPONSE_FLAG, 'json'))
-    })
-  }).listen(0, '127.0.0.1')
-  onTestFinished(() => void server.close())
-  await once(server, 'listening')
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`
-}
+import type { Reply } from '../../../src/frontends/classic/codec/command.ts'
+import { rocketmqServer } from './rocketmq-server.ts'
 
 async function survey(reply: Reply, cluster?: string): Promise<unknown> {
-  const nameServers = [await rocketmqServer(reply)]
+  const nameServers = [await rocketmqServer(() => reply)]
   return surveyOldCluster({ nameServers, cluster, security: {} }, (peer) => peer)
 }
 
@@ -48,7 +24,7 @@ test('an unknown cluster is named in the error', async () => {
 })
 
 test('a name server of RocketMQ in place of the new one is suggested as the cause', async () => {
-  await expect(discoverMembers([await rocketmqServer({ code: 0 })], undefined)).rejects.toThrow(
+  await expect(discoverMembers([await rocketmqServer(() => ({ code: 0 }))], undefined)).rejects.toThrow(
     'not one of Apache RocketMQ',
   )
 })
@@ -60,10 +36,10 @@ test('the offsets that the statistics of an online group hide are positions, unl
     [RequestCode.GET_CONSUME_STATS]: '{"offsetTable":{}}',
     [RequestCode.GET_ALL_CONSUMER_OFFSET]: '{"offsetTable":{"orders@audit":{0:10},"orders@skipped":{0:1}}}',
   }
-  const scripted = (peer: Peer): Peer =>
+  const scripted = (peer: OldMaster): OldMaster =>
     Object.assign(peer, { call: async ({ code }) => ({ code: 0, body: Buffer.from(bodies[code] ?? '') }) })
   const body = Buffer.from('{"brokerAddrTable":{"a":{"cluster":"east","brokerAddrs":{0:"unused"}}}}')
-  const nameServers = [await rocketmqServer({ code: 0, body })]
+  const nameServers = [await rocketmqServer(() => ({ code: 0, body }))]
   const { brokers } = await surveyOldCluster(
     { nameServers, cluster: undefined, security: {}, skippedGroups: ['skipped'] },
     scripted,

@@ -90,3 +90,23 @@ test.each([
   )
   expect(await proof()).toMatchObject({ unconsumed: 1, delayed: 1, verified: 2, missing: 0 })
 })
+
+test.each([
+  [0, 6],
+  [2, 3],
+  [3, 2],
+  [undefined, 8],
+])('a group whose old offset is lost continues at its new position %s', async (position, unconsumed) => {
+  const queue = { topic: 'orders', queueId: 0 }
+  const originals = Array.from({ length: 8 }, (_, offset) => recordOf(offset, { UNIQ_KEY: `m${offset}` }))
+  const copies = [2, 3, 5].map((at) => readRecord(marked(originalOf(originals[at], 'orders'), ORIGIN, at)))
+  const all = { start: 0, end: 8 }
+  const old = { origin: ORIGIN, queue, unconsumed: all, positions: new Map([['g', 0]]), lostGroups: ['g'] }
+  const from = [{ ...old, peer: peerOf(originals, all), firstTopic: undefined }]
+  const peer = Object.assign(peerOf(copies, { start: 0, end: 3 }), { position: async () => position })
+  const proof = await migrateTopic(
+    { topic: 'orders', groups: ['g'], from, delayed: [], to: [{ peer, queue }] },
+    { dryRun: true, force: false, onRead() {}, onStored() {} },
+  )
+  expect(await proof()).toMatchObject({ unconsumed, groups: [{ unconsumed }] })
+})
