@@ -99,7 +99,9 @@ test.each([
 ])('a group whose old offset is lost continues at its new position %s', async (position, unconsumed) => {
   const queue = { topic: 'orders', queueId: 0 }
   const originals = Array.from({ length: 8 }, (_, offset) => recordOf(offset, { UNIQ_KEY: `m${offset}` }))
-  const copies = [2, 3, 5].map((at) => readRecord(marked(originalOf(originals[at], 'orders'), ORIGIN, at)))
+  const copies = [2, 3, 5].map((at, newOffset) =>
+    readRecord(marked(originalOf(recordOf(newOffset, { UNIQ_KEY: `m${at}` }), 'orders'), ORIGIN, at)),
+  )
   const all = { start: 0, end: 8 }
   const old = { origin: ORIGIN, queue, unconsumed: all, positions: new Map([['g', 0]]), lostGroups: ['g'] }
   const from = [{ ...old, peer: peerOf(originals, all), firstTopic: undefined }]
