@@ -79,6 +79,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
   ],
   ['http', 'single sends over HTTP relative to gRPC (--seconds 3 --rounds 3)'],
   ['quotas', 'the rate of a tenant beside one that offers ten times its quota (--seconds 5 --rounds 3)'],
+  [
+    'delivery-limits',
+    "a group's achieved rate over its limit, and the cost of a limit (--seconds 20 --rounds 3)",
+  ],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   [

@@ -28,6 +28,7 @@ import type { OffsetReset } from './consume/offset-reset.ts'
 import type { Receivers } from './consume/receivers.ts'
 import type { Deduplicator } from './dedupe/deduplicator.ts'
 import type { DroppedRepeats } from './dedupe/dropped-repeats.ts'
+import type { DeliveryLimits } from './delivery/delivery-limits.ts'
 import type { Matcher } from './filter/matcher.ts'
 import { ClusterChanges } from './groups/cluster-changes.ts'
 import { DirectoryWatch } from './groups/directory-watch.ts'
@@ -92,6 +93,7 @@ export class Broker {
   readonly diskGuard: DiskGuardState
   readonly groupSpace: GroupDiskSpaceState
   readonly receivers: Receivers
+  readonly deliveryLimits: DeliveryLimits
   readonly filters: GroupFilters
   readonly names: NameResolver
   readonly arrivals: Arrivals
@@ -184,6 +186,7 @@ export class Broker {
 
     const delivery = { ...foundation, ...wireDelivery(foundation) }
     this.receivers = delivery.receivers
+    this.deliveryLimits = delivery.limits
     this.filters = delivery.filters
     this.timerMetrics = delivery.timerMetrics
     this.#liveness = delivery.liveness
@@ -309,6 +312,7 @@ export class Broker {
   }
 
   #leadingChanged(leading: boolean): void {
+    this.deliveryLimits.leadershipChanged()
     if (leading) {
       this.#liveness.start(this.#clock.mono())
       this.#jobs.startLeader()
@@ -341,6 +345,8 @@ export class Broker {
 
   #appliedOnLeader(effects: Effects): void {
     if (effects.liteTaken.length > 0) this.#events.liteTaken?.(effects.liteTaken)
+    if (effects.catalogChanged) this.deliveryLimits.catalogChanged()
+    else this.deliveryLimits.claimsChanged()
     if (effects.arrived.size > 0) {
       this.receivers.arrived(effects.arrived)
       this.arrivals.arrived(effects.arrived)

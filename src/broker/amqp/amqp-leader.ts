@@ -17,6 +17,7 @@ import {
   type Refused,
   refusedAs,
   type Request,
+  type Result,
   type Send,
   type StoredTransfer,
 } from '../machine/amqp/operations.ts'
@@ -29,7 +30,7 @@ import { ENDED_ROWS_TARGET, rowsOf } from './amqp-maintenance.ts'
 import type { Submitted } from './amqp-store.ts'
 import { BatchSends, type BatchSendsOptions } from './batch-sends.ts'
 import { Destinations, type DestinationsOptions } from './destinations.ts'
-import { GrantPlanner, type GrantPlannerOptions, PlannerMemory } from './grant-planner.ts'
+import { GrantPlanner, type GrantPlannerOptions, PlannerMemory, THROTTLED } from './grant-planner.ts'
 import { KeyedLocks } from './keyed-locks.ts'
 import { isApplied } from './proposed-grants.ts'
 import { refusalOf } from './refusals.ts'
@@ -113,10 +114,17 @@ export class AmqpLeader {
     return this.#groups.run(groups, async (release) => {
       const planner = new GrantPlanner(this.#options, this.#memory, taking)
       const sends = new BatchSends(this.#options, destinations, this.#allowance, batch)
-      const operations = await this.#convertFirst(batch, destinations, sends, planner)
-      const applied = await this.#proposeNew(batch, operations, sends, release)
-      planner.countExpired(taking)
-      return applied
+      let operations: readonly Operation[] = []
+      let results: readonly Result[] | undefined
+      try {
+        operations = await this.#convertFirst(batch, destinations, sends, planner)
+        const applied = await this.#proposeNew(batch, operations, sends, release)
+        results = applied.reply.type === 'amqpResults' ? applied.reply.results : []
+        planner.countExpired(taking)
+        return applied
+      } finally {
+        planner.endReservations(operations, results)
+      }
     })
   }
 
@@ -146,7 +154,7 @@ export class AmqpLeader {
       operations.push(operation)
       // A failed take leaves choices in the planner's drafts that no grant will apply, so no further take can be planned on
       // them.
-      if (request.type === 'take' && operation.type === 'refused') break
+      if (request.type === 'take' && operation.type === 'refused' && operation !== THROTTLED) break
       conversion.planner.follow(operation)
       const closed = operation.type === 'close' ? view.amqp.connections.get(operation.connection) : undefined
       if (closed !== undefined) endedRows += rowsOf(view, closed)

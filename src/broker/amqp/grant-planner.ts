@@ -14,11 +14,15 @@ import {
   type Grant,
   isReturn,
   type Operation,
+  type Refused,
+  refusedAs,
+  type Result,
   type Settlement,
   type StoredTransfer,
   type Take,
 } from '../machine/amqp/operations.ts'
 import type { Position } from '../machine/amqp/positions.ts'
+import { type DeliveryLimits, isLimited, type Reservation } from '../delivery/delivery-limits.ts'
 import { QueueOrder } from '../delivery/queue-order.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
 import { NEVER } from '../delivery/verdict.ts'
@@ -42,6 +46,11 @@ const SELECTOR_UNITS_PER_BATCH_MAX = 4 * TURN_UNITS
  * inexact takes without a message, the link's next take must be the first request of a batch, and waits for the proposed grants.
  */
 const INEXACT_TAKES_MAX = 2
+/** A throttled link takes again at its holder's next tick, and keeps its turn for this long. */
+const RETAKE_MS = 400
+
+/** The answer to a take that a delivery limit leaves empty. The client does not see it. */
+export const THROTTLED: Refused = refusedAs('limit', 'the consumer group has reached a delivery limit')
 
 interface LinkMemory {
   /** How far the link's selector has examined each queue, by queue number. */
@@ -82,6 +91,7 @@ export interface GrantPlannerOptions {
   readonly reader: MessageReader
   readonly matcher: Matcher
   readonly may: May
+  readonly limits: DeliveryLimits
   readonly traffic: Pick<Traffic, 'dropped'>
   /** The current log time. */
   readonly now: () => number
@@ -96,6 +106,7 @@ export class GrantPlanner {
   readonly #shares = new Map<object, Map<string, number>>()
   readonly #granted = new Map<Connection, number>()
   readonly #allowances: ReadonlyMap<Link, Allowance>
+  readonly #reservations = new Map<Operation, Reservation>()
   #examined = 0
   #selectorUnits = 0
   // This field and the following ones summarize the batch's earlier operations (see `follow`).
@@ -127,7 +138,7 @@ export class GrantPlanner {
    * Plans the grant for a take. Returns `undefined` if the take must wait for the next batch, which never happens to a first
    * request.
    */
-  async plan({ connection, link: id, countMax }: Take): Promise<Grant | undefined> {
+  async plan({ connection, link: id, countMax }: Take): Promise<Grant | Refused | undefined> {
     const link = this.#options.view.amqp.links.get(id)
     const empty: Grant = { type: 'grant', connection, link: id, parts: [], isExhausted: true }
     // An invalid link gets an empty grant, which `apply` refuses.
@@ -144,12 +155,37 @@ export class GrantPlanner {
     // The claims of a temporary are limited by the room of its position.
     const room =
       link.fields.temporary === 0 ? CLAIMS_PER_CONNECTION_MAX - this.#claimCount(link.connection) : countMax
-    const plan = await this.#search(link, memory, Math.min(countMax, room, TAKE_COUNT_MAX))
+    const wanted = Math.min(countMax, room, TAKE_COUNT_MAX)
+    const { view, limits } = this.#options
+    const group = view.groupById(link.fields.groupId)
+    const key = group !== undefined && wanted > 0 && isLimited(group) ? `link ${id}` : undefined
+    const allowed = group && key ? limits.roomFor(group, { key }, wanted) : wanted
+    const reservation = group && key && allowed > 0 ? limits.reserve(group, allowed, key) : undefined
+    const plan = await this.#search(link, memory, allowed).catch((error: unknown) => {
+      reservation?.end(0)
+      throw error
+    })
+    reservation?.shrink(plan.granted)
+    if (group && key && allowed === 0 && plan.isUnfinished) {
+      limits.expect(group, key, RETAKE_MS)
+      return THROTTLED
+    }
     const isFull = link.fields.temporary === 0 && room <= 0
     const isInexact =
       isRedelivering || this.#feedsSentTo.has(link.feed) || ((plan.isBlocked || isFull) && this.#endsClaims)
     memory.inexactTakes = isInexact && plan.granted === 0 ? memory.inexactTakes + 1 : 0
-    return { ...empty, parts: plan.parts, isExhausted: !isInexact && (isFull || !plan.isUnfinished) }
+    const grant = { ...empty, parts: plan.parts, isExhausted: !isInexact && (isFull || !plan.isUnfinished) }
+    if (reservation !== undefined) this.#reservations.set(grant, reservation)
+    return grant
+  }
+
+  /** Charges the delivery limits with what the batch has granted. Without results, the outcome is unknown and all counts. */
+  endReservations(operations: readonly Operation[], results: readonly Result[] | undefined): void {
+    for (const [grant, reservation] of this.#reservations) {
+      const result = results?.[operations.indexOf(grant)]
+      if (results === undefined) reservation.end(reservation.count)
+      else reservation.end(result?.type === 'taken' ? result.receipts.length : 0)
+    }
   }
 
   bar({ link: id, receipt, expiresAtMs }: Bar): void {

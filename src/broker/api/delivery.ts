@@ -1,4 +1,5 @@
 /** Sending, receiving and acknowledging on the leader, with lite topics and transactions. */
+export { isLimited } from '../delivery/delivery-limits.ts'
 export { claimKeyOf, keyWithGrace } from '../consume/claim-keys.ts'
 export { clientHash } from '../consume/client-liveness.ts'
 export type { ClientStarts } from '../consume/client-starts.ts'

@@ -2,6 +2,7 @@
 import { assert, broken } from '../../base/assert.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { Scheduler } from '../../base/scheduler.ts'
+import type { Asker } from '../delivery/delivery-limits.ts'
 import type { RunningFilters } from '../filter/running-filters.ts'
 import type { ReceivedMessage, ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
@@ -52,6 +53,8 @@ export interface WaitList {
   filters: RunningFilters | undefined
   /** Selects the queue at which the next plan starts. */
   rotation: number
+  /** Set once the group has had a delivery limit. */
+  asker: Asker | undefined
   readonly budget: FilterBudget
   readonly emptyRounds: EmptyRounds
   readonly reads: PlanReads
@@ -111,6 +114,7 @@ export class LongPolls {
       lite: isLite ? new LiteLongPolls() : undefined,
       filters: undefined,
       rotation: this.#rotations.get(keyOf(groupId, topicId)) ?? 0,
+      asker: undefined,
       budget: new FilterBudget(scheduler),
       emptyRounds: new EmptyRounds(clock),
       reads: new PlanReads(reader),

@@ -24,6 +24,7 @@ import { offsetByTime } from '../queue/offset-by-time.ts'
 import { readBarrier, type ReplicatedLog } from '../replicated-log.ts'
 import { endsReply, fitsReply } from './reply-size.ts'
 import { deliveryRefusal, requireReadable } from '../catalog/topic-rules.ts'
+import { type Asker, type DeliveryLimits, isLimited, type Reservation } from '../delivery/delivery-limits.ts'
 import { SCAN_MAX } from '../delivery/scanner.ts'
 import { type Selection, verdictOf } from '../delivery/verdict.ts'
 import type { Traffic } from '../traffic/traffic.ts'
@@ -115,6 +116,7 @@ export interface OffsetOperationsOptions extends Pick<BrokerContext, 'reader' | 
   readonly names: NameResolver
   readonly uses: SubscriptionUses
   readonly arrivals: Arrivals
+  readonly limits: DeliveryLimits
   readonly protocols: Pick<GroupProtocols, 'admitGrpc'>
   readonly traffic: Traffic
   readonly fences: OffsetFences
@@ -203,13 +205,21 @@ export class QueueReads implements OffsetOperations {
       const refusal = deliveryRefusal(group, found.topic)
       if (refusal !== undefined) throw refusal
       const hasMessages = scan.next < this.#queue(found).nextOffset
-      let reservedBytes = RECEIVE_BYTES_MAX
-      if (hasMessages && request.memory?.tryReserve(reservedBytes) === false) {
-        // Memory is short, and a small reply must not wait as if it were the largest.
-        reservedBytes = await this.#nextBatchBytes(found, request, scan)
-        await request.memory.reserve(reservedBytes)
+      const hasLimit = subscriber !== undefined && group !== undefined && isLimited(group)
+      const reservation =
+        hasLimit && hasMessages ? await this.#reserve(found, request, group, isInterrupted) : undefined
+      const allowed = hasLimit ? { ...request, messagesMax: reservation?.count ?? 0 } : request
+      try {
+        let reservedBytes = RECEIVE_BYTES_MAX
+        if (hasMessages && allowed.messagesMax > 0 && request.memory?.tryReserve(reservedBytes) === false) {
+          // Memory is short, and a small reply must not wait as if it were the largest.
+          reservedBytes = await this.#nextBatchBytes(found, allowed, scan)
+          await request.memory.reserve(reservedBytes)
+        }
+        await this.#scan(found, allowed, scan, reservedBytes)
+      } finally {
+        reservation?.end(scan.messages.length)
       }
-      await this.#scan(found, request, scan, reservedBytes)
       const recorded =
         subscriber &&
         uses.pulled(
@@ -310,6 +320,43 @@ export class QueueReads implements OffsetOperations {
       topic.messageType !== MESSAGE_TYPE_LITE &&
       deliveryRefusal(view.group(request.group), topic) === undefined
     return mayWait && isServed ? backlog : Number.POSITIVE_INFINITY
+  }
+
+  /** Waits for the group's delivery rate. Returns `undefined` if the poll has ended, or the group or the topic has changed. */
+  async #reserve(
+    found: Found,
+    request: PullRequest,
+    group: GroupView,
+    isInterrupted?: () => boolean,
+  ): Promise<Reservation | undefined> {
+    const { view, limits, arrivals } = this.#options
+    let reservation: Reservation | undefined
+    const isChanged = (): boolean =>
+      view.group(request.group) !== group ||
+      !isLimited(group) ||
+      deliveryRefusal(group, found.topic) !== undefined
+    const ask = (): Reservation | undefined => {
+      const count = isChanged() ? 0 : limits.roomFor(group, asker, request.messagesMax)
+      return (reservation = count > 0 ? limits.reserve(group, count, asker.key) : undefined)
+    }
+    const wake = (): void => {
+      if (ask() !== undefined) arrivals.arrived([found.topic.id])
+    }
+    const asker: Asker = { key: `queue ${found.queue}`, isPull: true, wake }
+    if (ask() !== undefined) return reservation
+    try {
+      await this.#wait(
+        found,
+        request,
+        () => reservation !== undefined || isChanged() || isInterrupted?.() === true,
+      )
+      return reservation
+    } catch (error) {
+      reservation?.end(0)
+      throw error
+    } finally {
+      limits.leave(group.id, asker)
+    }
   }
 
   #wait({ topic }: Found, { pollUntilMono, signal }: PullRequest, isDue: () => boolean): Promise<void> {

@@ -14,6 +14,8 @@
  * 4. `small-claims.ts`: the last plan had a small reply, and too many such claims are in progress.
  * 5. `busy-queues.ts`: a queue has claims in progress. The other queues are planned.
  *
+ * A group with a delivery rate or an in-flight limit is planned only as far as `delivery-limits.ts` allows.
+ *
  * `receiver-states.ts` has the states of a receive, and their transitions.
  */
 import { randomBytes } from 'node:crypto'
@@ -24,6 +26,7 @@ import { RECEIVE_BYTES_MAX, RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { claimKeyOf } from './claim-keys.ts'
 import { bytesOf, type Chosen, Draft, type Missing } from '../delivery/draft.ts'
+import { isLimited, type Reservation } from '../delivery/delivery-limits.ts'
 import { EarlyClaimPlanner } from './early-claims.ts'
 import { type PendingMessages, PendingSends } from './pending-sends.ts'
 import { PushBatches } from './push-batches.ts'
@@ -61,7 +64,7 @@ import { DROP_REASONS, type DropReason } from '../delivery/verdict.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import { readClaimed } from './read-claimed.ts'
 import type { Traffic } from '../traffic/traffic.ts'
-import { Watchers, type WatchersOptions } from './watchers.ts'
+import { topicKey, Watchers, type WatchersOptions } from './watchers.ts'
 import type { Matcher } from '../filter/matcher.ts'
 import type { RunningFilters } from '../filter/running-filters.ts'
 
@@ -85,6 +88,7 @@ export interface ReceiversOptions extends Pick<BrokerContext, 'view' | 'log' | '
   readonly matcher: Matcher
   readonly protocols: WatchersOptions['protocols']
   readonly filters: WatchersOptions['filters']
+  readonly limits: WatchersOptions['limits']
   readonly traffic: Traffic
 }
 
@@ -232,7 +236,8 @@ export class Receivers {
     const topic = view.topicById(waitList.topicId)
     if (this.#isHeldBack(waitList) || pending.bytes > RECEIVE_BYTES_MAX) return []
     if (topic === undefined || !this.#isUnordered(waitList)) return []
-    if (deliveryRefusal(view.groupById(groupId), topic) !== undefined) return []
+    const group = view.groupById(groupId)
+    if (group === undefined || isLimited(group) || deliveryRefusal(group, topic) !== undefined) return []
     const planner = new EarlyClaimPlanner({ view, groupId, topic, pendingCount: pending.count, busy })
     const plans: Planned[] = []
     for (const waiting of waitList.waiting) {
@@ -347,15 +352,25 @@ export class Receivers {
   }
 
   #planRound(waitList: WaitList, round: RoundOptions): { plans: Planned[]; missing: Missing[] } {
+    const hasLimit = isLimited(round.group)
+    let room = hasLimit ? this.#roomFor(waitList, round) : 0
+    if (hasLimit && room === 0) return { plans: [], missing: [] }
     const planFor = roundPlanner(round)
     const plans: Planned[] = []
     let missing: Map<string, Missing> | undefined
-    for (const waiting of waitList.lite?.due(round, waitList.waiting) ?? waitList.waiting) {
+    const due = waitList.lite?.due(round, waitList.waiting) ?? waitList.waiting
+    for (const waiting of hasLimit ? this.#options.limits.inTurn(waitList.groupId, due, clientKey) : due) {
       if (waiting.state !== 'idle') continue
+      if (hasLimit && room === 0) {
+        waitList.lite?.recheck(waiting)
+        continue
+      }
       if (waiting.request.grownMessagesMax !== undefined) this.#resize(waitList, waiting)
       let plan: Planned['plan']
       try {
-        plan = planFor(waiting.receiver, waitList.rotation)
+        const { receiver } = waiting
+        const isCapped = hasLimit && room < receiver.messagesMax
+        plan = planFor(isCapped ? { ...receiver, messagesMax: room } : receiver, waitList.rotation)
       } catch (error) {
         // Planning runs the receiver's filter, often right after `apply`, where an error would stop the member.
         this.#fail(waitList, waiting, error)
@@ -366,10 +381,27 @@ export class Receivers {
       if (plan.queues.length > 0) {
         plans.push({ waiting, plan, isCut: waitList.budget.isSpent })
         waitList.rotation++
+        if (hasLimit) room -= plan.chosen.length
       } else if (plan.missing.length === 0 && waitList.lite === undefined && round.filters === undefined)
         break
     }
     return { plans, missing: missing === undefined ? [] : [...missing.values()] }
+  }
+
+  /** The number of messages that a group with a delivery limit may get in this round. After 0, the list is pumped again. */
+  #roomFor(waitList: WaitList, { group }: RoundOptions): number {
+    let wanted = 0
+    for (const { state, request } of waitList.waiting)
+      if (state === 'idle') wanted += request.grownMessagesMax ?? request.messagesMax
+    waitList.asker ??= { key: topicKey(waitList.topicId), wake: () => this.#pump(waitList, 'now') }
+    return this.#options.limits.roomFor(group, waitList.asker, wanted)
+  }
+
+  #reserve({ groupId, asker }: WaitList, waiting: Waiting, count: number): Reservation | undefined {
+    if (asker === undefined || count === 0) return undefined
+    const { view, limits } = this.#options
+    const group = view.groupById(groupId)
+    return group && isLimited(group) ? limits.reserve(group, count, asker.key, clientKey(waiting)) : undefined
   }
 
   /** Reads the data that the plans were missing, then plans again. */
@@ -404,6 +436,7 @@ export class Receivers {
   async #claimOne(waitList: WaitList, { waiting, plan, early, isCut }: Planned): Promise<boolean> {
     const { request } = waiting
     const hasMessages = plan.chosen.length > 0 || early !== undefined
+    let reservation = this.#reserve(waitList, waiting, plan.chosen.length)
     try {
       waiting.state = RECEIVER.claim[waiting.state] ?? illegal('claim', waiting.state)
       const { reply } = await this.#options.log.propose(
@@ -428,11 +461,16 @@ export class Receivers {
         else if (this.#isPollEnded(waiting)) this.#end(waitList, waiting, [])
       } else if (isOfEarlierAttempt(claimed, plan.chosen, early)) void this.#repeat(waitList, waiting)
       else if (early !== undefined) this.#handEarly(waitList, waiting, claimed)
-      else void this.#deliver(waitList, waiting, claimed, plan.chosen)
+      else {
+        void this.#deliver(waitList, waiting, claimed, plan.chosen, reservation)
+        reservation = undefined
+      }
       return claimed.length > 0 || plan.chosen.length === 0
     } catch (error) {
       this.#failStep(waitList, waiting, error)
       return true
+    } finally {
+      reservation?.end(0)
     }
   }
 
@@ -459,6 +497,7 @@ export class Receivers {
     waiting: Waiting,
     claimed: readonly ClaimedMessage[],
     chosen: readonly Chosen[],
+    reservation?: Reservation,
   ): Promise<void> {
     try {
       waiting.state = RECEIVER.deliver[waiting.state] ?? illegal('deliver', waiting.state)
@@ -480,11 +519,14 @@ export class Receivers {
         if (drops[reason].length > 0) this.#drop(reason, drops[reason]).catch(rethrowInvariant)
       if (waiting.request.signal.aborted) throw new BrokerError('CANCELLED', 'the receiver is gone')
       waiting.state = RECEIVER.finishStep[waiting.state] ?? illegal('finishStep', waiting.state)
+      // The reply to an earlier attempt with the same key can be larger than the plan.
+      reservation?.end(Math.min(messages.length, reservation.count))
       this.#options.traffic.delivered(waitList.groupId, waitList.topicId, messages)
       if (messages.length === 0) memory?.release()
       if (messages.length > 0 || this.#isPollEnded(waiting)) this.#end(waitList, waiting, messages)
       else this.#pump(waitList)
     } catch (error) {
+      reservation?.end(0)
       this.release(claimed.map((message) => ({ groupId: waitList.groupId, ...message })))
       this.#failStep(waitList, waiting, error)
     }
@@ -550,6 +592,8 @@ export class Receivers {
     waiting.cancelTimer()
     waiting.request.signal.removeEventListener('abort', waiting.giveUp)
     this.#waitLists.remove(waitList, waiting)
+    if (waitList.asker !== undefined && waitList.waiting.size === 0)
+      this.#options.limits.leave(waitList.groupId, waitList.asker)
     return caller
   }
 }
@@ -569,6 +613,10 @@ function isOfEarlierAttempt(
 function isSmallRound([first, second]: readonly Planned[]): boolean {
   if (first === undefined || second !== undefined) return false
   return isSmallReply(first.plan.chosen, first.waiting.request.messagesMax)
+}
+
+function clientKey({ request }: Waiting): string {
+  return `client ${request.clientId}`
 }
 
 function hasIdle({ waiting }: WaitList): boolean {

@@ -11,6 +11,7 @@ import { RECEIVERS_PARKED_MAX } from '../../base/limits.ts'
 import type { BrokerContext } from '../context.ts'
 import { deliveryRefusal } from '../catalog/topic-rules.ts'
 import type { GroupProtocols } from '../classic/group-protocols.ts'
+import { type Asker, type DeliveryLimits, isLimited } from '../delivery/delivery-limits.ts'
 import type { MessageLookup } from '../delivery/scanner.ts'
 import type { ReceiveRequest } from '../leader-port.ts'
 import { LiteLongPolls } from '../lite/lite-long-poll.ts'
@@ -43,6 +44,7 @@ export interface WatchersOptions extends Pick<BrokerContext, 'view' | 'reader' |
   readonly matcher: Matcher
   readonly protocols: Pick<GroupProtocols, 'receiveStarted' | 'receiveEnded'>
   readonly filters: Pick<GroupFilters, 'enterReceive' | 'leave'>
+  readonly limits: DeliveryLimits
 }
 
 interface Watcher {
@@ -60,6 +62,7 @@ interface WatchList {
   readonly lite: LiteLongPolls<Watcher> | undefined
   /** As in `WaitList`. */
   filters: RunningFilters | undefined
+  asker: Asker | undefined
   readonly budget: FilterBudget
   cancelRecheck: (() => void) | undefined
 }
@@ -194,11 +197,19 @@ export class Watchers {
 
   /** Wakes as many watchers as there is work for; with `only`, at most that one. */
   #wake(list: WatchList, only?: Watcher): void {
-    const { view, reader, matcher, clock } = this.#options
+    const { view, reader, matcher, clock, limits } = this.#options
     const [group, topic] = [view.groupById(list.groupId), view.topicById(list.topicId)]
     if (group === undefined || topic === undefined || deliveryRefusal(group, topic) !== undefined) {
       for (const watcher of list.watchers) watcher.end('ready')
       return
+    }
+    let room = Number.POSITIVE_INFINITY
+    if (isLimited(group)) {
+      let wanted = 0
+      for (const { receiver } of list.watchers) wanted += receiver.messagesMax
+      list.asker ??= { key: topicKey(topic.id), wake: () => this.#check(list) }
+      room = limits.roomFor(group, list.asker, wanted)
+      if (room === 0) return
     }
     const stored: MessageLookup = (pointer) => reader.cachedNoCopy(pointer)
     // These plans are discarded, so they must not use up the turns of lite topics.
@@ -209,12 +220,18 @@ export class Watchers {
     const planFor = roundPlanner(round)
     let isWoken = false
     for (const watcher of only ? [only] : (list.lite?.due(round, list.watchers) ?? list.watchers)) {
+      if (room <= 0) {
+        list.lite?.recheck(watcher)
+        continue
+      }
       const { queues, missing } = planFor(watcher.receiver, 0)
       if (queues.length + missing.length > 0) {
         watcher.end('ready')
         isWoken = true
+        room -= watcher.receiver.messagesMax
       } else if (list.lite === undefined && filters === undefined) break
     }
+    if (isWoken && isLimited(group)) limits.expect(group, topicKey(topic.id), CLAIM_GRACE_MS)
     if (!isWoken || list.watchers.size === 0) return
     list.cancelRecheck ??= clock.timer(CLAIM_GRACE_MS, () => {
       list.cancelRecheck = undefined
@@ -231,6 +248,7 @@ export class Watchers {
       watchers: new Set<Watcher>(),
       lite: isLite ? new LiteLongPolls<Watcher>() : undefined,
       filters: undefined,
+      asker: undefined,
       budget: new FilterBudget(this.#options.matcher.scheduler),
       cancelRecheck: undefined,
     }
@@ -246,6 +264,7 @@ export class Watchers {
     assert(this.#count >= list.watchers.size, 'every watcher is counted')
     if (list.watchers.size > 0) return true
     list.cancelRecheck?.()
+    if (list.asker !== undefined) this.#options.limits.leave(list.groupId, list.asker)
     const ofTopic = this.#lists.get(list.topicId)
     if (ofTopic?.get(list.groupId) !== list) broken('a watch list is open while it has a watcher')
     ofTopic.delete(list.groupId)
@@ -257,4 +276,9 @@ export class Watchers {
   *#all(): Iterable<WatchList> {
     for (const ofTopic of this.#lists.values()) yield* ofTopic.values()
   }
+}
+
+/** The key under which the watchers and the receivers of a topic share one turn in `DeliveryLimits`. */
+export function topicKey(topicId: TopicId): string {
+  return `topic ${topicId}`
 }

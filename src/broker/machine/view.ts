@@ -49,6 +49,8 @@ export interface GroupView {
   readonly attemptsMax: number
   readonly fifo: boolean
   readonly createdAt: Millis
+  /** The delivered messages that are not consumed, including those that wait for a retry. */
+  readonly inFlight: number
   readonly subscriptions: GroupSubscriptionsView
   /** The topics in which the group has cursors. */
   readonly topics: readonly TopicId[]

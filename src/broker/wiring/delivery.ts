@@ -3,6 +3,7 @@ import { GroupProtocols } from '../classic/group-protocols.ts'
 import { ClientLiveness } from '../consume/client-liveness.ts'
 import { DeadlineDriver } from '../consume/deadline-driver.ts'
 import { Receivers } from '../consume/receivers.ts'
+import { DeliveryLimits } from '../delivery/delivery-limits.ts'
 import { TimerDriver } from '../timer/timer-driver.ts'
 import { TimerMetrics } from '../timer/timer-metrics.ts'
 import type { Foundation } from './foundation.ts'
@@ -15,6 +16,7 @@ export interface Delivery {
   readonly protocols: GroupProtocols
   readonly uses: SubscriptionUses
   readonly filters: GroupFilters
+  readonly limits: DeliveryLimits
   readonly receivers: Receivers
   readonly deadlines: DeadlineDriver
   readonly timers: TimerDriver
@@ -33,17 +35,22 @@ export function wireDelivery(parts: Foundation): Delivery {
     'leader',
     new GroupFilters({ ...context, liveness, uses, timeWithLeader, exchangeFilters }),
   )
+  const limits = new DeliveryLimits(context)
   const receivers = new Receivers({
     ...context,
+    limits,
     matcher,
     protocols,
     filters,
     traffic,
     clock: parts.clientClock,
   })
-  const pump = (): void => receivers.pumpAll()
+  const pump = (): void => {
+    limits.claimsChanged()
+    receivers.pumpAll()
+  }
   const deadlines = jobs.add('leader', new DeadlineDriver({ ...context, liveness, space, pump }))
   const timerMetrics = new TimerMetrics()
   const timers = jobs.add('leader', new TimerDriver({ ...context, space, metrics: timerMetrics, time }))
-  return { liveness, protocols, uses, filters, receivers, deadlines, timers, timerMetrics }
+  return { liveness, protocols, uses, filters, limits, receivers, deadlines, timers, timerMetrics }
 }

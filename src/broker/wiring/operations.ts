@@ -67,6 +67,7 @@ export function wireOperations(parts: Earlier): OperationParts {
     names,
     uses,
     arrivals,
+    limits: parts.limits,
     pacer: new PullPacer(context.clock, options.activeMs ?? (() => 0)),
     traffic,
     protocols,

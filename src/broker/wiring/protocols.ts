@@ -105,6 +105,7 @@ function wireAmqp(parts: Shared): Pick<Protocols, 'amqp' | 'amqpChanges' | 'amqp
     ...context,
     matcher,
     traffic,
+    limits: parts.limits,
     names: parts.names,
     settings: parts.settings,
     directory: parts.brokerGroups,

@@ -1,6 +1,7 @@
 /** `group create|list|describe|delete` for consumer groups. */
 import { type Command, Option } from 'commander'
 import { QUEUE_GROUP_PREFIX } from '../../base/amqp/names.ts'
+import { aboveLevel, entriesOf, type Given, withDefaults } from '../../base/attributes/attribute.ts'
 import {
   type BackoffSettings,
   GROUP_ATTRIBUTES,
@@ -8,6 +9,7 @@ import {
   GROUP_OPTIONS,
   groupSettingsIn,
 } from '../../base/attributes/group.ts'
+import { BrokerError } from '../../base/errors.ts'
 import type { GroupDescription, GroupQueueStatus, GroupSummary } from '../../rpc/generated/admin-types.ts'
 import { withAdmin, withGroupHint, withRemedy } from '../clients/admin-calls.ts'
 import { attributeSentences, attributesIn, withAttributes } from '../options/attribute-options.ts'
@@ -93,7 +95,15 @@ function backoffOption(): Option {
 async function create(name: string, options: CreateOptions): Promise<void> {
   const request = { name, ...options.from, ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
   await withRemedy(
-    () => withAdmin(options, (client) => client.call('CreateGroup', request)),
+    () =>
+      withAdmin(options, async (client) => {
+        await client.call('CreateGroup', request)
+        await requireStored(
+          request,
+          () => client.call('DescribeGroup', { name }),
+          `consumer group ${name} exists`,
+        )
+      }),
     ({ code }) =>
       code === 'GROUP_EXISTS'
         ? `"${cliCommand()} group update ${shellWord(name)}" changes its settings, and "group reset" its position; --fifo needs a new group`
@@ -113,10 +123,32 @@ async function update(name: string, options: UpdateOptions): Promise<void> {
       // What is not given stays: the call itself sets the whole policy.
       const { summary } = await client.call('DescribeGroup', { name })
       const given = { ...options.backoff, ...attributesIn(GROUP_ATTRIBUTES, options) }
-      return client.call('UpdateGroup', { name, ...groupSettingsIn(summary), ...given })
+      await client.call('UpdateGroup', { name, ...groupSettingsIn(summary), ...given })
+      await requireStored(
+        given,
+        () => client.call('DescribeGroup', { name }),
+        'the other settings were updated',
+      )
     }),
   )
   say(options.json === true ? JSON.stringify({ updated: name }) : `Updated consumer group ${name}.`)
+}
+
+/** A member of an earlier release ignores the fields that it does not know, and reports success. */
+async function requireStored(
+  given: Given<typeof GROUP_OPTIONS>,
+  describeGroup: () => Promise<GroupDescription>,
+  outcome: string,
+): Promise<void> {
+  const wanted = aboveLevel(GROUP_OPTIONS, 0, given)
+  if (Object.keys(wanted).length === 0) return
+  const stored = withDefaults(GROUP_OPTIONS, (await describeGroup()).summary ?? {})
+  const flags = entriesOf(GROUP_OPTIONS)
+    .filter(([key]) => key in wanted && stored[key] !== wanted[key])
+    .map(([key, { flag = key }]) => flag.split(' ')[0])
+  if (flags.length === 0) return
+  const message = `${outcome}, but ${flags.join(', ')} did not take effect: upgrade every member, and then set it again`
+  throw new BrokerError('NOT_IMPLEMENTED', message)
 }
 
 async function list(options: CommonOptions): Promise<void> {

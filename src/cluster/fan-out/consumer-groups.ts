@@ -192,6 +192,7 @@ export async function inspectGroup(
     receivers: [...new Set(parts.flatMap(({ value }) => value.receivers))],
     queues: tagged(parts, (value) => value.queues),
     unorderedTopics: [...new Set(parts.flatMap(({ value }) => value.unorderedTopics))],
+    limits: parts.flatMap(({ value }) => value.limits),
     latestRetries: tagged(parts, (value) => value.latestRetries),
     delayedRetries: sumOf(parts, (value) => value.delayedRetries),
     deadLetters: sumOf(parts, (value) => value.deadLetters),

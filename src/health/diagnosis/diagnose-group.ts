@@ -1,8 +1,13 @@
 /** Derives the causes of a consumer group's backlog from the facts of the leaders and the list of its clients. Pure. */
-import { GROUP_NAME_LENGTH_MAX } from '../../base/limits.ts'
+import { DELIVERY_RATE_MAX, GROUP_NAME_LENGTH_MAX } from '../../base/limits.ts'
 import { displayName } from '../../base/text/display-names.ts'
 import { isRetryTopic, RETRY_PREFIX } from '../../broker/api/catalog.ts'
-import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
+import type {
+  DeliveryLimit,
+  GroupInspection,
+  LaggingQueue,
+  RetriedMessage,
+} from '../../rpc/generated/admin-types.ts'
 import type { ConnectedClient, ConsumerRefusal } from '../../rpc/generated/clients-types.ts'
 import { isRocketMqClient, subscriptionWarnings } from '../../admin/client-list.ts'
 import {
@@ -43,6 +48,7 @@ export function diagnoseGroup(facts: GroupFacts): Finding[] {
   )
   const stalls = [
     ...groupStalls(facts),
+    ...throttles(facts),
     ...queues.flatMap((queue) => [obstacle(facts, queue), blockingMessage(facts, queue)]),
   ].filter((one) => one !== undefined)
   const others = [
@@ -123,6 +129,60 @@ function* groupStalls(facts: GroupFacts): Generator<Finding> {
     },
     ['client', 'list'],
   )
+}
+
+function* throttles({ group, limits, paused, sentPerSecond }: GroupFacts): Generator<Finding> {
+  if (paused) return
+  const total = (key: 'deliveryRateMax' | 'inFlightMax'): number =>
+    limits.reduce((sum, one) => sum + one[key], 0)
+  const doubled = (key: 'deliveryRateMax' | 'inFlightMax'): number =>
+    Math.min(DELIVERY_RATE_MAX, 2 * Math.max(...limits.map((one) => one[key])))
+  const scope =
+    limits.length > 1
+      ? { en: ` in total over ${limits.length} broker groups`, zh: `（${limits.length} 个 Broker 组合计）` }
+      : { en: '', zh: '' }
+  if (limits.some(({ isInFlightReached }) => isInFlightReached))
+    yield finding(
+      'throttled',
+      {
+        en: `The group has reached its limit of ${total('inFlightMax')} messages in flight${scope.en}. It gets more when its consumers acknowledge some.`,
+        zh: `消费组处理中的消息已达上限 ${total('inFlightMax')} 条${scope.zh}。消费者确认消息后才会继续投递。`,
+      },
+      ['group', 'update', group, '--in-flight', doubled('inFlightMax')],
+    )
+  const reached = limits.filter(({ isRateReached }) => isRateReached)
+  if (reached.length === 0) return
+  const drainMsOf = ({ lag, deliveryRateMax }: DeliveryLimit): number => (1_000 * lag) / deliveryRateMax
+  const [rate, drain] = [total('deliveryRateMax'), timeText(Math.max(...reached.map(drainMsOf)))]
+  const raise = ['group', 'update', group, '--rate', doubled('deliveryRateMax')]
+  yield finding(
+    'throttled',
+    {
+      en: `The group has reached its delivery rate of ${rate} messages per second${scope.en}. The present backlog needs ${drain}.`,
+      zh: `消费组已达到每秒 ${rate} 条的投递速率上限${scope.zh}。投递当前积压需要 ${drain}。`,
+    },
+    raise,
+  )
+  const expiring = reached.filter(({ retentionMs }) => retentionMs > 0)
+  const late = expiring.find((one) => drainMsOf(one) > one.retentionMs)
+  if (late !== undefined)
+    yield finding(
+      'throttled',
+      {
+        en: `At this rate, retention deletes messages before they are delivered: they are kept for ${timeText(late.retentionMs)}. Raise the rate, or keep unconsumed messages.`,
+        zh: `按此速率，消息会在投递前因保留期（${timeText(late.retentionMs)}）到期而被删除。请提高速率，或保留未消费的消息。`,
+      },
+      raise,
+    )
+  else if (expiring.length > 0 && sentPerSecond > rate)
+    yield finding(
+      'throttled',
+      {
+        en: `Its topics received ${sentPerSecond.toFixed(1)} messages per second in the last minute. If that continues and no filter skips them, the backlog grows until retention deletes messages.`,
+        zh: `最近一分钟主题每秒收到 ${sentPerSecond.toFixed(1)} 条消息。若持续如此且消息未被过滤，积压会不断增长，直到消息因保留期到期而被删除。`,
+      },
+      raise,
+    )
 }
 
 function* sideEffects({ group, clients, delayedRetries, latestRetries }: GroupFacts): Generator<Finding> {
@@ -303,7 +363,8 @@ function blockingMessage(facts: GroupFacts, queue: LaggingQueue): Finding | unde
     })
   // An offset that stands still points to its message only if a consumer had the time to process it.
   const couldConsume = facts.clients.some(({ connectedMs }) => connectedMs >= STALLED_MS)
-  if (facts.paused || !couldConsume || obstacle(facts, queue) !== undefined) return undefined
+  const isThrottled = facts.limits.some(({ isRateReached }) => isRateReached)
+  if (facts.paused || isThrottled || !couldConsume || obstacle(facts, queue) !== undefined) return undefined
   return aboutMessage(facts, queue, 'held', {
     en: `The committed offset has stayed at message ${place} for ${time}. The consumer ${lockHolder === '' ? '' : 'locks the queue, and '}hangs, retries the message itself or does not commit.`,
     zh: `提交位点停在消息 ${place} 已有 ${time}。消费者${lockHolder === '' ? '' : '持有队列锁，'}可能卡住、在本地重试或未提交位点。`,

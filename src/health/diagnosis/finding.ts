@@ -7,6 +7,7 @@ const CAUSES = [
   'paused',
   'unreadable',
   'no-consumer',
+  'throttled',
   'lock',
   'failing',
   'held',

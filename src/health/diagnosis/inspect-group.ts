@@ -13,14 +13,20 @@ import {
   withBacklog,
 } from '../../broker/api/catalog.ts'
 import { reconsumeTimesOf } from '../../broker/api/classic.ts'
-import { queueBacklog, topicsReadBy } from '../../broker/api/delivery.ts'
+import { isLimited, queueBacklog, topicsReadBy } from '../../broker/api/delivery.ts'
 import { type Broker, readBarrier } from '../../broker/api/lifecycle.ts'
 import type { ClaimDetail, GroupView, QueueNumber, TopicView } from '../../broker/api/state.ts'
-import type { GroupInspection, LaggingQueue, RetriedMessage } from '../../rpc/generated/admin-types.ts'
+import type {
+  DeliveryLimit,
+  GroupInspection,
+  LaggingQueue,
+  RetriedMessage,
+} from '../../rpc/generated/admin-types.ts'
 import { receiversOf } from '../../admin/client-admin.ts'
 import { filterWaitIn } from '../status/filter-waits.ts'
 
 const QUEUES_MAX = 256
+const HOUR_MS = 3_600_000
 const SCAN = 'group inspections'
 
 /** Throws GROUP_NOT_FOUND. */
@@ -64,6 +70,32 @@ export async function inspectGroup(
     latestRetries: delayedRetries > 0 ? await latestRetries(broker, retryTopic?.queues ?? []) : [],
     deadLetters,
     unorderedTopics: unorderedTopicsOf(broker, group),
+    limits: isLimited(group) ? [limitOf(broker, group, summary.lag, queues)] : [],
+  }
+}
+
+function limitOf(
+  broker: Broker,
+  group: GroupView,
+  lag: number,
+  queues: readonly LaggingQueue[],
+): DeliveryLimit {
+  const { machine, settings } = broker
+  const { deliveryRateMax = 0, inFlightMax = 0 } = group.policy
+  const retentionsMs = queues.flatMap((queue) => {
+    const topic = machine.topic(queue.topic)
+    return topic === undefined || topic.keepUnconsumed
+      ? []
+      : topic.retentionMs || settings.retention.hours * HOUR_MS
+  })
+  const { count } = machine.heldByGroup(group.id, broker.now())
+  return {
+    deliveryRateMax,
+    inFlightMax,
+    isRateReached: broker.deliveryLimits.isRateReached(group.id) && lag > count,
+    isInFlightReached: inFlightMax > 0 && count >= inFlightMax && lag > count,
+    lag,
+    retentionMs: retentionsMs.length === 0 ? 0 : Math.ceil(Math.min(...retentionsMs)),
   }
 }
 

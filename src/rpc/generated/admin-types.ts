@@ -1074,8 +1074,23 @@ export interface GroupInspection {
   readonly latestRetries: readonly RetriedMessage[]
   /** The FIFO topics whose messages the group receives without order. */
   readonly unorderedTopics: readonly string[]
+  /** One for each broker group in which the group has a delivery rate or an in-flight limit. */
+  readonly limits: readonly DeliveryLimit[]
   /** Only from a group that has joined a cluster. */
   readonly coverage?: Coverage
+}
+
+export interface DeliveryLimit {
+  /** 0 for no limit. */
+  readonly deliveryRateMax: number
+  readonly inFlightMax: number
+  /** The rate was used up in the last seconds. */
+  readonly isRateReached: boolean
+  readonly isInFlightReached: boolean
+  /** The lag in this broker group. */
+  readonly lag: number
+  /** The shortest retention of the topics with a lag. 0 if all of them keep unconsumed messages. */
+  readonly retentionMs: number
 }
 
 export interface RetriedMessage {

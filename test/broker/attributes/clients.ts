@@ -1,6 +1,7 @@
 /** One client of the topic `orders` for each protocol. MQTT speaks packets; the others make the calls of their front end. */
 import { queueGroupName, subscriptionGroupName } from '../../../src/base/amqp/names.ts'
 import { queueCountsOf, TOPIC_TYPES } from '../../../src/base/attributes/topic.ts'
+import { THROTTLED } from '../../../src/broker/amqp/grant-planner.ts'
 import type { PullRequest } from '../../../src/broker/consume/offset-operations.ts'
 import { ALL_MESSAGES, TagFilter } from '../../../src/broker/filter/tag-filter.ts'
 import type { ReceivedMessage, SendRequest } from '../../../src/broker/leader-port.ts'
@@ -12,7 +13,16 @@ import { draftMessage, sendBytes, systemOf } from '../../frontends/grpc/support/
 import type { MqttClient } from '../../support/mqtt-client.ts'
 import { requestKey, type SimBroker } from '../../support/sim-broker.ts'
 import { persistent, SimMqtt } from '../../support/sim-mqtt.ts'
-import { type AmqpWorld, attachOf, type Consumer, sendOf, settleOf, SIGNAL } from '../support/amqp-world.ts'
+import {
+  type AmqpWorld,
+  attachOf,
+  type Consumer,
+  sendOf,
+  settleOf,
+  SIGNAL,
+  type Taken,
+  takeOf,
+} from '../support/amqp-world.ts'
 import type { PROTOCOLS } from './reference.ts'
 import { memberOf } from '../support/filter-world.ts'
 
@@ -198,6 +208,12 @@ function jms(world: AmqpWorld, group: string, source: Partial<Source>): Client {
     if (result.type === 'refused') throw new Refusal(result.text)
     return result
   }
+  // The front end repeats a take that a delivery limit has refused, and reports nothing to the client.
+  const take = async (): Promise<Pick<Taken, 'bodies' | 'receipts'>> => {
+    const [result] = await world.submit(takeOf(consumer, 1))
+    const isThrottled = result.type === 'refused' && result.text === THROTTLED.text
+    return isThrottled ? { bodies: [], receipts: [] } : world.taken(result)
+  }
   return {
     group,
     // The messages of one connection go to one queue.
@@ -208,9 +224,7 @@ function jms(world: AmqpWorld, group: string, source: Partial<Source>): Client {
       consumer = { ...(await submit(attachOf(connection, { ...source, address: TOPIC }))), connection }
     },
     next: async () => {
-      const { bodies, receipts } = await (source.mode === 'topic'
-        ? world.scan(consumer, 1)
-        : world.take(consumer, 1))
+      const { bodies, receipts } = await (source.mode === 'topic' ? world.scan(consumer, 1) : take())
       const fail = receipts && (() => world.submit(settleOf(consumer, receipts, 'fail')))
       return bodies.length === 0 ? undefined : { number: numberIn(bodies[0]), fail }
     },

@@ -191,6 +191,15 @@ const PROBES: Readonly<Record<string, Probe>> = {
     observe: (scene) => scene.client.skipsForOthers?.() ?? exchange(scene),
     effect: true,
   },
+  deliveryRateMax: {
+    group: { deliveryRateMax: 1 },
+    observe: async (scene) => {
+      await scene.sim.run(2_000, 250)
+      return exchange(scene, [0, 1, 2])
+    },
+    effect: [0],
+  },
+  inFlightMax: { group: { inFlightMax: 2 }, observe: (scene) => exchange(scene, [0, 1, 2]), effect: [0, 1] },
   consumeFromMinDisabled: { group: { consumeFromMinDisabled: true }, observe: exchange },
   consumeTimeoutMinute: { group: { consumeTimeoutMinute: 0 }, observe: exchange },
   whichBrokerWhenConsumeSlowly: { group: { whichBrokerWhenConsumeSlowly: 2 }, observe: exchange },

@@ -69,6 +69,8 @@ export const GROUP_ROWS = rowsOf(`
   consumeTimeoutMinute          toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
   whichBrokerWhenConsumeSlowly  toolsOnly    toolsOnly    toolsOnly   toolsOnly    noGroup  toolsOnly    toolsOnly    noGroup
   lossyFilters                  remoting     remoting     applies     applies      noGroup  remoting     remoting     noGroup
+  deliveryRateMax               applies      applies      applies     applies      noGroup  applies      applies      noGroup
+  inFlightMax                   applies      ownOffsets   ownOffsets  applies      noGroup  applies      applies      noGroup
 `)
 
 /** The start and the back-off span several fields, so `GROUP_ATTRIBUTES` lacks them. */

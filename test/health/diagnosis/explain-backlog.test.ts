@@ -306,3 +306,17 @@ test('the FIFO group that replaces a group with the longest name has a valid nam
   const [create] = findings.find(({ cause }) => cause === 'unordered').commands
   expect(create.split(' ')).toContain(`${'g'.repeat(GROUP_NAME_LENGTH_MAX - 5)}-fifo`)
 })
+
+test('a delivery limit is the cause once it is reached, with a warning if retention is faster', async () => {
+  await start(false, 20)
+  const update = (limits: object) => sim.finish(sim.admin.updateGroup({ ...GROUP, ...limits }))
+  const texts = async () => (await why(client())).findings.map(({ cause, text }) => `${cause}: ${text.en}`)
+  await update({ deliveryRateMax: 1 })
+  expect(await causes(client())).not.toContain('throttled')
+  await receive(60_000)
+  expect(await texts()).toEqual([expect.stringMatching(/^throttled: .* 1 messages per second.* needs 20 s/)])
+  await sim.finish(sim.admin.updateTopic({ name: 't', retentionMs: 15_000 }))
+  expect((await texts())[1]).toMatch(/retention deletes messages before .* 15 s/)
+  await update({ deliveryRateMax: 0, inFlightMax: 1 })
+  expect(await texts()).toEqual([expect.stringMatching(/^throttled: .* limit of 1 messages in flight/)])
+})

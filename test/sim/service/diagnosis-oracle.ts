@@ -17,6 +17,10 @@ const RECOVERY_MS = 12_000
 const UNSAVED_MS = 10_000
 /** The times that the manual states. */
 const [WAITING_MS, STALLED_MS, LINGER_MS, REFUSAL_MS] = [3_000, 30_000, 30_000, 60_000]
+/** The period of the promise about a delivery rate, and the factor by which deliveries may exceed the rate in it. */
+const [RATE_PERIOD_MS, RATE_TOLERANCE] = [10_000, 1.1]
+/** A message that a fault left in flight to no client is visible again after this time. */
+const INVISIBLE_MS = 60_000
 /** The broker keeps some times in whole seconds. */
 const ROUNDING_MS = 1_000
 
@@ -36,7 +40,7 @@ interface Message {
 export class DiagnosisOracle {
   readonly subject: Subject
   /** From the start of each consumer to its exit. From `stopMs` on, it only finishes what it holds. */
-  readonly runs: (Period & { readonly stopMs: number })[] = []
+  readonly runs: (Period & { readonly stopMs: number; readonly handlerMs: number })[] = []
   /** From the start of each pause command to the end of the command that resumes. */
   readonly possiblePauses: Period[] = []
   readonly certainPauses: Period[] = []
@@ -70,6 +74,7 @@ export class DiagnosisOracle {
       message.deliveriesMs.push(startMs)
       return message
     })
+    if (keys.length > 0) this.#judgeLimits(startMs)
     return () => {
       for (const { finishes } of messages) finishes.push({ startMs, endMs: this.#cluster.nowMs })
     }
@@ -107,6 +112,7 @@ export class DiagnosisOracle {
       this.#require(this.#isPossible(cause, asked, answer), `the cause ${cause} is true`, facts)
       this.#reach(`cause ${cause} judged`)
     }
+    this.#judgeProgress(asked.startMs)
     if (this.certainPauses.some((pause) => covers(pause, asked)))
       this.#require(causes.has('paused'), 'a pause is reported', facts)
     if (lag === 0 && !isMqtt(this.subject.protocol)) return
@@ -119,6 +125,45 @@ export class DiagnosisOracle {
     const isHeld = ({ deliveriesMs: [firstMs = NEVER] }: Message): boolean =>
       firstMs < asked.startMs - LINGER_MS
     if (this.#certain(asked).some(isHeld)) this.#reach('silent holder judged')
+  }
+
+  /** The rate holds across faults. A fault can end a claim whose handler still runs, so it suspends the other check. */
+  #judgeLimits(nowMs: number): void {
+    const { limits, protocol } = this.subject
+    const groupCount = this.#cluster.settings.faults.has('secondGroup') ? 2 : 1
+    const messages = [...this.#messages.values()]
+    if (limits.deliveryRateMax > 0) {
+      const count = this.#deliveryCount(nowMs - RATE_PERIOD_MS)
+      const max = Math.floor((RATE_TOLERANCE * limits.deliveryRateMax * RATE_PERIOD_MS) / 1_000)
+      this.#require(count <= groupCount * max, 'deliveries stay within the rate', { nowMs, count })
+      if (count >= max - 2) this.#reach('delivery rate used up')
+    }
+    if (limits.inFlightMax === 0 || protocol === 'pull' || protocol === 'classic') return
+    if (!this.#isCalm(nowMs - INVISIBLE_MS - RECOVERY_MS, nowMs)) return
+    const held = messages.filter(({ deliveriesMs, finishes }) => deliveriesMs.length > finishes.length).length
+    this.#require(held <= groupCount * limits.inFlightMax, 'held messages stay within the limit', {
+      nowMs,
+      held,
+    })
+    if (held === limits.inFlightMax) this.#reach('in-flight limit used up')
+  }
+
+  /** A quick consumer of a limited group gets messages for as long as some wait. */
+  #judgeProgress(endMs: number): void {
+    const { deliveryRateMax, inFlightMax } = this.subject.limits
+    const period = { startMs: endMs - RATE_PERIOD_MS / 2, endMs }
+    if (deliveryRateMax + inFlightMax === 0 || this.#mayBeRefused(period)) return
+    if (!this.#isCalm(period.startMs - INVISIBLE_MS - RECOVERY_MS, endMs)) return
+    const isQuick = (this.#runDuring(period)?.handlerMs ?? NEVER) < WAITING_MS
+    if (!isQuick || !this.#certain(period).some(({ deliveriesMs }) => deliveriesMs.length === 0)) return
+    this.#require(this.#deliveryCount(period.startMs) > 0, 'a limited group makes progress', { period })
+    this.#reach('progress under a limit judged')
+  }
+
+  #deliveryCount(sinceMs: number): number {
+    return [...this.#messages.values()]
+      .flatMap(({ deliveriesMs }) => deliveriesMs)
+      .filter((ms) => ms > sinceMs).length
   }
 
   #isPossible(cause: Cause, asked: Period, { lag, warnings }: Diagnosis): boolean {
@@ -136,6 +181,8 @@ export class DiagnosisOracle {
       case 'failing':
         // Only a fault makes these consumers lose a delivery.
         return lag > 0 && !this.#isCalm(0, asked.endMs)
+      case 'throttled':
+        return lag > 0 && this.subject.limits.deliveryRateMax + this.subject.limits.inFlightMax > 0
       case 'held':
       case 'uneven':
         return lag > 0 && mayBeOlder(STALLED_MS)
@@ -187,7 +234,7 @@ export class DiagnosisOracle {
   }
 
   /** A consumer that has had the time to connect. */
-  #runDuring({ startMs, endMs }: Period): Period | undefined {
+  #runDuring({ startMs, endMs }: Period): DiagnosisOracle['runs'][number] | undefined {
     if (!this.#isCalm(startMs - RECOVERY_MS, endMs)) return undefined
     return this.runs.find((run) => run.startMs + SETTLE_MS <= startMs && endMs <= run.stopMs)
   }

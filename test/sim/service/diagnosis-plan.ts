@@ -25,6 +25,13 @@ export const PROTOCOLS = [
   'lite',
 ] as const
 const TOPIC_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'PRIORITY'] as const
+const NO_LIMITS = { deliveryRateMax: 0, inFlightMax: 0 }
+/** Half of the subjects get one of these. */
+const LIMITS = [
+  { deliveryRateMax: 1, inFlightMax: 0 },
+  { deliveryRateMax: 0, inFlightMax: 2 },
+  { deliveryRateMax: 1, inFlightMax: 1 },
+]
 
 export type Protocol = (typeof PROTOCOLS)[number]
 export type TopicType = (typeof TOPIC_TYPES)[number] | 'LITE'
@@ -35,13 +42,18 @@ export interface Subject {
   readonly topic: string
   readonly protocol: Protocol
   readonly type: TopicType
+  /** 0 for no limit. Each applies to all broker groups separately. */
+  readonly limits: { readonly deliveryRateMax: number; readonly inFlightMax: number }
 }
 
 /** The tally names that the first seeds must reach between them. */
 export const DIAGNOSIS_TARGETS: readonly string[] = [
   ...PROTOCOLS.flatMap((protocol) => [`running ${protocol} consumer judged`, `exact ${protocol} lag judged`]),
   ...TOPIC_TYPES.map((type) => `exact ${type} lag judged`),
-  ...['no-consumer', 'paused', 'held', 'slow', 'none'].map((cause) => `cause ${cause} judged`),
+  ...['no-consumer', 'paused', 'held', 'slow', 'throttled', 'none'].map((cause) => `cause ${cause} judged`),
+  'delivery rate used up',
+  'in-flight limit used up',
+  'progress under a limit judged',
   'silent holder judged',
   'absent consumer judged',
   'answer with a warning',
@@ -75,7 +87,8 @@ export function subjectsOf({ seed, faults }: ServiceSettings): Subject[] {
     const drawn = (isPlain ? undefined : TOPIC_TYPES[(seed + at) % TOPIC_TYPES.length]) ?? 'NORMAL'
     const type = protocol === 'lite' ? 'LITE' : drawn
     const topic = `${protocol}-topic`
-    return [{ name: protocol === 'amqp' ? topic : `${protocol}-reader`, topic, protocol, type }]
+    const limits = (isMqtt(protocol) ? undefined : LIMITS[(seed + at) % (2 * LIMITS.length)]) ?? NO_LIMITS
+    return [{ name: protocol === 'amqp' ? topic : `${protocol}-reader`, topic, protocol, type, limits }]
   })
 }
 

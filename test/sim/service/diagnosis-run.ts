@@ -56,6 +56,7 @@ export class DiagnosisRun {
     const producer = this.#newApplication()
     const oracles = subjectsOf(cluster.settings).map((one) => new DiagnosisOracle(cluster, one, this.#faults))
     for (const oracle of oracles) await this.#declare(oracle, producer)
+    for (const oracle of oracles) await this.#limit(oracle)
     this.#endMs = cluster.nowMs + cluster.settings.faultMs
     for (const oracle of oracles) {
       this.#repeat(25_000, (random) => this.#produce(oracle, producer, random))
@@ -101,6 +102,13 @@ export class DiagnosisRun {
     await client.admin.createTopic(topic, { type, queues: QUEUE_COUNT })
     await client.admin.createGroup(name, { fifo: type === 'FIFO', attemptsMax: 1000 })
     await client.admin.createSubscription(name, topic, { from: 'earliest' })
+  }
+
+  async #limit(oracle: DiagnosisOracle): Promise<void> {
+    const { limits, type } = oracle.subject
+    if (limits.deliveryRateMax + limits.inFlightMax === 0) return
+    const request = { name: groupOf(oracle), attemptsMax: 1000, fifo: type === 'FIFO', ...limits }
+    await this.#group.rpc('Admin', 'UpdateGroup', request)
   }
 
   async #produce(oracle: DiagnosisOracle, application: Application, prng: Prng): Promise<void> {
@@ -171,7 +179,7 @@ export class DiagnosisRun {
     const cluster = this.#cluster
     const { protocol } = oracle.subject
     const [application, stop] = [this.#newApplication(), new AbortController()]
-    const run = { startMs: cluster.nowMs, stopMs: cluster.nowMs + runMs, endMs: NEVER }
+    const run = { startMs: cluster.nowMs, stopMs: cluster.nowMs + runMs, endMs: NEVER, handlerMs }
     cluster.note(`a ${protocol} consumer starts for ${runMs} ms, with handlers of ${handlerMs} ms`)
     oracle.runs.push(run)
     void cluster.sleep(runMs).then(() => stop.abort())

@@ -22,8 +22,9 @@ export function settle(
 ): void {
   if (settlements.length === 0) return
   // The links may be waiting for room if the connection is at its limit of claims, or was until a reset or a deletion ended
-  // some.
+  // some. They may also be waiting for the in-flight limit of their group.
   const mayHaveWaited =
+    settlements.some(({ group }) => (state.groups.byId.get(group)?.policy.inFlightMax ?? 0) > 0) ||
     settlements.some((receipt) => heldOf(state, connection, receipt) === undefined) ||
     claimsOf(state, connection).size >= CLAIMS_PER_CONNECTION_MAX ||
     temporaryRoom(connection) <= 0

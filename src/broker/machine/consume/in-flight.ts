@@ -75,6 +75,11 @@ export class InFlight<Claim extends Placed, Range extends RangeOf<Claim>> {
     return this.#ranges.length === 0 ? this.#claims.values() : this.#merged()
   }
 
+  /** The claims of their own, in no particular order. */
+  outsideRanges(): Iterable<Claim> {
+    return this.#claims.values()
+  }
+
   add(claim: Claim): void {
     const { offset } = claim
     const count = this.#claims.size

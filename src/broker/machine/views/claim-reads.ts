@@ -20,6 +20,9 @@ import { keyText } from '../state.ts'
 import type { ClaimDetail, ClaimView } from '../view.ts'
 import { ConsumerReads } from './consumer-reads.ts'
 
+/** A loaded claim does not record whether it waits for a retry. It counts as held for this long after its delivery. */
+const LOADED_HELD_MS = 60_000
+
 export abstract class ClaimReads extends ConsumerReads {
   /** Messages in flight or waiting for a retry, of all groups. */
   get inFlightInAll(): number {
@@ -78,6 +81,26 @@ export abstract class ClaimReads extends ConsumerReads {
           yield { groupId, queue, offset, attempt, deadline: visibleAt }
       }
     }
+  }
+
+  /**
+   * Counts the messages on which the consumers of a group may be working at `now`: those in flight that are neither visible
+   * again nor waiting for a retry. `rowCount` is the work that the count took.
+   */
+  heldByGroup(groupId: GroupId, now: Millis): { readonly count: number; readonly rowCount: number } {
+    const time = this.withLeader(now)
+    let [count, rowCount] = [0, 0]
+    for (const { inFlight } of this.state.groups.byId.get(groupId)?.consumers.values() ?? []) {
+      rowCount++
+      if (inFlight.size === 0) continue
+      for (const { visibleAt, bits } of inFlight.ranges) if (visibleAt > time) count += bitCount(bits)
+      rowCount += inFlight.ranges.length
+      for (const claim of inFlight.outsideRanges()) {
+        rowCount++
+        if (isHeld(claim, time) && isHeld(claim.lane?.open[0] ?? claim, time)) count++
+      }
+    }
+    return { count, rowCount }
   }
 
   /** The claims that a request created and still holds. */
@@ -230,6 +253,12 @@ export abstract class ClaimReads extends ConsumerReads {
     const graceEnd = this.#firstGraceEnd()
     return graceEnd !== undefined && graceEnd <= this.withLeader(now)
   }
+}
+
+function isHeld(claim: Claim, time: number): boolean {
+  if (claim.batch === undefined || claim.visibleAt <= time) return false
+  if (!hasDeadline(claim.visibleAt) || !isHandedBack(claim)) return true
+  return claim.receivedForMs === 0 && time < claim.firstClaimedAt + LOADED_HELD_MS
 }
 
 function isHandedBack({ batch, mayBePostponed, autoRenew }: Claim): boolean {

@@ -53,8 +53,9 @@ export class ClaimFeed extends Feed {
       this.fetched('exhausted')
       return this.wake()
     }
+    if (refusal === 'limit') return this.fetched('limited')
     // After `ended` the feed only retries, until `Watch` reports whether the link or its whole connection has ended.
-    if (refusal === 'limit' || refusal === 'unavailable' || refusal === 'ended') this.fetched('failed')
+    if (refusal === 'unavailable' || refusal === 'ended') this.fetched('failed')
     else this.sink.fail(faultOfResult(result))
   }
 

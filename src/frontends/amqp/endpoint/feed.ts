@@ -101,13 +101,17 @@ export abstract class Feed {
     if (!pauses.has(this.#pauseKey)) pauses.set(this.#pauseKey, clock.mono() + PAUSE_MS)
   }
 
-  /** Ends the fetch in flight. After `failed`, the next fetch waits for the holder's tick. */
-  protected fetched(state: 'exhausted' | 'more' | 'failed'): void {
+  /**
+   * Ends the fetch in flight. After `failed`, the next fetch waits for the holder's tick. So it does after `limited`, unless the
+   * source has changed during the fetch.
+   */
+  protected fetched(state: 'exhausted' | 'more' | 'failed' | 'limited'): void {
     assert(this.#isFetching, 'each fetch ends once')
     this.#isFetching = false
+    const waitsForTick = state === 'failed' || (state === 'limited' && !this.#mayHaveMore)
     if (state !== 'exhausted') this.#mayHaveMore = true
     else if (!this.#needsBarrier) this.#hasReachedEnd = true
-    if (state === 'failed') this.sink.retry()
+    if (waitsForTick) this.sink.retry()
     else this.sink.wake()
   }
 
