@@ -50,7 +50,7 @@ await withOptions({ seconds: 20, rounds: 3 }, async ({ seconds, rounds, folder }
       const startMs = performance.now()
       const [runs] = await Promise.all([
         Promise.all(RATES.map((rate) => consume(client, `rate${rate}`, runMs))),
-        sleep(runMs / 2).then(() => leader.kill()),
+        sleep(runMs / 2).then(() => leader.signal('SIGKILL')),
       ])
       for (const [at, rate] of RATES.entries()) {
         const shares = periodCounts(runs[at] ?? [], startMs, runMs).map(

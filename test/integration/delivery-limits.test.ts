@@ -47,7 +47,7 @@ test('no client exceeds its limit or fails, and delivery continues after a failo
   await sleep(1_000)
   expect(grpc.delivered.length).toBeLessThanOrEqual(allowed())
 
-  await leader.kill()
+  await leader.signal('SIGKILL')
   await group.leader()
   expect(await eventually(() => cli('group', 'why', 'jobs'))).toContain(
     `limit of ${IN_FLIGHT} messages in flight`,

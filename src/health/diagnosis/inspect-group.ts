@@ -2,6 +2,7 @@
 import { queueCountsOf } from '../../base/attributes/topic.ts'
 import { queueOffset } from '../../base/brand.ts'
 import { ITEM_UNITS } from '../../base/scheduler.ts'
+import { HOUR_MS } from '../../base/units.ts'
 import {
   type CatalogAdmin,
   type GroupQueueStatus,
@@ -26,7 +27,6 @@ import { receiversOf } from '../../admin/client-admin.ts'
 import { filterWaitIn } from '../status/filter-waits.ts'
 
 const QUEUES_MAX = 256
-const HOUR_MS = 3_600_000
 const SCAN = 'group inspections'
 
 /** Throws GROUP_NOT_FOUND. */

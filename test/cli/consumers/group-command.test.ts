@@ -1,0 +1,22 @@
+/** `group create` and `group update` against a member that ignores the attributes of a later release. */
+import { Command } from 'commander'
+import { afterEach, expect, test, vi } from 'vitest'
+import { addGroupCommand } from '../../../src/cli/consumers/group-command.ts'
+import { AdminClient } from '../../../src/ops/clients/admin-client.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+function run(words: string, summary: object): Promise<unknown> {
+  vi.spyOn(AdminClient.prototype, 'call').mockResolvedValue({ summary })
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  const program = new Command()
+  addGroupCommand(program)
+  return program.parseAsync(words.split(' '), { from: 'user' })
+}
+
+test.each(['create', 'update'])('%s fails unless the member has stored the limits', async (verb) => {
+  const words = `group ${verb} g --rate 5 --in-flight 3`
+  await expect(run(words, {})).rejects.toThrow('--rate, --in-flight did not take effect')
+  await expect(run(words, { deliveryRateMax: 5, inFlightMax: 3 })).resolves.toBeDefined()
+  await expect(run(`group ${verb} g --rate 0`, {})).resolves.toBeDefined()
+})
