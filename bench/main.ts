@@ -83,6 +83,10 @@ const BENCHES: readonly (readonly [name: string, what: string])[] = [
     'fair-queue',
     "tenants' delay in a wildcard group beside one tenant's backlog (--backlog 1000000 --seconds 5 --rounds 3)",
   ],
+  [
+    'delivery-limits',
+    "a group's achieved rate over its limit, and the cost of a limit (--seconds 20 --rounds 3)",
+  ],
   ['capacity', 'CPU, disk and network per message, by body size (--seconds 3 --rounds 3)'],
   ['queues', 'the same load over 8 and over 10,048 queues (--seconds 5 --rounds 3)'],
   [

@@ -51,6 +51,8 @@ export interface GroupView {
   /** Its clients share all lite topics of the parent. */
   readonly isWildcard: boolean
   readonly createdAt: Millis
+  /** The delivered messages that are not consumed, including those that wait for a retry. */
+  readonly inFlight: number
   readonly subscriptions: GroupSubscriptionsView
   /** The topics in which the group has cursors. */
   readonly topics: readonly TopicId[]
