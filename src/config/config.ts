@@ -326,7 +326,7 @@ export interface BrokerConfig {
   /** `memoryBytes` bounds the bytes held for all client calls, inbound and outbound. */
   readonly clients: { readonly memoryBytes: number }
   /** How many topics, and how many subscriptions, have their own series. 0 keeps all names off the page. */
-  readonly metrics: { readonly labelSetsMax: number }
+  readonly metrics: { readonly labelSetsMax: number; readonly auth?: boolean | undefined }
   readonly messages: MessagesConfig
   readonly log: LogConfig
   readonly retention: RetentionConfig

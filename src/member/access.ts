@@ -26,15 +26,18 @@ const RECOVERY_USER =
 export class AccessSetup {
   readonly audit: AuditLog
   settings: AccessSettings
+  /** The value of `metrics.auth`. */
+  guardsMetrics: boolean
   /** Called after a reload has changed `settings`. */
   onReload: (() => void) | undefined
   readonly #logger: Logger
   readonly #auditFile: OpenLogger | undefined
 
   /** Throws CONFIG_INVALID if the recovery user or the audit file cannot be opened. */
-  constructor({ auth, id, group }: BrokerConfig, clock: Clock, logger: Logger) {
+  constructor({ auth, metrics, id, group }: BrokerConfig, clock: Clock, logger: Logger) {
     this.#logger = logger
     this.settings = settingsOf(auth)
+    this.guardsMetrics = metrics.auth === true
     const path = auth.auditFile
     if (path !== undefined) {
       createPrivateFile(path)
@@ -44,14 +47,15 @@ export class AccessSetup {
   }
 
   /** A reload hook. The audit file is reopened at once, because rotation must not depend on the rest of the reload. */
-  prepareReload({ auth }: BrokerConfig): () => void {
+  prepareReload({ auth, metrics }: BrokerConfig): () => void {
     this.#reopenAuditFile()
     const settings = settingsOf(auth)
     return () => {
-      const before = summaryOf(this.settings)
+      const before = summaryOf(this)
       this.settings = settings
+      this.guardsMetrics = metrics.auth === true
       this.onReload?.()
-      const resource = summaryOf(settings)
+      const resource = summaryOf(this)
       if (resource !== before)
         this.audit.changed({ user: '(operator)', address: '', method: 'SIGHUP', resource, result: 'ok' })
     }
@@ -137,6 +141,10 @@ export class MemberAccess {
     return notes
   }
 
+  get guardsMetrics(): boolean {
+    return this.#options.setup.guardsMetrics
+  }
+
   /** See `MemberStatus.firstUser`. */
   get firstUser(): 'stored' | 'pending' | '' {
     const { config, directory } = this.#options
@@ -204,8 +212,8 @@ function settingsOf({ mode, recoveryUserFile }: AuthConfig): AccessSettings {
   }
 }
 
-function summaryOf({ mode, recoveryUser }: AccessSettings): string {
-  return `auth.mode ${mode}${recoveryUser === undefined ? '' : `, recovery user ${recoveryUser.accessKey}`}`
+function summaryOf({ settings: { mode, recoveryUser }, guardsMetrics }: AccessSetup): string {
+  return `auth.mode ${mode}${guardsMetrics ? ', metrics.auth' : ''}${recoveryUser === undefined ? '' : `, recovery user ${recoveryUser.accessKey}`}`
 }
 
 function createPrivateFile(path: string): void {

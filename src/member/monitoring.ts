@@ -14,6 +14,7 @@ import { addressOf } from '../routing/peer-link.ts'
 import { ProxyGate } from '../rpc/transport/proxy-gate.ts'
 import { openConsole, type ProcessParts } from './console.ts'
 import { bindEndpoint } from './listen-addresses.ts'
+import { ScrapeGuard } from './scrape-guard.ts'
 
 /** The data that an open member provides to the listener. */
 export interface Monitored extends ConsoleBackend {
@@ -40,7 +41,7 @@ export class Monitoring {
 
   /** Listens on `listen.metrics`, if that is set. Rejects with CONFIG_INVALID when the address cannot be used. */
   async listen(parts: ProcessParts): Promise<void> {
-    const { config, tls, clock, logger } = parts
+    const { config, tls, access, clock, logger } = parts
     if (config.listen.metrics === undefined) return
     const endpoint = await bindEndpoint(config, 'metrics', config.listen.metrics, { clock, logger })
     this.#console = openConsole(parts, () => this.#source)
@@ -53,6 +54,7 @@ export class Monitoring {
         console: this.#console?.handle,
         tls: () => (tls.hasCertificate ? tls.clientPort : undefined),
         proxies: new ProxyGate(config.proxyProtocol, clock, logger),
+        guard: new ScrapeGuard(access, () => (typeof this.#source === 'string' ? undefined : this.#source.access), clock),
       },
     )
   }

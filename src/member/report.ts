@@ -70,7 +70,7 @@ export function memberFacts(parts: MemberParts): MemberFacts {
         : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,
-    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode },
+    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode, metricsAuth: parts.memberAccess.guardsMetrics },
     peerTls: link.transport,
     peerLinks: link.transport.links,
     firstUser: parts.memberAccess.firstUser,

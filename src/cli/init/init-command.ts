@@ -139,12 +139,14 @@ export function addInitCommand(program: Command): void {
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
     .option('--metrics-port <PORT>', 'port of the console, /metrics, /livez and /readyz', port, METRICS_PORT)
+    .addOption(new Option('--metrics-auth', 'require a user for /metrics').conflicts(['insecure', 'secretsOnly']))
     .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
     .addOption(
       new Option('--name-servers <HOST:PORT,...>', 'use existing name servers instead of one on each host')
         .argParser(parsedBy(parseNameServers))
         .conflicts('namesrvPort'),
     )
+    .option('--no-name-servers', 'run no name server; classic clients ask the members for routes')
     .option(
       '--tls-names <HOST,...>',
       'further names in every certificate, such as that of a load balancer',
@@ -191,7 +193,11 @@ function examples(): string {
 `
 }
 
-async function runInit(request: InitRequest): Promise<void> {
+/** `--no-name-servers` gives `false`. */
+type InitOptions = Omit<InitRequest, 'nameServers'> & { readonly nameServers?: readonly string[] | false }
+
+async function runInit({ nameServers, ...options }: InitOptions): Promise<void> {
+  const request = { ...options, ...(nameServers !== undefined && { nameServers: nameServers || [] }) }
   const { out } = request
   const result = await init(request, new RealClock())
   if (result.type === 'secrets')

@@ -173,7 +173,7 @@ function securityLines(members: readonly MemberFacts[]): string[] {
   for (const { id, status } of members) {
     if (status === undefined) continue
     const { peerTlsMode = 'off', clientTlsMode = 'optional', authMode = 'off' } = status
-    const modes = `peerTls.mode ${peerTlsMode}, tls.mode ${clientTlsMode}, auth.mode ${authMode}`
+    const modes = `peerTls.mode ${peerTlsMode}, tls.mode ${clientTlsMode}, auth.mode ${authMode}${status.metricsAuth ? ', metrics.auth true' : ''}`
     ids.set(modes, [...(ids.get(modes) ?? []), id])
   }
   return [...ids].map(

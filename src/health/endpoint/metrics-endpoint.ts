@@ -14,9 +14,10 @@ const MONITORING_PATHS: ReadonlySet<string> = new Set(['/metrics', '/livez', '/r
 /** The body of a 404. */
 export const NOT_FOUND_TEXT = 'metrics are at /metrics, probes at /livez and /readyz\n'
 
-interface Answer {
+export interface Answer {
   readonly statusCode: number
   readonly text: string
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 type Page = () => string | Promise<string> | undefined
@@ -28,6 +29,15 @@ export interface EndpointExtras {
   /** The current TLS settings; `undefined` while there is no certificate. */
   readonly tls?: () => ServerTls | undefined
   readonly proxies?: ProxyGate
+  readonly guard?: MetricsGuard
+}
+
+/** Restricts `/metrics` to users. */
+export interface MetricsGuard {
+  /** While the guard is on, a probe gives no reason, because reasons name members and their addresses. */
+  readonly isOn: boolean
+  /** The answer to a scrape that must not get the page. */
+  refusal(request: IncomingMessage): Answer | undefined
 }
 
 /**
@@ -53,9 +63,12 @@ export function startMetricsEndpoint(
       if (extras.console !== undefined && !MONITORING_PATHS.has(path))
         return extras.console(request, response)
       const isRead = request.method === 'GET' || request.method === 'HEAD'
-      if (isRead && path === '/metrics') {
-        void read(page, unready).then((answer) => send(response, answer, ' version=0.0.4;'))
-      } else send(response, probe(isRead ? path : undefined, unready))
+      const guard = extras.guard?.isOn === true ? extras.guard : undefined
+      if (!isRead || path !== '/metrics')
+        return send(response, probe(isRead ? path : undefined, unready, guard === undefined))
+      const refusal = guard?.refusal(request)
+      if (refusal !== undefined) return send(response, refusal)
+      void read(page, unready).then((answer) => send(response, answer, ' version=0.0.4;'))
     },
   })
 }
@@ -65,19 +78,20 @@ export function pathOf({ url = '' }: IncomingMessage): string {
   return originFormOf(url).split('?')[0] ?? ''
 }
 
-function send(response: ServerResponse, { statusCode, text }: Answer, version = ''): void {
+function send(response: ServerResponse, { statusCode, text, headers = {} }: Answer, version = ''): void {
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
   response.setHeader('content-type', `text/plain;${version} charset=utf-8`)
   response.statusCode = statusCode
   response.end(text)
 }
 
-function probe(path: string | undefined, unready: () => string | undefined): Answer {
+function probe(path: string | undefined, unready: () => string | undefined, givesReason: boolean): Answer {
   if (path === '/livez') return { statusCode: 200, text: 'ok\n' }
   if (path !== '/readyz') return { statusCode: 404, text: NOT_FOUND_TEXT }
   const reason = unready()
   return reason === undefined
     ? { statusCode: 200, text: 'ok\n' }
-    : { statusCode: 503, text: `not ready: ${reason}\n` }
+    : { statusCode: 503, text: givesReason ? `not ready: ${reason}\n` : 'not ready\n' }
 }
 
 /** Never rejects: a scrape must not end the process. */

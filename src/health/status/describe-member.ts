@@ -90,6 +90,7 @@ export interface MemberFacts extends MembershipFacts {
     readonly peerTlsMode: PeerTlsMode
     readonly clientTlsMode: TlsMode
     readonly authMode: AuthMode
+    readonly metricsAuth?: boolean
   }
   /** Notes that do not affect the verdict. Members that report the same sentence are listed together. */
   readonly securityNotes: readonly Problem[]

@@ -142,6 +142,7 @@ async function runStep(
     case 'found':
     case 'backup':
     case 'removeCaKey':
+    case 'removeNameServer':
       return execution.run(step)
     default:
       return unreachable(step)

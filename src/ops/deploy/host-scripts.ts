@@ -6,12 +6,13 @@ import {
   brokerUnitOf,
   dataDirectoryOf,
   memberConfigPathOf,
+  NAMESRV_CONFIG_PATH,
   NAMESRV_UNIT,
   SECRET_FILES,
   SERVICE_USER,
   TARGET_UNIT,
 } from '../deployment/host-set.ts'
-import { secretPath } from '../deployment/host-files.ts'
+import { NAMESRV_PATHS, secretPath } from '../deployment/host-files.ts'
 import { CREATE_USER, INSTALL_OPTIONS, ownerCheck } from '../deployment/install-script.ts'
 import { BACKUP_TIMER_UNIT, PENDING_DIRECTORY } from './observe.ts'
 import type { HostStep, Retirement, Update } from './plan/steps.ts'
@@ -31,6 +32,8 @@ export function scriptOf(step: HostStep): string {
       return `systemctl --quiet ${step.isEnabled ? 'enable' : 'disable'} --now ${BACKUP_TIMER_UNIT}`
     case 'removeCaKey':
       return `rm -f ${secretPath(SECRET_FILES.caKey)}`
+    case 'removeNameServer':
+      return removeNameServerScript()
     default:
       return unreachable(step)
   }
@@ -67,6 +70,14 @@ function updateScript({ set, files, program, restarts, enables }: Update): strin
     ]),
     ...(enables.includes(TARGET_UNIT) ? [`systemctl start ${TARGET_UNIT}`] : []),
   ].join('\n')
+}
+
+/** The files are deleted last, because they show that the step is still needed. */
+function removeNameServerScript(): string {
+  return `if systemctl cat ${NAMESRV_UNIT} >/dev/null 2>&1; then systemctl --quiet disable --now ${NAMESRV_UNIT}; fi
+if [ -f ${NAMESRV_CONFIG_PATH} ]; then mkdir -p ${PREVIOUS_DIRECTORY}; cp -p --backup=numbered ${NAMESRV_CONFIG_PATH} ${PREVIOUS_DIRECTORY}; fi
+rm -f ${PENDING_DIRECTORY}/${NAMESRV_UNIT} ${NAMESRV_PATHS.join(' ')}
+systemctl daemon-reload`
 }
 
 /** The name may lead to another machine by now, so the script first checks the member's identity. It deletes nothing. */

@@ -65,7 +65,7 @@ export const deploymentSchema = entry({
   security: choice(['renewing', 'offlineCa', 'open'], 'renewing, offlineCa or open'),
   clientName: z.string().transform(checkedBy(parseClientName)).nullish(),
   tlsNames: listOf(host).default([]),
-  nameServers: endpoints.optional(),
+  nameServers: z.preprocess((value) => (Array.isArray(value) && value.length === 0 ? null : value), endpoints.nullable().transform((list) => list ?? [])).optional(),
   namesrvPort: port.default(CONFIG_DEFAULTS.namesrvPort),
   joins: endpoints.optional(),
   mqtt: flag.default(false),
@@ -89,6 +89,7 @@ const COMMENTS: Readonly<Record<string, string>> = {
   version: 'Edit this file, and apply it with "dledger deploy DIRECTORY".',
   clientName: 'The DNS name with which gRPC clients fail over. It needs an address record for each host.',
   tlsNames: 'Further names in every server certificate.',
+  nameServers: 'The name servers to use; [] for none. Without this key, each host runs one.',
   backupHost: 'The host that backs up the cluster every 15 minutes. With null, the timers stay as they are.',
   settings: "Keys of the members' configuration, such as: retention: { hours: 168 }",
   hostSets:

@@ -15,6 +15,7 @@ export interface ExistingCluster {
   /** The super user. `undefined` for an open cluster. */
   readonly administrator: Credentials | undefined
   readonly isOfflineCa: boolean
+  readonly hasMetricsAuth: boolean
 }
 
 export interface ExistingGroup {
@@ -46,6 +47,7 @@ export async function readExistingCluster(directory: string): Promise<ExistingCl
     administrator:
       tls === undefined ? undefined : await administratorIn(join(directory, SECRET_FILES.profile)),
     isOfflineCa: tls !== undefined && tls.caKey === undefined,
+    hasMetricsAuth: first.metrics.auth === true,
   }
 }
 

@@ -34,6 +34,14 @@ import { brokerUnit, namesrvUnit } from './systemd-units.ts'
 
 const RENDERED = new Memo<string>()
 
+/** The files that only a host with a name server has. */
+export const NAMESRV_PATHS: readonly string[] = [
+  secretPath('namesrv.key'),
+  secretPath('namesrv.crt'),
+  `/etc/systemd/system/${NAMESRV_UNIT}.service`,
+  NAMESRV_CONFIG_PATH,
+]
+
 /** The configurations, systemd units and secrets of `host`, which is one of `set.hosts`. */
 export async function hostFiles(
   set: HostSet,

@@ -23,7 +23,7 @@ export interface HostSet {
   readonly dataDirectory: string
   /** By host and group, the number of members on the member's file system. Default: all of the host's. */
   readonly diskSharedBy?: Readonly<Record<string, Readonly<Record<string, number>>>>
-  /** Existing name servers as `host:port`. `undefined`: each host runs one, on `namesrvPort`. */
+  /** Existing name servers as `host:port`; empty for none. `undefined`: each host runs one, on `namesrvPort`. */
   readonly nameServers: readonly string[] | undefined
   readonly namesrvPort: number
   /** The client addresses of a group in the cluster that these groups are to join. */

@@ -25,6 +25,7 @@ export interface InitRequest {
   readonly port: number
   readonly peerPort: number
   readonly metricsPort: number
+  readonly metricsAuth?: true
   readonly namesrvPort: number
   readonly remotingPort?: number
   readonly mqtt?: true

@@ -53,8 +53,11 @@ export async function init(given: InitRequest, clock: Pick<Clock, 'wall'>): Prom
     writeFiles(request.out, files)
     return { type: 'secrets', files: files.map(({ name }) => name) }
   }
-  const steps = remainingSteps(set, request.out, cliCommand(), serverCommand())
-  const text = deploymentText(fileOf(set, request.tlsNames ?? [], request.clusterId !== undefined))
+  const steps = remainingSteps(set, request.out, cliCommand(), serverCommand(), request.metricsAuth)
+  const text = deploymentText({
+    ...fileOf(set, request.tlsNames ?? [], request.clusterId !== undefined),
+    ...(request.metricsAuth && { settings: { metrics: { auth: true } } }),
+  })
   // The hosts' files come from the text, so that `deploy` finds nothing to change in them.
   const [described] = parseDeployment(text, DEPLOYMENT_FILE).sets
   writeFiles(request.out, [
@@ -62,7 +65,7 @@ export async function init(given: InitRequest, clock: Pick<Clock, 'wall'>): Prom
     { name: DEPLOYMENT_FILE, text, access: 'public' },
   ])
   const hasForeignNameServers =
-    secrets !== undefined && request.nameServers !== undefined && request.caDir === undefined
+    secrets !== undefined && (request.nameServers ?? []).length > 0 && request.caDir === undefined
   const stepsPath = joinPath(request.out, STEPS_FILE)
   const notices = [
     ...(secrets === undefined
@@ -81,11 +84,14 @@ function inherit(request: InitRequest, existing: ExistingCluster): InitRequest {
   if (isOpen && (request.tlsNames ?? request.offlineCa) !== undefined) {
     throw new UsageError(`the cluster in ${join} has no TLS, so --tls-names and --offline-ca do not apply`)
   }
+  if (isOpen && request.metricsAuth)
+    throw new UsageError(`the cluster in ${join} has no access control, so --metrics-auth does not apply`)
   return {
     ...request,
     cluster: existing.cluster,
     nameServers: request.nameServers ?? existing.nameServers,
     ...(isOpen ? { insecure: true } : { caDir: join }),
+    ...(existing.hasMetricsAuth && { metricsAuth: true }),
     ...(existing.isOfflineCa && { offlineCa: true }),
   }
 }

@@ -29,8 +29,10 @@ import { securityWarnings } from './init-notices.ts'
 /** The path of `sudo` lacks /usr/local on some distributions. */
 const WITH_PATH = 'env PATH=/usr/local/sbin:/usr/local/bin:/usr/bin:/bin'
 
+const SCRAPE_NOTE = `/metrics requires a user with Get on the cluster. Give Prometheus "scheme: https", ${SECRET_FILES.ca} as tls_config.ca_file, and that user's keys as basic_auth.`
+
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
-export function remainingSteps(set: HostSet, out: string, cli: string, server: string): string {
+export function remainingSteps(set: HostSet, out: string, cli: string, server: string, hasMetricsAuth = false): string {
   const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = set
   const { hosts } = set
   const founders = first?.hosts ?? hosts
@@ -62,7 +64,7 @@ export function remainingSteps(set: HostSet, out: string, cli: string, server: s
     `One command installs the program and runs all numbered steps: ${server} deploy ${localPath(out)}`,
     'To follow the steps with your own tooling, first install Node.js and the dledger package on each host.',
     `Each host must accept TCP ports ${opened.join(', ')} from the others.`,
-    `Classic clients connect to a name server, and then to ${isShared(set) ? 'ports' : 'port'} ${groups.map(({ ports }) => ports.remoting).join(', ')}.`,
+    classicNote(set),
     ...streamNotes(set, 'mqtt', { open: 'TCP or WebSocket', secure: 'TLS or secure WebSocket' }),
     ...streamNotes(set, 'amqp', { open: 'TCP', secure: 'TLS' }),
     ...securityWarnings(set),
@@ -96,6 +98,7 @@ export function remainingSteps(set: HostSet, out: string, cli: string, server: s
       : []),
     ...(joins === undefined ? [connectionSnippets(set)] : []),
     ...(isShared(set) ? addressNotes(set) : []),
+    ...(hasMetricsAuth ? [SCRAPE_NOTE] : []),
     consoleNote(set),
     ...(joins === undefined
       ? [
@@ -158,6 +161,15 @@ function unitsOf(set: HostSet, index: number): string {
   const { nameServers, joins } = set
   if (isShared(set)) return index === 0 && joins === undefined ? `${TARGET_UNIT} ${JOIN_UNIT}` : TARGET_UNIT
   return nameServers === undefined ? `${NAMESRV_UNIT} ${BROKER_UNIT}` : BROKER_UNIT
+}
+
+function classicNote(set: HostSet): string {
+  const { hosts, groups, nameServers, security } = set
+  const ports = `${isShared(set) ? 'ports' : 'port'} ${groups.map((group) => group.ports.remoting).join(', ')}`
+  if (nameServers?.length !== 0) return `Classic clients connect to a name server, and then to ${ports}.`
+  const members = hosts.map((host) => endpointOf(host, groups[0].ports.remoting)).join(';')
+  const signing = security === 'open' ? '' : ' They must sign their route queries too.'
+  return `There are no name servers. Classic clients take "${members}" as the name server address, and connect to ${ports}.${signing}`
 }
 
 function streamNotes(

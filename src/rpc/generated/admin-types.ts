@@ -268,6 +268,8 @@ export interface MemberStatus {
   readonly peerTlsMode?: string
   readonly clientTlsMode?: string
   readonly authMode?: string
+  /** The value of metrics.auth that is in effect. Absent from a member of an older version. */
+  readonly metricsAuth?: boolean
   /** The broker groups of the cluster, this one included. Empty unless the group has joined a cluster. */
   readonly brokerGroups: readonly RecordedGroup[]
   /** Only from the leader of a group that has joined. */

@@ -20,6 +20,11 @@ export const STARTS: Readonly<Record<string, readonly string[]>> = {
   'one site': [...STAGING, ...ONE_SITE],
   'replaced hosts': [...ONE_SITE, NEW_HOSTS],
   'two groups': [...ONE_SITE, NEW_GROUP],
+  'no name servers': [
+    'create conf for a,b,c; deploy conf',
+    'in conf remove the name servers; deploy conf',
+    'copy conf to copy',
+  ],
   'two sites': [...TWO_SITES, NEW_GROUP, 'cut off a,b,c', 'power off a,b,c; reconnect a,b,c'],
   'two healthy sites': TWO_SITES,
   'one site of 0.3.0': [...STAGING, ...ONE_SITE, OLD_VERSION],

@@ -10,6 +10,7 @@ export type Hosts =
   | { hosts?: undefined; sites: Record<string, string[]> }
 
 export interface DeploymentText {
+  nameServers?: []
   readonly settings: { readonly retention: Record<string, number> }
   readonly hostSets: [Hosts & { readonly groups: { readonly name: string }[] }]
 }

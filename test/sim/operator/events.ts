@@ -51,6 +51,14 @@ const EVENTS: readonly (readonly [RegExp, Event])[] = [
     (world, name, group) =>
       edit(directory(world, name), ({ hostSets }) => hostSets[0].groups.push({ name: group })),
   ],
+  [
+    /^in (\w+) (remove|restore) the name servers$/,
+    (world, name, verb) =>
+      edit(directory(world, name), (file) => {
+        if (verb === 'remove') file.nameServers = []
+        else delete file.nameServers
+      }),
+  ],
   [/^in (\w+) replace the hosts (\S+)$/, replaceLost],
   [
     /^in (\w+) list (\S+)$/,

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { unreachable } from '../../../src/base/assert.ts'
 import { BACKUP_TIMER_UNIT } from '../../../src/ops/deploy/observe.ts'
 import type { HostStep, Retirement, Update } from '../../../src/ops/deploy/plan/steps.ts'
+import { NAMESRV_PATHS } from '../../../src/ops/deployment/host-files.ts'
 import {
   brokerUnitOf,
   dataDirectoryOf,
@@ -31,6 +32,15 @@ export function runStep(session: Session, host: Host, step: HostStep): void {
       directory.data = newData(session.world, { ...identity, members: members.map((one) => one.id) })
       return undefined
     }
+    case 'removeNameServer':
+      session.point('stop the name server', host)
+      disableUnit(host, NAMESRV_UNIT)
+      delete host.pending[NAMESRV_UNIT]
+      for (const path of NAMESRV_PATHS) {
+        if (path in host.files) session.point(`delete ${posix.basename(path)}`, host)
+        delete host.files[path]
+      }
+      return undefined
     case 'backup':
     case 'removeCaKey':
       throw new Error(`the simulated deployments need no step ${step.type}`)

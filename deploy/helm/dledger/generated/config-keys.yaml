@@ -81,6 +81,7 @@ groups:
   autoCreate: true
 metrics:
   labelSetsMax: true
+  auth: true
 memory:
   limitBytes: true
 clients:

@@ -113,6 +113,18 @@ const MEMBER_RULES = [
     (from, to) => from === 0 && to > 0,
     'the metrics show the names of topics and consumer groups',
   ),
+  memberRule(
+    'metrics.auth',
+    (c) => c.metrics.auth ?? false,
+    (from, to) => from && !to,
+    'the metrics need no user',
+  ),
+  memberRule(
+    'nameServers',
+    (c) => c.nameServers,
+    (from, to) => from.length === 0 && to.length > 0,
+    'name servers give the routes to anonymous clients',
+  ),
   memberRule('listen.client', (c) => c.listen.client, widens, WIDER),
   memberRule('listen.peer', (c) => c.listen.peer, widens, WIDER),
   memberRule(

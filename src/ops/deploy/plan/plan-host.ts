@@ -1,5 +1,6 @@
 /** Compares one host with its desired files, program and units. */
 import { isDeepStrictEqual } from 'node:util'
+import { parseDocument } from 'yaml'
 import { STORE_FOLDERS } from '../../../base/file-systems.ts'
 import {
   brokerUnitOf,
@@ -17,6 +18,8 @@ import { type HostFacts, MOUNT_DROP_IN } from '../observe.ts'
 import { installedConfig } from '../installed-members.ts'
 import { assert } from '../../../base/assert.ts'
 import type { Update } from './steps.ts'
+
+const METRICS_AUTH = ['metrics', 'auth']
 
 /** The update after which the members of `groups` run with the desired files. It may be empty. */
 export function planHost(
@@ -71,6 +74,20 @@ export function afterUpdate(facts: HostFacts, { files, program, restarts, enable
     enabled: new Set([...facts.enabled, ...enables]),
     pending: new Set([...facts.pending].filter((unit) => !restarts.includes(unit))),
   }
+}
+
+/**
+ * The configuration of a member that starts before `update` has switched its host's program. Version 1.1.0 refuses
+ * `metrics.auth`, so the key waits for that update, unless an installed configuration shows that the program reads it.
+ */
+export function forInstalledProgram(text: string, update: Update, { files }: HostFacts): string {
+  const { set, program } = update
+  const hasKey = (config = ''): boolean => parseDocument(config).hasIn(METRICS_AUTH)
+  if (program === undefined || !hasKey(text)) return text
+  if (set.groups.some(({ name }) => hasKey(files.get(memberConfigPathOf(set, name))))) return text
+  const document = parseDocument(text)
+  document.deleteIn(METRICS_AUTH)
+  return document.toString({ lineWidth: 0 })
 }
 
 /** Whether a path can stand in a unit without adding a line to it. */

@@ -38,6 +38,8 @@ export function stepText(step: Step): string {
       return `${step.host}: ${step.isEnabled ? 'enable' : 'disable'} the backup timer`
     case 'removeCaKey':
       return `${step.host}: delete the CA key`
+    case 'removeNameServer':
+      return `${step.host}: stop and remove the name server; classic clients must use the members' addresses instead`
     default:
       return unreachable(step)
   }

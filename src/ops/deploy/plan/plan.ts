@@ -11,12 +11,12 @@ import {
   memberConfigPathOf,
   SECRET_FILES,
 } from '../../deployment/host-set.ts'
-import { secretPath } from '../../deployment/host-files.ts'
+import { NAMESRV_PATHS, secretPath } from '../../deployment/host-files.ts'
 import { withUploadsFirst } from '../release/check-hosts.ts'
 import { BACKUP_TIMER_UNIT } from '../observe.ts'
 import { withAbsentHosts, withoutOutdatedData } from './plan-facts.ts'
 import { type GroupPlan, planGroup } from './plan-group.ts'
-import { afterUpdate, planHost } from './plan-host.ts'
+import { afterUpdate, forInstalledProgram, planHost } from './plan-host.ts'
 import { factsOf } from '../installed-members.ts'
 import { startableHosts } from './plan-sites.ts'
 import { impairedVoters } from './spare-member.ts'
@@ -134,9 +134,10 @@ class PlanBuilder {
       this.#add({
         ...emptyUpdate(set, host),
         // A host that has had only one group lacks the unit of further groups.
-        files: whole.files.filter(
-          ({ path, before }) => paths.includes(path) || (before === undefined && path.endsWith('@.service')),
-        ),
+        files: whole.files.flatMap((file) => {
+          if (paths.includes(file.path)) return { ...file, text: forInstalledProgram(file.text, whole, factsOf(this.#facts, host)) }
+          return file.before === undefined && file.path.endsWith('@.service') ? file : []
+        }),
         restarts: joiners.map((name) => brokerUnitOf(set, name)),
       })
     }
@@ -183,7 +184,7 @@ class PlanBuilder {
     for (const host of set.hosts) this.#add(this.#updateOf(set, host, groups))
   }
 
-  finish({ hosts, security }: HostSet): void {
+  finish({ hosts, security, nameServers, joins }: HostSet): void {
     const { backupHosts } = this.#desired.deployment
     for (const host of hosts) {
       const { enabled, active, files } = factsOf(this.#facts, host)
@@ -195,6 +196,9 @@ class PlanBuilder {
         this.steps.push({ type: 'backup', host, isEnabled })
       if (security === 'offlineCa' && files.has(secretPath(SECRET_FILES.caKey)))
         this.steps.push({ type: 'removeCaKey', host })
+      // The name server on the host of a joining group belongs to another deployment.
+      if (nameServers?.length === 0 && joins === undefined && NAMESRV_PATHS.some((path) => files.has(path)))
+        this.steps.push({ type: 'removeNameServer', host })
     }
   }
 

@@ -151,6 +151,7 @@ export type HostStep =
     }
   | { readonly type: 'backup'; readonly host: string; readonly isEnabled: boolean }
   | { readonly type: 'removeCaKey'; readonly host: string }
+  | { readonly type: 'removeNameServer'; readonly host: string }
 
 export type Step =
   | HostStep
