@@ -12,5 +12,9 @@ scrape_configs:
     # List the `listen.metrics` address of every member of every broker group, and never a load balancer.
     # The README that `dledger init --groups` writes lists them.
     # Members set the labels `cluster`, `group` and `peer_id` themselves. Do not use these names as target labels.
+    # If the members have `metrics.auth: true`, add a user with Get on the cluster:
+    # scheme: https
+    # tls_config: { ca_file: ca.crt }
+    # basic_auth: { username: prometheus, password_file: secret-key }
     static_configs:
       - targets: [vm1:5557, vm2:5557, vm3:5557]

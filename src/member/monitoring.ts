@@ -54,7 +54,11 @@ export class Monitoring {
         console: this.#console?.handle,
         tls: () => (tls.hasCertificate ? tls.clientPort : undefined),
         proxies: new ProxyGate(config.proxyProtocol, clock, logger),
-        guard: new ScrapeGuard(access, () => (typeof this.#source === 'string' ? undefined : this.#source.access), clock),
+        guard: new ScrapeGuard(
+          access,
+          () => (typeof this.#source === 'string' ? undefined : this.#source.access),
+          clock,
+        ),
       },
     )
   }

@@ -70,7 +70,12 @@ export function memberFacts(parts: MemberParts): MemberFacts {
         : []),
     ],
     nameServerFailures: parts.nameServerFailures.current,
-    securityModes: { peerTlsMode: tls.peers.mode, clientTlsMode: tls.mode, authMode: access.mode, metricsAuth: parts.memberAccess.guardsMetrics },
+    securityModes: {
+      peerTlsMode: tls.peers.mode,
+      clientTlsMode: tls.mode,
+      authMode: access.mode,
+      metricsAuth: parts.memberAccess.guardsMetrics,
+    },
     peerTls: link.transport,
     peerLinks: link.transport.links,
     firstUser: parts.memberAccess.firstUser,

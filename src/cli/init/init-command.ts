@@ -139,7 +139,9 @@ export function addInitCommand(program: Command): void {
     )
     .option('--peer-port <PORT>', 'replication port', port, CONFIG_DEFAULTS.peerPort)
     .option('--metrics-port <PORT>', 'port of the console, /metrics, /livez and /readyz', port, METRICS_PORT)
-    .addOption(new Option('--metrics-auth', 'require a user for /metrics').conflicts(['insecure', 'secretsOnly']))
+    .addOption(
+      new Option('--metrics-auth', 'require a user for /metrics').conflicts(['insecure', 'secretsOnly']),
+    )
     .option('--namesrv-port <PORT>', 'name server port', port, CONFIG_DEFAULTS.namesrvPort)
     .addOption(
       new Option('--name-servers <HOST:PORT,...>', 'use existing name servers instead of one on each host')

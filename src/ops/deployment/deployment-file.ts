@@ -65,7 +65,12 @@ export const deploymentSchema = entry({
   security: choice(['renewing', 'offlineCa', 'open'], 'renewing, offlineCa or open'),
   clientName: z.string().transform(checkedBy(parseClientName)).nullish(),
   tlsNames: listOf(host).default([]),
-  nameServers: z.preprocess((value) => (Array.isArray(value) && value.length === 0 ? null : value), endpoints.nullable().transform((list) => list ?? [])).optional(),
+  nameServers: z
+    .preprocess(
+      (value) => (Array.isArray(value) && value.length === 0 ? null : value),
+      endpoints.nullable().transform((list) => list ?? []),
+    )
+    .optional(),
   namesrvPort: port.default(CONFIG_DEFAULTS.namesrvPort),
   joins: endpoints.optional(),
   mqtt: flag.default(false),

@@ -32,7 +32,13 @@ const WITH_PATH = 'env PATH=/usr/local/sbin:/usr/local/bin:/usr/bin:/bin'
 const SCRAPE_NOTE = `/metrics requires a user with Get on the cluster. Give Prometheus "scheme: https", ${SECRET_FILES.ca} as tls_config.ca_file, and that user's keys as basic_auth.`
 
 /** The steps for files that were written to `out`. `cli` and `server` are how this user runs the two programs. */
-export function remainingSteps(set: HostSet, out: string, cli: string, server: string, hasMetricsAuth = false): string {
+export function remainingSteps(
+  set: HostSet,
+  out: string,
+  cli: string,
+  server: string,
+  hasMetricsAuth = false,
+): string {
   const { groups, nameServers, namesrvPort, security, joins, sites: [first, standby] = [] } = set
   const { hosts } = set
   const founders = first?.hosts ?? hosts

@@ -9,7 +9,15 @@ import type { Desired, Facts, Step } from '../deploy/plan/steps.ts'
 import { neighborsOf } from '../deployment/host-set.ts'
 
 /** The steps that a canary plan may have. The others change a group's members or data, which a later deploy cannot undo. */
-const REVERSIBLE: readonly Step['type'][] = ['record', 'upload', 'update', 'place', 'backup', 'removeCaKey', 'removeNameServer']
+const REVERSIBLE: readonly Step['type'][] = [
+  'record',
+  'upload',
+  'update',
+  'place',
+  'backup',
+  'removeCaKey',
+  'removeNameServer',
+]
 
 /** Finds a restart that its group cannot serve without. */
 export function classifyRestarts(

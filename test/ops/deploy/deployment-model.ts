@@ -8,6 +8,7 @@ import type { Plan } from '../../../src/ops/deploy/plan/plan.ts'
 import type { Desired, Facts } from '../../../src/ops/deploy/plan/steps.ts'
 import { advising, intentOf } from '../../../src/ops/situation/admit.ts'
 import { observeGroups } from '../../../src/ops/deploy/deployed-cluster.ts'
+import { NAMESRV_PATHS } from '../../../src/ops/deployment/host-files.ts'
 import { brokerUnitOf, memberConfigPathOf } from '../../../src/ops/deployment/host-set.ts'
 import { hostsOf, parseDeployment, type Deployment } from '../../../src/ops/deployment/deployment.ts'
 import { state } from '../../cli/made-up.ts'
@@ -232,6 +233,11 @@ export class DeploymentModel {
     const host = this.host(step.host)
     if (step.type === 'update') return this.#update(step, host)
     if (step.type === 'retire') return this.#act(() => host.active.delete(brokerUnitOf(step.set, step.group)))
+    if (step.type === 'removeNameServer')
+      return this.#act(() => {
+        for (const units of [host.active, host.enabled]) units.delete('dledger-namesrv')
+        for (const path of NAMESRV_PATHS) host.files.delete(path)
+      })
     if (this.groups.has(step.group)) this.faults.push('a second founding')
     const { id, members } = installedConfig(host.files.get(memberConfigPathOf(step.set, step.group)))
     this.#act(() =>

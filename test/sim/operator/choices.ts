@@ -1,7 +1,7 @@
 /** The situations from which sequences start, and the steps that can follow a given state. */
 import { MOUNT_DROP_IN } from '../../../src/ops/deploy/observe.ts'
 import { RECORD_FILE } from '../../../src/ops/record/deployment-record.ts'
-import { fileOf, groupsIn, hostsIn } from './edits.ts'
+import { type DeploymentText, fileOf, groupsIn, hostsIn } from './edits.ts'
 import { directory } from './events.ts'
 import { isInformed } from './informed.ts'
 import { dataIn, memberDataIn } from './messages.ts'
@@ -177,8 +177,12 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
       : [`in ${name} add g1; ${deploy}`]),
     ...restores,
     ...(name === 'conf'
-      ? [`in ${name} raise ${setting}; ${deploy} --canary`, ...(isApplied ? renumberings(world, hosts) : [])]
+      ? [
+          `in ${name} raise ${setting}; ${deploy} --canary`,
+          ...(isApplied ? renumberings(world, hosts, file) : []),
+        ]
       : []),
+    ...(name === 'conf' && file.nameServers ? [`in ${name} restore the name servers; ${deploy}`] : []),
     ...(name === 'conf' ? [`upgrade the workstation; ${deploy}`] : [`pull ${name}`]),
     ...(name === 'conf' && isApplied && spare.length >= 3 && sites.length === 0
       ? [`${replace(0, 3)}; restore ${name} --from /backups`]
@@ -190,7 +194,7 @@ function commandsFrom(world: World, name: string, setting: string): string[] {
 }
 
 /** One host, or all of them, get new addresses. Deploy recognizes a moved host only by its record. */
-function renumberings(world: World, hosts: readonly string[]): string[] {
+function renumberings(world: World, hosts: readonly string[], file: DeploymentText): string[] {
   if (
     hosts.some(
       (host) =>
@@ -198,9 +202,11 @@ function renumberings(world: World, hosts: readonly string[]): string[] {
     )
   )
     return []
+  // Several groups that have all moved find each other only through name servers.
+  const restoring = file.nameServers && groupsIn(file).length > 1 ? 'in conf restore the name servers; ' : ''
   return [hosts.slice(0, 1), hosts].map(
     (moved) =>
-      `renumber ${moved.join()}; in conf replace ${moved.join()} with ${moved.map((host) => `${host}2`).join()}; deploy conf`,
+      `renumber ${moved.join()}; ${moved === hosts ? restoring : ''}in conf replace ${moved.join()} with ${moved.map((host) => `${host}2`).join()}; deploy conf`,
   )
 }
 

@@ -24,6 +24,19 @@ const CASES: readonly (readonly [claim: string, start: string, steps: readonly s
     'one site',
     ['recover conf --host c while a,b refuse client-port'],
   ],
+  [
+    'groups without name servers get them back for a move',
+    'no name servers',
+    [
+      'in conf add g1; deploy conf',
+      'renumber a,b,c; in conf restore the name servers; in conf replace a,b,c with a2,b2,c2; deploy conf',
+    ],
+  ],
+  [
+    'an interrupted removal of the name servers continues',
+    'one site',
+    ['in conf remove the name servers; deploy conf; killed before b: delete namesrv.yaml'],
+  ],
   ['a recovery accepts silent members', 'one site', ['power off a,b', 'recover conf --host c']],
   [
     'a restore onto new hosts stops at old hosts that reject ssh',

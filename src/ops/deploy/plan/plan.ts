@@ -135,7 +135,8 @@ class PlanBuilder {
         ...emptyUpdate(set, host),
         // A host that has had only one group lacks the unit of further groups.
         files: whole.files.flatMap((file) => {
-          if (paths.includes(file.path)) return { ...file, text: forInstalledProgram(file.text, whole, factsOf(this.#facts, host)) }
+          if (paths.includes(file.path))
+            return { ...file, text: forInstalledProgram(file.text, whole, factsOf(this.#facts, host)) }
           return file.before === undefined && file.path.endsWith('@.service') ? file : []
         }),
         restarts: joiners.map((name) => brokerUnitOf(set, name)),

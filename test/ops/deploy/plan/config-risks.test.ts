@@ -26,6 +26,8 @@ test.each([
   ['listen.metrics', '', 'listen: {metrics: "a:9464"}'],
   ['listen.peer', '', 'listen: {peer: "0.0.0.0:40911"}'],
   ['remoting.listen', 'remoting: {}', 'remoting: {listen: "[::]:10911"}'],
+  ['metrics.auth', 'auth: {mode: enforce}, metrics: {auth: true}', 'auth: {mode: enforce}'],
+  ['nameServers', '', 'nameServers: ["a:9876"]'],
   ['metrics.labelSetsMax', 'metrics: {labelSetsMax: 0}', ''],
   ['proxyProtocol.from', '', 'proxyProtocol: {from: [10.0.0.0/8]}'],
   [

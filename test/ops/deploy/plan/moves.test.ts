@@ -55,6 +55,12 @@ test('all hosts of two groups move in one deploy, and keep their members and mou
   expect(station.model.faults).toEqual([])
 })
 
+test('two groups cannot move entirely without name servers', async () => {
+  const { station, conf } = await allMoved()
+  edit(conf, 'cluster: c', 'cluster: c\nnameServers: []')
+  await expect(station.deploy(conf)).rejects.toThrow('Deploy without "nameServers: []"')
+})
+
 test('a move that is interrupted at any point is finished by a repeat', { timeout: 120_000 }, async () => {
   let point = 0
   for (let isCut = true; isCut; point++) {

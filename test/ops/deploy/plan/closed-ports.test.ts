@@ -1,0 +1,56 @@
+/** The plans of a deployment with guarded metrics, or without name servers. */
+import { expect, test } from 'vitest'
+import { stepText } from '../../../../src/ops/deploy/plan/plan-text.ts'
+import { updatesIn } from '../../../../src/ops/deploy/plan/plan-marks.ts'
+import { DeploymentModel, deploymentOf } from '../deployment-model.ts'
+
+const NONE = 'nameServers: [],'
+const GUARDED = 'settings: {auth: {mode: enforce}, metrics: {auth: true}},'
+
+test('name servers are removed after the members have stopped using them, and are added again', async () => {
+  const [model, usual, without] = [
+    new DeploymentModel(),
+    deploymentOf('a, b, c'),
+    deploymentOf('a, b, c', '', NONE),
+  ]
+  await model.deploy(usual)
+  const { steps } = await model.plan(without)
+  expect(steps.map(({ type }) => type)).toEqual([
+    ...Array(3).fill('update'),
+    ...Array(3).fill('removeNameServer'),
+  ])
+  expect(steps.map(stepText).at(-1)).toContain('c: stop and remove the name server')
+  await model.deploy(without)
+  expect((await model.plan(without)).steps).toEqual([])
+  await model.deploy(usual)
+  expect(model.host('a').active).toContain('dledger-namesrv')
+  expect(model.faults).toEqual([])
+})
+
+test('only an empty list means no name servers', () => {
+  expect(() => deploymentOf('a', '', 'nameServers: "",')).toThrow('give at least one address')
+})
+
+test('metrics.auth is refused without access control', () => {
+  expect(() => deploymentOf('a', '', 'settings: {metrics: {auth: true}},')).toThrow(
+    /metrics\.auth.*"auth\.mode" is enforce/,
+  )
+})
+
+test('a member that starts with the former program does not get metrics.auth', async () => {
+  const model = new DeploymentModel()
+  await model.deploy(deploymentOf('a, b, c', '{name: g1}'), '1.1.0')
+  model.host('c').identities.delete('g1')
+  model.host('c').active.delete('dledger-broker@g1')
+  const { steps } = await model.plan(deploymentOf('a, b, c', '{name: g1}', GUARDED), '1.2.0')
+  const writes = updatesIn(steps)
+    .filter(({ host }) => host === 'c')
+    .map(({ program, files }) => [
+      program,
+      files.find(({ path }) => path.endsWith('g1.yaml'))?.text.includes('auth: true'),
+    ])
+  expect(writes.slice(0, 2)).toEqual([
+    [undefined, false],
+    ['1.2.0', true],
+  ])
+})
