@@ -1,7 +1,7 @@
 /** The files of `init --metrics-auth --no-name-servers` open no port that serves an anonymous request, other than probes. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { get as getPlaintext, type IncomingMessage } from 'node:http'
 import { get, request as send } from 'node:https'
 import { connect as connectPlaintext, type Socket } from 'node:net'
@@ -47,6 +47,25 @@ async function replyTo(socket: Socket, bytes: Uint8Array): Promise<Buffer> {
 
 function overTls(port: number): Socket {
   return connect({ host: HOST, port, ca: site.read('ca.crt') })
+}
+
+/** The TCP and UDP ports on which a process listens, in ascending order. */
+function listeningPorts(pid: number): number[] {
+  const files = readdirSync(`/proc/${pid}/fd`).flatMap((fd) => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${fd}`)
+    } catch {
+      // The descriptor was closed after the listing.
+      return []
+    }
+  })
+  return ['tcp', 'tcp6', 'udp', 'udp6']
+    .map((table) => `/proc/${pid}/net/${table}`)
+    .flatMap((path) => (existsSync(path) ? readFileSync(path, 'utf8').trim().split('\n') : []))
+    .map((line) => line.trim().split(/\s+/))
+    .filter((row) => row[2]?.endsWith(':0000') && files.includes(`socket:[${row[9]}]`))
+    .map(([, local = '']) => Number.parseInt(local.slice(-4), 16))
+    .sort((a, b) => a - b)
 }
 
 async function refusesRoutes(port: number): Promise<void> {
@@ -101,17 +120,8 @@ test('every listening port refuses an anonymous request', async () => {
     },
   }
   expect(readdirSync(site.path(HOST)).filter((name) => name.includes('namesrv'))).toEqual([])
-  const sockets = execFileSync('ss', ['-Hlntup'], { encoding: 'utf8' }).split('\n')
-  for (const [host, { pid }] of site.members) {
-    const listening = sockets
-      .filter((line) => line.includes(`pid=${pid},`))
-      .map((line) => line.split(/\s+/)[4])
-    expect(listening.sort()).toEqual(
-      Object.keys(checks)
-        .map((port) => `${host}:${port}`)
-        .sort(),
-    )
-  }
+  for (const { pid = 0 } of site.members.values())
+    expect(listeningPorts(pid)).toEqual(Object.keys(checks).map(Number))
   for (const check of Object.values(checks)) await check()
   expect(site.read(HOST, 'member.log')).toMatch(/"method":"GET \/metrics".*access refused/)
 })

@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -21,7 +22,7 @@ import {
   INSTALL_SCRIPT,
   SECRET_FILES,
 } from '../deployment/host-set.ts'
-import { configurationFiles, secretPath } from '../deployment/host-files.ts'
+import { configurationFiles, NAMESRV_PATHS, secretPath } from '../deployment/host-files.ts'
 import { installScript } from '../deployment/install-script.ts'
 
 /** No host name can equal it, because host names are in lower case. */
@@ -77,6 +78,8 @@ function refreshHost(
   const files = configurationFiles(set, host)
   for (const { path, text, access } of [...files, ...secrets])
     write(join(directory, basename(path)), text, access === 'public' ? 0o644 : 0o600)
+  if (set.nameServers?.length === 0)
+    for (const path of NAMESRV_PATHS) rmSync(join(directory, basename(path)), { force: true })
   const kept = readdirSync(directory)
     .filter((name) => /\.(?:crt|key)$/.test(name) || name === SECRET_FILES.firstUser)
     .filter((name) => name !== SECRET_FILES.caKey || set.security === 'renewing')

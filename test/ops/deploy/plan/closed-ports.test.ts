@@ -1,8 +1,11 @@
 /** The plans of a deployment with guarded metrics, or without name servers. */
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { stepText } from '../../../../src/ops/deploy/plan/plan-text.ts'
 import { updatesIn } from '../../../../src/ops/deploy/plan/plan-marks.ts'
 import { DeploymentModel, deploymentOf } from '../deployment-model.ts'
+import { directoryWith, edit, Workstation } from '../workstation.ts'
 
 const NONE = 'nameServers: [],'
 const GUARDED = 'settings: {auth: {mode: enforce}, metrics: {auth: true}},'
@@ -25,6 +28,14 @@ test('name servers are removed after the members have stopped using them, and ar
   await model.deploy(usual)
   expect(model.host('a').active).toContain('dledger-namesrv')
   expect(model.faults).toEqual([])
+})
+
+test('the directory loses the files of removed name servers', async () => {
+  const [station, conf] = [new Workstation(), directoryWith()]
+  await station.deploy(conf)
+  edit(conf, 'cluster: c', 'cluster: c\nnameServers: []')
+  await station.deploy(conf)
+  expect(readdirSync(join(conf, 'a')).filter((name) => name.includes('namesrv'))).toEqual([])
 })
 
 test('only an empty list means no name servers', () => {
