@@ -1,6 +1,6 @@
 /** Compares one host with its desired files, program and units. */
 import { isDeepStrictEqual } from 'node:util'
-import { parseDocument } from 'yaml'
+import { stringify } from 'yaml'
 import { STORE_FOLDERS } from '../../../base/file-systems.ts'
 import {
   brokerUnitOf,
@@ -14,12 +14,11 @@ import {
   TARGET_UNIT,
 } from '../../deployment/host-set.ts'
 import { configurationFiles } from '../../deployment/host-files.ts'
+import { isSection, withSettings } from '../../deployment/settings.ts'
 import { type HostFacts, MOUNT_DROP_IN } from '../observe.ts'
 import { installedConfig } from '../installed-members.ts'
 import { assert } from '../../../base/assert.ts'
 import type { Update } from './steps.ts'
-
-const METRICS_AUTH = ['metrics', 'auth']
 
 /** The update after which the members of `groups` run with the desired files. It may be empty. */
 export function planHost(
@@ -82,12 +81,13 @@ export function afterUpdate(facts: HostFacts, { files, program, restarts, enable
  */
 export function forInstalledProgram(text: string, update: Update, { files }: HostFacts): string {
   const { set, program } = update
-  const hasKey = (config = ''): boolean => parseDocument(config).hasIn(METRICS_AUTH)
+  const hasKey = (config: string | undefined): boolean => {
+    const metrics = installedConfig(config)?.['metrics']
+    return isSection(metrics) && 'auth' in metrics
+  }
   if (program === undefined || !hasKey(text)) return text
   if (set.groups.some(({ name }) => hasKey(files.get(memberConfigPathOf(set, name))))) return text
-  const document = parseDocument(text)
-  document.deleteIn(METRICS_AUTH)
-  return document.toString({ lineWidth: 0 })
+  return stringify(withSettings(installedConfig(text) ?? {}, { metrics: { auth: null } }), { lineWidth: 0 })
 }
 
 /** Whether a path can stand in a unit without adding a line to it. */
