@@ -1,5 +1,6 @@
 /** Compares one host with its desired files, program and units. */
 import { isDeepStrictEqual } from 'node:util'
+import { stringify } from 'yaml'
 import { STORE_FOLDERS } from '../../../base/file-systems.ts'
 import {
   brokerUnitOf,
@@ -13,6 +14,7 @@ import {
   TARGET_UNIT,
 } from '../../deployment/host-set.ts'
 import { configurationFiles } from '../../deployment/host-files.ts'
+import { isSection, withSettings } from '../../deployment/settings.ts'
 import { type HostFacts, MOUNT_DROP_IN } from '../observe.ts'
 import { installedConfig } from '../installed-members.ts'
 import { assert } from '../../../base/assert.ts'
@@ -71,6 +73,21 @@ export function afterUpdate(facts: HostFacts, { files, program, restarts, enable
     enabled: new Set([...facts.enabled, ...enables]),
     pending: new Set([...facts.pending].filter((unit) => !restarts.includes(unit))),
   }
+}
+
+/**
+ * The configuration of a member that starts before `update` has switched its host's program. Version 1.1.0 refuses
+ * `metrics.auth`, so the key waits for that update, unless an installed configuration shows that the program reads it.
+ */
+export function forInstalledProgram(text: string, update: Update, { files }: HostFacts): string {
+  const { set, program } = update
+  const hasKey = (config: string | undefined): boolean => {
+    const metrics = installedConfig(config)?.['metrics']
+    return isSection(metrics) && 'auth' in metrics
+  }
+  if (program === undefined || !hasKey(text)) return text
+  if (set.groups.some(({ name }) => hasKey(files.get(memberConfigPathOf(set, name))))) return text
+  return stringify(withSettings(installedConfig(text) ?? {}, { metrics: { auth: null } }), { lineWidth: 0 })
 }
 
 /** Whether a path can stand in a unit without adding a line to it. */
