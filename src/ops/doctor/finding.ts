@@ -13,6 +13,7 @@ export type Check =
   | 'directory'
   | 'fsync'
   | 'space'
+  | 'encryption'
   | 'descriptors'
   | 'memory'
 

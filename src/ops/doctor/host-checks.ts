@@ -5,6 +5,7 @@ import { listenersOf } from '../../config/listeners.ts'
 import type { MemberStatus } from '../../rpc/generated/admin-types.ts'
 import { checkNames, checkPorts, partsOf, resolveAll } from './address-checks.ts'
 import { checkClocks } from './clock-check.ts'
+import { checkEncryption } from './encryption-check.ts'
 import { checkHostFailover } from './failover-checks.ts'
 import { about, ACCESS_ADVICE, type Finding } from './finding.ts'
 import { checkFrames } from './frame-checks.ts'
@@ -81,6 +82,7 @@ export async function checkHost(config: BrokerConfig, probes: Probes): Promise<F
         )
       : []),
     ...(await checkDisk(config, probes)),
+    ...(await checkEncryption(config.dataFolder, probes)),
     running?.descriptorLimit === undefined
       ? checkDescriptors('this shell', probes.descriptorLimit())
       : checkDescriptors(`member ${running.id}`, running.descriptorLimit),

@@ -33,6 +33,7 @@ import { hasCode } from '../../store/has-code.ts'
 import { RealClock } from '../../store/real-clock.ts'
 import { portOwner } from '../dev/port-check.ts'
 import { memberUser, ownershipFault } from '../member/member-user.ts'
+import { cryptVolumesOf, swapAreas } from './dm-crypt.ts'
 
 const PROBE_MS_MAX = 5_000
 const LINK_MS_MAX = 30_000
@@ -98,6 +99,9 @@ export interface Probes {
   /** The durations of appends with fdatasync, in milliseconds and ascending. */
   syncTimes(directory: string): Promise<Probed<readonly number[]>>
   space(directory: string): Promise<Probed<DiskSpace & { readonly isInMemory: boolean }>>
+  /** The dm-crypt volumes that hold all of a file, a directory or a block device. */
+  cryptVolumes(path: string): Promise<Probed<readonly string[]>>
+  swapAreas(): Promise<Probed<readonly string[]>>
   descriptorLimit(): number
   /** The physical memory of this host. */
   memoryBytes(): number
@@ -142,6 +146,8 @@ export const SYSTEM_PROBES: Probes = {
       ...(await diskSpace(directory)),
       isInMemory: MEMORY_FILE_SYSTEMS.includes((await statfs(directory)).type),
     })),
+  cryptVolumes: (path) => bounded(() => cryptVolumesOf(path)),
+  swapAreas: () => bounded(() => swapAreas()),
   descriptorLimit: () => processDescriptors().limit,
   memoryBytes: totalmem,
 }

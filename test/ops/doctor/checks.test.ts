@@ -65,6 +65,8 @@ const HEALTHY: Probes = {
   otherDisks: () => ok([]),
   syncTimes: () => ok([1, 2, 3]),
   space: () => ok({ freeBytes: 50 * GIB, totalBytes: 100 * GIB, isInMemory: false }),
+  cryptVolumes: () => ok([]),
+  swapAreas: () => ok([]),
   descriptorLimit: () => 65_536,
   memoryBytes: () => 16 * GIB,
 }
@@ -149,6 +151,30 @@ test.each<[string, Partial<Probes>, string]>([
   ['few descriptors in this shell only', { ...member2({}), descriptorLimit: () => 64 }, ''],
 ])('doctor -c: %s', async (_name, probes, expected) => {
   expect(problemsOf(await checkHost(CONFIG, { ...HEALTHY, ...probes }))).toBe(expected)
+})
+
+test('doctor -c reports dm-crypt or "unknown" for each store directory and swap area, and never warns', async () => {
+  const report = async (probes: Partial<Probes>): Promise<string[]> => {
+    const findings = await checkHost(CONFIG, { ...HEALTHY, ...probes })
+    expect(problemsOf(findings)).toBe('')
+    return findings
+      .filter(({ check }) => check === 'encryption')
+      .map((one) => `${one.subject}: ${one.message}`)
+  }
+  expect(
+    await report({
+      cryptVolumes: (path) =>
+        path.endsWith('index') ? failed('EACCES') : ok(path.endsWith('tables') ? [] : ['a', 'b']),
+      swapAreas: () => ok(['/dev/dm-1']),
+    }),
+  ).toEqual([
+    '/data/member/log: on dm-crypt (a, b)',
+    '/data/member/tables: unknown: only dm-crypt is visible from this host',
+    '/data/member/index: unknown: EACCES',
+    'swap /dev/dm-1: on dm-crypt (a, b)',
+  ])
+  expect(await report({})).toContain('swap: none is in use')
+  expect(await report({ swapAreas: () => failed('ENOENT') })).toContain('swap: unknown: ENOENT')
 })
 
 const NAME = { failover: { name: 'a.example' } }
