@@ -29,6 +29,8 @@ const POLL_MS = 100
  */
 const KERNEL_OPTIONS =
   'console=ttyS0 quiet panic=-1 norandmaps mitigations=off cryptomgr.notests no_timer_check'
+/** The cipher is the default one. The default key derivation would take minutes under emulation. */
+const LUKS_OPTIONS = '--type luks2 --pbkdf pbkdf2 --pbkdf-force-iterations 1000'
 
 export class Guest {
   readonly #folder = mkdtempSync(join(tmpdir(), 'dledger-guest-'))
@@ -41,12 +43,12 @@ export class Guest {
     onHost('test/machines/guest/build-image.sh', process.execPath, this.#folder)
   }
 
-  /** Adds an empty disk, a terminal and a port, which exist from the next boot. */
-  async addDevices(fileSystem: FileSystem): Promise<Devices> {
-    const name = `${fileSystem}-${this.#servers.length}`
+  /** Adds a disk that is blank or has an empty `fileSystem`, a terminal and a port. They exist from the next boot. */
+  async addDevices(fileSystem: FileSystem | null): Promise<Devices> {
+    const name = `${fileSystem ?? 'disk'}-${this.#servers.length}`
     const path = join(this.#folder, name)
     onHost('truncate', '--size=2G', path)
-    onHost(`mkfs.${fileSystem}`, '-q', path)
+    if (fileSystem !== null) onHost(`mkfs.${fileSystem}`, '-q', path)
     // QEMU records a new qcow2 cluster only at a flush. With one block a cluster, a cut also loses unflushed appends.
     onHost('qemu-img', 'convert', '-f', 'raw', '-O', 'qcow2', '-o', 'cluster_size=4k', path, `${path}.qcow2`)
     rmSync(path)
@@ -83,6 +85,12 @@ export class Guest {
     const status = this.#nextStatus(command)
     this.#qemu?.stdin?.write(`${command}\n`)
     if ((await status) !== 0) throw this.#failure(`${command} failed`, this.#consoleFile)
+  }
+
+  /** Opens the LUKS volume on `disk` as /dev/mapper/`name`. With `isNew`, first creates it. */
+  async unlock(disk: string, name: string, { isNew }: { readonly isNew: boolean }): Promise<void> {
+    if (isNew) await this.run(`printf key | cryptsetup luksFormat -q ${LUKS_OPTIONS} --key-file - ${disk}`)
+    await this.run(`printf key | cryptsetup open --key-file - ${disk} ${name}`)
   }
 
   /** Waits for a match in the text that the guest appends to `logFile` after this call. */

@@ -3,9 +3,9 @@
  * cut. Boots are the main cost, so each test continues on the guest that the previous one left running.
  */
 import { once } from 'node:events'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type FileSystem, Guest } from './guest.ts'
-import { GuestMember, SEGMENT_BYTES } from './guest-member.ts'
+import { GuestMember, SEGMENT_BYTES, type Volume } from './guest-member.ts'
 import { ENTRY_BYTES, Workload, type Writes } from './workload.ts'
 
 interface Subject {
@@ -22,57 +22,62 @@ const NO_WRITEBACK = 'vm.dirty_writeback_centisecs=0 fs.xfs.xfssyncd_centisecs=7
 const EAGER_WRITEBACK = 'vm.dirty_writeback_centisecs=50 vm.dirty_expire_centisecs=50'
 
 let guest: Guest
-const subjects: Subject[] = []
+let subjects: Subject[]
 
-beforeAll(async () => {
-  guest = new Guest()
-  for (const fileSystem of ['ext4', 'xfs'] as const) {
-    const member = new GuestMember(guest, fileSystem, await guest.addDevices(fileSystem))
-    subjects.push({ member, workload: new Workload(member.endpoint) })
-  }
-  await boot()
-  await onEach(({ workload }) => workload.create())
-})
-
-afterAll(() => guest?.remove())
-
-test('a new member loses nothing if only what it synced reaches the disk', async () => {
-  await cutUnderLoad('ext4')
-  await boot()
-  await expectNothingMissing()
-})
-
-test('a recovered member loses nothing if the kernel also writes back unsynced data', async () => {
-  await guest.run(`sysctl -w ${EAGER_WRITEBACK}`)
-  await cutUnderLoad('xfs')
-  await boot()
-  await expectNothingMissing()
-})
-
-test('a member loses nothing soon after it has started a new segment', async () => {
-  await onEach(({ workload }) => workload.fillLedger(SEGMENT_BYTES / ENTRY_BYTES - LOAD.entries + 1))
-  await cutUnderLoad('ext4')
-  // The control needs a boot without syncs, which makes no difference to reading.
-  await boot({ syncs: false })
-  await expectNothingMissing()
-  await onEach(({ member }) => guest.run(`test $(ls /${member.fileSystem}/data/log/*.segment | wc -l) -ge 2`))
-})
-
-test('control: a member without syncs starts again, and lacks the writes since the last flush', async () => {
-  // Freezing flushes a consistent state. If only parts of a later one survived, the member could refuse to start.
-  await onEach(({ member: { fileSystem } }) =>
-    guest.run(`fsfreeze --freeze /${fileSystem}; fsfreeze --unfreeze /${fileSystem}`),
-  )
-  const flushed = new Set(subjects.flatMap(({ workload }) => Object.values(workload.acknowledged).flat()))
-  await cutUnderLoad('xfs')
-  await boot()
-  await onEach(async (subject) => {
-    const missing = await findMissing(subject)
-    for (const kind of ['messages', 'entries'] as const) {
-      const unflushed = subject.workload.acknowledged[kind].filter((digest) => !flushed.has(digest))
-      expect(unflushed.length).toBeGreaterThanOrEqual(LOAD[kind])
-      expect(missing[kind], `missing ${kind} on ${subject.member.fileSystem}`).toEqual(unflushed)
+describe.each<Volume>(['plain', 'dm-crypt'])('on a %s volume', (volume) => {
+  beforeAll(async () => {
+    guest = new Guest()
+    subjects = []
+    for (const fileSystem of ['ext4', 'xfs'] as const) {
+      const member = await GuestMember.add(guest, fileSystem, volume)
+      subjects.push({ member, workload: new Workload(member.endpoint) })
     }
+    await boot()
+    await onEach(({ workload }) => workload.create())
+  })
+
+  afterAll(() => guest?.remove())
+
+  test('a new member loses nothing if only what it synced reaches the disk', async () => {
+    await cutUnderLoad('ext4')
+    await boot()
+    await expectNothingMissing()
+  })
+
+  test('a recovered member loses nothing if the kernel also writes back unsynced data', async () => {
+    await guest.run(`sysctl -w ${EAGER_WRITEBACK}`)
+    await cutUnderLoad('xfs')
+    await boot()
+    await expectNothingMissing()
+  })
+
+  test('a member loses nothing soon after it has started a new segment', async () => {
+    await onEach(({ workload }) => workload.fillLedger(SEGMENT_BYTES / ENTRY_BYTES - LOAD.entries + 1))
+    await cutUnderLoad('ext4')
+    // The control needs a boot without syncs, which makes no difference to reading.
+    await boot({ syncs: false })
+    await expectNothingMissing()
+    await onEach(({ member }) =>
+      guest.run(`test $(ls /${member.fileSystem}/data/log/*.segment | wc -l) -ge 2`),
+    )
+  })
+
+  test('control: a member without syncs starts again, and lacks the writes since the last flush', async () => {
+    // Freezing flushes a consistent state. If only parts of a later one survived, the member could refuse to start.
+    await onEach(({ member: { fileSystem } }) =>
+      guest.run(`fsfreeze --freeze /${fileSystem}; fsfreeze --unfreeze /${fileSystem}`),
+    )
+    const flushed = new Set(subjects.flatMap(({ workload }) => Object.values(workload.acknowledged).flat()))
+    await cutUnderLoad('xfs')
+    await boot()
+    await onEach(async (subject) => {
+      const missing = await findMissing(subject)
+      for (const kind of ['messages', 'entries'] as const) {
+        const unflushed = subject.workload.acknowledged[kind].filter((digest) => !flushed.has(digest))
+        expect(unflushed.length).toBeGreaterThanOrEqual(LOAD[kind])
+        expect(missing[kind], `missing ${kind} on ${subject.member.fileSystem}`).toEqual(unflushed)
+      }
+    })
   })
 })
 
