@@ -1,6 +1,7 @@
 /**
  * `npm run archive [-- DIR]`: writes dledger-VERSION-linux-ARCH.tar.gz to DIR (default: the clone) and prints its path.
  * The archive holds the installed package and the Node that runs this script, so a host needs neither Node nor npm.
+ * Its SBOM and checksums are written beside it.
  */
 import { execFileSync } from 'node:child_process'
 import {
@@ -14,6 +15,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { writeSbomAndChecksums } from './sbom.mjs'
 import { giveUp, npmProgram, ROOT, run, setUp } from './setup.mjs'
 
 /** The C and C++ runtime, which a host is expected to have. */
@@ -50,6 +52,7 @@ const archive = join(directory, `${name}.tar.gz`)
 // The service user must be able to read the files, whatever the umask is here.
 const ownership = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u+rw,go=rX']
 execFileSync('tar', ['-C', stage, ...ownership, '-czf', archive, name], { stdio: 'inherit' })
+writeSbomAndChecksums(archive)
 console.log(archive)
 
 /** `exec` keeps the process id, so signals from systemd reach Node. The scripts that `drill` runs need Node on the PATH. */

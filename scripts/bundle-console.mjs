@@ -31,7 +31,7 @@ const html = textOf(join(SOURCE, 'index.html'))
   .replace('"main.css"', `"${writeHashed('assets/main.css', page.style)}"`)
   .replace('"favicon.svg"', `"${icon}"`)
 write('index.html', html)
-write('licenses.txt', licenses('The dledger console', page.moduleIds))
+write('licenses.txt', licenses('The dledger console', [...page.moduleIds, ...manual.moduleIds]))
 
 const script = writeHashed('manual/main.js', manual.script)
 const style = writeHashed('manual/main.css', manual.style)

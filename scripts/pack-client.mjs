@@ -1,10 +1,12 @@
 /**
  * `npm run pack:client [-- DIR]`: writes dledger-client-VERSION.tgz to DIR (default: the clone) and prints its path.
  * The package in it is named `dledger` too, so an application's imports are the same with either tarball.
+ * Its SBOM and checksums are written beside it.
  */
 import { copyFileSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
+import { writeSbomAndChecksums } from './sbom.mjs'
 import { giveUp, npmProgram, ROOT, run, setUp } from './setup.mjs'
 
 /** The only library that the bundle lacks. The spool's lock needs its native module. */
@@ -27,6 +29,7 @@ run('packing', [npmProgram(), 'pack', stage, ...flags])
 
 const tarball = join(directory, `dledger-client-${manifest.version}.tgz`)
 copyFileSync(join(stage, `dledger-${manifest.version}.tgz`), tarball)
+writeSbomAndChecksums(tarball)
 console.log(tarball)
 
 function clientManifest() {
