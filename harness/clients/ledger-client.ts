@@ -117,8 +117,8 @@ export class LedgerClient {
     return this.#unary('Status', { ledger })
   }
 
-  create(name: string, retention: object = {}): Promise<object> {
-    return this.#unary('CreateLedger', { name, retention })
+  create(name: string, retention: object = {}, timeoutMs?: number): Promise<object> {
+    return this.#unary('CreateLedger', { name, retention }, timeoutMs)
   }
 
   delete(name: string): Promise<object> {

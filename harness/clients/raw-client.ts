@@ -132,6 +132,14 @@ export class RawClient {
     }
   }
 
+  /** The offset behind the last message of a queue. */
+  async endOffset(topic: string, queueId: number, timeoutMs: number): Promise<number> {
+    const request = { messageQueue: { topic: { name: topic }, id: queueId }, queryOffsetPolicy: 1 }
+    const { status, offset } = await this.#client.call('QueryOffset', request, this.#with(timeoutMs))
+    if (status?.code !== 20_000) throw new Error(`QueryOffset failed: ${status?.message}`)
+    return offset
+  }
+
   close(): void {
     this.#client.close()
   }

@@ -36,7 +36,7 @@ export class Workload {
     using clients = await this.#connect()
     await clients.admin.call('CreateTopic', { name: NAME, queueCount: 1 }, CALL_MS_MAX)
     await clients.admin.call('CreateGroup', { name: NAME }, CALL_MS_MAX)
-    await clients.ledger.create(NAME)
+    await clients.ledger.create(NAME, {}, CALL_MS_MAX)
   }
 
   /** Writes until `powerCut` is aborted, and calls `onAcknowledged` at each reply. An earlier failure rejects. */
@@ -64,7 +64,7 @@ export class Workload {
   /** Reads everything, and returns the acknowledged writes that are missing. Rejects a duplicate or an altered body. */
   async missing(): Promise<Writes> {
     using clients = await this.#connect()
-    const bodies = [...(await pullAll(clients.consumer)), ...(await clients.ledger.readAll({ ledger: NAME }))]
+    const bodies = [...(await pullAll(clients)), ...(await clients.ledger.readAll({ ledger: NAME }))]
     const stored = new Set(bodies.map(({ body }) => digestOf(body)))
     expect(stored.size, 'distinct bodies').toBe(bodies.length)
     expect(
@@ -102,7 +102,7 @@ export class Workload {
   async #connect(): Promise<Clients> {
     const clients = new Clients(this.#endpoint)
     await eventually(async () => {
-      const status = await clients.admin.describeMember()
+      const status = await clients.admin.describeMember(CALL_MS_MAX)
       expect(status).toMatchObject({
         leaderId: 1,
         appliedIndex: status?.lastIndex,
@@ -132,9 +132,9 @@ class Clients {
 }
 
 /** Reads up to the end that the member reports, so a slow reply cannot pass for a loss. */
-async function pullAll(consumer: PullClient): Promise<{ readonly body: Uint8Array }[]> {
+async function pullAll({ producer, consumer }: Clients): Promise<{ readonly body: Uint8Array }[]> {
   const queue = { topic: NAME, queueId: 0 }
-  const end = await consumer.queryOffset(queue, 'end')
+  const end = await producer.endOffset(NAME, queue.queueId, CALL_MS_MAX)
   const messages = []
   for (let offset = 0; offset < end; ) {
     const pulled = await consumer.pull({
